@@ -28,7 +28,7 @@ struct FixCommandTests {
   }
 
   @Test("every suggested command is valid and can be pasted as is")
-  func sources() {
+  func suggestedCommandsAreValid() {
     let all = StringLiterals.all.flatMap { literal in
       Self.commands(in: literal.text).map { (file: literal.file, command: $0) }
     }
@@ -92,7 +92,7 @@ struct FixCommandTests {
       ("exec m -- ls -i f", "status", "status"),
     ])
   func inventory(run: String, suggested: String, expected: String) throws {
-    let inventory = InventoryInFixes(arguments: try #require(ShellWords.split(run)))
+    let inventory = InventoryOptionInserter(arguments: try #require(ShellWords.split(run)))
     let problem = Diagnostic("a: helix-infra status", remedy: "run: helix-infra \(suggested)")
     for style in [Style.plain, .coloured] {
       let rendered = DiagnosticText(style: style).render(problem)

@@ -10,35 +10,35 @@ struct StringLiterals {
     let paths = (try? FileManager.default.subpathsOfDirectory(atPath: sources.path)) ?? []
     return paths.filter { $0.hasSuffix(".swift") }.sorted().flatMap { path in
       let source = (try? String(contentsOf: sources.appending(path: path), encoding: .utf8)) ?? ""
-      return StringLiterals(source).found.map { (file: path, text: $0) }
+      return StringLiterals(source).literals.map { (file: path, text: $0) }
     }
   }()
 
-  private(set) var found: [String] = []
-  private var rest: ArraySlice<UInt8>
+  private(set) var literals: [String] = []
+  private var remainingBytes: ArraySlice<UInt8>
 
   init(_ source: String) {
-    rest = Array(source.utf8)[...]
-    while !rest.isEmpty { skipToken() }
+    remainingBytes = Array(source.utf8)[...]
+    while !remainingBytes.isEmpty { skipToken() }
   }
 
   private mutating func take(_ text: String) -> Bool {
-    guard rest.starts(with: text.utf8) else { return false }
-    rest = rest.dropFirst(text.utf8.count)
+    guard remainingBytes.starts(with: text.utf8) else { return false }
+    remainingBytes = remainingBytes.dropFirst(text.utf8.count)
     return true
   }
 
   private mutating func skip(through text: String) {
-    while !rest.isEmpty, !take(text) { rest = rest.dropFirst() }
+    while !remainingBytes.isEmpty, !take(text) { remainingBytes = remainingBytes.dropFirst() }
   }
 
   private mutating func skipSpace() {
-    rest = rest.drop { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\n") }
+    remainingBytes = remainingBytes.drop { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\n") }
   }
 
   private mutating func skipToken() {
-    guard let first = rest.first, "/\"#".utf8.contains(first) else {
-      rest = rest.dropFirst()
+    guard let first = remainingBytes.first, "/\"#".utf8.contains(first) else {
+      remainingBytes = remainingBytes.dropFirst()
       return
     }
     if take("//") {
@@ -49,9 +49,9 @@ struct StringLiterals {
       skip(through: "\"#")
     } else if take("\"") {
       let text = concatenation()
-      found.append(text)
+      literals.append(text)
     } else {
-      rest = rest.dropFirst()
+      remainingBytes = remainingBytes.dropFirst()
     }
   }
 
@@ -64,13 +64,15 @@ struct StringLiterals {
 
   private mutating func literal() -> String {
     var bytes: [UInt8] = []
-    while let byte = rest.popFirst(), byte != UInt8(ascii: "\""), byte != UInt8(ascii: "\n") {
+    while let byte = remainingBytes.popFirst(), byte != UInt8(ascii: "\""),
+      byte != UInt8(ascii: "\n")
+    {
       if byte != UInt8(ascii: "\\") {
         bytes.append(byte)
       } else if take("(") {
         skipInterpolation()
         bytes += "VALUE".utf8
-      } else if let escaped = rest.popFirst() {
+      } else if let escaped = remainingBytes.popFirst() {
         bytes.append(escaped == UInt8(ascii: "n") ? UInt8(ascii: "\n") : escaped)
       }
     }
@@ -78,7 +80,7 @@ struct StringLiterals {
   }
 
   private mutating func skipInterpolation() {
-    while !rest.isEmpty, !take(")") {
+    while !remainingBytes.isEmpty, !take(")") {
       if take("(") { skipInterpolation() } else { skipToken() }
     }
   }

@@ -20,7 +20,7 @@ struct ClusterDescriptionTests {
   }
 
   @Test("get.k3s.io: combines the environment, config.yaml and repeated flags")
-  func installScript() throws {
+  func importsInstallScriptCluster() throws {
     let result = try ObservedCluster(
       inventory: twoNodeInventory,
       [
@@ -70,7 +70,7 @@ struct ClusterDescriptionTests {
   }
 
   @Test("k3sup: keeps the names of nodes that are listed by address")
-  func k3sup() throws {
+  func importsK3supCluster() throws {
     let result = try ObservedCluster(
       inventory: "[control]\n10.0.0.11\n[workers]\n10.0.0.21",
       [
@@ -85,7 +85,7 @@ struct ClusterDescriptionTests {
   }
 
   @Test("k3s-ansible: stores every credential as a secret")
-  func k3sAnsible() throws {
+  func importsK3sAnsibleCluster() throws {
     let result = try ObservedCluster(
       inventory: twoNodeInventory,
       [
@@ -128,7 +128,7 @@ struct ClusterDescriptionTests {
   }
 
   @Test("refuses an unsupported data-dir unless it is also mounted at the default path")
-  func undeclarableDataDirectory() throws {
+  func refusesUnsupportedDataDirectory() throws {
     var server = ObservedHost("m1", "server --data-dir /srv/k3s+data")
     server.state = ["data-dir /srv/k3s+data"]
     let refusal = #expect(throws: RunningCluster.Refusal.self) {
@@ -142,7 +142,7 @@ struct ClusterDescriptionTests {
   }
 
   @Test("techno-tim: imports the virtual IP as the endpoint and lists the add-ons")
-  func technoTim() throws {
+  func importsTechnoTimCluster() throws {
     let flags = ["10.0.0.11", "10.0.0.12", "10.9.0.13"].map {
       "--flannel-iface=eth0 --node-ip=\($0) --tls-san 10.0.0.10"
     }
@@ -168,7 +168,7 @@ struct ClusterDescriptionTests {
   }
 
   @Test("xanmanning.k3s: takes the role from the command line, and omits the default --config")
-  func xanmanning() throws {
+  func importsXanmanningCluster() throws {
     let config = "--config /etc/rancher/k3s/config.yaml"
     let result = try ObservedCluster(
       inventory: "[k3s_cluster]\nm1 ansible_host=10.0.0.11\nw1 ansible_host=10.0.0.21",
@@ -195,7 +195,7 @@ struct ClusterDescriptionTests {
       ("https://lb.example.org", nil, 1), ("https://other.example.org:6443", nil, 1),
       ("https://127.0.0.1:6443", nil, 1), ("https://10.0.0.21:6443", nil, 1),
     ] as [(String, String?, Int)])
-  func endpoint(url: String, expected: String?, notes: Int) throws {
+  func importsEndpoint(url: String, expected: String?, notes: Int) throws {
     let names = "--tls-san fd00::10 --tls-san lb.example.org,k3s-2,127.0.0.1,10.0.0.21"
     var hosts = haHosts([names, names, names], joining: url)
     hosts[0].addresses = "10.0.0.11 fd00::11"
@@ -220,7 +220,7 @@ struct ClusterDescriptionTests {
           },
         agent.with { $0.config = "cluster-cidr: 10.42.0.0/16" },
       ])
-    let settings = result.cluster.settings(of: "m1", .server).values.mapValues(\.plain)
+    let settings = result.cluster.settings(of: "m1", .server).values.mapValues(\.joinedText)
     #expect(
       settings == [
         "disable": "my-addon", "kube-apiserver-arg": "name={{ x }}", "node-label": "a=b,c=d",
@@ -235,7 +235,7 @@ struct ClusterDescriptionTests {
   }
 
   @Test("declares one value for a cluster-wide key and warns only if the servers differ")
-  func sharedKeys() throws {
+  func unifiesClusterWideSettings() throws {
     let url = "https://10.0.0.11:6443"
     let same = ["--disable traefik,coredns", "--disable coredns --disable traefik"]
     #expect(
@@ -258,7 +258,7 @@ struct ClusterDescriptionTests {
   }
 
   @Test("omits hosts that are unreachable or do not run k3s")
-  func otherHosts() throws {
+  func skipsNonClusterHosts() throws {
     let result = try ObservedCluster(
       inventory: twoNodeInventory + "\nw2\nnas",
       [ObservedHost("m1", "server"), agent, ObservedHost("nas", "")])
@@ -285,7 +285,7 @@ struct ClusterDescriptionTests {
       ("server --disable-apiserver", "setting k3s\tdisable-apiserver\tk3s.service\ttrue"),
       ("server --https-listen-port 7443", ""),
     ])
-  func refusal(command: String, state: String) {
+  func refusesUnsupportedLayout(command: String, state: String) {
     #expect(throws: RunningCluster.Refusal.self) {
       try ObservedCluster(
         inventory: twoNodeInventory,

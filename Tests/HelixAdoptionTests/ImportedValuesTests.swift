@@ -12,7 +12,7 @@ struct ImportedValuesTests {
   }
 
   @Test("does not add node-name for an uppercase host name")
-  func upperCase() throws {
+  func uppercaseHostName() throws {
     let result = try observe(ObservedHost("Master-1", "server"))
     #expect(result.cluster.nodeName(of: "Master-1") == "master-1" && result.hostVariables == [])
   }
@@ -26,7 +26,7 @@ struct ImportedValuesTests {
       "--node-label=secret=a --etcd-s3-config-secret=s3 --kube-apiserver-arg=anonymous-auth=false",
       "--pause-image=example.org:5000/pause:3@sha256:00 --etcd-s3-proxy=http://proxy:3128",
     ])
-  func unchanged(flags: String) throws {
+  func importsValuesUnchanged(flags: String) throws {
     let settings = try observe(ObservedHost("m1", "server \(flags)")).cluster.serverSettings
     let declared = settings.values.flatMap { key, value in value.texts.map { "--\(key)=\($0)" } }
     #expect(declared.sorted() == flags.split(separator: " ").map { String($0) }.sorted())
@@ -52,7 +52,7 @@ struct ImportedValuesTests {
   }
 
   @Test("accepts and omits settings that have no effect on the node")
-  func withoutEffect() throws {
+  func omitsIneffectiveSettings() throws {
     let result = try observe(
       ObservedHost("m1", "server --datastore-cafile /etc/ca.pem"),
       ObservedHost("w1", "agent").with { $0.config = "disable-controller-manager: true" })
@@ -64,7 +64,9 @@ struct ImportedValuesTests {
     let config =
       "flannel-iface: null\ndatastore-endpoint: ~\ndisable: [traefik, null]\netcd-s3-folder: 'null'"
     let result = try observe(ObservedHost("m1", "server").with { $0.config = config })
-    let settings: [String: String] = result.cluster.serverSettings.values.mapValues { $0.plain }
+    let settings: [String: String] = result.cluster.serverSettings.values.mapValues {
+      $0.joinedText
+    }
     #expect(settings == ["disable": "traefik", "etcd-s3-folder": "null"])
   }
 
@@ -80,9 +82,9 @@ struct ImportedValuesTests {
       ("etcd-s3-folder", "2026-01-02", "2026-01-02"),
       ("etcd-s3-folder", "18446744073709551615", "18446744073709551615"),
     ] as [(String, String, String?)])
-  func scalar(key: String, written: String, expected: String?) throws {
+  func convertsScalars(key: String, written: String, expected: String?) throws {
     let result = try observe(ObservedHost("m1", "server").with { $0.config = "\(key): \(written)" })
-    #expect(result.cluster.serverSettings[key]?.plain == expected)
+    #expect(result.cluster.serverSettings[key]?.joinedText == expected)
   }
 
   @Test("imports a number-like secret verbatim, so that it matches its fingerprint")
@@ -92,7 +94,7 @@ struct ImportedValuesTests {
   }
 
   @Test("does not import a join address that is not a valid endpoint")
-  func endpoint() throws {
+  func skipsInvalidEndpoint() throws {
     let result = try observe(
       ObservedHost("m1", "server --tls-san k3s_api"),
       ObservedHost("w1", "agent --server https://canary:a/b@k3s_api:6443"))
@@ -108,10 +110,10 @@ struct ImportedValuesTests {
   }
 
   @Test("stores a credential as a secret even if its flag is from a newer k3s version")
-  func newerFlag() throws {
+  func credentialInUnknownFlag() throws {
     let server = ObservedHost("m1", "server --new-password=canary --new-size=3 --Canary$canary")
     let result = try observe(server.with { $0.version = "v1.99.0+k3s1" })
     #expect(result.secrets == ["k3s-token=canary-token", "new-password=canary"])
-    #expect(result.cluster.serverSettings["new-size"]?.plain == "3")
+    #expect(result.cluster.serverSettings["new-size"]?.joinedText == "3")
   }
 }

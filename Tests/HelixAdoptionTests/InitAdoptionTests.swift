@@ -45,7 +45,7 @@ struct InitAdoptionTests {
   }
 
   @Test("writes nothing if the project would be invalid")
-  func invalid() throws {
+  func invalidProjectWritesNothing() throws {
     try scratch.write("a: 1", to: "project/inventory/host_vars/localhost.yml")
     let before = scratch.files(below: "project")
     let result = try helix("init", "home", config: "cluster-cidr: none")
@@ -55,7 +55,7 @@ struct InitAdoptionTests {
   }
 
   @Test("generates a valid project for any inventory path", arguments: ["hosts", "./a/b/hosts"])
-  func location(path: String) throws {
+  func customInventoryPath(path: String) throws {
     try scratch.write(Self.hosts, to: "project/\(path)")
     let result = try helix("init", "home", "-i", path)
     #expect(result.status == 0, "\(result.all)")
@@ -63,7 +63,7 @@ struct InitAdoptionTests {
   }
 
   @Test("skips a host with unsupported SSH options")
-  func router() throws {
+  func skipsUnsupportedSSHOptions() throws {
     try scratch.write(
       Self.hosts + "[network]\nrouter ansible_ssh_common_args='-o Port=none'\n",
       to: "project/inventory/hosts")
@@ -72,7 +72,7 @@ struct InitAdoptionTests {
   }
 
   @Test("reports an unsupported lookup in the SSH key path as the cause of the failure")
-  func lookup() throws {
+  func reportsUnsupportedLookup() throws {
     try scratch.write(
       #"ansible_ssh_private_key_file: "{{ lookup('env', 'HOME') }}/.ssh/id""#,
       to: "project/inventory/group_vars/all.yaml")

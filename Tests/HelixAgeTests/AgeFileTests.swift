@@ -17,7 +17,7 @@ struct AgeFileTests {
   }
 
   @Test("encrypts for SSH recipients", arguments: ["ed25519", "rsa"])
-  func ssh(key: String) throws {
+  func encryptsForSSHRecipients(key: String) throws {
     let recipient = try keys.recipient(try fixtureText("\(key).pub"))
     let file = try AgeFile.encrypt([1, 2, 3], to: [recipient])
     #expect(try AgeFile.decrypt(file, with: try keys.identities(key)) == [1, 2, 3])
@@ -27,7 +27,7 @@ struct AgeFileTests {
   }
 
   @Test("encrypts for post-quantum recipients")
-  func hybrid() throws {
+  func encryptsForHybridRecipients() throws {
     let (first, second) = (try pair(.hybrid), try pair(.hybrid))
     let file = try AgeFile.encrypt([1, 2, 3], to: [first.recipient, second.recipient])
     for identity in [first.identity, second.identity] {
@@ -39,7 +39,7 @@ struct AgeFileTests {
   }
 
   @Test("rejects incompatible recipients and an empty recipient list")
-  func labels() throws {
+  func rejectsIncompatibleRecipients() throws {
     let (classic, quantum) = (try pair(.x25519).recipient, try pair(.hybrid).recipient)
     let word = try PassphraseRecipient(SecretValue("open sesame"), logN: 1)
     let other = try PassphraseRecipient(SecretValue("open sesame"), logN: 1)
@@ -51,7 +51,7 @@ struct AgeFileTests {
   }
 
   @Test("encrypts with a passphrase")
-  func passphrase() throws {
+  func encryptsWithPassphrase() throws {
     let recipient = try PassphraseRecipient(SecretValue("open sesame"), logN: 4)
     let file = try AgeFile.encrypt([1], to: [recipient])
     let right = PassphraseIdentity(SecretValue("open sesame"))
@@ -108,7 +108,7 @@ struct AgeFileTests {
   }
 
   @Test("lists the recipient types of a file")
-  func stanzas() throws {
+  func listsRecipientTypes() throws {
     let types = try AgeFile.stanzas(of: try fixture("several.age")).map(\.type)
     #expect(types == ["X25519", "ssh-ed25519", "ssh-rsa"])
   }

@@ -9,7 +9,7 @@ import Testing
 @Suite("age keys")
 struct AgeKeysTests {
   @Test("parses generated keys and key files", arguments: [AgeKeyPair.KeyType.x25519, .hybrid])
-  func text(keyType: AgeKeyPair.KeyType) throws {
+  func parsesGeneratedKeys(keyType: AgeKeyPair.KeyType) throws {
     var generator = SeededGenerator(seed: 7)
     let pair = try AgeKeyPair(keyType, using: &generator)
     let identity = try keys.identity(String(decoding: pair.identity.reveal(), as: UTF8.self))
@@ -76,22 +76,22 @@ struct AgeKeysTests {
       ("hello", "the value is neither an age key nor an SSH key"),
       ("", "the value is neither an age key nor an SSH key"),
     ])
-  func refused(text: String, reason: String) {
+  func explainsInvalidRecipient(text: String, reason: String) {
     #expect(throws: AgeProblem.key(reason)) { try keys.recipient(text) }
   }
 
   @Test("converts ed25519 public and private keys to a matching X25519 pair")
-  func montgomery() throws {
+  func convertsEd25519KeyPair() throws {
     for _ in 0..<20 {
       let key = Curve25519.Signing.PrivateKey()
       let scalar = SHA512.hash(data: key.rawRepresentation).prefix(32)
       let wanted = try Curve25519.KeyAgreement.PrivateKey(rawRepresentation: Array(scalar))
       let point = Array(key.publicKey.rawRepresentation)
       #expect(
-        EdwardsPoint.montgomery(point) == Array(wanted.publicKey.rawRepresentation))
+        EdwardsPoint.x25519PublicKey(point) == Array(wanted.publicKey.rawRepresentation))
     }
     // Half of all y values, including 2, are not on the curve.
-    #expect(EdwardsPoint.montgomery([2] + [UInt8](repeating: 0, count: 31)) == nil)
+    #expect(EdwardsPoint.x25519PublicKey([2] + [UInt8](repeating: 0, count: 31)) == nil)
   }
 
   // Computed from the formulas of RFC 7748 and RFC 8032 with Python's integers.
@@ -166,12 +166,12 @@ struct AgeKeysTests {
         UInt8(String(decoding: digits[$0...$0 + 1], as: UTF8.self), radix: 16)
       }
     }
-    #expect(EdwardsPoint.montgomery(bytes(edwards)) == montgomery.map(bytes))
-    #expect(EdwardsPoint.montgomery(bytes(edwards).dropLast()) == nil)
+    #expect(EdwardsPoint.x25519PublicKey(bytes(edwards)) == montgomery.map(bytes))
+    #expect(EdwardsPoint.x25519PublicKey(bytes(edwards).dropLast()) == nil)
   }
 
   @Test("rejects low-order points")
-  func lowOrder() throws {
+  func rejectsLowOrderPoints() throws {
     // Test the points with y = 1 and y = 0.
     for first in [UInt8(1), 0] {
       let point = [first] + [UInt8](repeating: 0, count: 31)
@@ -185,7 +185,7 @@ struct AgeKeysTests {
   }
 
   @Test("rejects weak RSA keys")
-  func weak() throws {
+  func rejectsWeakRSAKey() throws {
     let blob = [0, 0, 0, 7] + Array("ssh-rsa".utf8) + [0, 0, 0, 1, 3, 0, 0, 0, 2, 200, 1]
     let key = try #require(SSHPublicKey(blob: blob))
     #expect(throws: AgeProblem.key("an RSA key of 16 bits is too weak")) {
@@ -198,14 +198,14 @@ struct AgeKeysTests {
 struct KeyFileTests {
   @Test("accepts multiple identities, comments, blank lines and CRLF")
   func multipleIdentities() throws {
-    let (first, second) = (try line("classic.txt"), try line("quantum.txt"))
+    let (first, second) = (try identityLine("classic.txt"), try identityLine("quantum.txt"))
     let text = "# one\r\n\(first)\r\n\r\n#two\n\(second)"
     #expect(try keys.identities(in: SecretValue(text), path: "keys.txt").count == 2)
   }
 
   @Test("reports the line number of an invalid identity without echoing it")
   func invalidIdentity() throws {
-    let key = try line("classic.txt")
+    let key = try identityLine("classic.txt")
     for bad in [
       " \(key)", "\(key) ", "\(key.dropLast())", key.lowercased(), " # comment", "secret",
     ] {
@@ -221,7 +221,7 @@ struct KeyFileTests {
   }
 
   @Test("prompts for the passphrase of an encrypted key file on first use")
-  func encrypted() throws {
+  func promptsOnFirstUse() throws {
     let recipient = try PassphraseRecipient(SecretValue("open sesame"), logN: 4)
     for armored in [false, true] {
       let prompt = ScriptedPrompt("sesame", "open sesame")
@@ -240,7 +240,7 @@ struct KeyFileTests {
     }
   }
 
-  private func line(_ name: String) throws -> String {
+  private func identityLine(_ name: String) throws -> String {
     let lines = try fixtureText(name).split(separator: "\n")
     return String(try #require(lines.first { $0.hasPrefix("AGE-") }))
   }

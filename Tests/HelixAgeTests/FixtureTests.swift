@@ -12,19 +12,19 @@ struct FixtureTests {
   ]
 
   @Test("decrypts a file with each recipient's identity", arguments: filesAndKeys)
-  func readable(file: String, key: String) throws {
+  func decryptsWithEachIdentity(file: String, key: String) throws {
     let plain = try AgeFile.decrypt(try fixture(file), with: try keys.identities(key))
     #expect(plain == (try fixture("greeting")))
   }
 
   @Test("decrypts an empty file")
-  func empty() throws {
+  func decryptsEmptyFile() throws {
     let identities = try keys.identities("classic.txt")
     #expect(try AgeFile.decrypt(try fixture("empty.age"), with: identities) == [])
   }
 
   @Test("decrypts a file with its passphrase")
-  func passphrase() throws {
+  func decryptsWithPassphrase() throws {
     let file = try fixture("passphrase.age")
     let right = PassphraseIdentity(SecretValue("open sesame"))
     #expect(try AgeFile.decrypt(file, with: [right]) == (try fixture("greeting")))
@@ -33,10 +33,10 @@ struct FixtureTests {
   @Test(
     "decrypts with an encrypted SSH key and prompts only once",
     arguments: ["ed25519-locked", "rsa-locked"])
-  func locked(key: String) throws {
+  func promptsOnceForEncryptedKey(key: String) throws {
     let prompt = ScriptedPrompt("open sesame")
     let identities = try prompt.keys.identities(key)
-    #expect(identities.map(\.recipients) == [[try publicText(key)]])
+    #expect(identities.map(\.recipients) == [[try publicKeyText(key)]])
     for _ in 0..<2 {
       let plain = try AgeFile.decrypt(try fixture("locked.age"), with: identities)
       #expect(plain == (try fixture("greeting")))
@@ -45,7 +45,7 @@ struct FixtureTests {
   }
 
   @Test("requires the .pub file for an encrypted PEM key")
-  func lockedPEM() throws {
+  func requiresPublicKeyForPEM() throws {
     let prompt = ScriptedPrompt("open sesame")
     #expect(throws: Diagnostic.self) { try prompt.keys.identities("rsa-pem-locked") }
     let identities = try prompt.keys.identities(
@@ -71,7 +71,7 @@ struct FixtureTests {
   }
 
   @Test("allows three attempts to enter the passphrase")
-  func mistyped() throws {
+  func allowsThreeAttempts() throws {
     let prompt = ScriptedPrompt("open", "sesame", "open sesame")
     let identities = try prompt.keys.identities("ed25519-locked")
     let plain = try AgeFile.decrypt(try fixture("locked.age"), with: identities)
@@ -80,7 +80,7 @@ struct FixtureTests {
   }
 
   @Test("fails without prompting again if no passphrase is entered")
-  func noAnswer() throws {
+  func failsWithoutPassphrase() throws {
     let prompt = ScriptedPrompt(nil)
     let identities = try prompt.keys.identities("ed25519-locked")
     for _ in 0..<2 {
@@ -91,7 +91,7 @@ struct FixtureTests {
     #expect(prompt.callCount == 1)
   }
 
-  private func publicText(_ key: String) throws -> String {
+  private func publicKeyText(_ key: String) throws -> String {
     try fixtureText("\(key).pub").split(separator: " ").prefix(2).joined(separator: " ")
   }
 }

@@ -33,7 +33,7 @@ struct FormatTests {
   }
 
   @Test("detects armor surrounded by a limited amount of whitespace")
-  func detection() throws {
+  func detectsArmorAfterWhitespace() throws {
     let identities = try keys.identities("classic.txt")
     let armored = try fixture("armored.age")
     let spaced = Array(" \n\t\r\n".utf8) + armored + Array("\n \n".utf8)

@@ -9,12 +9,12 @@ import Testing
 @Suite("mutated age files")
 struct FuzzTests {
   @Test("parses or rejects mutated files without crashing", arguments: FuzzTarget.age.map(\.name))
-  func mutations(name: String) throws {
+  func survivesMutatedFiles(name: String) throws {
     try FuzzRun(target(name), seed: 42).read(0..<3000)
   }
 
   @Test("generates the same inputs for the same seed")
-  func deterministic() throws {
+  func generatesDeterministicInputs() throws {
     let (one, two) = (
       try FuzzRun(target("age-header"), seed: 1), try FuzzRun(target("age-header"), seed: 1)
     )
@@ -39,7 +39,7 @@ struct FuzzTests {
   }
 
   @Test("detects inputs that use too much memory or time")
-  func findings() throws {
+  func detectsExcessiveResourceUse() throws {
     let run = try FuzzRun(target("age-header"), seed: 1)
     let started = Mutex<[Int]>([])
     let finding = try #require(throws: FuzzRun.Finding.self) {

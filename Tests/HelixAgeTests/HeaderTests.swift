@@ -7,8 +7,8 @@ import Testing
 @Suite("strict header and payload parsing")
 struct HeaderTests {
   @Test("stanzas of unknown types are ignored")
-  func grease() throws {
-    for grease in ["-> joint 1 ~!@#\n\n", "-> x\n\(line)\n\n", "-> x25519 a\nAAAA\n"] {
+  func ignoresUnknownStanzas() throws {
+    for grease in ["-> joint 1 ~!@#\n\n", "-> x\n\(fullBodyLine)\n\n", "-> x25519 a\nAAAA\n"] {
       #expect(try open(try file(inserting: grease)) == plain)
     }
   }
@@ -23,10 +23,10 @@ struct HeaderTests {
       "-> x\n" + String(repeating: "A", count: 68) + "\n\n",
       "-> x\n" + String(repeating: "A", count: 64) + "\n",
       "-> scrypt \(String(repeating: "A", count: 22)) 1\n\(String(repeating: "A", count: 43))\n",
-      "-> X25519\n\n", "-> X25519 AAAA\n\n", "-> X25519 \(zero) a\n\(zero)\n",
-      "-> X25519 \(zero)\nAAAA\n", "-> X25519 \(zero)\n\(zero)\n",
+      "-> X25519\n\n", "-> X25519 AAAA\n\n", "-> X25519 \(zeroBytesBase64) a\n\(zeroBytesBase64)\n",
+      "-> X25519 \(zeroBytesBase64)\nAAAA\n", "-> X25519 \(zeroBytesBase64)\n\(zeroBytesBase64)\n",
     ])
-  func malformed(stanza: String) throws {
+  func rejectsMalformedStanza(stanza: String) throws {
     let file = try file(inserting: stanza)
     let problem = try #require(throws: AgeProblem.self) { try open(file) }
     guard case .header = problem else {
@@ -40,8 +40,9 @@ struct HeaderTests {
     arguments: [
       ("--- ", "---"), ("--- ", "---  "), ("--- ", "---- "), ("\n\n--- ", "\n--- "),
     ])
-  func lastLine(right: String, wrong: String) throws {
-    let text = String(decoding: AgeHeader.versionLine, as: UTF8.self) + "-> x\n\n--- \(zero)\n"
+  func rejectsMalformedMACLine(right: String, wrong: String) throws {
+    let text =
+      String(decoding: AgeHeader.versionLine, as: UTF8.self) + "-> x\n\n--- \(zeroBytesBase64)\n"
     #expect(throws: AgeProblem.noMatch) { try open(Array(text.utf8)) }
     let broken = text.replacing(right, with: wrong)
     let problem = try #require(throws: AgeProblem.self) { try open(Array(broken.utf8)) }
@@ -49,25 +50,25 @@ struct HeaderTests {
   }
 
   @Test("rejects a truncated payload and trailing data")
-  func payload() throws {
+  func rejectsWrongPayloadLength() throws {
     let size = Payload.chunkSize
     let sealed = try sealed(pseudorandomBytes(2 * size))
-    let head = sealed.count - 2 * Payload.sealedSize
+    let head = sealed.count - 2 * Payload.encryptedChunkSize
     let first = Array(pseudorandomBytes(2 * size)[..<size])
-    try expect(sealed, cutTo: head + Payload.sealedSize, releases: first)
-    try expect(sealed, cutTo: head + Payload.sealedSize + 16, releases: first)
-    try expect(sealed, cutTo: head + Payload.sealedSize - 1, releases: [])
+    try expect(sealed, cutTo: head + Payload.encryptedChunkSize, releases: first)
+    try expect(sealed, cutTo: head + Payload.encryptedChunkSize + 16, releases: first)
+    try expect(sealed, cutTo: head + Payload.encryptedChunkSize - 1, releases: [])
     try expect(sealed, cutTo: head, releases: [])
     try expect(sealed + [0], cutTo: sealed.count + 1, releases: pseudorandomBytes(2 * size))
     try expect(
-      sealed + sealed[head...], cutTo: sealed.count + 2 * Payload.sealedSize,
+      sealed + sealed[head...], cutTo: sealed.count + 2 * Payload.encryptedChunkSize,
       releases: pseudorandomBytes(2 * size))
     let problem = try #require(throws: AgeProblem.self) { try open(Array(sealed[..<(head - 1)])) }
     #expect(problem == .header("the file is truncated before the payload"))
   }
 
   @Test("rejects an empty final chunk in a non-empty payload")
-  func emptyChunk() throws {
+  func rejectsEmptyFinalChunk() throws {
     let key = AgeFileKey.random()
     let recipient = try keys.recipient(try identity().recipients[0])
     let header = AgeHeader([try recipient.wrap(key)], key: key)
@@ -137,5 +138,5 @@ struct HeaderTests {
 /// The base64 encoding of 32 zero bytes.
 ///
 /// A wrapped file key is also 32 bytes long.
-private let zero = String(repeating: "A", count: 43)
-private let line = String(repeating: "A", count: 64)
+private let zeroBytesBase64 = String(repeating: "A", count: 43)
+private let fullBodyLine = String(repeating: "A", count: 64)

@@ -16,7 +16,7 @@ struct LargeFileTests {
   private static let maxKiB = 32 << 10
 
   @Test("encrypts and decrypts in constant memory")
-  func memory() throws {
+  func usesConstantMemory() throws {
     let folder = try Folder()
     let pair = try keys.identities("classic.txt")[0].recipients[0]
     try write(to: folder.path("plain"))

@@ -18,7 +18,7 @@ struct OracleTests {
     "interoperates with age",
     .enabled(if: (try? run("age", ["--version"]).status) == 0, "age is not installed"),
     arguments: ["classic.txt", "ed25519", "rsa"], sizes)
-  func age(key: String, size: Int) throws {
+  func interoperatesWithAge(key: String, size: Int) throws {
     let (folder, plain) = (try Folder(), pseudorandomBytes(size))
     try folder.write(plain, to: "plain")
     let identities = try keys.identities(key)
@@ -60,7 +60,7 @@ struct OracleTests {
   @Test(
     "interoperates with pyrage", .enabled(if: python != nil, "pyrage is not in $HELIX_ORACLES"),
     arguments: ["classic.txt", "ed25519", "rsa"], sizes)
-  func pyrage(key: String, size: Int) throws {
+  func interoperatesWithPyrage(key: String, size: Int) throws {
     let (folder, plain) = (try Folder(), pseudorandomBytes(size))
     try folder.write(plain, to: "plain")
     let identities = try keys.identities(key)

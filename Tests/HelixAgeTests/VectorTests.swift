@@ -7,13 +7,13 @@ import Testing
 @testable import HelixAge
 
 private let folder = PublicData.age.directory.path
-private let names =
+private let vectorNames =
   (try? FileManager.default.contentsOfDirectory(atPath: folder).sorted()) ?? []
 
 @Suite("age test vectors", .needsPublicData(.age))
 struct VectorTests {
-  @Test("produces the expected result for each vector", arguments: names)
-  func outcome(name: String) throws {
+  @Test("produces the expected result for each vector", arguments: vectorNames)
+  func producesExpectedResult(name: String) throws {
     let vector = try Vector(path: "\(folder)/\(name)")
     var released: [UInt8] = []
     let outcome = vector.run { released += $0 }
@@ -24,8 +24,8 @@ struct VectorTests {
   }
 
   @Test("finds all 143 vectors")
-  func count() {
-    #expect(names.count == 143)
+  func findsAllVectors() {
+    #expect(vectorNames.count == 143)
   }
 }
 

@@ -7,10 +7,12 @@ import Testing
 
 @testable import HelixAnsible
 
-private let oracles = ProcessInfo.processInfo.environment["HELIX_ORACLES"]
+private let oracleDirectory = ProcessInfo.processInfo.environment["HELIX_ORACLES"]
 
 /// Runs the real ansible-playbook in check mode, with a local connection for every host.
-@Suite("Ansible check mode", .enabled(if: oracles != nil, "ansible is not in $HELIX_ORACLES/bin"))
+@Suite(
+  "Ansible check mode", .enabled(if: oracleDirectory != nil, "ansible is not in $HELIX_ORACLES/bin")
+)
 struct AnsibleCheckTests {
   private let folder: ScratchFolder
 
@@ -48,7 +50,7 @@ struct AnsibleCheckTests {
     let answer = try run(
       "/bin/sh", ["-c", command.check.request.command], in: URL(filePath: folder.path),
       environment: [
-        "PATH": "\(oracles ?? "")/bin:/usr/bin:/bin", "HOME": folder.path,
+        "PATH": "\(oracleDirectory ?? "")/bin:/usr/bin:/bin", "HOME": folder.path,
         "ANSIBLE_VAULT_PASSWORD_FILE": folder.file("vault-key"), "HELIX_WITHOUT_SUDO": withoutSudo,
       ])
     return try command.check.parse(FactAnswer(status: Int(answer.status), output: answer.output))
@@ -56,7 +58,7 @@ struct AnsibleCheckTests {
 
   private func vault(_ arguments: String...) throws -> String {
     let result = try run(
-      "\(oracles ?? "")/bin/ansible-vault",
+      "\(oracleDirectory ?? "")/bin/ansible-vault",
       arguments + ["--vault-password-file", folder.file("vault-key")],
       in: URL(filePath: folder.path))
     try #require(result.status == 0, "\(result.all)")
@@ -136,7 +138,7 @@ struct AnsibleCheckTests {
   }
 
   @Test("refuses a reboot that is delegated to servers, but allows a delegated kubectl")
-  func delegated() throws {
+  func delegatedReboot() throws {
     let play = "- hosts: localhost\n  gather_facts: false\n  tasks:\n    - "
     let refusal = try #require(throws: Diagnostic.self) {
       try check(play + "reboot:\n      delegate_to: \"{{ item }}\"\n      loop: [s1, s2, s3]\n")
@@ -213,7 +215,7 @@ struct AnsibleCheckTests {
   }
 
   @Test("masks a secret with special characters after each encoding filter")
-  func encoded() throws {
+  func masksEncodedSecrets() throws {
     let texts = awkwardTexts(tries(60), seed: 5, without: ["\r", "\n", "\u{85}", "\u{2028}"])
     let secrets = Dictionary(
       uniqueKeysWithValues: texts.enumerated().map { ("s\($0)", "pass\($0)-\($1)") })
@@ -284,7 +286,7 @@ struct AnsibleCheckTests {
   }
 
   @Test("fully masks a secret whose base64 encoding contains a shorter secret", .long)
-  func overlapping() throws {
+  func masksOverlappingSecrets() throws {
     // The base64 of the password starts with Y29ycmVjdCBo.
     try folder.write(vault("encrypt_string", "--name", "code", "29"), to: "group_vars/worker.yaml")
     let tasks = try checkWithPassword(copy("{{ password | b64encode }}\n"))

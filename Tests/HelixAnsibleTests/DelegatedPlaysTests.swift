@@ -3,10 +3,11 @@ import HelixModel
 import TestSupport
 import Testing
 
-private let oracles = ProcessInfo.processInfo.environment["HELIX_ORACLES"]
+private let oracleDirectory = ProcessInfo.processInfo.environment["HELIX_ORACLES"]
 
 @Suite(
-  "plays that Ansible runs", .enabled(if: oracles != nil, "ansible is not in $HELIX_ORACLES/bin"))
+  "plays that Ansible runs",
+  .enabled(if: oracleDirectory != nil, "ansible is not in $HELIX_ORACLES/bin"))
 struct DelegatedPlaysTests {
   private let folder: ScratchFolder
 
@@ -48,7 +49,7 @@ struct DelegatedPlaysTests {
     """
 
   private func helix(
-    _ arguments: String..., path: String = "\(oracles ?? "")/bin:/usr/bin:/bin"
+    _ arguments: String..., path: String = "\(oracleDirectory ?? "")/bin:/usr/bin:/bin"
   ) throws -> ProcessResult {
     try run(
       helixInfra, arguments,
@@ -73,7 +74,7 @@ struct DelegatedPlaysTests {
   }
 
   @Test("validate runs Ansible's syntax check on plays with encrypted variables")
-  func vaulted() throws {
+  func validatesVaultedVariables() throws {
     try folder.write(
       "ansible_become_password: \"{{ vault_become }}\"\n", to: "inventory/group_vars/all/main.yml")
     try folder.write(
@@ -117,7 +118,7 @@ struct DelegatedPlaysTests {
       in: URL(filePath: folder.path),
       input: "Who are you?: \tann\nWhich PIN?: \t12345\n[red]: \t\nIs all ready?: \tyes, all\n",
       environment: [
-        "PATH": "\(oracles ?? "")/bin:/usr/bin:/bin", "HOME": folder.path, "NO_COLOR": "1",
+        "PATH": "\(oracleDirectory ?? "")/bin:/usr/bin:/bin", "HOME": folder.path, "NO_COLOR": "1",
         "TERM": "dumb",
       ])
     #expect(asked.status == 0, "\(asked.all)")
@@ -126,7 +127,7 @@ struct DelegatedPlaysTests {
   }
 
   @Test("reports a host that Ansible cannot reach")
-  func unreachable() throws {
+  func unreachableHost() throws {
     let result = try helix("plan", "sound.yaml")
     #expect(result.all.contains("Ansible cannot reach web-1"), "\(result.all)")
     #expect(result.all.contains("2 deferred"), "\(result.all)")

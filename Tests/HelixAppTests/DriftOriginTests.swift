@@ -18,7 +18,9 @@ struct DriftOriginTests {
   }
 
   private func drift(_ plan: Plan) -> [String] {
-    plan.pending.map(\.address).filter { !plan.notes.consequences.contains($0) }.map { "\($0)" }
+    plan.pendingChanges.map(\.address).filter { !plan.notes.triggeredChanges.contains($0) }.map {
+      "\($0)"
+    }
   }
 
   @Test("does not count follow-up changes, such as hooks and restarts, as drift")
@@ -38,7 +40,7 @@ struct DriftOriginTests {
   @Test("the plan records an unreachable host")
   func unreachableHost() throws {
     let notes = try fixture("server-unreachable").notes
-    #expect(Array(notes.unreachable.keys) == ["master-2"])
+    #expect(Array(notes.unreachableHosts.keys) == ["master-2"])
   }
 
   // MARK: - Records
@@ -82,7 +84,7 @@ struct DriftOriginTests {
 
   private func origin(_ plan: Plan, _ records: Records, sources: String) -> String {
     var plan = plan
-    state(records).attribute(&plan, sources: sources, except: [])
+    state(records).assignOrigins(&plan, sources: sources, except: [])
     return plan.changes[0].origin?.rawValue ?? "unknown"
   }
 
@@ -136,8 +138,8 @@ struct DriftOriginTests {
   func kubeconfig() throws {
     var plan = try fixture("fresh-three-servers-four-agents")
     let records = applying(plan, sources: "files")
-    state(records).attribute(&plan, sources: "files", except: Catalogue.selfDriftingTypes)
-    let change = try #require(plan.pending.first { $0.address == .kubeconfig })
+    state(records).assignOrigins(&plan, sources: "files", except: Catalogue.selfDriftingTypes)
+    let change = try #require(plan.pendingChanges.first { $0.address == .kubeconfig })
     #expect(change.origin == nil)
   }
 
@@ -145,7 +147,7 @@ struct DriftOriginTests {
   func afterRestore() throws {
     let created = try filePlan("one", over: "", asDiff: true)
     let edited = try filePlan("one", over: "edited", asDiff: true)
-    let restored = state(applying(created, sources: "files")).unsettledRecords
+    let restored = state(applying(created, sources: "files")).intentionalDriftRecords
     #expect(origin(edited, restored, sources: "files") == "unknown")
     // Pass no source digest, like a key rotation or an apply of a single playbook.
     let repaired = applying(try fixture("nothing-to-do"), to: restored, sources: nil)

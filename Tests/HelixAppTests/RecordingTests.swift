@@ -19,8 +19,8 @@ import Testing
 struct Recording: Sendable, CustomTestStringConvertible {
   let name: String
   /// The name of the parser, which selects a case in `RecordingTests.interpretsRecording`.
-  let reader: String
-  let meaning: String
+  let parserName: String
+  let expectedInterpretation: String
   let text: String
 
   static let all: [Recording] = {
@@ -34,8 +34,8 @@ struct Recording: Sendable, CustomTestStringConvertible {
       separator: "\n\n", maxSplits: 1)
     let head = FactLines(String(parts[0]))
     name = file.deletingPathExtension().lastPathComponent
-    reader = try #require(head["reader:"])
-    meaning = try #require(head["means:"])
+    parserName = try #require(head["reader:"])
+    expectedInterpretation = try #require(head["means:"])
     text = String(try #require(parts.last))
   }
 
@@ -93,20 +93,20 @@ struct RecordingTests {
   func interpretsRecording(_ recording: Recording) throws {
     let printRecording = "cat <<'END'\n\(recording.text)END"
     let meaning: String
-    switch recording.reader {
+    switch recording.parserName {
     case "journal":
       try host.program("systemctl", "case \"$*\" in *LoadState*k3s.service) echo =loaded ;; esac")
       try host.program("journalctl", printRecording)
       meaning = diagnosedCause(
         try host.run(.run(script: JoinDiagnosis.diagnosis.script)).output, JoinDiagnosis.diagnosis)
     case "upgrade": meaning = diagnosedCause(recording.text, UpgradeDiagnosis.diagnosis)
-    case "etcd": meaning = try etcd(recording)
+    case "etcd": meaning = try interpretEtcdMetrics(recording)
     case "version":
       try host.program("k3s", printRecording)
       meaning = try #require(try host.ask(InstalledBinary.fact)?.version).description
-    case "pods": meaning = try pods(recording)
-    case "node": meaning = try node(recording.object)
-    case "member": meaning = try member(recording.object)
+    case "pods": meaning = try interpretPods(recording)
+    case "node": meaning = try interpretNode(recording.object)
+    case "member": meaning = try interpretEtcdMember(recording.object)
     case "job":
       try stubKubectl("jobs", recording.object)
       let job = try #require(try host.ask(UpgradeObjects.fact)?.jobs.first)
@@ -116,11 +116,11 @@ struct RecordingTests {
       meaning = diagnosedCause(
         try host.run(.run(script: UpgradeDiagnosis.diagnosis.script)).output,
         UpgradeDiagnosis.diagnosis)
-    case "pod-events": meaning = try podEvents(recording)
-    case "conflicts": meaning = try conflicts(recording)
+    case "pod-events": meaning = try interpretPodEvents(recording)
+    case "conflicts": meaning = try interpretConflicts(recording)
     default: meaning = "no such reader"
     }
-    #expect(meaning == recording.meaning)
+    #expect(meaning == recording.expectedInterpretation)
   }
 
   /// Returns the cause that `WaitPolicy` detects in the output of a diagnosis script.
@@ -131,7 +131,7 @@ struct RecordingTests {
     return knownError.cause + (knownError.isFatal ? "; waiting is in vain" : "")
   }
 
-  private func etcd(_ recording: Recording) throws -> String {
+  private func interpretEtcdMetrics(_ recording: Recording) throws -> String {
     let metrics = try #require(
       try EtcdMetrics.fact.parse(FactAnswer(status: 0, output: recording.text + "asked")))
     return "a \(metrics.isLeader ? "leader" : "follower") that"
@@ -139,7 +139,7 @@ struct RecordingTests {
   }
 
   /// Returns the diagnosis of a pod event in `kubectl describe` format: type, reason, age, source and message.
-  private func podEvents(_ recording: Recording) throws -> String {
+  private func interpretPodEvents(_ recording: Recording) throws -> String {
     let words = recording.text.split(separator: " ")
     let event = "\(words[1]): \(words.dropFirst(4).joined(separator: " "))"
     try host.program(
@@ -155,7 +155,7 @@ struct RecordingTests {
   /// Summarizes the unhealthy pods in a recording.
   ///
   /// The kubectl stub emulates field selectors, and treats every pod that is not running as failed.
-  private func pods(_ recording: Recording) throws -> String {
+  private func interpretPods(_ recording: Recording) throws -> String {
     let rows = recording.text.split(separator: "\n").map { "default \($0)" }
     let running = rows.filter { $0.contains("Running") }
     // Emulate the `restartPolicy!=Always` selector, which matches all Job pods, by finding upgrade Job pods by name.
@@ -199,7 +199,7 @@ struct RecordingTests {
       """)
   }
 
-  private func node(_ object: [String: String]) throws -> String {
+  private func interpretNode(_ object: [String: String]) throws -> String {
     try stubKubectl("nodes", object)
     let live = try #require(try host.ask(NodeList.fact)?.nodes.values.first)
     let condition = try #require(try host.ask(ClusterAPIFacts.fact).conditions?.values.first)
@@ -215,7 +215,7 @@ struct RecordingTests {
   ///
   /// The other server's member list contains the recorded member name. If the recording has no member name, the list
   /// contains only that server, as it would after a cluster reset.
-  private func member(_ object: [String: String]) throws -> String {
+  private func interpretEtcdMember(_ object: [String: String]) throws -> String {
     try stubKubectl("nodes", object)
     try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/snap/db")
     try host.program(
@@ -227,12 +227,12 @@ struct RecordingTests {
       esac
       """)
     let status = EtcdStatus(try host.run(.run(script: K3sQuorum.script)).output)
-    var tracker = QuorumTracker(seats: [QuorumCheck.Server(host: "server-9", node: "server-9")])
+    var tracker = QuorumTracker(servers: [QuorumCheck.Server(host: "server-9", node: "server-9")])
     tracker.record(["server-9": try #require(status)], at: .zero)
     return tracker.votes.voters.contains("server-1") ? "a voter" : "no member of etcd"
   }
 
-  private func conflicts(_ recording: Recording) throws -> String {
+  private func interpretConflicts(_ recording: Recording) throws -> String {
     let cluster = try K3sCaseCluster("server server-1 server")
     let api = ClusterAPI(
       cluster: try K3sCluster(
@@ -241,7 +241,7 @@ struct RecordingTests {
       api: api,
       manifest: ManifestObject(
         apiVersion: "apps/v1", kind: "Deployment", namespace: "default", name: "podinfo",
-        body: Mapping(), location: cluster.here))
+        body: Mapping(), location: cluster.placeholderLocation))
     return ApplyFailure(object: object, live: nil, message: recording.text, server: "master-1")
       .conflicts.map {
         "\($0.manager) manages \($0.fields.joined(separator: ", "))"
@@ -276,7 +276,7 @@ struct RecordingTests {
     let k3s = try K3sCluster(
       try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
     let server = K3sNode(
-      cluster: k3s, member: k3s.servers[0], role: .server, location: cluster.here)
+      cluster: k3s, member: k3s.servers[0], role: .server, location: cluster.placeholderLocation)
     #expect(try host.run(.wait(HealthGate(node: server).etcdIsHealthy)).status == 0)
   }
 

@@ -8,7 +8,7 @@ import Testing
 @Suite("mirrors with a private CA", .timeLimit(.minutes(3)))
 struct CAFileTests {
   /// Serves the current directory over HTTPS, and redirects `/plain/…` to HTTP.
-  private static let server = """
+  private static let serverScript = """
     import http.server, ssl
     class Handler(http.server.SimpleHTTPRequestHandler):
         def do_GET(self):
@@ -48,7 +48,7 @@ struct CAFileTests {
   {
     let (process, output) = (Process(), Pipe())
     process.executableURL = URL(fileURLWithPath: "/usr/bin/python3")
-    process.arguments = ["-c", Self.server]
+    process.arguments = ["-c", Self.serverScript]
     process.currentDirectoryURL = URL(fileURLWithPath: scratch.path)
     process.standardOutput = output
     process.standardError = FileHandle.nullDevice
@@ -63,26 +63,28 @@ struct CAFileTests {
 
   @Test(
     "trusts a mirror whose CA is in the CA file", arguments: ["SSL_CERT_FILE", "CURL_CA_BUNDLE"])
-  func trusted(variable: String) async throws {
+  func trustedMirror(variable: String) async throws {
     let path = try await download([variable: scratch.file("ca.pem")], from: "/moved")
     #expect(try String(contentsOfFile: path, encoding: .utf8) == binary)
   }
 
   @Test("rejects an untrusted mirror and suggests SSL_CERT_FILE")
-  func untrusted() async throws {
-    let problem = try await refusal { try await download([:]) }
+  func untrustedMirror() async throws {
+    let problem = try await requireDownloadError { try await download([:]) }
     #expect(problem.remedy?.hasPrefix("set SSL_CERT_FILE") == true, "\(problem)")
   }
 
   @Test("names the environment variable when the CA file is missing")
-  func missing() async throws {
-    let problem = try await refusal { try await download(["SSL_CERT_FILE": scratch.file("no")]) }
+  func missingCAFile() async throws {
+    let problem = try await requireDownloadError {
+      try await download(["SSL_CERT_FILE": scratch.file("no")])
+    }
     #expect(problem.remedy == "set SSL_CERT_FILE to a readable PEM file, or unset it")
   }
 
   @Test("a redirect to HTTP is refused")
-  func downgrade() async throws {
-    let problem = try await refusal {
+  func redirectToHTTP() async throws {
+    let problem = try await requireDownloadError {
       try await download(["SSL_CERT_FILE": scratch.file("ca.pem")], from: "/plain")
     }
     #expect(problem.reason?.contains("unencrypted URL") == true, "\(problem)")

@@ -4,15 +4,15 @@ import Testing
 @testable import HelixArtifacts
 
 private let sum = String(repeating: "0123456789abcdef", count: 4)
-private let other = String(repeating: "f", count: 64)
+private let otherChecksum = String(repeating: "f", count: 64)
 
 @Suite("checksum lists")
 struct ChecksumListTests {
   @Test("parses the checksum of each listed file")
-  func reads() throws {
-    let list = try ChecksumList("\(sum)  k3s\n\(other) *k3s-airgap-images-amd64.tar.gz\n")
+  func parsesChecksums() throws {
+    let list = try ChecksumList("\(sum)  k3s\n\(otherChecksum) *k3s-airgap-images-amd64.tar.gz\n")
     #expect(list["k3s"] == sum)
-    #expect(list["k3s-airgap-images-amd64.tar.gz"] == other)
+    #expect(list["k3s-airgap-images-amd64.tar.gz"] == otherChecksum)
     #expect(list["k3"] == nil)
     #expect(list.files == ["k3s", "k3s-airgap-images-amd64.tar.gz"])
   }
@@ -24,10 +24,10 @@ struct ChecksumListTests {
       ("\(sum)  k3s\n\n", 2), ("\(sum)  k3s\n\(sum.dropLast())  a\n", 2),
       ("\(sum.uppercased())  k3s\n", 1), ("\(sum)0  k3s\n", 1), ("\(sum)  \n", 1),
       ("\(sum)  ../k3s\n", 1), ("\(sum)  a b\n", 1), ("\\\(sum)  k3s\n", 1),
-      ("\(sum)  k3s\r\n", 1), ("\(sum)  k3s\n\(other)  k3s\n", 2),
+      ("\(sum)  k3s\r\n", 1), ("\(sum)  k3s\n\(otherChecksum)  k3s\n", 2),
     ])
-  func malformed(text: String, line: Int) {
-    #expect(throws: ChecksumList.Malformed(line: line)) { try ChecksumList(text) }
+  func malformedLine(text: String, line: Int) {
+    #expect(throws: ChecksumList.ParseError(line: line)) { try ChecksumList(text) }
   }
 
   @Test("a duplicate line with the same checksum is accepted")
@@ -47,7 +47,7 @@ struct K3sReferenceTests {
       ("armv7l", "k3s-armhf", "sha256sum-arm.txt"),
       ("armv8l", "k3s-armhf", "sha256sum-arm.txt"),
     ])
-  func known(machine: String, file: String, checksums: String) {
+  func supportedArchitecture(machine: String, file: String, checksums: String) {
     #expect(
       ArtifactReference.k3s(version, machine: machine)
         == ArtifactReference(release: "v1.29.1+k3s2", file: file, checksums: checksums))
@@ -56,7 +56,7 @@ struct K3sReferenceTests {
   @Test(
     "returns no binary for an unsupported architecture",
     arguments: ["", "riscv64", "i686", "ppc64le", "armv6l", "s390x"])
-  func unknown(machine: String) {
+  func unsupportedArchitecture(machine: String) {
     #expect(ArtifactReference.k3s(version, machine: machine) == nil)
   }
 

@@ -25,11 +25,11 @@ struct FolderOriginTests {
   }
 
   @Test("a missing file is reported with its path")
-  func missing() async throws {
-    let noList = try await refusal { try await store.file(of: k3s) }
+  func missingFile() async throws {
+    let noList = try await requireDownloadError { try await store.file(of: k3s) }
     #expect(noList.summary.hasSuffix("airgap/v1.29.1+k3s2/sha256sum-amd64.txt does not exist"))
     try scratch.write(list(), to: "airgap/v1.29.1+k3s2/sha256sum-amd64.txt")
-    let noFile = try await refusal { try await store.file(of: k3s) }
+    let noFile = try await requireDownloadError { try await store.file(of: k3s) }
     #expect(noFile.summary.hasSuffix("airgap/v1.29.1+k3s2/k3s does not exist"))
   }
 
@@ -37,7 +37,7 @@ struct FolderOriginTests {
   func checksumMismatch() async throws {
     let file = try scratch.write("evil", to: "airgap/v1.29.1+k3s2/k3s")
     try scratch.write(list(), to: "airgap/v1.29.1+k3s2/sha256sum-amd64.txt")
-    let problem = try await refusal { try await store.file(of: k3s) }
+    let problem = try await requireDownloadError { try await store.file(of: k3s) }
     #expect(problem.reason == "expected sha256 \(sha256(binary)), got \(sha256("evil"))")
     #expect(FileManager.default.fileExists(atPath: file))
   }
@@ -52,7 +52,7 @@ struct DefaultCacheTests {
       (["HOME": "/h"], "/h/.cache"), (["XDG_CACHE_HOME": "", "HOME": "/h"], "/h/.cache"),
       (["XDG_CACHE_HOME": "relative", "HOME": "/h"], "/h/.cache"),
     ])
-  func folder(environment: [String: String], base: String) {
+  func defaultCacheLocation(environment: [String: String], base: String) {
     #expect(
       ReleaseArtifactStore.defaultCache(environment: environment)
         == "\(base)/helix-infra/artifacts")

@@ -12,7 +12,7 @@ import Testing
 @Suite("mirrors")
 struct MirrorTests {
   @Test("encodes + in a version as %2B and ignores trailing slashes")
-  func address() throws {
+  func releaseFileURL() throws {
     for base in ["https://mirror.example/k3s", "https://mirror.example/k3s//"] {
       let file = try ReleaseMirror(base).address(of: "k3s-arm64", in: "v1.29.1+k3s2")
       #expect(
@@ -21,13 +21,15 @@ struct MirrorTests {
   }
 
   @Test("keeps credentials in the request URL and omits them from errors")
-  func password() throws {
+  func credentialsInURL() throws {
     let file = try ReleaseMirror("https://me:canary@mirror.example/k3s").address(
       of: "k3s", in: "v1")
     #expect(file.url.absoluteString == "https://me:canary@mirror.example/k3s/v1/k3s")
     #expect(file.shown == "https://mirror.example/k3s/v1/k3s")
-    for failure in [TransferFailure.status(401), .status(404), .broken(URLError(.timedOut))] {
-      let problem = Problem.transfer(failure, of: "k3s", from: file, into: "/cache/x")
+    for failure in [
+      TransferFailure.status(401), .status(404), .connectionFailed(URLError(.timedOut)),
+    ] {
+      let problem = Problem.transferFailed(failure, of: "k3s", from: file, into: "/cache/x")
       #expect(!"\(problem)".contains("canary"))
     }
   }
@@ -39,7 +41,7 @@ struct MirrorTests {
       "https://m.example/?a=b", "https://m.example/#a", "ftp://me:canary@m.example",
       "https://me:canary@/x",
     ])
-  func refused(text: String) throws {
+  func invalidMirrorURL(text: String) throws {
     let problem = try #require(throws: Diagnostic.self) { try ReleaseMirror(text) }
     #expect(problem.summary.hasPrefix("invalid mirror URL "))
     #expect(!"\(problem)".contains("canary"))
@@ -50,15 +52,15 @@ struct MirrorTests {
     arguments: [
       (TransferFailure.status(404), "returned HTTP 404"), (.status(403), "authentication"),
       (.status(503), "could not serve"), (.status(302), "unencrypted URL"),
-      (.broken(URLError(.cannotFindHost)), "cannot be resolved"),
-      (.broken(URLError(.cannotConnectToHost)), "the connection failed"),
-      (.broken(URLError(.timedOut)), "stopped responding"),
-      (.broken(URLError(.networkConnectionLost)), "was lost"),
-      (.broken(URLError(.serverCertificateUntrusted)), "does not trust"),
+      (.connectionFailed(URLError(.cannotFindHost)), "cannot be resolved"),
+      (.connectionFailed(URLError(.cannotConnectToHost)), "the connection failed"),
+      (.connectionFailed(URLError(.timedOut)), "stopped responding"),
+      (.connectionFailed(URLError(.networkConnectionLost)), "was lost"),
+      (.connectionFailed(URLError(.serverCertificateUntrusted)), "does not trust"),
     ])
-  func reasons(failure: TransferFailure, words: String) throws {
+  func failureMessages(failure: TransferFailure, words: String) throws {
     let file = try ReleaseMirror("https://mirror.example/k3s").address(of: "k3s", in: "v1")
-    let problem = Problem.transfer(failure, of: "k3s", from: file, into: "/cache/x")
+    let problem = Problem.transferFailed(failure, of: "k3s", from: file, into: "/cache/x")
     #expect(problem.summary.contains("https://mirror.example/k3s/v1/k3s"))
     #expect(problem.reason?.contains(words) == true)
     #expect(problem.remedy?.contains("artifacts: { folder: DIR }") == true)
@@ -68,7 +70,7 @@ struct MirrorTests {
 @Suite("transfers")
 struct TransferTests {
   @Test("throws CancellationError if cancelled before the transfer starts")
-  func cancelledBefore() async throws {
+  func cancelledBeforeTransfer() async throws {
     let scratch = try ScratchFolder()
     let server = try ScratchServer { _ in Reply(delay: 20) }
     let url = try #require(URL(string: server.address))
@@ -83,7 +85,7 @@ struct TransferTests {
   }
 
   @Test("throws CancellationError if cancelled during the transfer")
-  func cancelledAnyTime() async throws {
+  func cancelledDuringTransfer() async throws {
     let scratch = try ScratchFolder()
     let server = try ScratchServer { _ in Reply(body: [1, 2, 3], delay: 20) }
     let url = try #require(URL(string: server.address))

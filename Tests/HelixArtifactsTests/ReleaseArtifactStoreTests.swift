@@ -35,7 +35,7 @@ struct ReleaseArtifactStoreTests {
   }
 
   @Test("concurrent requests for one file download it once")
-  func oneRequest() async throws {
+  func concurrentCallersShareDownload() async throws {
     let server = try ScratchServer { request in
       var reply = Reply.file(request.path == listPath ? list() : binary, for: request)
       reply.delay = 0.2
@@ -51,7 +51,7 @@ struct ReleaseArtifactStoreTests {
   }
 
   @Test("downloads a file only once when two runs share a cache")
-  func oneRequestOfTwoRuns() async throws {
+  func concurrentRunsShareDownload() async throws {
     let server = try ScratchServer { request in
       var reply = Reply.file(request.path == listPath ? list() : binary, for: request)
       reply.delay = 0.3
@@ -65,7 +65,7 @@ struct ReleaseArtifactStoreTests {
   }
 
   @Test("downloads from Python's http.server")
-  func independentServer() async throws {
+  func downloadsFromPythonServer() async throws {
     try #require(FileManager.default.isExecutableFile(atPath: "/usr/bin/python3"))
     try scratch.write(binary, to: "mirror/v1.29.1+k3s2/k3s")
     try scratch.write(list(), to: "mirror/v1.29.1+k3s2/sha256sum-amd64.txt")
@@ -79,11 +79,11 @@ struct ReleaseArtifactStoreTests {
   // MARK: - Interrupted transfers
 
   @Test("a download resumes after the connection is lost")
-  func resumed() async throws {
+  func resumesAfterDisconnect() async throws {
     let server = try ScratchServer { request in
       if request.path == listPath { return .file(list(), for: request) }
       var reply = Reply.file(binary, for: request)
-      if request.start == 0 { reply.sent = 100_000 }
+      if request.start == 0 { reply.bodyByteLimit = 100_000 }
       return reply
     }
     let path = try await store(server).file(of: k3s)
@@ -92,15 +92,15 @@ struct ReleaseArtifactStoreTests {
   }
 
   @Test("a stalled download times out, and the next run resumes it")
-  func resumedLater() async throws {
+  func resumesInNextRun() async throws {
     let isHealthy = Atomic(false)
     let server = try ScratchServer { request in
       if request.path == listPath { return .file(list(), for: request) }
       var reply = Reply.file(binary, for: request)
-      if !isHealthy.load(ordering: .relaxed) { reply.sent = request.start == 0 ? 1000 : 0 }
+      if !isHealthy.load(ordering: .relaxed) { reply.bodyByteLimit = request.start == 0 ? 1000 : 0 }
       return reply
     }
-    let problem = try await refusal { try await store(server).file(of: k3s) }
+    let problem = try await requireDownloadError { try await store(server).file(of: k3s) }
     #expect(problem.remedy?.contains("resume the download") == true)
     isHealthy.store(true, ordering: .relaxed)
     let path = try await store(server).file(of: k3s)
@@ -109,7 +109,7 @@ struct ReleaseArtifactStoreTests {
   }
 
   @Test("restarts the download if the server does not support ranges", arguments: [200, 416])
-  func noRanges(status: Int) async throws {
+  func serverWithoutRangeSupport(status: Int) async throws {
     let server = try ScratchServer { request in
       if request.path == listPath { return .file(list(), for: request) }
       if status == 416, request.start != 0 { return Reply(status: "416 Range Not Satisfiable") }
@@ -149,7 +149,7 @@ struct ReleaseArtifactStoreTests {
   }
 
   @Test("completes a download when the server does not report the file size")
-  func noTotal() async throws {
+  func unknownFileSize() async throws {
     let server = try ScratchServer { request in
       var reply = Reply.file(request.path == listPath ? list() : binary, for: request)
       reply.headers = reply.headers.map { $0.replacing(/\/[0-9]+$/, with: "/*") }
@@ -160,11 +160,11 @@ struct ReleaseArtifactStoreTests {
   }
 
   @Test("a slow server does not time out while it sends data")
-  func slow() async throws {
+  func slowServer() async throws {
     let text = String(repeating: "slow", count: 20)
     let server = try ScratchServer { request in
       var reply = Reply.file(request.path == listPath ? list(text) : text, for: request)
-      if request.path == filePath { reply.drip = (size: 10, pause: 0.3) }
+      if request.path == filePath { reply.throttle = (size: 10, pause: 0.3) }
       return reply
     }
     let path = try await store(server, idleTimeout: 1).file(of: k3s)
@@ -178,7 +178,9 @@ struct ReleaseArtifactStoreTests {
       reply.delay = 4
       return reply
     }
-    let problem = try await refusal { try await store(server, idleTimeout: 1).checksum(of: k3s) }
+    let problem = try await requireDownloadError {
+      try await store(server, idleTimeout: 1).checksum(of: k3s)
+    }
     #expect(problem.reason == "the server stopped responding")
   }
 
@@ -187,17 +189,17 @@ struct ReleaseArtifactStoreTests {
     let server = try ScratchServer { _ in Reply() }
     server.stop()
     try await Task.sleep(for: .milliseconds(100))
-    let problem = try await refusal { try await store(server).checksum(of: k3s) }
+    let problem = try await requireDownloadError { try await store(server).checksum(of: k3s) }
     #expect(problem.summary == "cannot download \(server.address)\(listPath)")
     #expect(problem.reason == "the connection failed")
     #expect(problem.remedy?.contains("artifacts: { folder: DIR }") == true)
   }
 
   @Test("a cancelled caller returns at once, and the partial download is kept")
-  func cancelled() async throws {
+  func cancelledDownload() async throws {
     let server = try ScratchServer { request in
       var reply = Reply.file(request.path == listPath ? list() : binary, for: request)
-      if request.path == filePath { reply.drip = (size: 1000, pause: 0.2) }
+      if request.path == filePath { reply.throttle = (size: 1000, pause: 0.2) }
       return reply
     }
     let store = try store(server)
@@ -228,9 +230,9 @@ struct ReleaseArtifactStoreTests {
   // MARK: - Invalid responses
 
   @Test("reports a checksum mismatch and does not cache the file")
-  func corrupted() async throws {
+  func corruptedDownload() async throws {
     let server = try ScratchServer { .file($0.path == listPath ? list() : "evil", for: $0) }
-    let problem = try await refusal { try await store(server).file(of: k3s) }
+    let problem = try await requireDownloadError { try await store(server).file(of: k3s) }
     #expect(
       problem.summary == "checksum mismatch for k3s of release v1.29.1+k3s2")
     let reason = try #require(problem.reason)
@@ -251,13 +253,13 @@ struct ReleaseArtifactStoreTests {
   }
 
   @Test("reports a missing file with its URL and does not cache the error page")
-  func missing() async throws {
+  func missingFile() async throws {
     let server = try ScratchServer { request in
       request.path == listPath
         ? .file(list(), for: request)
         : Reply(status: "404 Not Found", body: Array("no such thing".utf8))
     }
-    let problem = try await refusal { try await store(server).file(of: k3s) }
+    let problem = try await requireDownloadError { try await store(server).file(of: k3s) }
     #expect(problem.summary == "\(server.address)\(filePath) does not exist")
     #expect(!scratch.files(below: "cache/sha256").contains(sha256(binary)))
   }
@@ -265,7 +267,7 @@ struct ReleaseArtifactStoreTests {
   @Test("rejects an HTML page served as a checksum list and does not cache it")
   func htmlInsteadOfList() async throws {
     let server = try ScratchServer { .file("<html>\n", for: $0) }
-    let problem = try await refusal { try await store(server).checksum(of: k3s) }
+    let problem = try await requireDownloadError { try await store(server).checksum(of: k3s) }
     #expect(problem.summary == "\(server.address)\(listPath) is not a valid checksum list")
     #expect(scratch.files(below: "cache").isEmpty)
   }
@@ -275,17 +277,17 @@ struct ReleaseArtifactStoreTests {
     let server = try ScratchServer {
       .file(String(repeating: "x", count: 2 << 20), for: $0)
     }
-    let problem = try await refusal { try await store(server).checksum(of: k3s) }
+    let problem = try await requireDownloadError { try await store(server).checksum(of: k3s) }
     #expect(problem.summary.contains("is larger than 1048576 bytes"))
     #expect(scratch.files(below: "cache").isEmpty)
   }
 
   @Test("suggests the closest name for a file that is not in the checksum list")
-  func notListed() async throws {
+  func unlistedFile() async throws {
     let server = try ScratchServer { .file("\(sha256("x"))  k3s-arm64\n", for: $0) }
     let reference = ArtifactReference(
       release: k3s.release, file: "k3s-arm46", checksums: k3s.checksums)
-    let problem = try await refusal { try await store(server).checksum(of: reference) }
+    let problem = try await requireDownloadError { try await store(server).checksum(of: reference) }
     #expect(problem.summary == "release v1.29.1+k3s2 has no file \"k3s-arm46\"")
     #expect(problem.remedy == "did you mean \"k3s-arm64\"?")
   }
@@ -313,14 +315,14 @@ struct ReleaseArtifactStoreTests {
   }
 
   @Test("rejects names that could point outside the cache", arguments: ["../x", "a/b", "", ".x"])
-  func names(name: String) async throws {
+  func unsafeNames(name: String) async throws {
     let server = try ScratchServer { .file(list(), for: $0) }
     for reference in [
       ArtifactReference(release: name, file: "k3s", checksums: "l"),
       ArtifactReference(release: "v1", file: name, checksums: "l"),
       ArtifactReference(release: "v1", file: "k3s", checksums: name),
     ] {
-      _ = try await refusal { try await store(server).checksum(of: reference) }
+      _ = try await requireDownloadError { try await store(server).checksum(of: reference) }
     }
     #expect(server.requests.isEmpty)
   }

@@ -22,7 +22,7 @@ func sha256(_ text: String) -> String {
 func list(_ text: String = binary) -> String { "\(sha256(text))  k3s\n" }
 
 /// Requires `work` to throw a diagnostic, and returns that diagnostic.
-func refusal(
+func requireDownloadError(
   _ work: () async throws -> String,
   sourceLocation: Testing.SourceLocation = #_sourceLocation
 ) async throws -> Diagnostic {

@@ -27,9 +27,9 @@ struct Reply: Sendable {
   var headers: [String] = []
   var body: [UInt8] = []
   /// The number of body bytes to send before closing the connection, or nil to send the whole body.
-  var sent: Int?
+  var bodyByteLimit: Int?
   /// The chunk size and the pause between chunks, for a slow response.
-  var drip: (size: Int, pause: TimeInterval)?
+  var throttle: (size: Int, pause: TimeInterval)?
   /// The delay before the response starts.
   var delay: TimeInterval = 0
 
@@ -49,12 +49,12 @@ struct Reply: Sendable {
 final class ScratchServer: Sendable {
   let port: UInt16
   private let socket: Int32
-  private let seen = Mutex<[Request]>([])
+  private let receivedRequests = Mutex<[Request]>([])
   private let answer: @Sendable (Request) -> Reply
 
   var address: String { "http://127.0.0.1:\(port)" }
   /// All requests so far.
-  var requests: [Request] { seen.withLock { $0 } }
+  var requests: [Request] { receivedRequests.withLock { $0 } }
 
   init(_ answer: @escaping @Sendable (Request) -> Reply) throws {
     self.answer = answer
@@ -95,19 +95,19 @@ final class ScratchServer: Sendable {
   private func serve(_ connection: Int32) {
     defer { close(connection) }
     guard let request = read(from: connection) else { return }
-    seen.withLock { $0.append(request) }
+    receivedRequests.withLock { $0.append(request) }
     let reply = answer(request)
     Thread.sleep(forTimeInterval: reply.delay)
     let head =
       (["HTTP/1.1 \(reply.status)", "Content-Length: \(reply.body.count)", "Connection: close"]
       + reply.headers).map { $0 + "\r\n" }.joined() + "\r\n"
     guard send(Array(head.utf8)[...], to: connection) else { return }
-    var rest = reply.body[..<(reply.sent ?? reply.body.count)]
+    var rest = reply.body[..<(reply.bodyByteLimit ?? reply.body.count)]
     while !rest.isEmpty {
-      let piece = rest.prefix(reply.drip?.size ?? rest.count)
+      let piece = rest.prefix(reply.throttle?.size ?? rest.count)
       guard send(piece, to: connection) else { return }
       rest = rest.dropFirst(piece.count)
-      if let drip = reply.drip { Thread.sleep(forTimeInterval: drip.pause) }
+      if let drip = reply.throttle { Thread.sleep(forTimeInterval: drip.pause) }
     }
   }
 

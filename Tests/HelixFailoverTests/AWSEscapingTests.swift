@@ -81,10 +81,10 @@ struct AWSEscapingTests {
   @Test(
     "counts a named machine as stopped unless it is running",
     arguments: ["stopping", "stopped", "pending"])
-  func notRunning(state: String) throws {
+  func countsStoppedMachines(state: String) throws {
     let found = try machines(tags: #"{"Key": "helix-node", "Value": "s-1"}"#, state: state)
-    #expect(found.all.map(\.id) == ["i-0b"] && found.stopped == 1)
-    #expect(found.sizes == [.server: 1, .agent: 1])
+    #expect(found.all.map(\.id) == ["i-0b"] && found.stoppedCount == 1)
+    #expect(found.countsByRole == [.server: 1, .agent: 1])
   }
 
   @Test("treats an empty host key tag as missing, and keeps the node name when retagging")
@@ -122,7 +122,7 @@ struct AWSEscapingTests {
   }
 
   @Test("reports a CLI error with quotes and control characters as one message")
-  func failures() throws {
+  func escapesCLIErrors() throws {
     let fact = AWSAccount.fact(region: "eu-central-1")
     let answer = try run(
       fact.request.command,
@@ -134,7 +134,7 @@ struct AWSEscapingTests {
   // MARK: - Requests
 
   @Test("passes names and DNS records with special characters to the CLI unchanged")
-  func requests() throws {
+  func escapesRequestArguments() throws {
     // NUL is not tested: AWS names and shell arguments cannot contain it.
     for text in awkwardTexts(tries(60), seed: 8) where !text.isEmpty {
       var machines = TargetMachines(
@@ -147,7 +147,8 @@ struct AWSEscapingTests {
       let naming = try #require(script)
       let calls = [
         (
-          DNSRecord(zone: text, name: text, addresses: [text], region: text, location: nil).change,
+          DNSRecord(zone: text, name: text, addresses: [text], region: text, location: nil)
+            .updateScript,
           [text, text, text]
         ), (naming, [text, text, "\(text)-server-1"]),
       ]
@@ -178,7 +179,7 @@ struct AWSEscapingTests {
   }
 
   @Test("preserves special characters in a template's instance type, image and SSH key")
-  func templates() throws {
+  func escapesTemplateValues() throws {
     let texts = awkwardTexts(tries(200), seed: 9)
     var written: [String] = []
     for text in texts {

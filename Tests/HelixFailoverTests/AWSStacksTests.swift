@@ -21,7 +21,7 @@ struct AWSStacksTests {
       """, "inventory/cluster.yaml")
     try write(
       "- { hosts: localhost, roles: [helix.infra.aws_failover] }", "playbooks/site.yaml")
-    try declare(Self.pilotLight)
+    try writeTargets(Self.pilotLight)
   }
 
   private func write(_ text: String, _ path: String) throws {
@@ -34,7 +34,7 @@ struct AWSStacksTests {
   private static let pilotLight =
     "  pilot-light: { platform: ec2, agents: 2, snapshot-bucket: example-etcd }"
 
-  private func declare(_ targets: String) throws {
+  private func writeTargets(_ targets: String) throws {
     try write(
       """
       account: "123456789012"
@@ -87,7 +87,7 @@ struct AWSStacksTests {
     try #require(subnet.count == 2)
     let target = Self.pilotLight.replacingOccurrences(
       of: " }", with: ", network: { vpc: \(subnet[0]), subnets: [\(subnet[1])] } }")
-    try declare(target)
+    try writeTargets(target)
 
     let running = try RunningProcess(
       helixInfra, ["apply", "--auto-approve"], in: folder, environment: environment)
@@ -112,13 +112,13 @@ struct AWSStacksTests {
     #expect(try stacks() == ["helix-home-buckets", "helix-home-pilot-light"])
     #expect(try helix("plan", with: moto).output == "No changes. 1 host matches.\n")
 
-    try declare(target.replacingOccurrences(of: "agents: 2", with: "agents: 3"))
+    try writeTargets(target.replacingOccurrences(of: "agents: 2", with: "agents: 3"))
     let changed = try helix("plan", with: moto)
     #expect(changed.output.contains("template has changed"), "\(changed.all)")
     #expect(try helix("apply", "--auto-approve", with: moto).status == 0)
     #expect(try helix("plan", with: moto).output == "No changes. 1 host matches.\n")
 
-    try declare("")
+    try writeTargets("")
     let emptied = try helix("apply", "--auto-approve", with: moto)
     #expect(emptied.status == 0, "\(emptied.all)")
     #expect(try stacks() == ["helix-home-buckets"])
@@ -171,7 +171,7 @@ struct AWSStacksTests {
     """
 
   @Test("shows the replacements in a change set, and deletes the change set")
-  func replaced() throws {
+  func showsReplacements() throws {
     let result = try plan(
       """
       \(Self.commonResponses)
@@ -194,7 +194,7 @@ struct AWSStacksTests {
   }
 
   @Test("refuses to update a stack during another update or after a failed rollback")
-  func busy() throws {
+  func refusesUnavailableStack() throws {
     for status in ["UPDATE_IN_PROGRESS", "UPDATE_ROLLBACK_FAILED"] {
       let result = try plan("\(Self.commonResponses)\n*describe-stacks*) echo '\"\(status)\"' ;;")
       #expect(
@@ -205,7 +205,7 @@ struct AWSStacksTests {
 
   @Test("refuses to delete the stack of a removed target that has running instances or tasks")
   func removedTargetInUse() throws {
-    try declare("")
+    try writeTargets("")
     let groups = """
       [{"name": "eks-Nodes-1", "size": 2, "tags": [{"Key": "eks:cluster-name", "Value": "helix-home-old"}]}]
       """
@@ -233,8 +233,8 @@ struct AWSStacksTests {
       ("describe-clusters", "AccessDeniedException", false),
       ("list-clusters", "AccessDeniedException", true),
     ])
-  func uncountedTasks(call: String, code: String, isDeleted: Bool) throws {
-    try declare("")
+  func keepsStackOnECSErrors(call: String, code: String, isDeleted: Bool) throws {
+    try writeTargets("")
     let result = try plan(
       """
       *get-caller-identity*) echo '"123456789012"' ;;
@@ -280,7 +280,7 @@ struct AWSStacksTests {
   @Test(
     "templates pass cfn-lint",
     .enabled(if: oracles != nil, "cfn-lint is not in $HELIX_ORACLES"))
-  func linted() throws {
+  func templatesPassLint() throws {
     let targets = [
       Self.pilotLight,
       "  pilot-light: { platform: ec2, snapshot-bucket: a-bucket, instance-type: t4g.small,"
@@ -293,7 +293,7 @@ struct AWSStacksTests {
         + " environment: { A: \"it's\" }, secrets: { B: \"arn:aws:ssm:eu-central-1:123456789012:parameter/b\" } } } }",
     ]
     let files = try targets.enumerated().map { number, target in
-      try declare(target)
+      try writeTargets(target)
       let template = try helix("failover", "template", "pilot-light")
       try #require(template.status == 0, "\(template.all)")
       try write(template.output, "template-\(number).yaml")

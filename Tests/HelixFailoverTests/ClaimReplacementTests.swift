@@ -13,8 +13,8 @@ struct ClaimReplacementTests {
 
   init() throws {
     cluster = try VolumeCluster()
-    restore.excluded = ["\(cluster.namespace)/cache"]
-    restore.paused = ["\(cluster.namespace)/operator"]
+    restore.excludedClaims = ["\(cluster.namespace)/cache"]
+    restore.pausedWorkloads = ["\(cluster.namespace)/operator"]
   }
 
   private static func pod(_ claim: String?, image: String = "app", policy: String = "Always")
@@ -74,7 +74,7 @@ struct ClaimReplacementTests {
     try cluster.api.kubectl("create cronjob backup --image restic --schedule '0 0 29 2 *'")
     let before = try workloads()
 
-    try cluster.run(WorkloadPause(objects: cluster.objects()).first(for: restore))
+    try cluster.run(WorkloadPause(objects: cluster.objects()).initialPause(for: restore))
     #expect(
       try workloads() == [
         "cache=2", "flux=0", "media=2", "operator=0", "shop=0", "stopped=0", "db=0Retain",
@@ -82,7 +82,7 @@ struct ClaimReplacementTests {
       ])
     // A second pause preserves the original replica count.
     try cluster.api.kubectl("scale deployment shop --replicas 5")
-    try cluster.run(WorkloadPause(objects: cluster.objects()).first(for: restore))
+    try cluster.run(WorkloadPause(objects: cluster.objects()).initialPause(for: restore))
     #expect(try workloads().contains("shop=0"))
 
     try cluster.run(WorkloadPause(objects: cluster.objects()).resume(.all))
@@ -131,7 +131,7 @@ struct ClaimReplacementTests {
     #expect(
       replaced.map(\.claim.name) == ["logs", "uploads"] && !replaced.contains(where: \.isBound))
 
-    #expect(try cluster.objects().interference(with: restore) == nil)
+    #expect(try cluster.objects().unexpectedMountError(with: restore) == nil)
     let owner = try cluster.get("serviceaccount app", "{.metadata.uid}")
     try cluster.create(
       """
@@ -140,7 +140,7 @@ struct ClaimReplacementTests {
         spec: { serviceAccountName: app, containers: [{ name: app, image: app }],
           volumes: [{ name: a, persistentVolumeClaim: { claimName: logs } }] } }
       """)
-    let interference = try cluster.objects().interference(with: restore)
+    let interference = try cluster.objects().unexpectedMountError(with: restore)
     #expect(interference?.summary.hasPrefix("a pod of ServiceAccount app has mounted") == true)
 
     try cluster.run(WorkloadPause(objects: cluster.objects()).resume(.all))

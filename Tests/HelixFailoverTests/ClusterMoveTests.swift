@@ -27,7 +27,7 @@ struct ClusterMoveTests {
       "a", home, "b", home,
     ] {
       let hasMoved = (try? await simulation.move(to: destination)) != nil
-      let (serving, run) = (await simulation.serving, await simulation.record?.run)
+      let (serving, run) = (await simulation.servingSites, await simulation.record?.run)
       guard hasMoved, serving == [destination], run == nil else {
         Issue.record("\(await simulation.trace.joined(separator: "\n"))")
         return
@@ -39,7 +39,7 @@ struct ClusterMoveTests {
 
   @Test(
     "lets only one of two concurrent runs lock the cluster record", arguments: [true, false])
-  func oneWriter(enforcesConditions: Bool) async throws {
+  func onlyOneRunAcquiresLock(enforcesConditions: Bool) async throws {
     let simulation = MoveSimulation(seed: 1, enforcesConditions: enforcesConditions)
     await simulation.disableFaults()
     let seen = StoredRecord(ClusterRecord(cluster: "home"), version: nil)
@@ -64,7 +64,7 @@ struct ClusterMoveTests {
     let simulation = MoveSimulation(seed: 1)
     await simulation.disableFaults(failing: step)
     await #expect(throws: MoveSimulation.Refusal.self) { try await simulation.move(to: "a") }
-    #expect(await simulation.serving == [SiteName.home])
+    #expect(await simulation.servingSites == [SiteName.home])
     #expect(await simulation.record?.stage == .serving)
   }
 
@@ -99,7 +99,7 @@ struct ClusterMoveTests {
         == simulation.backups.last { $0.name.hasPrefix("f") }?.name)
     try await simulation.move(to: "a")
     #expect(await simulation.trace.count { $0.contains("replace claims at a") } == 1)
-    #expect(await simulation.serving == ["a"])
+    #expect(await simulation.servingSites == ["a"])
     #expect(await simulation.problems == [])
   }
 
@@ -142,7 +142,7 @@ struct ClusterMoveTests {
   }
 
   @Test("trusts a record only if its generation is current and it accounts for all machines")
-  func evidence() {
+  func verifiesRecordAgainstEvidence() {
     var record = ClusterRecord(cluster: "c")
     record.number = 5
     func fault(_ stored: ClusterRecord?, seen: Int?, machines: [SiteName] = []) -> RecordFault? {
@@ -163,7 +163,7 @@ struct ClusterMoveTests {
   }
 
   @Test("a run that has lost the lock cannot start a step or change the record")
-  func takenOver() async throws {
+  func stopsAfterLockTakeover() async throws {
     let simulation = MoveSimulation(seed: 1)
     await simulation.disableFaults()
     let clock = InstantClock()

@@ -81,7 +81,7 @@ struct DeniedRequestTests: AWSShell {
   }
 
   @Test("lists machines when console access is denied, but refuses to wait for host keys")
-  func console() throws {
+  func deniedConsoleAccess() throws {
     try deny("get-console-output", "GetConsoleOutput", code: "UnauthorizedOperation")
     let fact = target.machinesFact
     let machines = try fact.parse(try answer(fact.request))
@@ -101,7 +101,7 @@ struct DeniedRequestTests: AWSShell {
     #expect(try cause(of: wait) == nil)
     for command in ["get-console-output", "describe-instances"] {
       try deny(command, "Any", code: "UnauthorizedOperation")
-      #expect(try shell(TargetMachines.haveKeys(target.template)).status != 0)
+      #expect(try shell(TargetMachines.hostKeyCheckScript(target.template)).status != 0)
       #expect(try cause(of: wait)?.isFatal == true)
     }
   }
@@ -117,12 +117,12 @@ struct DeniedRequestTests: AWSShell {
   }
 
   @Test("suggests the policy command only when access is denied")
-  func step() throws {
+  func suggestsPolicyOnDeniedStep() throws {
     let record = DNSRecord(
       zone: "Z1", name: "example.org", addresses: ["192.0.2.1"], region: Self.region, location: nil)
     for code in ["AccessDenied", "Throttling"] {
       try deny("change-resource-record-sets", "ChangeResourceRecordSets", code: code)
-      let result = try shell(record.change)
+      let result = try shell(record.updateScript)
       #expect(result.status == 254 && result.errors.contains(code), "\(result.all)")
       #expect(
         result.errors.contains(Self.policyCommand) == (code == "AccessDenied"), "\(result.all)")
@@ -130,7 +130,7 @@ struct DeniedRequestTests: AWSShell {
   }
 
   @Test("suggests the policy command if CloudFormation lacks permission to create a resource")
-  func stack() throws {
+  func suggestsPolicyOnDeniedDeployment() throws {
     try deny("--no-fail-on-empty-changeset", "Deploy", code: "Failed")
     let stack = CloudStack(
       template: target.template.template, machines: nil, region: Self.region, account: nil,

@@ -8,7 +8,7 @@ import Testing
 struct EKSManifestsTests {
   @Test(
     "decrypts the manifests in a directory without leaking secrets in errors", arguments: [0, 1])
-  func directory(status: Int) throws {
+  func decryptsManifestDirectory(status: Int) throws {
     let root = try ScratchFolder()
     let plain = """
       kind: ConfigMap

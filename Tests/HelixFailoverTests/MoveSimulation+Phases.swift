@@ -27,7 +27,8 @@ extension MoveSimulation {
       return await simulation.save(at: site)
     }
 
-    func keep(_ snapshot: ClusterRecord.Snapshot) async throws -> ClusterRecord.Snapshot {
+    func preserveSnapshot(_ snapshot: ClusterRecord.Snapshot) async throws -> ClusterRecord.Snapshot
+    {
       var kept = snapshot
       kept.folder = "kept"
       return kept
@@ -107,7 +108,7 @@ extension MoveSimulation {
 
     func hasEtcd(_ site: SiteName) -> Bool { site != simulation.eks }
 
-    func markOwnData(at site: SiteName) async throws {
+    func markVolumeRestorePending(at site: SiteName) async throws {
       try await simulation.step(held, "mark \(site)") { try $0.markOwnData(at: site) }
     }
 

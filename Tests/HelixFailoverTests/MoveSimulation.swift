@@ -23,7 +23,7 @@ actor MoveSimulation: ClusterRecordStore {
     var isReachable = true
     var canReadRecord = true
     var isRunning = false
-    var isCopy = false
+    var isDrillCopy = false
     /// Whether the site has served since its machines were created.
     var hasServed = false
     var hasPassedChecks = false
@@ -35,7 +35,7 @@ actor MoveSimulation: ClusterRecordStore {
     var isFenced = false
     /// Whether k3s is installed.
     var hasK3s = false
-    var verified: Set<String> = []
+    var verifiedSnapshots: Set<String> = []
     var volumes = Volumes()
   }
 
@@ -64,7 +64,7 @@ actor MoveSimulation: ClusterRecordStore {
   let eks: SiteName?
   private(set) var time = 1
   private var random: SeededGenerator
-  private var depth = 0
+  private var nestingDepth = 0
   private var areFaultsDisabled = false
   private var runs = 0
   private var activeRuns: Set<String> = []
@@ -74,12 +74,12 @@ actor MoveSimulation: ClusterRecordStore {
 
   /// A clock whose sleeps return immediately, and whose wall time advances with the simulation.
   private final class Clock: RunClock {
-    private let eager = InstantClock()
+    private let instantClock = InstantClock()
     let seconds = Atomic<Int64>(0)
 
-    var now: Duration { eager.now }
-    var wallTime: Int64 { eager.wallTime + seconds.load(ordering: .relaxed) * 1000 }
-    func sleep(for duration: Duration) async throws { try await eager.sleep(for: duration) }
+    var now: Duration { instantClock.now }
+    var wallTime: Int64 { instantClock.wallTime + seconds.load(ordering: .relaxed) * 1000 }
+    func sleep(for duration: Duration) async throws { try await instantClock.sleep(for: duration) }
   }
 
   init(
@@ -136,7 +136,7 @@ actor MoveSimulation: ClusterRecordStore {
   }
 
   /// Whether the bucket has lost the latest record.
-  private var isDamaged: Bool { record != history.last }
+  private var isRecordDamaged: Bool { record != history.last }
 
   /// Simulates a user who deletes the record or restores an earlier version.
   private func damageRecord() {
@@ -177,17 +177,19 @@ actor MoveSimulation: ClusterRecordStore {
     time += 1
     let home = SiteName.home
     for (name, var site) in sites
-    where name == home ? site.isOn : site.isRunning && !site.isCopy && name != eks {
+    where name == home ? site.isOn : site.isRunning && !site.isDrillCopy && name != eks {
       readRecord(&site, at: name)
       sites[name] = site
     }
     for (name, site) in sites.sorted(by: { $0.key < $1.key }) where site.isRunning {
       sites[name]?.data = time
       // Simulates the scheduled snapshots of k3s.
-      if !site.isCopy, site.canReadRecord, name != eks, time % 5 == 0 { save(at: name) }
+      if !site.isDrillCopy, site.canReadRecord, name != eks, time % 5 == 0 { save(at: name) }
       if restoresVolumes { runWorkloads(at: name) }
     }
-    let all = serving.filter { $0 != home || sites[home]?.canReadRecord == true && !isDamaged }
+    let all = servingSites.filter {
+      $0 != home || sites[home]?.canReadRecord == true && !isRecordDamaged
+    }
     // Allow two running sites while a failed failback is aborted, because the EKS nodes start before the primary site
     // is stopped.
     let isReturning =
@@ -195,15 +197,15 @@ actor MoveSimulation: ClusterRecordStore {
     if all.count > 1, !isReturning { recordViolation("several sites are serving: \(all)") }
   }
 
-  var serving: [SiteName] {
-    sites.filter { $0.value.isRunning && !$0.value.isCopy }.keys.sorted()
+  var servingSites: [SiteName] {
+    sites.filter { $0.value.isRunning && !$0.value.isDrillCopy }.keys.sorted()
   }
 
   private func randomizePrimarySite() {
     let home = SiteName.home
     // If the record is damaged and the markers are gone, leave the site unchanged. Its servers may hold the only
     // evidence of the damage.
-    guard var site = sites[home], !isDamaged || !markers.isEmpty else { return }
+    guard var site = sites[home], !isRecordDamaged || !markers.isEmpty else { return }
     site.isReachable = Bool.random(using: &random)
     site.canReadRecord = Bool.random(using: &random)
     if site.isOn {
@@ -251,14 +253,14 @@ actor MoveSimulation: ClusterRecordStore {
   func state(of name: SiteName) -> ClusterRecord.SiteState {
     guard let site = sites[name] else { return .gone }
     if name == eks {
-      return !site.hasMachines ? .gone : site.isPaused || site.isCopy ? .down : .running
+      return !site.hasMachines ? .gone : site.isPaused || site.isDrillCopy ? .down : .running
     }
     if !site.hasMachines || site.data == nil { return .gone }
-    return site.isOn && site.isReachable && site.isRunning && !site.isCopy ? .running : .down
+    return site.isOn && site.isReachable && site.isRunning && !site.isDrillCopy ? .running : .down
   }
 
   /// The verified record, or nil if a command would refuse the record as faulty.
-  private var trusted: StoredRecord? {
+  private var trustedRecord: StoredRecord? {
     let verified = try? evidence.verify(record, initial: ClusterRecord(cluster: "c")).get()
     return verified.map { StoredRecord($0, version: currentVersion()) }
   }
@@ -268,24 +270,24 @@ actor MoveSimulation: ClusterRecordStore {
     _ seen: StoredRecord, _ edit: @Sendable (inout ClusterRecord) -> Void
   ) async throws -> HeldRecord {
     await interleave()
-    guard trusted != nil else { throw Refusal() }
+    guard trustedRecord != nil else { throw Refusal() }
     runs += 1
     return try await HeldRecord(taking: seen, for: .named("\(runs)"), self, clock: clock, edit)
   }
 
   private func interleave() async {
-    guard depth == 0, chance(percent: 12) else { return }
-    depth += 1
+    guard nestingDepth == 0, chance(percent: 12) else { return }
+    nestingDepth += 1
     await runRandomCommand()
-    depth -= 1
+    nestingDepth -= 1
   }
 
   /// Simulates a `--place` repair that selects the last active site.
   func repairIfFaulty() async throws {
-    guard trusted == nil else { return }
+    guard trustedRecord == nil else { return }
     let site = history.last?.place ?? .home
     let repaired = evidence.repairedRecord(of: "c", site: site, state: state(of: site), target: "a")
-    let others = serving.filter { $0 != site }
+    let others = servingSites.filter { $0 != site }
     let seen = StoredRecord(repaired, version: currentVersion())
     runs += 1
     let held = try await HeldRecord(taking: seen, for: .named("\(runs)"), self, clock: clock) { _ in
@@ -298,8 +300,8 @@ actor MoveSimulation: ClusterRecordStore {
   }
 
   func move(to destination: SiteName, backup: String? = nil) async throws {
-    guard let seen = trusted else { return }
-    if isDamaged { recordViolation("a move trusts a damaged record") }
+    guard let seen = trustedRecord else { return }
+    if isRecordDamaged { recordViolation("a move trusts a damaged record") }
     let current = seen.record
     let newest = snapshots.filter { $0.from == current.place.rawValue }.max { $0.saved < $1.saved }
     let fallbackHasData = current.fallbackSite.map { sites[$0]?.data != nil } ?? false
@@ -323,8 +325,8 @@ actor MoveSimulation: ClusterRecordStore {
   }
 
   func drill(at target: SiteName) async throws {
-    guard let seen = trusted else { return }
-    if isDamaged { recordViolation("a drill trusts a damaged record") }
+    guard let seen = trustedRecord else { return }
+    if isRecordDamaged { recordViolation("a drill trusts a damaged record") }
     let current = seen.record
     guard current.allowsDrill,
       let newest = snapshots.filter({ $0.from == current.place.rawValue }).max(by: {
@@ -363,7 +365,7 @@ actor MoveSimulation: ClusterRecordStore {
     if chance(percent: 5) { throw Crash() }
     try await held.check()
     log(message)
-    if isDamaged { recordViolation("a step begins although the record is damaged") }
+    if isRecordDamaged { recordViolation("a step begins although the record is damaged") }
     if message == failingStep { throw Refusal() }
     try act(self)
     tick()
@@ -404,7 +406,7 @@ actor MoveSimulation: ClusterRecordStore {
 
   func verify(_ snapshot: ClusterRecord.Snapshot, at name: SiteName) throws {
     guard !chance(percent: 10) else { throw Refusal() }
-    sites[name]?.verified.insert(snapshot.name)
+    sites[name]?.verifiedSnapshots.insert(snapshot.name)
   }
 
   func stop(_ name: SiteName, generation: Int) {
@@ -426,7 +428,9 @@ actor MoveSimulation: ClusterRecordStore {
       recordViolation("\(name) is serving, but is overwritten with \(snapshot.name)")
     }
     if !isCopy {
-      if sites[name]?.hasK3s != true || sites[name]?.verified.contains(snapshot.name) != true {
+      if sites[name]?.hasK3s != true
+        || sites[name]?.verifiedSnapshots.contains(snapshot.name) != true
+      {
         recordViolation("\(name) has not proved that it can restore \(snapshot.name)")
       }
       guard let record = history.last, record.stage == .moving, record.snapshot == snapshot else {
@@ -434,13 +438,13 @@ actor MoveSimulation: ClusterRecordStore {
       }
       let former = sites[record.place]
       if former?.isRunning == true, former?.canReadRecord == true, former?.isReachable == true,
-        !isDamaged
+        !isRecordDamaged
       {
         recordViolation("\(record.place) still serves")
       }
     }
     sites[name]?.data = snapshot.saved
-    sites[name]?.isCopy = isCopy
+    sites[name]?.isDrillCopy = isCopy
     sites[name]?.isRunning = isCopy
     sites[name]?.hasPassedChecks = false
     sites[name]?.volumes.replaceEtcd(isCopy: isCopy)
@@ -450,7 +454,7 @@ actor MoveSimulation: ClusterRecordStore {
     try prepare(name)
     // The random failure simulates a setting that prevents k3s from starting.
     guard sites[name]?.data != nil, !chance(percent: 10) else { throw Refusal() }
-    if sites[name]?.isCopy == true { recordViolation("a drill's copy is serving") }
+    if sites[name]?.isDrillCopy == true { recordViolation("a drill's copy is serving") }
     sites[name]?.isRunning = true
     sites[name]?.hasServed = true
     sites[name]?.isFenced = false

@@ -14,7 +14,7 @@ struct OnSiteServicesTests {
       "https://s3.LAN.", "s3.corp.internal", "s3.home.arpa", "minio.storage.svc:9000",
       "https://nas.example.org:9000", "203.0.113.7:9000",
     ])
-  func local(url: String) {
+  func detectsLocalURL(url: String) {
     #expect(services.evidence(for: url) != nil)
   }
 
@@ -25,12 +25,12 @@ struct OnSiteServicesTests {
       "https://example.org/10.0.0.1", "https://lan.example.org", "https://example.milan",
       "https://user:password@example.org",
     ])
-  func remote(url: String) {
+  func acceptsPublicURL(url: String) {
     #expect(services.evidence(for: url) == nil)
   }
 
   @Test("omits URL credentials from the warning")
-  func credentials() {
+  func omitsCredentials() {
     let evidence = services.evidence(for: "https://user:p@ss@10.0.0.1:8443/k3s")
     #expect(evidence == "10.0.0.1 is not a public address")
   }

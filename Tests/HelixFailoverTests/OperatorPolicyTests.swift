@@ -43,11 +43,11 @@ struct OperatorPolicyTests {
   @Test("has permissions for exactly the resource types in the templates")
   func resourceTypes() {
     let types = Set(policy(AWSSpec.Platform.allCases).resourceTypes)
-    #expect(types == Set(OperatorPolicy.handlers.keys))
+    #expect(types == Set(OperatorPolicy.permissionsByResourceType.keys))
   }
 
   @Test("omits permissions for features that aws.yaml does not use")
-  func minimal() throws {
+  func omitsUnusedPermissions() throws {
     var existing = target(.ec2)
     existing.network = AWSSpec.Network(vpc: "vpc-1", subnets: ["subnet-1"])
     let small = OperatorPolicy(
@@ -62,7 +62,7 @@ struct OperatorPolicyTests {
   }
 
   @Test("fits the managed policy size limit with all platforms, and warns about a larger policy")
-  func size() throws {
+  func respectsSizeLimit() throws {
     let full = policy(AWSSpec.Platform.allCases)
     #expect(try statements(full).count == OperatorPolicy.Scope.allCases.count)
     #expect(full.warnings.isEmpty)
@@ -80,7 +80,7 @@ struct OperatorPolicyTests {
   @Test(
     "contains only valid IAM actions, and allows every aws command in the source code",
     .enabled(if: ProcessInfo.processInfo.environment["HELIX_ORACLES"] != nil))
-  func sources() throws {
+  func allowsAllCommandsInSources() throws {
     let folder = try ScratchFolder()
     defer { withExtendedLifetime(folder) {} }
     let file = try folder.write(policy(AWSSpec.Platform.allCases).text, to: "policy.json")

@@ -25,7 +25,7 @@ struct RecordRepairTests {
   ) throws -> RecordRepair {
     let snapshot = ClusterRecord.Snapshot(name: "s", folder: "", saved: 1, from: newestAt)
     let request = RecordRepair.Request(
-      cluster: "c", site: site, target: "aws", snapshots: [snapshot], kept: snapshot)
+      cluster: "c", site: site, target: "aws", snapshots: [snapshot], preservedSnapshot: snapshot)
     let repair = try RecordRepair(request, survey)
     return try #require(repair)
   }

@@ -14,14 +14,14 @@ struct ServiceMoveTests {
     private var state = ECSState()
     private(set) var hasTraffic = false
     private(set) var trace: [String] = []
-    private(set) var isBroken = false
+    private(set) var hasRoutedToStoppedServices = false
     private var runs = 0
     private var isNested = false
     private var areFaultsDisabled = false
 
     init(seed: Int) { random = SeededGenerator(seed: UInt64(seed)) }
 
-    var isRunning: Bool { state.tasks > 0 }
+    var isRunning: Bool { state.totalTaskCount > 0 }
     var mayServe: Bool { state.mayServe }
 
     func disableFaults() { areFaultsDisabled = true }
@@ -49,12 +49,12 @@ struct ServiceMoveTests {
       trace.append("\(claim): \(title)")
       switch title {
       case "claim": state.use = claim
-      case "start": state.sizes = ["page": 1]
-      case "stop": (state.sizes, state.use) = ([:], nil)
+      case "start": state.desiredTaskCounts = ["page": 1]
+      case "stop": (state.desiredTaskCounts, state.use) = ([:], nil)
       case "to services", "to cluster": hasTraffic = title == "to services"
       default: break
       }
-      if hasTraffic, !isRunning { isBroken = true }
+      if hasTraffic, !isRunning { hasRoutedToStoppedServices = true }
     }
   }
 
@@ -85,7 +85,7 @@ struct ServiceMoveTests {
       await target.run(command)
       states.append([await target.isRunning, await target.hasTraffic])
     }
-    let (isBroken, trace) = (await target.isBroken, await target.trace)
+    let (isBroken, trace) = (await target.hasRoutedToStoppedServices, await target.trace)
     #expect(!isBroken, "\(trace.joined(separator: "\n"))")
     #expect(states == [[true, true], [true, true], [false, false], [false, false]])
   }

@@ -61,7 +61,7 @@ struct SiteCheckTests {
   }
 
   @Test("allows k3s to start if this site is active or the active site is unknown")
-  func starts() throws {
+  func allowsStartAtActiveSite() throws {
     #expect(try check("", status: "404").status == 0)
     #expect(text("answer") == "here\n")
     #expect(try check("home").status == 0)
@@ -76,7 +76,7 @@ struct SiteCheckTests {
   @Test(
     "detects that curl 7.87 and later can sign S3 requests",
     arguments: [("7.81.0", false), ("7.87.0", true), ("8.5.0", true), ("", false)])
-  func curlSigns(release: String, signs: Bool) throws {
+  func detectsCurlSigningSupport(release: String, signs: Bool) throws {
     _ = try folder.program("#!/bin/sh\necho 'curl \(release) (x86_64-pc-linux-gnu)'\n", "curl")
     let result = try TestSupport.run(
       script: InstalledSiteCheck.fact.request.command,
@@ -85,7 +85,7 @@ struct SiteCheckTests {
   }
 
   @Test("prevents k3s from starting during and after a move to another site")
-  func staysOff() throws {
+  func blocksStartAfterMove() throws {
     let moved = try check("frankfurt")
     #expect(moved.status == 1 && moved.errors.contains("the cluster has moved to frankfurt"))
     #expect(text("moved") == "frankfurt\n")
@@ -98,7 +98,7 @@ struct SiteCheckTests {
   }
 
   @Test("keeps a server fenced if the record is missing, outdated or incomplete")
-  func neverStarts() throws {
+  func faultyRecordKeepsServerFenced() throws {
     #expect(try check("frankfurt", generation: 1_798_000_000).status == 1)
     #expect(try check("", status: "404").status == 1)
     #expect(try check("home", generation: 1000).status == 1)
@@ -109,7 +109,7 @@ struct SiteCheckTests {
   }
 
   @Test("reports a missing, outdated or incomplete record without stopping the server")
-  func neverStops() throws {
+  func faultyRecordKeepsServerRunning() throws {
     #expect(try check("home", generation: 8, "leave").status == 0)
     #expect(try check("frankfurt", generation: 7, "leave").status == 0)
     #expect(text("answer")?.contains("has generation 7, and this server has seen 8") == true)

@@ -54,7 +54,8 @@ struct SiteScriptTests {
       esac
       """)
     #expect(
-      try run(DrillIsolation(host: "master-1", others: ["app/mail", "a/b"]).stop).status == 0)
+      try run(DrillIsolation(host: "master-1", additionalWorkloads: ["app/mail", "a/b"]).stop)
+        .status == 0)
     let patched = folder.text(of: "log").split(separator: "\n").filter { $0.contains(" patch ") }
       .map { $0.split(separator: " ")[3...6].joined(separator: " ") }
     #expect(
@@ -80,7 +81,7 @@ struct SiteScriptTests {
       name: Located("pilot", at: location), region: Located("eu-central-1", at: location),
       instanceType: Located("t3.large", at: location), servers: 1, agents: 0)
     let template = TargetTemplate(target: target, spec: AWSSpec(targets: [target]), cluster: "home")
-    #expect(try run(TargetMachines.haveKeys(template)).status == (arePrinted ? 0 : 1))
+    #expect(try run(TargetMachines.hostKeyCheckScript(template)).status == (arePrinted ? 0 : 1))
     #expect(folder.text(of: "log").contains("helix-home-pilot-servers,helix-home-pilot-agents"))
   }
 

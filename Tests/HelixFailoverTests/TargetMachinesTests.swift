@@ -64,7 +64,7 @@ struct TargetMachinesTests: AWSShell {
   }
 
   @discardableResult
-  private func succeed(_ script: String, input: String = "") throws -> String {
+  private func runSuccessfully(_ script: String, input: String = "") throws -> String {
     let result = try shell("set -eu\n\(script)", input: input)
     try #require(result.status == 0, "\(result.all)")
     return result.output.trimmingCharacters(in: .newlines)
@@ -84,8 +84,8 @@ struct TargetMachinesTests: AWSShell {
     }
     for instruction in change.steps.flatMap(\.instructions) {
       switch instruction {
-      case .run(let script): try succeed(script)
-      case .feed(let feed): try succeed(feed.script, input: feed.input.displayText)
+      case .run(let script): try runSuccessfully(script)
+      case .feed(let feed): try runSuccessfully(feed.script, input: feed.input.displayText)
       case .wait(let wait) where waits: try poll(wait.script)
       default: return
       }
@@ -104,8 +104,8 @@ struct TargetMachinesTests: AWSShell {
     var found = try machines()
     for index in found.all.indices { found.all[index].hostKey = "ssh-ed25519 AAAA" }
     let naming = try found.assignNames("pilot", region: Self.region)
-    try succeed(try #require(naming))
-    try poll(TargetMachines.haveTags(template()))
+    try runSuccessfully(try #require(naming))
+    try poll(TargetMachines.tagCheckScript(template()))
     let named = try machines().all
     try #require(named.map(\.node) == ["pilot-server-1", "pilot-server-2"])
     return named
@@ -120,17 +120,17 @@ struct TargetMachinesTests: AWSShell {
     #expect(after.map(\.node) == before.map(\.node) && after.map(\.id) == before.map(\.id))
     #expect(Set(after.map(\.publicName)).isDisjoint(with: before.map(\.publicName)))
     try apply(group(.terminate))
-    #expect(try !machines().exist)
+    #expect(try !machines().hasMachines)
   }
 
   @Test("counts machines that are stopping or restarting")
-  func transitions() throws {
+  func countsMachinesInTransition() throws {
     _ = try startServers()
     for purpose in [MachineGroup.Purpose.stop, .run(2)] {
       try apply(group(purpose), waits: false)
       for _ in 1...2 {
         let found = try machines()
-        #expect(found.all.count + found.stopped == 2, "\(purpose)")
+        #expect(found.all.count + found.stoppedCount == 2, "\(purpose)")
       }
     }
   }
@@ -147,7 +147,7 @@ struct TargetMachinesTests: AWSShell {
   func terminatedServer() throws {
     let lost = try startServers()[1].id
     let aws = "STRICT_AWS_POLICY= aws --region \(Self.region)"
-    try succeed("\(aws) ec2 terminate-instances --instance-ids \(lost)")
+    try runSuccessfully("\(aws) ec2 terminate-instances --instance-ids \(lost)")
     var servers = group(.run(2))
     servers.hasServers = true
     guard case .refused(let why) = try compare(servers) else {
@@ -155,7 +155,7 @@ struct TargetMachinesTests: AWSShell {
       return
     }
     #expect(why.summary.hasPrefix("server \(lost) "))
-    try succeed(String(try #require(why.remedy?.split(separator: ": ").last)))
+    try runSuccessfully(String(try #require(why.remedy?.split(separator: ": ").last)))
     try apply(servers)
     #expect(try machines().all.map(\.id).count { $0 != lost } == 2)
   }
@@ -166,14 +166,14 @@ struct TargetMachinesTests: AWSShell {
     try apply(group(.run(1)), waits: false)
     let states =
       "aws ec2 describe-instances --output text --query 'Reservations[].Instances[].State.Name'"
-    #expect(try succeed(states).isEmpty, "EC2 lists a new machine with a delay")
+    #expect(try runSuccessfully(states).isEmpty, "EC2 lists a new machine with a delay")
     try apply(group(.stop))
-    #expect(try succeed(states) == "stopped")
+    #expect(try runSuccessfully(states) == "stopped")
   }
 
   @Test("finds a wildcard record by its escaped name in Route 53")
   func wildcard() throws {
-    let zone = try succeed(
+    let zone = try runSuccessfully(
       "STRICT_AWS_POLICY= aws route53 create-hosted-zone --name example.org --caller-reference one"
         + " --query HostedZone.Id --output text")
     try writePolicy(dns: .route53(zone: zone, name: "*.Example.org.", home: []))
@@ -181,6 +181,6 @@ struct TargetMachinesTests: AWSShell {
       zone: zone, name: "*.example.org", addresses: ["192.0.2.1"], region: Self.region,
       location: nil)
     try apply(record)
-    #expect(try record.current.parse(answer(record.current.request)).addresses == ["192.0.2.1"])
+    #expect(try record.stateFact.parse(answer(record.stateFact.request)).addresses == ["192.0.2.1"])
   }
 }

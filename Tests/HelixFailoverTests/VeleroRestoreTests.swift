@@ -59,7 +59,7 @@ struct VeleroRestoreTests {
       "ownerReferences: [{ apiVersion: velero.io/v1, kind: \(kind), name: \(name), uid: \(uid) }]"
   }
 
-  private static let complete = [
+  private static let completedVolumeBackups = [
     "files uploads Completed a1", "spool empty Completed -", "media shared Completed b2",
     "tmp - Completed c3",
   ]
@@ -77,9 +77,9 @@ struct VeleroRestoreTests {
       VolumeCoverage(try cluster.objects(), cluster.target(restore), backup: backup)
     }
     #expect(try coverage(restore).obstacle?.summary.hasSuffix("has no completed backup") == true)
-    try backup("monday", day: 1, Self.complete)
+    try backup("monday", day: 1, Self.completedVolumeBackups)
     try backup("tuesday", day: 2, ["files uploads Failed -", "spool empty Completed -"])
-    try backup("wednesday", day: 3, phase: "PartiallyFailed", Self.complete)
+    try backup("wednesday", day: 3, phase: "PartiallyFailed", Self.completedVolumeBackups)
 
     let newest = try coverage(restore)
     #expect(newest.backup?.name == "tuesday" && newest.entries[0].status == .covered)
@@ -94,8 +94,8 @@ struct VeleroRestoreTests {
     let reason = try coverage(restore, "monday").obstacle?.reason ?? ""
     #expect(reason.contains("hostPath") && reason.contains("created manually"))
     var excluding = restore
-    excluding.excluded = ["logs", "manual"].map { "\(cluster.namespace)/\($0)" }
-    excluding.paused = ["a/typo"]
+    excluding.excludedClaims = ["logs", "manual"].map { "\(cluster.namespace)/\($0)" }
+    excluding.pausedWorkloads = ["a/typo"]
     let excluded = try coverage(excluding, "monday")
     #expect(excluded.entries.map(\.status) == [.covered, .excluded, .excluded, .covered])
     #expect(excluded.obstacle == nil && excluded.warnings.count == 1)
@@ -115,9 +115,9 @@ struct VeleroRestoreTests {
     restore.namespaces = [cluster.namespace]
     var target = cluster.target(restore)
     func obstacle(_ objects: ClusterObjects) -> String? {
-      objects.obstacleToNamespaces(of: target, in: "monday")?.summary
+      objects.namespaceRestoreProblem(of: target, in: "monday")?.summary
     }
-    try backup("monday", day: 1, Array(Self.complete.prefix(2)))
+    try backup("monday", day: 1, Array(Self.completedVolumeBackups.prefix(2)))
     #expect(try obstacle(cluster.objects()) == nil)
     let saved = try cluster.get(
       "podvolumebackups.velero.io", #"{.items[?(@.spec.volume=="files")].metadata.name}"#)
@@ -177,9 +177,9 @@ struct VeleroRestoreTests {
     }
     // The location's earlier synchronization must not satisfy the wait.
     let listed = "Velero has listed the backups in location s3"
-    try cluster.run(WorkloadPause(objects: cluster.objects()).first(for: restore))
+    try cluster.run(WorkloadPause(objects: cluster.objects()).initialPause(for: restore))
     #expect(try state() == "true ;ReadOnly ;")
-    #expect(try cluster.run(phases().readiness(for: nil)).contains(listed))
+    #expect(try cluster.run(phases().readinessPhase(for: nil)).contains(listed))
     #expect(try WorkloadPause(objects: cluster.objects()).resume(.drill) == nil)
     try cluster.run(WorkloadPause(objects: cluster.objects()).resume(.all))
     #expect(try state() == "false true;ReadWrite ;")
@@ -187,7 +187,7 @@ struct VeleroRestoreTests {
 
   @Test("restores and verifies each claim without starting the application", .long)
   func restoreFiles() throws {
-    try backup("monday", day: 1, Self.complete)
+    try backup("monday", day: 1, Self.completedVolumeBackups)
     try cluster.run(cluster.objects().claimReplacement(for: restore))
     #expect(try !phases().canContinue(restoring: "monday"))
     try cluster.run(phases().restore("monday"))
@@ -237,8 +237,8 @@ struct VeleroRestoreTests {
 
     // Simulate the next move, whose etcd snapshot contains this Restore and an in-progress backup.
     #expect(try phases().canContinue(restoring: "monday"))
-    try backup("running", day: 2, phase: "InProgress", Self.complete)
-    try cluster.run(WorkloadPause(objects: cluster.objects()).first(for: restore))
+    try backup("running", day: 2, phase: "InProgress", Self.completedVolumeBackups)
+    try cluster.run(WorkloadPause(objects: cluster.objects()).initialPause(for: restore))
     #expect(try !phases().canContinue(restoring: "monday"))
     #expect(try cluster.get("backups.velero.io", "{.items[*].metadata.name}") == "monday")
   }

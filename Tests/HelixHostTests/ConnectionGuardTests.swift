@@ -7,7 +7,7 @@ import Testing
 
 @Suite("the rollback timer for files that take effect immediately")
 struct ConnectionGuardTests {
-  private static let state = "/var/lib/helix-infra/way-back"
+  private static let stateDirectory = "/var/lib/helix-infra/way-back"
   private let host: ShellHost
 
   init() throws {
@@ -30,7 +30,7 @@ struct ConnectionGuardTests {
     for instruction in try instructions(writing: text, to: path) {
       if case .wait(let wait) = instruction {
         #expect(wait.isOnNewConnection == true)
-        if isLockedOut { _ = try host.apply("sh \(Self.state)-*/script") }
+        if isLockedOut { _ = try host.apply("sh \(Self.stateDirectory)-*/script") }
         continue
       }
       let status = try host.apply(try #require(instruction.script)).status
@@ -66,7 +66,7 @@ struct ConnectionGuardTests {
     #expect(try host.apply("cat /etc/hosts.deny").output == "bad\n")
     #expect(try apply("good", to: "/etc/hosts.allow", isLockedOut: false) == 0)
     #expect(try host.apply("ls /etc/systemd/system/*.timer | wc -l").output == "1\n")
-    _ = try host.apply("sh \(Self.state)-*/script")
+    _ = try host.apply("sh \(Self.stateDirectory)-*/script")
     #expect(try host.apply("cat /etc/hosts.deny /etc/hosts.allow").output == "old\ngood\n")
   }
 
@@ -76,7 +76,7 @@ struct ConnectionGuardTests {
     for path in ["/etc/ssh/sshd_config", "/etc/hosts.deny"] {
       #expect(try apply("new", to: path, isLockedOut: false) == 0)
     }
-    #expect(try host.apply("cat \(Self.state)/files/*/content").output == "old\n")
+    #expect(try host.apply("cat \(Self.stateDirectory)/files/*/content").output == "old\n")
   }
 
   @Test("writes the file without a rollback timer if the host has no systemd")
@@ -127,10 +127,10 @@ struct ConnectionGuardTests {
   @Test(
     "the timer restores a kernel parameter, unless a newer run has logged in",
     arguments: [false, true])
-  func parameter(hasNewerRun: Bool) throws {
+  func restoresKernelParameter(hasNewerRun: Bool) throws {
     #expect(try start("echo 1 >/run/value", .parameter(file: "/run/value", value: "0 it's")) == 0)
-    if hasNewerRun { _ = try host.apply("echo newer >\(LockQuery.fence)") }
-    _ = try host.apply("sh \(Self.state)/script")
+    if hasNewerRun { _ = try host.apply("echo newer >\(LockQuery.fencePath)") }
+    _ = try host.apply("sh \(Self.stateDirectory)/script")
     #expect(try host.apply("cat /run/value").output == (hasNewerRun ? "1\n" : "0 it's\n"))
     #expect(try host.calls.contains { $0.hasPrefix("try-restart networking") } == !hasNewerRun)
     #expect(try confirm() == (hasNewerRun ? 0 : Int32(BackgroundScript.rolledBackStatus)))

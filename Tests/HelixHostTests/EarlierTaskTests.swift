@@ -31,7 +31,7 @@ struct EarlierTaskTests {
       declared.add(call, resource.address)
       return resource
     }
-    let stages = try declared.joining([
+    let stages = try declared.mergingAndGroupingTasks([
       Stage(title: "play", items: resources.map { Stage.Item(resources: [$0]) })
     ])
     #expect(declared.findConflicts() == [])
@@ -108,7 +108,7 @@ struct EarlierTaskTests {
     let plan = try plan(
       [chrony, service],
       ["package": "package installed chrony 4\nautomatic chrony\n", "unit": Self.runningUnit])
-    #expect(plan.pending.map(\.address.kind) == ["package"])
+    #expect(plan.pendingChanges.map(\.address.kind) == ["package"])
   }
 
   @Test("accepts a missing unit only if an earlier task installs a package")
@@ -146,7 +146,7 @@ struct EarlierTaskTests {
     #expect(try change("file", combined).action == .delete)
     #expect(try change("package", combined).action == .delete)
     let before = try plan([file, package, chrony], ["file-attributes": Self.missingFile])
-    #expect(before.pending.map(\.address.name) == ["chrony"])
+    #expect(before.pendingChanges.map(\.address.name) == ["chrony"])
   }
 
   @Test("reloads systemd when an earlier task changes a unit file")
@@ -188,9 +188,10 @@ struct EarlierTaskTests {
         "file": existingFile, "unit": Self.runningUnit,
         "unit-files": "loaded Sat 2026-12-26 09:33:31 UTC\nmodified 1798277612 /etc/ssh/x.conf\n",
       ])
-    #expect(stale.pending.map(\.address.kind) == ["service"])
+    #expect(stale.pendingChanges.map(\.address.kind) == ["service"])
     #expect(
-      try plan([file, service], ["file": existingFile, "unit": Self.runningUnit]).pending == [])
+      try plan([file, service], ["file": existingFile, "unit": Self.runningUnit]).pendingChanges
+        == [])
   }
 
   @Test("always writes a file below a new symlink, even if its current content matches")
@@ -205,7 +206,7 @@ struct EarlierTaskTests {
       "sort file\nmode 644\nowner root\nuid 0\ngroup root\ngid 0\nsize 0\n"
       + "sha256 e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855\n\n"
     let plan = try plan([link, file], ["file": existingFile, "file-attributes": Self.missingFile])
-    #expect(plan.pending.map(\.address.name) == ["/srv/now", "/srv/now/a"])
+    #expect(plan.pendingChanges.map(\.address.name) == ["/srv/now", "/srv/now/a"])
   }
 
   @Test(
@@ -236,7 +237,7 @@ struct EarlierTaskTests {
         ("file", folder.merging(["recurse": .bool(true), "owner": .text("x")]) { $1 }),
       ], ["file": Self.missingFile, "followed-attributes": Self.missingFile])
     #expect(
-      plan.changes.map(\.address.onHost) == [
+      plan.changes.map(\.address.displayNameWithoutHost) == [
         "file:/srv/a", "file:/srv/a/b", "permissions-below:/srv/a",
       ])
     var declared = TaskDeclarations()

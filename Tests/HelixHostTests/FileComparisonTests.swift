@@ -63,7 +63,7 @@ struct FileComparisonTests {
     "matches Ansible for arguments that need conversion or path resolution", .long,
     .enabled(
       if: ansiblePlaybook != nil && geteuid() == 0, "needs root, and Ansible in $HELIX_ORACLES"))
-  func values() async throws {
+  func matchesAnsibleConversions() async throws {
     try await compare { root in
       let cases = Self.comparisonCases.enumerated().map { (path: "\(root)/\($0)", case: $1) }
       return (
@@ -79,7 +79,7 @@ struct FileComparisonTests {
     .enabled(
       if: ansiblePlaybook != nil && geteuid() == 0, "needs root, and Ansible in $HELIX_ORACLES"),
     arguments: cases([1], long: [2, 3, 4]) as [UInt64])
-  func random(seed: UInt64) async throws {
+  func matchesAnsibleForRandomTasks(seed: UInt64) async throws {
     try await compare { root in
       let files = RandomFiles(seed: seed, count: tries(40), root: root)
       return (files.setup, files.playbook)
@@ -104,7 +104,7 @@ struct FileComparisonTests {
       "template: { src: latin, dest: /f }", "apt: { name: [jq, [curl]] }",
       "copy: { src: one.conf, dest: /d }\n    - file: { path: /d/one.conf, state: absent }",
     ])
-  func delegated(task: String) throws {
+  func delegatesUnsupportedTasks(task: String) throws {
     #expect(try isDelegated(compile(Self.playbook([task])).plays))
   }
 
@@ -115,7 +115,7 @@ struct FileComparisonTests {
       ("mkdir d; ln -s d l", "copy: { content: a, dest: @/l }", "a symlink to a directory"),
       ("mkdir d", "copy: { content: a, dest: @/d, force: false }", "is a directory"),
     ])
-  func deferred(setup: String, task: String, reason: String) async throws {
+  func defersDirectoryConflicts(setup: String, task: String, reason: String) async throws {
     let root = try folder.folder("host")
     try #require(try run(script: "cd \(root); \(setup)").status == 0)
     let desired = try compile(Self.playbook([task.replacing("@", with: root)])).desired
@@ -135,7 +135,7 @@ struct FileComparisonTests {
     await runner.apply(try await runner.plan(desired))
     #expect(try run(script: "cd \(root); stat -c %a f d/g").output == "644\n744\n")
     let again = try await runner.plan(desired)
-    #expect(again.pending == [] && again.deferred == [])
+    #expect(again.pendingChanges == [] && again.deferred == [])
     #expect(again.warnings.map { $0.summary.hasSuffix("keeps its mode and owner") } == [true])
   }
 
@@ -159,7 +159,7 @@ struct FileComparisonTests {
   }
 
   @Test("accepts a directory as the copy destination for a unit file, but not for sshd_config")
-  func laterTasks() throws {
+  func copyIntoDirectory() throws {
     try folder.write("", to: "files/app.service")
     try folder.write("", to: "files/sshd_config")
     let tasks = [
@@ -180,7 +180,7 @@ struct FileComparisonTests {
       desired,
       observation: Observation(hosts: [TaskCall.testHost: .answered(Dictionary(answers) { $1 })]),
       fingerprints: SHA256Digests())
-    #expect(plan.pending.map(\.address.kind) == ["file", "service"])
+    #expect(plan.pendingChanges.map(\.address.kind) == ["file", "service"])
     #expect(plan.deferredScopes.map(\.reason) == ["/etc/ssh is a directory"])
   }
 
@@ -193,7 +193,7 @@ struct FileComparisonTests {
     let native = try compile(Self.playbook(["file: { path: \(file)/, state: absent }"]))
     try #require(!isDelegated(native.plays))
     let plan = try await runner.plan(native.desired)
-    #expect(plan.pending.isEmpty && plan.deferredScopes.isEmpty)
+    #expect(plan.pendingChanges.isEmpty && plan.deferredScopes.isEmpty)
   }
 
   @Test("rejects an empty src instead of copying the whole files/ directory")
@@ -235,7 +235,7 @@ struct FileComparisonTests {
     #expect(actual.subtracting(expected).sorted() == [], "only helix-infra made these")
     for root in [ours, theirs] {
       let again = try await runner.plan(compile(make(root).playbook).desired)
-      #expect(again.pending.map(\.address) == [])
+      #expect(again.pendingChanges.map(\.address) == [])
       #expect(again.deferredScopes.map(\.reason) == [])
     }
   }

@@ -29,14 +29,14 @@ enum HostPlanText {
       }
     }
     if let disruption = change.disruption { lines.append("  ! \(disruption)") }
-    lines += change.relied.map { "  relies on \($0.fact): \($0.summary)" }
+    lines += change.usedFacts.map { "  relies on \($0.fact): \($0.summary)" }
     return lines.joined(separator: "\n")
   }
 
   private static func step(_ step: Step) -> String {
     let instructions = step.instructions.map { instruction -> String in
       switch instruction {
-      case .run(let script): "run:\n\(indented(abridged(script), by: "    | "))"
+      case .run(let script): "run:\n\(indented(abridgedScript(script), by: "    | "))"
       case .write(let file):
         "write \(file.path) \(file.mode) \(file.owner):\(file.group):\n"
           + indented(file.content.displayText, by: "    | ")
@@ -48,7 +48,7 @@ enum HostPlanText {
   }
 
   /// Replaces the source of the package library with its file name, because the library is tested separately.
-  private static func abridged(_ script: String) -> String {
+  private static func abridgedScript(_ script: String) -> String {
     script.replacing(ScriptLibrary.packageChange.description, with: ". package-change.sh")
   }
 

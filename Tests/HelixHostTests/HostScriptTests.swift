@@ -69,7 +69,7 @@ struct HostScriptTests {
   func namedSwap(selection: [String: String]) throws {
     let arguments = selection.merging(["fstype": "swap", "state": "absent"]) { $1 }
     let only = try plan("mount", arguments, answer: "active /swapfile\nlisted /swapfile\n")
-    #expect(only.pending.count == 1 && only.warnings.isEmpty)
+    #expect(only.pendingChanges.count == 1 && only.warnings.isEmpty)
     let several = try plan("mount", arguments, answer: "listed /swapfile\nlisted /dev/b\n")
     #expect(
       several.warnings.map(\.summary) == ["the task names /swapfile, but also disables /dev/b"])

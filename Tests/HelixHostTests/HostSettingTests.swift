@@ -137,7 +137,7 @@ struct HostSettingTests {
   func moduleAlias() throws {
     let loaded = try host.apply("ls /sys/module | head -n 1").output.trimmingWhitespace
     try host.stub("modprobe", "echo \(loaded)")
-    #expect(try host.plan([("modprobe", ["name": "an-alias"])]).pending.isEmpty)
+    #expect(try host.plan([("modprobe", ["name": "an-alias"])]).pendingChanges.isEmpty)
   }
 
   @Test("ignores a modules-load.d line that includes module options", arguments: ["", " x=1"])

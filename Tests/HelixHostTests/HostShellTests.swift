@@ -230,7 +230,7 @@ struct HostShellTests {
   func readOnlyFacts(module: String, arguments: [String: String]) async throws {
     let plan = try await runner.plan(module, arguments.mapValues { .text($0) })
     #expect(plan.changes.count == 1)
-    #expect(plan.changes.first?.relied.count == 1)
+    #expect(plan.changes.first?.usedFacts.count == 1)
   }
 
   private func setting(_ name: String, _ value: String) -> [String: Value] {

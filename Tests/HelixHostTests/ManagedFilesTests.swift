@@ -27,7 +27,7 @@ struct ManagedFilesTests {
   }
 
   /// Returns the records after a run in which every resource has the given status.
-  private func applying(
+  private func recordsAfterApplying(
     _ task: String, _ request: PlanRequest = Self.site, status: ChangeStatus = .planned,
     to records: SecretFiles.Records = ["a": [:], "b": [:]]
   ) throws -> SecretFiles.Records {
@@ -35,7 +35,7 @@ struct ManagedFilesTests {
     let fact = Fact.file("/etc/app/conf").request.id
     let changes: [Change] = project.desired.resources.map { resource in
       var change = Change(address: resource.address, action: .none, reason: "", status: status)
-      change.relied = [UsedFact(host: "a", fact: fact, summary: "")]
+      change.usedFacts = [UsedFact(host: "a", fact: fact, summary: "")]
       return change
     }
     var records = records
@@ -54,12 +54,12 @@ struct ManagedFilesTests {
     "warns about a file whose task was removed, until the next apply",
     arguments: ["site.yaml", "app.yaml"],
     ["/etc/app/conf", "/etc/app"])
-  func removed(appliedBy playbook: String, dest: String) throws {
+  func warnsAboutRemovedTask(appliedBy playbook: String, dest: String) throws {
     let task = "{ copy: { dest: \(dest), src: conf } }"
-    let records = try applying(task, Self.request(playbook))
+    let records = try recordsAfterApplying(task, Self.request(playbook))
     #expect(try warnings(task, after: records).isEmpty)
     #expect(try warnings("", after: records) == [Self.warning])
-    #expect(try warnings("", after: applying("", to: records)).isEmpty)
+    #expect(try warnings("", after: recordsAfterApplying("", to: records)).isEmpty)
   }
 
   @Test("keeps tracking the file without a warning during a partial run or an unrelated playbook")
@@ -70,10 +70,11 @@ struct ManagedFilesTests {
     requests[2].limit = "a"
     requests[3].targets = ["a/file:/etc/motd"]
     requests[4].extraVariables = ["app=other"]
-    let records = try applying(Self.copy)
+    let records = try recordsAfterApplying(Self.copy)
     for request in requests {
       #expect(try warnings("", request, after: records).isEmpty)
-      #expect(try warnings("", after: applying("", request, to: records)) == [Self.warning])
+      #expect(
+        try warnings("", after: recordsAfterApplying("", request, to: records)) == [Self.warning])
     }
   }
 
@@ -84,13 +85,13 @@ struct ManagedFilesTests {
       "{ file: { path: /etc/app, state: absent } }",
       "{ template: { dest: /etc/app, src: files/conf } }", "{ command: generate-conf }",
     ])
-  func replaced(task: String) throws {
-    #expect(try warnings(task, after: applying(Self.copy)).isEmpty)
+  func ignoresReplacedTask(task: String) throws {
+    #expect(try warnings(task, after: recordsAfterApplying(Self.copy)).isEmpty)
   }
 
   @Test("does not report a file that was deferred, or applied only by an earlier version")
   func neverRecorded() throws {
-    let deferred = try applying(Self.copy, status: .deferred(Diagnostic("deferred")))
+    let deferred = try recordsAfterApplying(Self.copy, status: .deferred(Diagnostic("deferred")))
     #expect(try warnings("", after: deferred).isEmpty)
     #expect(try warnings("", after: ["a": ["a/file:/etc/app/conf\tcontent": "00"]]).isEmpty)
   }

@@ -21,7 +21,7 @@ struct SecretFilesTests {
     var observation = Observation(hosts: ["a": .answered([fact: answer])])
     var records: SecretFiles.Records = ["a": record]
     SecretFiles.detect(in: observation, tasks: [call], addingTo: &records) { _ in false }
-    SecretFiles.withhold(records, from: &observation)
+    SecretFiles.redact(records, from: &observation)
     return observation.answer(fact, on: "a")?.output.contains("id=old") == true
   }
 
@@ -29,13 +29,13 @@ struct SecretFilesTests {
     "hides a file if its recorded hash matches neither its current nor its desired content",
     arguments: ["/etc/app/conf", "/etc/app"],
     [("id=‹secret id›", false), ("id=old", true), ("id=new", true)])
-  func applied(dest: String, last: (content: String, isShown: Bool)) {
+  func hidesFileWithMismatchedHash(dest: String, last: (content: String, isShown: Bool)) {
     let record = ["a/file:\(dest)\tcontent": shortDigest(last.content)]
     #expect(showsOldContent(dest: dest, record: record) == last.isShown)
   }
 
   @Test("shows the content of a file that is untracked or recorded as non-secret")
-  func plain() {
+  func showsNonSecretFile() {
     #expect(showsOldContent(record: [:]))
     let record = ["a/file:/etc/app/conf\tcontent": "00", "secret in /etc/app/conf": "0"]
     #expect(showsOldContent(record: record))

@@ -84,10 +84,10 @@ struct TaskUserTests {
   ) async throws -> Plan {
     let host = LocalTaskRunner(remote: shell)
     let plan = try await host.plan(tasks)
-    #expect(plan.pending.count == tasks.count, "\(plan.changes)")
+    #expect(plan.pendingChanges.count == tasks.count, "\(plan.changes)")
     await host.apply(plan)
     let next = try await host.plan(tasks)
-    #expect(next.pending == [] && next.deferred == [])
+    #expect(next.pendingChanges == [] && next.deferred == [])
     return plan
   }
 
@@ -107,7 +107,8 @@ struct TaskUserTests {
       try state("home/d home/d/bin/tool.conf home/new home/new/plain home/script home/link")
         == ["750", "600", "750", "640", "750", "777"].map { "65534:65534 \($0)" })
     #expect(plan.warnings == [])
-    #expect(plan.pending.allSatisfy { $0.fields.last == FieldChange("user", after: "nobody") })
+    #expect(
+      plan.pendingChanges.allSatisfy { $0.fields.last == FieldChange("user", after: "nobody") })
     #expect(plan.requiresLock == hasSudo)
   }
 
@@ -130,7 +131,7 @@ struct TaskUserTests {
   }
 
   @Test("falls back to root with a warning if the login user cannot write the path")
-  func fallback() async throws {
+  func fallsBackToRoot() async throws {
     let plan = try await converge([task("copy", "f")], on: MultiUserShell(rootUmask: "077"))
     #expect(try state("f") == ["0:0 644"])
     #expect(
@@ -139,7 +140,7 @@ struct TaskUserTests {
   }
 
   @Test("defers a task if only root can see its path and sudo is unavailable")
-  func noRoot() async throws {
+  func defersWithoutSudo() async throws {
     try shell("mkdir -m 700 private; touch private/f")
     let plan = try await LocalTaskRunner(remote: MultiUserShell(hasSudo: false))
       .plan([task("file", "private/f", ["state": "absent"])])
@@ -148,7 +149,7 @@ struct TaskUserTests {
   }
 
   @Test("preserves the owner and mode of existing files, using root only when needed")
-  func existing() async throws {
+  func preservesExistingOwnership() async throws {
     try shell("cd home; touch own left; chown 65534:65534 own; chmod 664 own; chmod 600 left")
     let plan = try await converge([
       task("copy", "home/own"), task("copy", "home/left"),

@@ -57,13 +57,13 @@ struct UnitTaskTests {
   }
 
   @Test("enables a static unit if an earlier task replaces the unit file")
-  func redefined() throws {
+  func enablesRedefinedUnit() throws {
     try stubUnit("UnitFileState=static")
     let plan = try host.plan([
       ("copy", ["dest": "/etc/systemd/system/a.service", "content": "[Install]"]),
       ("systemd", ["name": "a", "enabled": "true"]),
     ])
-    #expect(plan.pending.map(\.address.kind) == ["file", "service"])
+    #expect(plan.pendingChanges.map(\.address.kind) == ["file", "service"])
   }
 
   @Test("masks an alias without masking its target unit")
@@ -117,7 +117,7 @@ struct UnitTaskTests {
       ("copy", ["dest": "/etc/a.conf", "content": "a"]),
       ("systemd", ["name": "a", "state": "started"]),
     ])
-    #expect(plan.pending.map(\.address.kind) == ["file", "service"])
+    #expect(plan.pendingChanges.map(\.address.kind) == ["file", "service"])
   }
 
   /// Plans a restart for a file that was modified at 2026-12-26 09:33:31 UTC, on a host whose `date` fails.
@@ -138,7 +138,7 @@ struct UnitTaskTests {
   func startTime(time: String, restarts: Int) throws {
     let plan = try restart(startedAt: "Sat 2026-12-26 \(time) UTC")
     #expect(plan.deferredScopes.isEmpty)
-    #expect(plan.pending.count { $0.address.kind == "service" } == restarts)
+    #expect(plan.pendingChanges.count { $0.address.kind == "service" } == restarts)
   }
 
   @Test("reports an unparsable unit start time")

@@ -16,7 +16,7 @@ struct AnsibleSettingsTests {
   }
 
   @Test("warns about a setting that helix-infra does not apply")
-  func reported() throws {
+  func warnsAboutUnsupportedSetting() throws {
     let text = "[defaults]\nhash_behaviour = merge\n"
     #expect(
       try warnings(text).plainText == """
@@ -62,9 +62,10 @@ struct AnsibleSettingsTests {
   @Test(
     "classifies every Ansible setting as supported, unsupported or irrelevant",
     .enabled(if: Oracle.mustRun, Oracle.skipReason))
-  func classified() throws {
+  func classifiesEverySetting() throws {
     let known = Set(
-      AnsibleConfiguration.appliedNames + ReportedSetting.all.flatMap { $0.keys + $0.environment })
+      AnsibleConfiguration.supportedSettingNames
+        + ReportedSetting.all.flatMap { $0.keys + $0.environment })
     let list = FixtureFolder.root.appending(path: "oracle/irrelevant-settings.txt")
     let irrelevant = try String(contentsOf: list, encoding: .utf8).split(separator: "\n")
       .filter { !$0.hasPrefix("#") }.flatMap { $0.split(separator: " ") }.map { Glob(String($0)) }

@@ -183,7 +183,7 @@ struct ConnectionTests {
   }
 
   @Test("the endpoint is added to the end of tls-san")
-  func certificate() throws {
+  func addsEndpointToTLSSAN() throws {
     let folder = try #require(
       FixtureFolder.all("good").first { $0.name == "endpoint-not-in-tls-san" })
     let inventory = try InventoryReader.read(folder: "inventory", reader: folder.reader)
@@ -194,7 +194,7 @@ struct ConnectionTests {
   @Test("reads the lab's settings from the released example inventory")
   func releasedInventory() throws {
     let inventory = try InventoryReader.read(
-      folder: "inventory", reader: FixtureFolder.released.reader)
+      folder: "inventory", reader: FixtureFolder.releasedInventory.reader)
     let connection = try #require(inventory.host("worker-4")?.connection)
     #expect(
       connection
@@ -214,7 +214,7 @@ struct ConnectionTests {
   }
 
   @Test("reads the nodes and settings of the reference cluster")
-  func reference() throws {
+  func referenceCluster() throws {
     let folder = try #require(FixtureFolder.all("good").first { $0.name == "reference" })
     let inventory = try InventoryReader.read(folder: "inventory", reader: folder.reader)
     let cluster = try #require(inventory.cluster)

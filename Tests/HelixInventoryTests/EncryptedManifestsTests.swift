@@ -6,10 +6,11 @@ import Testing
 
 @Suite("Encrypted Secrets in manifests")
 struct EncryptedManifestsTests {
-  private static let block: String = "sops: { mac: \(value("mac")) }\n"
-  private static let head: String = "apiVersion: v1\nkind: Secret\nmetadata: { name: db }\n"
-  private static let secret: String = "\(head)stringData: { a: \(value("a")) }\n\(block)"
-  private static let listed: String = "manifests: { files: [m] }"
+  private static let sopsBlock: String = "sops: { mac: \(value("mac")) }\n"
+  private static let secretHeader: String = "apiVersion: v1\nkind: Secret\nmetadata: { name: db }\n"
+  private static let secret: String =
+    "\(secretHeader)stringData: { a: \(value("a")) }\n\(sopsBlock)"
+  private static let manifestsSection: String = "manifests: { files: [m] }"
   private static let bootstrap: String =
     "secrets: { bootstrap: { namespace: a, name: b, secrets: [m/a.yaml] } }"
 
@@ -20,10 +21,11 @@ struct EncryptedManifestsTests {
     let files: [String: String]
     func text(of path: String) -> String? { files[path] }
     func names(in folder: String) -> [String]? { ConfiguredReader(files: files).names(in: folder) }
-    func kustomized(_ folder: String) throws(Diagnostic) -> String { files["built"] ?? "" }
+    func kustomizeOutput(_ folder: String) throws(Diagnostic) -> String { files["built"] ?? "" }
   }
 
-  private func read(_ files: [String: String], _ section: String = Self.listed) throws(Diagnostics)
+  private func read(_ files: [String: String], _ section: String = Self.manifestsSection)
+    throws(Diagnostics)
     -> Inventory
   {
     var files = files
@@ -47,7 +49,8 @@ struct EncryptedManifestsTests {
     }
   }
 
-  private func problems(_ files: [String: String], _ section: String = Self.listed) -> [Diagnostic]
+  private func problems(_ files: [String: String], _ section: String = Self.manifestsSection)
+    -> [Diagnostic]
   {
     do {
       _ = try read(files, section)
@@ -58,17 +61,17 @@ struct EncryptedManifestsTests {
   @Test("reads a multi-document file encrypted by sops 3.11, including empty documents")
   func documents() throws {
     let text = """
-      \(Self.block)---
+      \(Self.sopsBlock)---
       ---
       apiVersion: v1
       kind: Namespace
       metadata: { name: shop }
-      \(Self.block)---
-      \(Self.head)immutable: true
+      \(Self.sopsBlock)---
+      \(Self.secretHeader)immutable: true
       data: { a: \(Self.value("1")), b: \(Self.value("2")) }
       stringData: { b: \(Self.value("3")), c: "", d: null }
-      \(Self.block)---
-      \(Self.block)
+      \(Self.sopsBlock)---
+      \(Self.sopsBlock)
       """
     let found = try objects(["m/a.yaml": text])
     #expect(found.map(\.body.keys) == [["apiVersion", "kind", "metadata"], ["metadata"]])
@@ -100,7 +103,7 @@ struct EncryptedManifestsTests {
     let found = try objects(files)
     #expect(found.map(\.secret?.name) == ["shop-db"])
     #expect(names(in: found) == [#"m/base/a.yaml["stringData"]["a"]"#])
-    files["built"] = Self.head + "stringData: { a: 'canary${A}' }"
+    files["built"] = Self.secretHeader + "stringData: { a: 'canary${A}' }"
     #expect(
       problems(files).map(\.summary) == [
         "key \"a\" of Secret db is not from a local encrypted manifest"
@@ -111,24 +114,28 @@ struct EncryptedManifestsTests {
   func annotations() throws {
     let annotations =
       "a: b, helix.infra/wait: 'false', kubectl.kubernetes.io/last-applied-configuration: canary"
-    let files = ["m/a.yaml": Self.head.replacing("db", with: "db, annotations: { \(annotations) }")]
+    let files = [
+      "m/a.yaml": Self.secretHeader.replacing("db", with: "db, annotations: { \(annotations) }")
+    ]
     #expect(try objects(files).first?.secret?.annotations == ["a": "b"])
     #expect(try read(files).warnings.contains { $0.summary.contains("in plain text") })
   }
 
   @Test("suggests a fix for an invalid Secret without revealing its values")
-  func invalid() {
+  func invalidSecrets() {
     let encryptedKind = Self.secret.replacing("Secret", with: Self.value("kind"))
-    let plain = Self.head + "stringData: { a: canary }\n"
+    let plain = Self.secretHeader + "stringData: { a: canary }\n"
     let cases: [(text: String, section: String, fix: String)] = [
-      (plain, Self.listed, "secrets encrypt -i m/a.yaml"),
-      (plain + Self.block, Self.listed, "secrets edit m/a.yaml"),
-      (plain.replacing("v1", with: "core/v1"), Self.listed, "apiVersion: v1"),
-      (plain.replacing("stringData", with: "stringDta"), Self.listed, "stringData"),
-      (Self.head + "data: canary", Self.listed, "KEY: VALUE"),
-      (encryptedKind, Self.listed, "secrets decrypt -i m/a.yaml && "),
+      (plain, Self.manifestsSection, "secrets encrypt -i m/a.yaml"),
+      (plain + Self.sopsBlock, Self.manifestsSection, "secrets edit m/a.yaml"),
+      (plain.replacing("v1", with: "core/v1"), Self.manifestsSection, "apiVersion: v1"),
+      (plain.replacing("stringData", with: "stringDta"), Self.manifestsSection, "stringData"),
+      (Self.secretHeader + "data: canary", Self.manifestsSection, "KEY: VALUE"),
+      (encryptedKind, Self.manifestsSection, "secrets decrypt -i m/a.yaml && "),
       (encryptedKind, Self.bootstrap, "secrets decrypt -i m/a.yaml && "),
-      (Self.secret, "\(Self.listed)\n\(Self.bootstrap)", "remove one of the declarations"),
+      (
+        Self.secret, "\(Self.manifestsSection)\n\(Self.bootstrap)", "remove one of the declarations"
+      ),
       (Self.secret, "secrets: { bootstrap: { secrets: [m/a.yaml] } }", "without Flux"),
       (Self.secret, "upgrade: { controller: { manifests: m } }", "listed under manifests"),
     ]

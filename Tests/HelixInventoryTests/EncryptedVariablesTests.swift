@@ -8,7 +8,7 @@ import Testing
 struct EncryptedVariablesTests {
   private static let canary = "Y2FuYXJ5"
 
-  private static func encrypted(_ lines: String) -> String {
+  private static func encryptedFile(_ lines: String) -> String {
     lines.replacing("SECRET", with: "ENC[AES256_GCM,data:\(canary),iv:a=,tag:b=,type:str]")
       + "\nsops:\n  mac: ENC[AES256_GCM,data:x,iv:a=,tag:b=,type:str]\n  version: 3.9.0\n"
   }
@@ -44,7 +44,7 @@ struct EncryptedVariablesTests {
   @Test("turns encrypted values into secrets named by key path and keeps plaintext values")
   func names() throws {
     let inventory = try read([
-      "group_vars/all.sops.yaml": Self.encrypted(
+      "group_vars/all.sops.yaml": Self.encryptedFile(
         """
         db:
           user: web
@@ -91,13 +91,13 @@ struct EncryptedVariablesTests {
     let inventory = try read(
       [
         "group_vars/all.yaml": "a: plain\nb: plain\nc: plain\nd: plain",
-        "group_vars/all.sops.yaml": Self.encrypted("a: all\nb: all\nc: all\nd: all"),
+        "group_vars/all.sops.yaml": Self.encryptedFile("a: all\nb: all\nc: all\nd: all"),
         "group_vars/web.sops.json":
           #"{"b": "web", "c": "web", "d": "web", "sops": {"mac": "ENC[x]"}}"#,
         "group_vars/blue.yaml": "b: blue",
         "group_vars/blue/x.yaml": "c: blue",
         "host_vars/w1.yaml": "d: host",
-        "host_vars/w1.sops.yml": Self.encrypted("d: SECRET"),
+        "host_vars/w1.sops.yml": Self.encryptedFile("d: SECRET"),
       ].filter { $0.key != "group_vars/blue.yaml" })
     #expect(try value("a", of: "w1", in: inventory) == .text("all"))
     #expect(try value("b", of: "w1", in: inventory) == .text("web"))
@@ -112,32 +112,32 @@ struct EncryptedVariablesTests {
   @Test("reads encrypted files in directories and rejects a file shadowed by another extension")
   func folders() throws {
     let inventory = try read([
-      "group_vars/web/a.sops.yaml": Self.encrypted("a: SECRET"),
+      "group_vars/web/a.sops.yaml": Self.encryptedFile("a: SECRET"),
       "group_vars/web/b.yaml": "a: plain",
     ])
     #expect(try value("a", of: "w1", in: inventory)?.containsSecret == true)
     #expect(
       errors([
-        "group_vars/web.sops.yml": Self.encrypted("a: 1"),
-        "group_vars/web.sops.yaml": Self.encrypted("a: 2"),
+        "group_vars/web.sops.yml": Self.encryptedFile("a: 1"),
+        "group_vars/web.sops.yaml": Self.encryptedFile("a: 2"),
       ]) == [
         "inventory/group_vars/web.sops.yaml:1:1: inventory/group_vars/web.sops.yaml is ignored"
       ])
   }
 
   @Test("rejects unencrypted, misnamed and corrupt files without quoting their contents")
-  func refused() {
+  func rejectsInvalidFiles() {
     #expect(
       errors(["group_vars/all.sops.yaml": "password: SECRET"])
         == [
           "inventory/group_vars/all.sops.yaml:1:1: inventory/group_vars/all.sops.yaml is not encrypted"
         ])
     #expect(
-      errors(["group_vars/all.yaml": Self.encrypted("password: SECRET")]) == [
+      errors(["group_vars/all.yaml": Self.encryptedFile("password: SECRET")]) == [
         "inventory/group_vars/all.yaml:1:1: inventory/group_vars/all.yaml is encrypted with SOPS, but "
           + "is not named like a SOPS file"
       ])
-    let odd = Self.encrypted(
+    let odd = Self.encryptedFile(
       """
       a: ENC[AES256_GCM,data:\(Self.canary),iv:a=,tag:b=,type:time]
       b: ENC[AES256_GCM,data:\(Self.canary)
@@ -163,9 +163,9 @@ struct EncryptedVariablesTests {
   @Test("allows only passwords, addresses and users as secret connection variables")
   func connections() throws {
     let inventory = try read([
-      "group_vars/all.sops.yaml": Self.encrypted(
+      "group_vars/all.sops.yaml": Self.encryptedFile(
         "ansible_password: SECRET\nansible_become_password: SECRET\nansible_become: true"),
-      "host_vars/w1.sops.yaml": Self.encrypted("ansible_host: SECRET\nansible_user: SECRET"),
+      "host_vars/w1.sops.yaml": Self.encryptedFile("ansible_host: SECRET\nansible_user: SECRET"),
     ])
     let host = try #require(inventory.host("w1"))
     #expect(host.connection.password == nil)
@@ -179,7 +179,7 @@ struct EncryptedVariablesTests {
     #expect(
       known.connection.becomeMethod.password == SecretValue("\(file)[\"ansible_become_password\"]"))
     let invalid = try read([
-      "host_vars/w1.sops.yaml": Self.encrypted("ansible_port: SECRET\nansible_become: SECRET")
+      "host_vars/w1.sops.yaml": Self.encryptedFile("ansible_port: SECRET\nansible_become: SECRET")
     ])
     #expect(
       invalid.host("w1")?.connectionProblems.map {
@@ -192,7 +192,9 @@ struct EncryptedVariablesTests {
 
   @Test("the inventory listing shows secret names instead of ciphertext")
   func listing() throws {
-    let inventory = try read(["host_vars/w1.sops.yaml": Self.encrypted("a: SECRET\nb:\n  - SECRET")]
+    let inventory = try read([
+      "host_vars/w1.sops.yaml": Self.encryptedFile("a: SECRET\nb:\n  - SECRET")
+    ]
     )
     let text = InventoryListing.list(inventory)
     #expect(text.contains(#""a": "‹secret inventory/host_vars/w1.sops.yaml[\"a\"]›""#))

@@ -14,7 +14,7 @@ struct FixtureFolder: Sendable, CustomTestStringConvertible {
     .appendingPathComponent("Fixtures")
 
   /// The inventory of the released example.
-  static let released = FixtureFolder(
+  static let releasedInventory = FixtureFolder(
     name: "the repository's own",
     url: releasedExample.appendingPathComponent("inventory"))
 
@@ -30,7 +30,7 @@ struct FixtureFolder: Sendable, CustomTestStringConvertible {
   var reader: FolderReader { FolderReader(mounted: "inventory", on: url) }
 
   /// The golden file with the expected errors or warnings.
-  var expected: URL { url.appending(path: "expected.txt") }
+  var goldenFile: URL { url.appending(path: "expected.txt") }
 }
 
 /// Reads a real directory mounted at a virtual path.
@@ -43,13 +43,14 @@ struct FolderReader: SourceReader {
     self.url = url
   }
 
-  private func place(of path: String) -> String? {
+  private func realPath(of path: String) -> String? {
     guard path == mount || path.hasPrefix(mount + "/") else { return nil }
     return url.path + path.dropFirst(mount.count)
   }
 
   func text(of path: String) throws(Diagnostic) -> String? {
-    guard let place = place(of: path), let data = FileManager.default.contents(atPath: place) else {
+    guard let place = realPath(of: path), let data = FileManager.default.contents(atPath: place)
+    else {
       return nil
     }
     guard let text = String(data: data, encoding: .utf8) else {
@@ -59,7 +60,7 @@ struct FolderReader: SourceReader {
   }
 
   func names(in folder: String) -> [String]? {
-    guard let place = place(of: folder) else { return nil }
+    guard let place = realPath(of: folder) else { return nil }
     let names = try? FileManager.default.contentsOfDirectory(atPath: place)
     // The fixture's golden file and README are not part of the inventory.
     return names?.filter { $0 != "expected.txt" && $0 != "README.md" }.sorted()

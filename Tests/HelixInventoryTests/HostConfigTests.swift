@@ -36,7 +36,7 @@ struct HostConfigTests {
       "etcd-arg: [-a=b]", "v: '0x2'", "kubelet-arg: [config=/a, image-gc-high-threshold=50]",
       "kine-tls: true", "flannel-backend: tailscale",
     ])
-  func unusual(setting: String) throws {
+  func acceptsUnusualSettings(setting: String) throws {
     #expect(try read("k3s_config: { \(setting) }").warnings == [])
   }
 
@@ -64,7 +64,7 @@ struct HostConfigTests {
   }
 
   @Test("rejects an Ansible fact in k3s_config")
-  func fact() {
+  func rejectsAnsibleFact() {
     let variables = """
       k3s_server: { node-ip: "{{ ansible_default_ipv4.address }}" }
       k3s_config: "{{ k3s_server }}"
@@ -81,7 +81,7 @@ struct HostConfigTests {
       + ["s3.example.org", "minio:9000/", "[fd00::1]:9000"].map { "etcd-s3-endpoint: '\($0)'" }
       + ["0 */6 * * ?", "@daily", "@every 1.5h", "@every 1h500ms", "CRON_TZ=UTC 0 3 * * SUN"]
       .map { "etcd-snapshot-schedule-cron: '\($0)'" })
-  func accepted(setting: String) throws {
+  func acceptsValidSettings(setting: String) throws {
     #expect(try read("k3s_config: { \(setting) }").warnings == [])
   }
 
@@ -121,7 +121,7 @@ struct HostConfigTests {
     let k3s = try #require(inventory.cluster?.k3s)
     #expect(k3s.nodeName(of: HostName(host)) == "master-1")
     #expect(k3s.nodeName(forArgument: host) == "master-1")
-    #expect(inventory.markingLost(["master-1"]).lost.servers == [HostName(host)])
+    #expect(inventory.markingLost(["master-1"]).lostNodes.servers == [HostName(host)])
   }
 
   @Test("invalid and ambiguous node names are errors")
@@ -135,7 +135,7 @@ struct HostConfigTests {
   }
 
   @Test("warns once about other installers' variables without printing their values")
-  func ignored() throws {
+  func warnsAboutIgnoredVariables() throws {
     let warnings = try read(
       """
       k3s_version: v1.30.1+k3s1

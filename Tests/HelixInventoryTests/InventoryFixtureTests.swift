@@ -11,7 +11,7 @@ struct InventoryFixtureTests {
   @Test(
     "rejects an invalid inventory with the expected diagnostics",
     arguments: FixtureFolder.all("broken"))
-  func broken(folder: FixtureFolder) throws {
+  func invalidInventory(folder: FixtureFolder) throws {
     var problems: [Diagnostic]
     do {
       // Per-host errors are not thrown until a run uses the host.
@@ -21,20 +21,20 @@ struct InventoryFixtureTests {
       problems = error.all
     }
     #expect(!problems.isEmpty)
-    try expectRecorded(problems.plainText, at: folder.expected)
+    try expectRecorded(problems.plainText, at: folder.goldenFile)
   }
 
   @Test("reports the expected inventory warnings", arguments: FixtureFolder.all("odd"))
   func warnings(folder: FixtureFolder) throws {
     let inventory = try InventoryReader.read(folder: "inventory", reader: folder.reader)
     #expect(!inventory.warnings.isEmpty)
-    try expectRecorded(inventory.warnings.plainText, at: folder.expected)
+    try expectRecorded(inventory.warnings.plainText, at: folder.goldenFile)
   }
 
   @Test(
     "a valid inventory produces no warnings",
-    arguments: FixtureFolder.all("good") + [FixtureFolder.released])
-  func good(folder: FixtureFolder) throws {
+    arguments: FixtureFolder.all("good") + [FixtureFolder.releasedInventory])
+  func validInventory(folder: FixtureFolder) throws {
     let inventory = try InventoryReader.read(folder: "inventory", reader: folder.reader)
     #expect(inventory.warnings.plainText == "")
     #expect(!inventory.hosts.isEmpty)

@@ -107,7 +107,7 @@ struct InventorySelectionTests {
   }
 
   @Test("reads an inventory in the repository's root, next to a playbook named cluster.yml")
-  func root() throws {
+  func inventoryInRepositoryRoot() throws {
     let inventory = try read(
       ConfiguredReader(files: [
         "ansible.cfg": "[defaults]\ninventory  = ./inventory.yml\nhost_key_checking = False\n",
@@ -136,7 +136,7 @@ struct InventorySelectionTests {
   }
 
   @Test("merges multiple sources in order, and reads cluster.yaml only from the first source")
-  func list() throws {
+  func multipleSources() throws {
     let inventory = try read(
       ConfiguredReader(files: [
         "ansible.cfg": "[defaults]\ninventory = b/hosts.ini, a\n",
@@ -151,7 +151,7 @@ struct InventorySelectionTests {
   }
 
   @Test("a missing source is an error, and never falls back to inventory/")
-  func missing() {
+  func missingSource() {
     var reader = ConfiguredReader(files: Self.environments)
     reader.files["inventory/staging.yml"] = nil
     let error = #expect(throws: Diagnostics.self) { try read(reader) }
@@ -159,7 +159,7 @@ struct InventorySelectionTests {
   }
 
   @Test("warns about hosts files in subdirectories, which Ansible would read")
-  func nested() {
+  func nestedHostsFiles() {
     let reader = ConfiguredReader(files: [
       "ansible.cfg": "[defaults]\ninventory = sites\n", "sites/hosts": "a-1",
       "sites/edge/hosts": "b-1", "sites/group_vars/hosts.yml": "zone: a",

@@ -23,7 +23,7 @@ struct InventorySourceTests {
       ("a/machines.ini", "a/machines.ini", ini), ("./site.yml", "./site.yml", yaml),
       ("a/machines", "a/machines", ini),
     ])
-  func reading(named: String, file: String, text: String) throws {
+  func readsDirectoryOrFile(named: String, file: String, text: String) throws {
     let folder = file.split(separator: "/").dropLast().joined(separator: "/")
     let reader = MemoryReader(files: [
       file: text, "\(folder)/group_vars/all.yml": "\u{FEFF}zone: cellar\n",
@@ -34,7 +34,7 @@ struct InventorySourceTests {
   }
 
   @Test("reads hosts.yaml when inventory.yml also exists")
-  func preference() throws {
+  func readsHostsYAML() throws {
     let reader = MemoryReader(files: [
       "inventory/hosts.yaml": Self.yaml, "inventory/inventory.yml": "all: {}",
     ])

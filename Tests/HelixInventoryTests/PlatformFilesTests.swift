@@ -14,7 +14,7 @@ struct PlatformFilesTests {
   private static let schedules = "playbooks/manifests/velero-schedules.yaml"
 
   private let phases: [ManifestPhase]
-  private let recorded: Mapping
+  private let recordedCharts: Mapping
 
   init() throws {
     let manual = try Self.text("docs/guides/platform.md")
@@ -38,7 +38,7 @@ struct PlatformFilesTests {
       folder: "inventory", reader: MemoryReader(files: files))
     phases = try #require(inventory.cluster?.manifests).phases
     let fixture = FixtureFolder.root.appending(path: "platform-charts.yaml")
-    recorded = try #require(
+    recordedCharts = try #require(
       try YAMLReader.readOne(
         String(contentsOf: fixture, encoding: .utf8), file: fixture.lastPathComponent)?.mapping)
   }
@@ -84,7 +84,7 @@ struct PlatformFilesTests {
       #expect(try unknown(spec, to: "HelmChart") == [], "\(chart.location)")
       let name = try #require(spec["chart"]?.text)
       #expect(
-        spec["version"]?.scalarText == recorded[name]?.mapping?["release"]?.scalarText,
+        spec["version"]?.scalarText == recordedCharts[name]?.mapping?["release"]?.scalarText,
         "look up the values of \(name) at this version, and update the fixture")
       guard let text = spec["valuesContent"]?.text else { continue }
       let values = try #require(try YAMLReader.readOne(text, file: name)?.mapping)
@@ -94,7 +94,7 @@ struct PlatformFilesTests {
 
   /// Returns the paths of values that are missing from the chart's fixture or have a different type.
   private func unknown(_ values: Mapping, to chart: String) throws -> [String] {
-    let known = try #require(recorded[chart]?.mapping?["values"]?.mapping, "\(chart)")
+    let known = try #require(recordedCharts[chart]?.mapping?["values"]?.mapping, "\(chart)")
     func unknown(_ values: Mapping, below path: String) -> [String] {
       values.entries.flatMap { entry in
         let path = path + entry.key

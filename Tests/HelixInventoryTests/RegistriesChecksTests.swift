@@ -34,7 +34,7 @@ struct RegistriesChecksTests {
       ("{ auths: { a: {} } }", "ignores \"auths\""),
       ("{}, config: { private-registry: /other.yaml }", "names another file"),
     ])
-  func errors(registries: String, summary: String) throws {
+  func invalidRegistries(registries: String, summary: String) throws {
     let found = try warnings("registries: \(registries)")
     #expect(
       found.map { $0.summary.contains(summary) } == [true] && !"\(found)".contains("canary"),
@@ -42,7 +42,7 @@ struct RegistriesChecksTests {
   }
 
   @Test("accepts a valid registries configuration")
-  func valid() throws {
+  func validRegistries() throws {
     let mirrors =
       "{ '*': null, 'a:5000': { endpoint: ['https://b/v2', { secret: e }], rewrite: { '^a/(.*)': b/$1 } } }"
     let configs =

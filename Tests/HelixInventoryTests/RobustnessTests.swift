@@ -32,7 +32,7 @@ struct RobustnessTests {
   }
 
   /// Returns variants with a typo in one line, such as deletion, duplication, truncation or lost punctuation.
-  private func damaged(_ lines: [Substring], at line: Int) -> [[Substring]] {
+  private func typoVariants(_ lines: [Substring], at line: Int) -> [[Substring]] {
     let text = lines[line]
     let half = text.prefix(text.count / 2)
     let replacements: [[Substring]] = [
@@ -53,13 +53,13 @@ struct RobustnessTests {
 
   @Test("a malformed line never crashes the reader, and every error has a location and summary")
   func malformedLines() throws {
-    let good = try files(FixtureFolder.released.url)
+    let good = try files(FixtureFolder.releasedInventory.url)
     #expect(good.count == 5)
     var refused = 0
     for (path, text) in good.sorted(by: { $0.key < $1.key }) {
       let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
       for line in sampled(lines.indices) {
-        for variant in damaged(lines, at: line) {
+        for variant in typoVariants(lines, at: line) {
           var files = good
           files[path] = variant.joined(separator: "\n")
           do {

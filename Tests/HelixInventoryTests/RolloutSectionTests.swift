@@ -50,7 +50,7 @@ struct RolloutSectionTests {
     var sync = HookCommand("sync")
     sync.place = .node
     #expect(inventory.warnings.isEmpty)
-    #expect(rollout.watch == 5)
+    #expect(rollout.watchSeconds == 5)
     #expect(rollout.before == [drain, sync])
     #expect(rollout.after == [HookCommand("./add")])
     #expect(rollout.beforeAll == [HookCommand("./start")])
@@ -59,13 +59,13 @@ struct RolloutSectionTests {
 
   @Test("accepts rollout.watch without hooks")
   func watchAlone() throws {
-    #expect(try read("rollout: { watch: 5s }").cluster?.rollout.watch == 5)
+    #expect(try read("rollout: { watch: 5s }").cluster?.rollout.watchSeconds == 5)
   }
 
   @Test("rollout.watch can be zero only if there are no checks")
   func noWatch() throws {
     for zero in ["0s", "0"] {
-      #expect(try read("rollout: { watch: \(zero) }").cluster?.rollout.watch == 0)
+      #expect(try read("rollout: { watch: \(zero) }").cluster?.rollout.watchSeconds == 0)
     }
     #expect(
       errors("rollout: { watch: 0s, checks: a }").plainText.contains("checks would never run"))
@@ -98,7 +98,7 @@ struct RolloutSectionTests {
   @Test("parses rollout.checks as one command or a list, with a default timeout of 10 s")
   func checks() throws {
     let one = try #require(read("rollout: { checks: ./probe }").cluster?.rollout)
-    #expect(one.checks.map(\.script) == ["./probe"] && !one.hasCommands)
+    #expect(one.checks.map(\.script) == ["./probe"] && !one.hasHooks)
     let list = try #require(
       read("rollout: { checks: [a, { run: b }, { run: c, hosts: s1, timeout: 1m }] }")
         .cluster?.rollout.checks)
@@ -126,7 +126,7 @@ struct RolloutSectionTests {
   }
 
   @Test("marks only the 'turns' key as deprecated in the JSON Schema")
-  func deprecated() throws {
+  func deprecatedKeys() throws {
     let text = try #require(DocumentSchemas.schema(of: "cluster.yaml"))
     let schema = try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any]
     let keys = try #require(schema?["properties"] as? [String: [String: Any]])

@@ -44,7 +44,7 @@ struct VaultedValuesTests {
     }
   }
 
-  private static let encrypted = """
+  private static let vaultFile = """
     VAULT
     user: admin
     pin: 0644
@@ -57,7 +57,7 @@ struct VaultedValuesTests {
   @Test("reads an encrypted file's variables as secrets with Ansible's precedence and formatting")
   func wholeFile() throws {
     let inventory = try read([
-      "group_vars/all/vault.yml": Self.encrypted, "group_vars/web.yml": "user: web",
+      "group_vars/all/vault.yml": Self.vaultFile, "group_vars/web.yml": "user: web",
     ])
     let file = "inventory/group_vars/all/vault.yml"
     let variables = try #require(inventory.host("w1")).variables
@@ -78,7 +78,7 @@ struct VaultedValuesTests {
   }
 
   @Test("names inline !vault values by location and does not render them as templates")
-  func inline() throws {
+  func inlineVaultValues() throws {
     let inventory = try read([
       "group_vars/all.yml": "a: { b: !vault \"VAULT\\none\", c: !vault \"VAULT\\n{{ two }}\" }",
       "host_vars/w1.yml": "d: !vault |\n  VAULT\n  three\n",
@@ -142,7 +142,7 @@ struct VaultedValuesTests {
   }
 
   @Test("rejects a malformed vault file without quoting its plaintext")
-  func damaged() throws {
+  func malformedVaultFile() throws {
     for text in ["a: 1\na: 2", "- canary", "canary: [", "a: !canary b"] {
       do {
         _ = try read(["group_vars/all.yml": "VAULT\n\(text)"])

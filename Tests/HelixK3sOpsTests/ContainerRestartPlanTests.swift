@@ -15,7 +15,7 @@ struct ContainerRestartPlanTests {
     server-config secrets-encryption true
     """
 
-  private func restarts(in plan: Plan) -> [Step] {
+  private func containerRestartSteps(in plan: Plan) -> [Step] {
     plan.graph.steps.filter { $0.title.hasPrefix("restart the containers on") }
   }
 
@@ -25,7 +25,7 @@ struct ContainerRestartPlanTests {
       "server master-1 server", "agent worker-1 agent", "agent worker-2 silent",
       "node burst-1 ready pool=burst", "restore backups/on-demand-master-1-1 0123"
     ).plan()
-    let steps = restarts(in: plan)
+    let steps = containerRestartSteps(in: plan)
     try #require(steps.map(\.host) == ["master-1", "worker-1"])
     #expect(steps[1].follows == [steps[0].id])
     #expect(plan.changes.first?.disruption?.contains("restarts the containers") == true)
@@ -37,7 +37,7 @@ struct ContainerRestartPlanTests {
     let earlyFailure = try #require(goal.notStarted)
     let boundary = plan.graph.steps.map(\.id).filter { earlyFailure.isFirstStep($0) }
     #expect(boundary == steps[0].after)
-    #expect(goal.incomplete?.hasPrefix("The snapshot was restored") == true)
+    #expect(goal.incompleteMessage?.hasPrefix("The snapshot was restored") == true)
   }
 
   @Test("a single-server restore suggests running apply to update the kubeconfig")
@@ -47,7 +47,8 @@ struct ContainerRestartPlanTests {
       "restore backups/on-demand-master-1-1 0123"
     ).plan()
     #expect(
-      plan.notes.goals.first?.next == "To update the local kubeconfig, run: helix-infra apply")
+      plan.notes.goals.first?.nextAction == "To update the local kubeconfig, run: helix-infra apply"
+    )
   }
 
   @Test("with several servers, a restore defers the container restart to the next apply")
@@ -57,9 +58,9 @@ struct ContainerRestartPlanTests {
       "server master-3 server",
       "agent worker-1 agent", "restore backups/on-demand-master-1-1 0123"
     ).plan()
-    #expect(restarts(in: plan).isEmpty)
+    #expect(containerRestartSteps(in: plan).isEmpty)
     #expect(plan.changes.first?.disruption?.contains("next apply restarts the containers") == true)
-    #expect(plan.notes.goals.first?.incomplete == "The restore did not complete.")
+    #expect(plan.notes.goals.first?.incompleteMessage == "The restore did not complete.")
   }
 
   @Test(
@@ -81,7 +82,7 @@ struct ContainerRestartPlanTests {
       scenario.answers["\(state.host)/k3s-state"] =
         try K3sScenario.profile(state.profile, "k3s-state") + state.lines
     }
-    let steps = restarts(in: try scenario.plan())
+    let steps = containerRestartSteps(in: try scenario.plan())
     let expected: [HostName?] = isRestored ? ["master-2", "worker-1"] : []
     try #require(steps.map(\.host) == expected)
     guard isRestored else { return }
@@ -100,7 +101,7 @@ struct ContainerRestartPlanTests {
       try K3sScenario.profile("agent", "k3s-state") + "containers-since 500\n"
     scenario.answers["master-1/namespace"] = "absent\n"
     let plan = try scenario.plan()
-    let restart = try #require(restarts(in: plan).first)
+    let restart = try #require(containerRestartSteps(in: plan).first)
     let creation = try #require(plan.graph.steps.first { $0.id.address.kind == "namespace" })
     #expect(creation.follows.contains(restart.id))
   }
@@ -113,6 +114,6 @@ struct ContainerRestartPlanTests {
     let read = try #require(plan.graph.steps.first { $0.id.name == "read-restore" })
     #expect(read.host == "master-1" && read.after.isEmpty)
     #expect(read.follows.map(\.address).contains(ClusterState.service("master-1")))
-    #expect(restarts(in: plan).map(\.after) == [[read.id]])
+    #expect(containerRestartSteps(in: plan).map(\.after) == [[read.id]])
   }
 }

@@ -55,7 +55,7 @@ struct RemovalAndRestoreTests {
   @Test(
     "a restore disables k3s on a peer server only if it has no join address",
     arguments: [("server: https://192.0.2.12:6443\n", false), ("cluster-init: true\n", true)])
-  func withoutJoinAddress(config: String, isDisabled: Bool) throws {
+  func disablesServerWithoutJoinAddress(config: String, isDisabled: Bool) throws {
     try host.write(config, to: "etc/rancher/k3s/config.yaml")
     #expect(
       try host.apply(step("stop-master-1", of: "restore-a-snapshot").instructions).status == 0)
@@ -67,7 +67,7 @@ struct RemovalAndRestoreTests {
     try host.program("awk", isMounted ? "echo /var/lib/kubelet/pods/one/volumes/data" : "true")
     // The stub kills the shell that called it.
     try host.program("k3s-agent-uninstall.sh", "echo uninstalled; kill $PPID")
-    let result = try host.run(NodeScripts.uninstallation(.agent))
+    let result = try host.run(NodeScripts.uninstallInstruction(.agent))
     #expect(result.output.contains("uninstalled") == !isMounted, "\(result.all)")
   }
 
@@ -149,7 +149,7 @@ struct RemovalAndRestoreTests {
   }
 
   @Test("a resumed restore does not restore the data twice")
-  func restoredOnce() throws {
+  func doesNotRestoreTwice() throws {
     let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)
     try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/db")
     try host.program("k3s", "echo 'restart without --cluster-reset flag now'")

@@ -11,9 +11,9 @@ import Testing
 @Suite("rotation scripts")
 struct RotationShellTests {
   private let host: ShellHost
-  private static let tls = "var/lib/rancher/k3s/server/tls"
-  private static let new = "var/lib/rancher/k3s/server/rotate-ca/tls"
-  private static let names = [
+  private static let tlsDirectory = "var/lib/rancher/k3s/server/tls"
+  private static let newTLSDirectory = "var/lib/rancher/k3s/server/rotate-ca/tls"
+  private static let caNames = [
     "server-ca", "client-ca", "request-header-ca", "etcd/server-ca", "etcd/peer-ca",
   ]
 
@@ -23,7 +23,7 @@ struct RotationShellTests {
     let result = try shell(
       """
       mkdir -p etcd
-      for name in \(Self.names.joined(separator: " ")); do
+      for name in \(Self.caNames.joined(separator: " ")); do
         openssl ecparam -name prime256v1 -genkey -noout -out "$name.key"
         openssl req -x509 -new -key "$name.key" -subj "/CN=k3s-${name#etcd/}@1" -days 3650 -out "$name.crt" \\
           -addext keyUsage=critical,digitalSignature,keyCertSign
@@ -34,7 +34,9 @@ struct RotationShellTests {
 
   private func shell(_ script: String) throws -> ProcessResult {
     try run(
-      script: "set -e\nmkdir -p \(host.path(Self.tls))\ncd \(host.path(Self.tls))\n\(script)")
+      script:
+        "set -e\nmkdir -p \(host.path(Self.tlsDirectory))\ncd \(host.path(Self.tlsDirectory))\n\(script)"
+    )
   }
 
   private func generateCAs() throws {
@@ -54,10 +56,10 @@ struct RotationShellTests {
     _ = try shell("cp -r . \(first)")
     for _ in 1...3 {
       try generateCAs()
-      let new = host.path(Self.new)
+      let new = host.path(Self.newTLSDirectory)
       let checked = try shell(
         """
-        for name in \(Self.names.joined(separator: " ")); do
+        for name in \(Self.caNames.joined(separator: " ")); do
           # A certificate of the new authority, shown with what vouches for it.
           openssl ecparam -name prime256v1 -genkey -noout -out \(new)/leaf.key
           openssl req -new -key \(new)/leaf.key -subj /CN=leaf -out \(new)/leaf.csr
@@ -87,10 +89,10 @@ struct RotationShellTests {
     "regenerates CA files truncated by a power loss")
   func powerLoss() throws {
     try generateCAs()
-    try host.write("", to: "\(Self.new)/client-ca.key")
+    try host.write("", to: "\(Self.newTLSDirectory)/client-ca.key")
     try host.program("sync", #"[ -e whole ] || echo "$*" >>"$ROOT/synced""#)
     try generateCAs()
-    #expect(try host.read("\(Self.new)/client-ca.key").contains("PRIVATE KEY"))
+    #expect(try host.read("\(Self.newTLSDirectory)/client-ca.key").contains("PRIVATE KEY"))
     #expect(try host.read("synced").contains("tls/client-ca.key"))
   }
 
@@ -117,7 +119,7 @@ struct RotationShellTests {
   }
 
   @Test("saves the old and new tokens and passes them to curl only on stdin")
-  func token() throws {
+  func savesTokensAndUsesStdin() throws {
     try host.write("K10abc::server:old-value\n", to: "var/lib/rancher/k3s/server/token")
     try host.program("curl", #"case $* in *' -K - '*) cat >"$ROOT/request" ;; *) exit 7 ;; esac"#)
     let result = try host.apply(
@@ -136,7 +138,7 @@ struct RotationShellTests {
   }
 
   @Test("each stage of a Secrets key rotation resumes after an interrupted run")
-  func stages() throws {
+  func resumesEachStage() throws {
     // `prepare` and `rotate` take effect but exit with an error, as when the client times out.
     try host.program(
       "k3s",
@@ -154,7 +156,7 @@ struct RotationShellTests {
       for _ in 1...2 {
         let result = try host.run(.launch(script))
         #expect(result.status == 0, "\(result.all)")
-        #expect(try host.read("stage") == "\(command.result)\n")
+        #expect(try host.read("stage") == "\(command.resultingStage)\n")
       }
     }
     #expect(

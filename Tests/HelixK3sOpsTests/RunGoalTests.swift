@@ -13,7 +13,7 @@ struct RunGoalTests {
   /// Plans a fixture with `line` appended to its cluster.txt.
   ///
   /// `answers` overrides fact output on every host.
-  private func planned(
+  private func planFixture(
     _ name: String, adding line: String = "", answers: [String: String] = [:]
   ) throws -> Plan {
     let folder = fixtureDirectory(of: "HelixK3sTests").appending(path: "k3s/\(name)")
@@ -41,7 +41,8 @@ struct RunGoalTests {
     let outcome = RunOutcome(
       plan: plan, summary: ends.isEmpty ? nil : RunSummary(stepResults: ends, seconds: 1))
     return plan.notes.goals.flatMap { goal in
-      [outcome.sentence(for: goal), outcome.isReached(goal) ? goal.next : nil].compactMap(\.self)
+      [outcome.resultMessage(for: goal), outcome.isReached(goal) ? goal.nextAction : nil]
+        .compactMap(\.self)
     }.joined(separator: " ")
   }
 
@@ -60,7 +61,7 @@ struct RunGoalTests {
       ),
     ])
   func rotation(name: String, complete: String, notStarted: String) throws {
-    let plan = try planned(name)
+    let plan = try planFixture(name)
     #expect(goalMessages(plan) == complete)
     #expect(goalMessages(plan) { _ in true } == notStarted)
     let halfway = goalMessages(plan) { "\($0.address)" == "master-3/k3s-service" }
@@ -72,30 +73,30 @@ struct RunGoalTests {
     arguments: [
       "rotate-ca-cut-short", "rotate-certificates-cut-short", "rotate-secrets-key-cut-short",
     ])
-  func resumed(name: String) throws {
-    let stopped = goalMessages(try planned(name)) { _ in true }
+  func resumedRotation(name: String) throws {
+    let stopped = goalMessages(try planFixture(name)) { _ in true }
     #expect(stopped.hasSuffix(" is incomplete."), "\(stopped)")
   }
 
   @Test("a resumed CA rotation is not reported as a new rotation")
-  func resumedCA() throws {
+  func resumedCARotation() throws {
     #expect(
-      goalMessages(try planned("rotate-ca-cut-short"))
+      goalMessages(try planFixture("rotate-ca-cut-short"))
         == "The CA rotation that an earlier run started is complete.")
   }
 
   @Test("token rotate rejects an unchanged secret unless a rotation was recent or interrupted")
   func sameToken() throws {
-    let same = try planned("nothing-to-do", adding: "rotate token")
+    let same = try planFixture("nothing-to-do", adding: "rotate token")
     #expect(same.notes.goals.map(\.isFailure) == [true])
     #expect(goalMessages(same).hasPrefix("The token was not rotated: its secret has no new value."))
 
-    let repeated = try planned(
+    let repeated = try planFixture(
       "nothing-to-do", adding: "rotate token", answers: ["k3s-token-rotated": "recent\n"])
     #expect(repeated.notes.goals.map(\.isFailure) == [false])
     #expect(goalMessages(repeated).hasPrefix("The token was not rotated again"))
 
-    let resumed = try planned("token-change-interrupted", adding: "rotate token")
+    let resumed = try planFixture("token-change-interrupted", adding: "rotate token")
     #expect(resumed.notes.goals.map(\.isFailure) == [false])
     #expect(goalMessages(resumed).hasSuffix("which the cluster already had before this run."))
   }
@@ -106,7 +107,7 @@ struct RunGoalTests {
       as [(Int?, Int, Bool)])
   func recentToken(keptAge: Int?, tokenAge: Int, isRecent: Bool) throws {
     let host = try ShellHost()
-    for (path, age) in [(K3sPaths.keptTokens, keptAge), (K3sPaths.token, tokenAge)] {
+    for (path, age) in [(K3sPaths.tokenHistory, keptAge), (K3sPaths.token, tokenAge)] {
       guard let age else { continue }
       let relative = String(path.dropFirst())
       try host.write("token\n", to: relative)
@@ -114,36 +115,37 @@ struct RunGoalTests {
         [.modificationDate: Date(timeIntervalSinceNow: -Double(age))],
         ofItemAtPath: host.path(relative))
     }
-    let result = try host.run(.run(script: TokenRotation.recentlyRotated.request.command))
+    let result = try host.run(.run(script: TokenRotation.recentlyRotatedFact.request.command))
     #expect(result.output == (isRecent ? "recent\n" : ""), "\(result.output)")
   }
 
   @Test("a rotation with nothing to change reports the reason")
-  func withoutChanges() throws {
+  func rotationWithoutChanges() throws {
     #expect(
-      goalMessages(try planned("rotate-secrets-key-done"))
+      goalMessages(try planFixture("rotate-secrets-key-done"))
         == "The Secrets encryption key was rotated."
     )
     #expect(
-      goalMessages(try planned("rotate-ca-just-done")).hasPrefix("The CA was not rotated again"))
-    let recent = try planned(
+      goalMessages(try planFixture("rotate-ca-just-done")).hasPrefix("The CA was not rotated again")
+    )
+    let recent = try planFixture(
       "rotate-certificates", answers: ["k3s-certificates-rotated": "recent\n"])
     #expect(goalMessages(recent).hasPrefix("The certificates were not rotated again"))
   }
 
   @Test("an upgrade over SSH reports its progress through intermediate versions")
-  func hop() throws {
-    let first = try planned("ladder")
+  func sshUpgradeProgress() throws {
+    let first = try planFixture("ladder")
     #expect(
       goalMessages(first)
         == "Upgraded to v1.30.8+k3s1 (hop 1 of 2). Run apply again to upgrade to v1.31.4+k3s1.")
     #expect(
       goalMessages(first) { "\($0.address)" == "worker-1/k3s-service" }
         == "The upgrade to v1.30.8+k3s1 (hop 1 of 2) is incomplete.")
-    #expect(goalMessages(try planned("ladder-last-hop")) == "Upgraded to v1.31.4+k3s1.")
-    #expect(goalMessages(try planned("ladder-agent-behind")).hasSuffix(" is incomplete."))
+    #expect(goalMessages(try planFixture("ladder-last-hop")) == "Upgraded to v1.31.4+k3s1.")
+    #expect(goalMessages(try planFixture("ladder-agent-behind")).hasSuffix(" is incomplete."))
     #expect(
-      goalMessages(try planned("ladder", adding: "limit master-1 master-2 master-3"))
+      goalMessages(try planFixture("ladder", adding: "limit master-1 master-2 master-3"))
         .hasSuffix(" is incomplete."))
   }
 
@@ -156,7 +158,7 @@ struct RunGoalTests {
       ),
       ("ladder-an-agent-is-off", "The upgrade to v1.29.15+k3s1 (hop 1 of 2) is incomplete."),
     ])
-  func controllerHop(name: String, expected: String) throws {
+  func controllerUpgradeProgress(name: String, expected: String) throws {
     let fixture = try UpgradeCase(
       folder: fixtureDirectory(of: "HelixUpgradeControllerTests").appending(
         path: "system-upgrade/\(name)"))
@@ -167,7 +169,7 @@ struct RunGoalTests {
 
   @Test("--lost reports the quorum recovery and then the node removal")
   func lostServers() throws {
-    let recovery = try planned("lost-half-of-the-servers")
+    let recovery = try planFixture("lost-half-of-the-servers")
     let restored = goalMessages(recovery)
     #expect(restored.hasPrefix("Quorum is restored on master-"), "\(restored)")
     #expect(
@@ -175,17 +177,17 @@ struct RunGoalTests {
     #expect(
       goalMessages(recovery) { $0.name == "reset" } == "The recovery of quorum did not complete.")
     #expect(
-      goalMessages(try planned("lost-server"))
+      goalMessages(try planFixture("lost-server"))
         == "Removed master-2 from the cluster. Before the next apply, remove or replace master-2 in"
         + " the inventory.")
     #expect(
-      goalMessages(try planned("lost-server", adding: "node master-2 gone"))
+      goalMessages(try planFixture("lost-server", adding: "node master-2 gone"))
         == "The cluster no longer has master-2. Before the next apply, remove or replace master-2 in"
         + " the inventory.")
   }
 
   @Test("an ordinary apply has no goal")
   func applyWithoutGoal() throws {
-    #expect(try planned("config-change-one-by-one").notes.goals.isEmpty)
+    #expect(try planFixture("config-change-one-by-one").notes.goals.isEmpty)
   }
 }

@@ -27,12 +27,12 @@ struct SQLitePlanTests {
   }
 
   @Test("does not add node-ip, but updates an existing outdated node-ip")
-  func address() throws {
+  func updatesOnlyExistingNodeIP() throws {
     var scenario = try scenario("config debug true")
     #expect(try #require(try scenario.writtenConfig(on: "master-1"))["node-ip"] == nil)
     try scenario.setConfig(of: "master-1", adding: "node-ip: 198.51.100.7")
     #expect(try scenario.plan().refusals == [])
-    #expect(try scenario.writtenConfig(on: "master-1")?["node-ip"]?.plain == "192.0.2.11")
+    #expect(try scenario.writtenConfig(on: "master-1")?["node-ip"]?.joinedText == "192.0.2.11")
   }
 
   private func scripts(of plan: Plan) -> String {
@@ -40,7 +40,7 @@ struct SQLitePlanTests {
   }
 
   /// Returns the user-visible lines that mention etcd, including wait conditions.
-  private func etcdWording(in plan: Plan) -> [String] {
+  private func linesMentioningEtcd(in plan: Plan) -> [String] {
     let conditions = plan.graph.steps.flatMap(\.instructions).compactMap { instruction in
       if case .wait(let wait) = instruction { wait.condition } else { nil }
     }
@@ -74,7 +74,7 @@ struct SQLitePlanTests {
       folder: fixtureDirectory(of: "HelixK3sTests").appending(path: "k3s/sqlite-upgrade"))
     let plan = try planCluster(fixture.cluster, fixture.observation())
     #expect(plan.refusals.isEmpty && plan.restartedHosts == ["master-1", "worker-1"])
-    #expect(etcdWording(in: plan) == [])
+    #expect(linesMentioningEtcd(in: plan) == [])
     #expect(plan.warnings.contains { $0.summary.contains("removes APIs") })
     let restart = plan.graph.steps.first { $0.id.name == "restart" && $0.host == "master-1" }
     let lines = try #require(restart?.instructions.first?.script).split(separator: "\n")
@@ -85,20 +85,20 @@ struct SQLitePlanTests {
   }
 
   @Test("the suggested upgrade path omits versions required only for etcd")
-  func skippedMinor() throws {
+  func skippedMinorVersion() throws {
     let refusals = try scenario("runs v1.33.5+k3s1", "version v1.35.10+k3s1").plan().refusals
     #expect(refusals.first?.remedy?.contains("through: [v1.34.13+k3s1]") == true)
   }
 
   @Test("the controller upgrades the server only after a snapshot")
-  func controller() throws {
+  func controllerUpgradeSavesSnapshot() throws {
     let folder = fixtureDirectory(of: "HelixUpgradeControllerTests").appending(
       path: "system-upgrade/sqlite")
     let fixture = try UpgradeCase(folder: folder)
     let plan = try Planner.plan(
       fixture.desired(), observation: fixture.observation(), fingerprints: PlainFingerprints())
     #expect(plan.refusals.isEmpty)
-    #expect(etcdWording(in: plan) == [])
+    #expect(linesMentioningEtcd(in: plan) == [])
     #expect(plan.graph.steps.first?.title == "save a SQLite snapshot on master-1")
     #expect(plan.changes.contains { $0.disruption?.hasPrefix("stops k3s on master-1") == true })
   }
@@ -113,7 +113,7 @@ struct SQLitePlanTests {
     let save = try #require(plan.changes.first { $0.address.kind == "snapshot" })
     #expect(save.disruption?.contains("the API is briefly unavailable") == true)
     #expect(plan.graph.steps.contains { $0.title == "download the snapshot to backups" })
-    #expect(etcdWording(in: plan) == [])
+    #expect(linesMentioningEtcd(in: plan) == [])
   }
 
   @Test("a restore does not reset etcd")
@@ -124,11 +124,11 @@ struct SQLitePlanTests {
         "check", "reset", "start", "forget", "read-restore", "containers-master-1",
       ])
     #expect(!scripts(of: plan).contains("--cluster-reset"))
-    #expect(etcdWording(in: plan) == [])
+    #expect(linesMentioningEtcd(in: plan) == [])
   }
 
   @Test("refuses to restore a SQLite snapshot onto etcd")
-  func ontoEtcd() throws {
+  func refusesRestoreOntoEtcd() throws {
     let scenario = try K3sScenario(
       "server master-1 server", "restore backups/\(Self.snapshot) 0123")
     #expect(try scenario.plan().refusals.first?.summary.hasSuffix("onto etcd") == true)
@@ -143,7 +143,7 @@ struct SQLitePlanTests {
   }
 
   @Test("refuses to save a snapshot if etcd-s3 is enabled")
-  func upload() throws {
+  func refusesS3Upload() throws {
     var scenario = try scenario("server-config etcd-s3 true")
     scenario.cluster.operation = SaveSnapshot(name: "a", copyDirectory: nil)
     #expect(try scenario.plan().refusals.first?.summary.hasPrefix("cannot upload") == true)

@@ -49,10 +49,11 @@ struct SQLiteShellTests {
   private func upgrade(starts: Bool?, crossesMinor: Bool = false) throws -> ProcessResult {
     if let starts { try host.installK3s("new", as: "k3s.next", check: "\(starts)") }
     let restart = K3sRestart(
-      node: node, service: "k3s", release: K3sVersion("v1.30.8+k3s1"),
+      node: node, service: "k3s", expectedVersion: K3sVersion("v1.30.8+k3s1"),
       files: starts == nil ? [] : [StagedFile(path: K3sPaths.binary, fingerprint: "new")],
-      canRollBack: true, watch: 0,
-      snapshot: .init(name: starts == nil ? "during" : "before-new", crossesMinor: crossesMinor))
+      canRollBack: true, watchSeconds: 0,
+      snapshot: .init(
+        name: starts == nil ? "during" : "before-new", changesMinorVersion: crossesMinor))
     let script = try #require(restart.instruction.script)
     return try host.apply([.run(script: "export SCRIPT=$$\n\(script)")])
   }
@@ -75,7 +76,7 @@ struct SQLiteShellTests {
   // MARK: - Saving
 
   @Test("a snapshot includes transactions that exist only in the write-ahead log")
-  func saves() throws {
+  func snapshotIncludesWriteAheadLog() throws {
     let result = try save()
     #expect(result.status == 0, "\(result.all)")
     #expect(try host.rows == "old stop old" && host.isRunning)
@@ -131,7 +132,7 @@ struct SQLiteShellTests {
   // MARK: - Upgrading
 
   @Test("an upgrade saves a snapshot after the old version stops and before the new version starts")
-  func upgrades() throws {
+  func upgradeSavesSnapshot() throws {
     let result = try upgrade(starts: true)
     #expect(result.status == 0 && !result.all.contains("etcd"), "\(result.all)")
     #expect(try host.rows == "old stop new")
@@ -160,7 +161,7 @@ struct SQLiteShellTests {
   /// Upgrades the binary and the config, after which the kubelet evicts a pod.
   private func upgradeWithEviction(crossesMinor: Bool) throws -> ProcessResult {
     for (name, file, pod) in [
-      ("old", "k3s", RestartScenario.web), ("new", "k3s.next", RestartScenario.evictedWeb),
+      ("old", "k3s", RestartScenario.readyPod), ("new", "k3s.next", RestartScenario.evictedPod),
     ] {
       try host.installK3s(
         name, as: file, check: "grep -q \(name) \"$ROOT/\(RestartScenario.config)\"")
@@ -178,9 +179,10 @@ struct SQLiteShellTests {
     try host.write("old\n", to: RestartScenario.config)
     try host.write("new\n", to: "\(RestartScenario.config).next")
     let restart = K3sRestart(
-      node: node, service: "k3s", release: K3sVersion("v1.30.8+k3s1"),
+      node: node, service: "k3s", expectedVersion: K3sVersion("v1.30.8+k3s1"),
       files: [K3sPaths.binary, K3sPaths.config].map { StagedFile(path: $0, fingerprint: "new") },
-      canRollBack: true, watch: 0, snapshot: .init(name: "before-new", crossesMinor: crossesMinor))
+      canRollBack: true, watchSeconds: 0,
+      snapshot: .init(name: "before-new", changesMinorVersion: crossesMinor))
     let script = try #require(restart.instruction.script)
     return try host.apply([
       .run(script: script.replacingBytes("helix_pressure_delay=30", with: "helix_pressure_delay=0"))
@@ -215,7 +217,7 @@ struct SQLiteShellTests {
   }
 
   @Test("a rollback restores the data if the old version fails with the new data")
-  func restoresForOldBinary() throws {
+  func restoresDataIfOldVersionFails() throws {
     try host.installK3s("old", as: "k3s", check: "! sql | grep -q new")
     let result = try upgrade(starts: false)
     #expect(result.status == 81, "\(result.all)")
@@ -229,7 +231,7 @@ struct SQLiteShellTests {
       ("tar", "-chf*"), ("mv", "*k3s.next*"), ("mv", "*k3s.old*"), ("tar", "-xpf*"),
       ("mv", "*restore/db/state.db\\ *"), ("mv", "*restore/db/state.db-wal*"),
     ])
-  func interrupted(program: String, pattern: String) throws {
+  func rollsBackInterruptedUpgrade(program: String, pattern: String) throws {
     let old = try host.read(Self.binary)
     try interrupt(program, at: pattern)
     #expect(try upgrade(starts: false, crossesMinor: true).status != 81)
@@ -249,7 +251,7 @@ struct SQLiteShellTests {
   // MARK: - Restoring
 
   @Test("a restore recovers the data and credentials, and backs up the replaced data")
-  func restores() throws {
+  func restoresDataAndCredentials() throws {
     try host.setModificationTime(of: "\(Self.server)/cred/passwd", to: "2001-01-01 UTC")
     try #require(try save().status == 0)
     try host.output(of: "sql later")
@@ -274,7 +276,7 @@ struct SQLiteShellTests {
         "a.sqlite.tar", "a token that differs"
       ),
     ])
-  func unusable(preparation: String, name: String, error: String) throws {
+  func refusesUnusableSnapshot(preparation: String, name: String, error: String) throws {
     try #require(try save().status == 0)
     try host.output(of: "SERVER=/\(Self.server); cd \"$SERVER/db/snapshots\"; \(preparation)")
     let result = try restore(name)

@@ -79,7 +79,7 @@ struct SnapshotCheckTests {
   @Test(
     "accepts a snapshot only if it was saved with the current token",
     arguments: ["plain", "one.zip"])
-  func token(name: String) throws {
+  func requiresCurrentToken(name: String) throws {
     try fillBucket(password: "k3s-token-value")
     let accepted = try check(name)
     #expect(accepted.status == 0, "\(accepted.all)")
@@ -94,7 +94,7 @@ struct SnapshotCheckTests {
     arguments: [
       ("missing", "cannot download s3://backups/at home/missing"), ("truncated.zip", "corrupt"),
     ])
-  func unusable(name: String, message: String) throws {
+  func reportsUnusableSnapshot(name: String, message: String) throws {
     try fillBucket(password: "k3s-token-value")
     let result = try check(name)
     #expect(result.status == 1 && result.errors.contains(message), "\(result.all)")
@@ -108,7 +108,7 @@ struct SnapshotCheckTests {
   }
 
   @Test("refuses to run without S3 credentials")
-  func withoutKeys() throws {
+  func refusesWithoutCredentials() throws {
     guard case .refused(let diagnostic) = try compare("plain", keys: "") else {
       throw Diagnostic("not refused")
     }

@@ -89,7 +89,7 @@ struct SnapshotShellTests {
   }
 
   /// Returns the fields of an ETCDSnapshotFile by JSONPath (k3s pkg/etcd/snapshot/types.go, `ToETCDSnapshotFile`).
-  private func object(
+  private func snapshotFileFields(
     _ name: String, in location: String?, second: Int = 0, error: String? = nil
   ) -> [String: String] {
     [
@@ -99,7 +99,7 @@ struct SnapshotShellTests {
     ]
   }
 
-  private func list(_ objects: [String: String]...) throws {
+  private func setSnapshotObjects(_ objects: [String: String]...) throws {
     try host.write(String(decoding: JSONEncoder().encode(objects), as: UTF8.self), to: "objects")
   }
 
@@ -128,7 +128,7 @@ struct SnapshotShellTests {
   }
 
   @Test("prints k3s errors but hides warnings about unknown config keys")
-  func skippedKeys() throws {
+  func hidesUnknownKeyWarnings() throws {
     try installK3s()
     #expect(try save().all.contains("Unknown flag") == false)
     try host.write("    server: https://127.0.0.1:1\n", to: "etc/rancher/k3s/k3s.yaml")
@@ -142,19 +142,23 @@ struct SnapshotShellTests {
       $0.id.address.kind == "k3s-snapshot-directory"
     }
     #expect(try host.apply(creating.flatMap(\.instructions)).status == 0)
-    #expect(exists(Self.directory) && creating.allSatisfy { $0.spends == nil })
+    #expect(exists(Self.directory) && creating.allSatisfy { $0.quorumCost == nil })
   }
 
   @Test("`etcd save` succeeds only if the snapshot was uploaded to S3")
   func upload() throws {
     try installK3s()
     let name = "kept-master-1-1766200000"
-    let others = (object(name, in: "file:///snapshots"), object("older", in: "s3://backups"))
-    try list(others.0, others.1, object(name, in: "s3://backups"))
+    let others = (
+      snapshotFileFields(name, in: "file:///snapshots"),
+      snapshotFileFields("older", in: "s3://backups")
+    )
+    try setSnapshotObjects(others.0, others.1, snapshotFileFields(name, in: "s3://backups"))
     #expect(try save(Self.s3).status == 0)
-    try list(others.0, others.1)
+    try setSnapshotObjects(others.0, others.1)
     #expect(try save(Self.s3).status == 1)
-    try list(others.0, others.1, object(name, in: "s3://backups", error: "Access Denied."))
+    try setSnapshotObjects(
+      others.0, others.1, snapshotFileFields(name, in: "s3://backups", error: "Access Denied."))
     let result = try save(Self.s3)
     #expect(result.status == 1 && result.errors.contains("Access Denied."), "\(result.all)")
   }
@@ -164,11 +168,11 @@ struct SnapshotShellTests {
     arguments: ["s3://backups", nil])
   func failedUpload(location: String?) throws {
     try installK3s()
-    try list(
-      object("good", in: "s3://backups", second: 1),
-      object("second", in: location, second: 3, error: "Access Denied."),
-      object("first", in: location, second: 2, error: "timed out"),
-      object("second", in: "file:///snapshots", second: 4))
+    try setSnapshotObjects(
+      snapshotFileFields("good", in: "s3://backups", second: 1),
+      snapshotFileFields("second", in: location, second: 3, error: "Access Denied."),
+      snapshotFileFields("first", in: location, second: 2, error: "timed out"),
+      snapshotFileFields("second", in: "file:///snapshots", second: 4))
     #expect(try host.askRaw(SnapshotUploadStatus.fact).1 == "saved 1\nfailed 3 Access Denied.\n")
   }
 
@@ -180,7 +184,7 @@ struct SnapshotShellTests {
   }
 
   @Test("lists S3 snapshots only if etcd-s3 is enabled", arguments: [true, false])
-  func listing(usesS3: Bool) throws {
+  func listsS3Snapshots(usesS3: Bool) throws {
     try host.program(
       "k3s",
       """
@@ -256,7 +260,7 @@ struct SnapshotShellTests {
   @Test(
     "restores compressed and uncompressed S3 snapshots using a custom directory",
     arguments: ["plain", "one.zip"])
-  func fromS3(name: String) throws {
+  func restoresFromS3(name: String) throws {
     let result = try restore(name, Self.customDirectory)
     try #require(result.status == 0, "\(result.all)")
     #expect(try host.read("restored") == "data")

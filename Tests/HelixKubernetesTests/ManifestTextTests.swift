@@ -38,7 +38,8 @@ struct ManifestTextTests {
     var mapping = Mapping()
     for _ in 0...Int.random(in: 0...3, using: &random) {
       let key = texts[Int.random(in: texts.indices, using: &random)]
-      mapping.set(.init(key: key, keyLocation: here, value: node(texts, depth: depth, &random)))
+      mapping.set(
+        .init(key: key, keyLocation: testLocation, value: node(texts, depth: depth, &random)))
     }
     return mapping
   }
@@ -57,8 +58,8 @@ struct ManifestTextTests {
       case 6: .list((0...2).map { _ in node(texts, depth: depth - 1, &random) })
       default: .mapping(self.mapping(texts, depth: depth - 1, &random))
       }
-    return YAMLNode(value, at: here)
+    return YAMLNode(value, at: testLocation)
   }
 
-  private let here = SourceLocation(file: "test", line: 1, column: 1)
+  private let testLocation = SourceLocation(file: "test", line: 1, column: 1)
 }

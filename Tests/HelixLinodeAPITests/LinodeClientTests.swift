@@ -27,7 +27,7 @@ struct LinodeClientTests {
   }
 
   @Test("creates, lists and deletes a machine, and tolerates a repeated deletion")
-  func machine() async throws {
+  func machineLifecycle() async throws {
     try await client.write(LinodeFirewall(label: "helix-helix", networks: ["10.0.0.1/32"]))
     try await create("burst-1")
     let (machines, others) = try await client.machines(cluster: "helix", pools: ["burst"])
@@ -54,7 +54,7 @@ struct LinodeClientTests {
       if: (try? run("python3", ["-c", "import jsonschema, yaml"]))?.status == 0,
       "needs the Python packages jsonschema and PyYAML"))
   func matchesOpenAPI() async throws {
-    try await machine()
+    try await machineLifecycle()
   }
 
   @Test(
@@ -105,7 +105,7 @@ struct LinodeClientTests {
   }
 
   @Test("lists machines in pages of 500 without duplicates")
-  func pages() async throws {
+  func pagination() async throws {
     let shape = try JSONSerialization.jsonObject(
       with: Data(
         contentsOf: repository.appending(path: "Tests/Doubles/LinodeAPI/instance.json")))
@@ -160,7 +160,7 @@ struct LinodeClientTests {
   }
 
   @Test("does not retry with another interface type after an unrelated error")
-  func otherRejection() async throws {
+  func unrelatedRejection() async throws {
     try linode.injectFaults(["POST linode/instances 400"])
     await #expect(throws: Diagnostic.self) { try await create("burst-1") }
     #expect(linode.requests.count { $0.hasPrefix("POST") } == 1)
@@ -190,13 +190,13 @@ struct LinodeClientTests {
       ("linode/debian12", "cloud-init"), ("linode/debian9", "no-cloud-init"),
       ("linode/debian99", "not-found"), ("private/1", "unverified"),
     ])
-  func image(id: String, support: String) async throws {
+  func imageCloudInitSupport(id: String, support: String) async throws {
     let query = try #require(LinodeQuery(LinodeQuery.image(id).description))
     #expect(try await client.answer(query) == #"{"support":"\#(support)"}"#)
   }
 
   @Test("returns the exact regional price of a type, and rejects an unknown type")
-  func type() async throws {
+  func regionalPrice() async throws {
     #expect(try await client.type("g6-nanode-1", region: "eu-central").price == 7500)
     #expect(try await client.type("g6-nanode-1", region: "br-gru").price == 10_500)
     let why = await #expect(throws: Diagnostic.self) {
@@ -206,7 +206,7 @@ struct LinodeClientTests {
   }
 
   @Test("reports a rejected token without showing its value")
-  func token() async throws {
+  func rejectedToken() async throws {
     let client = try LinodeClient(
       environment: ["LINODE_URL": linode.address], token: SecretValue("canary0f-a-token"))
     let why = await #expect(throws: Diagnostic.self) {
@@ -263,7 +263,7 @@ struct LinodeClientTests {
   }
 
   @Test("rejects oversized user data before sending any request")
-  func userData() async throws {
+  func oversizedUserData() async throws {
     await #expect(throws: Diagnostic.self) {
       try await client.create(
         "burst-1", from: template, cluster: caHash,

@@ -11,7 +11,7 @@ struct LinodePoolsTests {
 
   init() throws { linode = try FakeLinode() }
 
-  private func pools(
+  private func makePools(
     grace: Duration = .seconds(300), joinLimit: Duration = .seconds(1200)
   ) throws -> LinodePools {
     try LinodePools(
@@ -23,7 +23,7 @@ struct LinodePoolsTests {
   private var movedMarker: URL { linode.state.appending(path: "helix-moved") }
 
   /// Refreshes until the pool has reached its target size and all its machines are running.
-  private func settle(_ pools: LinodePools) async throws -> [GroupInstance] {
+  private func waitForTargetSize(_ pools: LinodePools) async throws -> [GroupInstance] {
     let isSettled = try await eventually {
       try await pools.refresh()
       let instances = try await pools.instances(of: "burst")
@@ -35,13 +35,13 @@ struct LinodePoolsTests {
   }
 
   @Test("scales a pool up in the background without exceeding its maximum")
-  func grows() async throws {
-    let pools = try pools()
+  func scalesUp() async throws {
+    let pools = try makePools()
     try await pools.refresh()
     try await pools.increase("burst", by: 3)
     #expect(try await pools.targetSize(of: "burst") == 3)
     await #expect(throws: NodeGroupError.self) { try await pools.increase("burst", by: 2) }
-    let instances = try await settle(pools)
+    let instances = try await waitForTargetSize(pools)
     #expect(instances.count == 3 && instances.allSatisfy { $0.id.hasPrefix("linode://") })
     #expect(linode.machines == ["burst-1", "burst-2", "burst-3"])
     let node = NodeReference(name: "burst-1", providerID: instances[0].id)
@@ -53,20 +53,20 @@ struct LinodePoolsTests {
   ///
   /// The second process knows only the state stored in the cluster and at Linode.
   @Test("creates only the missing machines after a restart during scale-up")
-  func restarts() async throws {
+  func restartDuringScaleUp() async throws {
     try linode.injectFaults(["POST linode/instances lost", "POST linode/instances 502"])
-    let first = try pools()
+    let first = try makePools()
     try await first.refresh()
     try await first.increase("burst", by: 3)
-    let second = try pools()
-    _ = try await settle(second)
+    let second = try makePools()
+    _ = try await waitForTargetSize(second)
     #expect(linode.machines == ["burst-1", "burst-2", "burst-3"])
   }
 
   @Test("lets cluster-autoscaler cancel a machine whose creation failed")
-  func fails() async throws {
+  func failedCreation() async throws {
     try linode.injectFaults(["POST linode/instances 400"])
-    let pools = try pools()
+    let pools = try makePools()
     try await pools.refresh()
     try await pools.increase("burst", by: 1)
     var failed: GroupInstance?
@@ -82,14 +82,14 @@ struct LinodePoolsTests {
   }
 
   @Test("scales a pool down without recreating the deleted machine")
-  func shrinks() async throws {
-    let pools = try pools()
+  func scalesDown() async throws {
+    let pools = try makePools()
     try await pools.refresh()
     try await pools.increase("burst", by: 2)
-    let gone = NodeReference(name: "burst-1", providerID: try await settle(pools)[0].id)
+    let gone = NodeReference(name: "burst-1", providerID: try await waitForTargetSize(pools)[0].id)
     try await pools.delete([gone], from: "burst")
     try await pools.delete([gone], from: "burst")
-    let left = try await settle(pools)
+    let left = try await waitForTargetSize(pools)
     #expect(left.count == 1 && linode.machines == ["burst-2"])
     #expect(deletedNodes == ["burst-1"])
   }
@@ -106,11 +106,11 @@ struct LinodePoolsTests {
 
   @Test("rejects the whole deletion request if a node is not in the pool")
   func rejectsNonMembers() async throws {
-    let pools = try pools()
+    let pools = try makePools()
     try await pools.refresh()
     try await pools.increase("burst", by: 1)
-    let machine = try await settle(pools)[0]
-    try nodes(
+    let machine = try await waitForTargetSize(pools)[0]
+    try setNodes(
       """
       master-1 k3s://master-1 True
       worker-1 k3s://worker-1 True burst
@@ -138,9 +138,9 @@ struct LinodePoolsTests {
   }
 
   @Test("deletes an orphaned node when cluster-autoscaler requests it")
-  func deletesLostNode() async throws {
-    try nodes("burst-7 linode://7 Unknown burst")
-    let pools = try pools()
+  func deletesOrphanedNode() async throws {
+    try setNodes("burst-7 linode://7 Unknown burst")
+    let pools = try makePools()
     try await pools.refresh()
     try await pools.delete(
       [NodeReference(name: "burst-7", providerID: "linode://7")], from: "burst")
@@ -151,13 +151,13 @@ struct LinodePoolsTests {
   ///
   /// See cluster-autoscaler's `token-of-another-account.log`.
   @Test("creates no machines while a node's machine is missing from Linode's list")
-  func otherAccount() async throws {
-    let first = try pools()
+  func tokenForAnotherAccount() async throws {
+    let first = try makePools()
     try await first.refresh()
     try await first.increase("burst", by: 2)
-    _ = try await settle(first)
-    try nodes("burst-7 linode://7 True burst\nburst-8 linode://8 True burst")
-    let pools = try pools()
+    _ = try await waitForTargetSize(first)
+    try setNodes("burst-7 linode://7 True burst\nburst-8 linode://8 True burst")
+    let pools = try makePools()
     try await pools.refresh()
     #expect(try await pools.targetSize(of: "burst") == 4)
     await #expect(throws: NodeGroupError.self) { try await pools.increase("burst", by: 1) }
@@ -171,19 +171,19 @@ struct LinodePoolsTests {
 
   @Test("loads the machine list before answering the first request after startup")
   func firstRequest() async throws {
-    let first = try pools()
+    let first = try makePools()
     try await first.refresh()
     try await first.increase("burst", by: 1)
-    let id = try await settle(first)[0].id
+    let id = try await waitForTargetSize(first)[0].id
     let node = NodeReference(name: "burst-1", providerID: id)
-    #expect(await (try pools()).group(of: node)?.id == "burst")
-    #expect(try await (try pools()).instances(of: "burst").map(\.id) == [id])
+    #expect(await (try makePools()).group(of: node)?.id == "burst")
+    #expect(try await (try makePools()).instances(of: "burst").map(\.id) == [id])
   }
 
   @Test("replaces a machine that does not join the cluster, even at the pool's minimum size")
   func replacesUnjoinedMachine() async throws {
     try Data("burst-1".utf8).write(to: linode.state.appending(path: "silent"))
-    let pools = try pools(joinLimit: .zero)
+    let pools = try makePools(joinLimit: .zero)
     try await pools.refresh()
     try await pools.increase("burst", by: 1)
     #expect(await eventually { linode.machines == ["burst-1"] })
@@ -199,27 +199,27 @@ struct LinodePoolsTests {
     }
     #expect(isThere)
     // Use the default join timeout, so that the replacement has time to start.
-    #expect(try await settle(self.pools()).count == 1)
+    #expect(try await waitForTargetSize(self.makePools()).count == 1)
   }
 
   @Test("pauses machine creation while another site is active")
   func pausedAfterFailover() async throws {
-    let pools = try pools()
+    let pools = try makePools()
     try await pools.cluster.setSize(of: "burst", to: 2)
     try Data("pilot-light\n".utf8).write(to: movedMarker)
     try await pools.refresh()
     await #expect(throws: NodeGroupError.self) { try await pools.increase("burst", by: 1) }
-    #expect(await pools.creating.isEmpty)
+    #expect(await pools.creationTasks.isEmpty)
     #expect(linode.machines.isEmpty)
     try FileManager.default.removeItem(at: movedMarker)
-    _ = try await settle(pools)
+    _ = try await waitForTargetSize(pools)
     #expect(linode.machines == ["burst-1", "burst-2"])
   }
 
   @Test("saves price-based pool priorities for cluster-autoscaler")
-  func prices() async throws {
-    _ = try pools()
-    try await pools().refresh()
+  func savesPriorities() async throws {
+    _ = try makePools()
+    try await makePools().refresh()
     let saved = try String(
       contentsOf: linode.state.appending(path: "priorities"), encoding: .utf8)
     #expect(saved == "1:\n  - ^burst$\n")
@@ -229,18 +229,18 @@ struct LinodePoolsTests {
   ///
   /// All memory is allocatable, because the k3s kubelet does not reserve any.
   @Test("reports all memory of a template node as allocatable")
-  func template() async throws {
-    let node = try await pools().template(of: "burst")
+  func templateMemoryIsAllocatable() async throws {
+    let node = try await makePools().template(of: "burst")
     #expect(node.allocatable["memory"] == node.capacity["memory"])
   }
 
   @Test("does not give a new machine the name of an existing node")
   func avoidsNamesOfHosts() async throws {
-    try nodes("burst-1 k3s://burst-1 True")
-    let pools = try pools()
+    try setNodes("burst-1 k3s://burst-1 True")
+    let pools = try makePools()
     try await pools.refresh()
     try await pools.increase("burst", by: 1)
-    _ = try await settle(pools)
+    _ = try await waitForTargetSize(pools)
     #expect(linode.machines == ["burst-2"])
   }
 
@@ -248,7 +248,7 @@ struct LinodePoolsTests {
   func rejectsInvalidToken() async throws {
     let answer = "K10ab::c.d\nend_of_file\nreboot"
     try Data(answer.utf8).write(to: linode.state.appending(path: "token"))
-    let pools = try pools()
+    let pools = try makePools()
     try await pools.refresh()
     try await pools.increase("burst", by: 1)
     #expect(await eventually { linode.k3sCalls.contains { $0.hasPrefix("token create") } })
@@ -258,7 +258,7 @@ struct LinodePoolsTests {
 
   @Test("shares one certificate among servers that start concurrently")
   func sharesCertificate() async throws {
-    let pools = try pools()
+    let pools = try makePools()
     let pairs = try await withThrowingTaskGroup(of: TLSKeyPair.self) { group in
       for number in 1...5 {
         group.addTask {
@@ -275,16 +275,18 @@ struct LinodePoolsTests {
     #expect(!linode.k3sCalls.contains { $0.contains("tls.key") })
   }
 
-  private func nodes(_ lines: String) throws {
+  private func setNodes(_ lines: String) throws {
     try Data(lines.utf8).write(to: linode.state.appending(path: "nodes"))
   }
 
   @Test("deletes machines concurrently without recreating any")
   func concurrentDeletion() async throws {
-    let pools = try pools()
+    let pools = try makePools()
     try await pools.refresh()
     try await pools.increase("burst", by: 4)
-    let nodes = try await settle(pools).map { NodeReference(name: $0.id, providerID: $0.id) }
+    let nodes = try await waitForTargetSize(pools).map {
+      NodeReference(name: $0.id, providerID: $0.id)
+    }
     try await withThrowingTaskGroup(of: Void.self) { group in
       for node in nodes.dropFirst() {
         group.addTask { try await pools.delete([node], from: "burst") }
@@ -293,15 +295,17 @@ struct LinodePoolsTests {
       try await group.waitForAll()
     }
     #expect(try await pools.targetSize(of: "burst") == 1)
-    #expect(try await settle(pools).map(\.id) == [nodes[0].providerID])
+    #expect(try await waitForTargetSize(pools).map(\.id) == [nodes[0].providerID])
   }
 
   @Test("deletes the remaining machines when one deletion fails")
   func continuesAfterFailedDeletion() async throws {
-    let pools = try pools()
+    let pools = try makePools()
     try await pools.refresh()
     try await pools.increase("burst", by: 3)
-    let nodes = try await settle(pools).map { NodeReference(name: $0.id, providerID: $0.id) }
+    let nodes = try await waitForTargetSize(pools).map {
+      NodeReference(name: $0.id, providerID: $0.id)
+    }
     try linode.injectFaults(["DELETE linode/instances 400"])
     await #expect(throws: NodeGroupError.self) { try await pools.delete(nodes, from: "burst") }
     #expect(linode.machines == ["burst-1"])
@@ -309,7 +313,7 @@ struct LinodePoolsTests {
 
   @Test("rejects the deletion of an unknown machine before the first refresh")
   func deletionBeforeRefresh() async throws {
-    let pools = try pools()
+    let pools = try makePools()
     let node = NodeReference(name: "burst-1", providerID: "linode://101")
     await #expect(throws: NodeGroupError.self) { try await pools.delete([node], from: "burst") }
     #expect(!linode.k3sCalls.contains { $0.contains("delete") || $0.contains("patch") })
@@ -317,14 +321,14 @@ struct LinodePoolsTests {
 
   @Test("deletes orphaned NotReady nodes after the grace period")
   func nodesWithoutMachines() async throws {
-    try nodes(
+    try setNodes(
       """
       burst-7 linode://7 Unknown burst
       burst-8 linode://8 True burst
       worker-1 k3s://worker-1 Unknown burst
       other-1 linode://9 Unknown
       """)
-    let pools = try pools(grace: .zero)
+    let pools = try makePools(grace: .zero)
     try await pools.refresh()
     #expect(!linode.k3sCalls.contains { $0.contains("delete node") })
     try await pools.refresh()

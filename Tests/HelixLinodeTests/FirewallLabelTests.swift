@@ -7,7 +7,7 @@ struct FirewallLabelTests {
   @Test(
     "collapses consecutive hyphens, because Linode rejects them",
     arguments: ["a-b", "a--b", "a---b"])
-  func hyphens(cluster: String) {
+  func collapsesHyphens(cluster: String) {
     #expect(PoolFirewall.label(of: cluster) == "helix-a-b")
   }
 }

@@ -14,7 +14,9 @@ struct JoinScriptTests {
 
   init() throws { host = try ShellHost(directories: [], environment: ["PATH": "/usr/bin:/bin"]) }
 
-  private func join(_ setting: String = "", installs: [ArtifactInstall] = []) throws -> JoinScript {
+  private func makeJoinScript(_ setting: String = "", installs: [ArtifactInstall] = []) throws
+    -> JoinScript
+  {
     let declared = try K3sCaseCluster("server master-1 server\npool burst 1 1\n\(setting)")
     return JoinScript(
       cluster: try K3sCluster(
@@ -23,7 +25,7 @@ struct JoinScriptTests {
   }
 
   /// Returns an artifact installation; the default `sha256` matches the file that the curl stub serves.
-  private func install(
+  private func makeInstall(
     _ file: String,
     sha256: String = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
   ) -> ArtifactInstall {
@@ -47,8 +49,9 @@ struct JoinScriptTests {
   @Test(
     "writes the node's files, installs k3s and starts the agent",
     arguments: [("", "node-ip: 100.64.0.7\n"), ("config flannel-iface eth1", "")])
-  func joins(setting: String, nodeIP: String) throws {
-    let booted = try boot(join(setting, installs: [install("k3s"), install("images")]))
+  func installsAndStartsAgent(setting: String, nodeIP: String) throws {
+    let booted = try boot(
+      makeJoinScript(setting, installs: [makeInstall("k3s"), makeInstall("images")]))
     try #require(booted.status == 0, "\(booted.all)")
     #expect(booted.output.hasPrefix("helix-infra: burst-1 is joining "))
     #expect(host.root.text(of: "etc/rancher/k3s/token") == "t0ken\n")
@@ -62,18 +65,20 @@ struct JoinScriptTests {
   }
 
   @Test("does not install a download with the wrong checksum")
-  func checksum() throws {
+  func rejectsWrongChecksum() throws {
     let booted = try boot(
-      join(installs: [install("k3s", sha256: String(repeating: "0", count: 64))]))
+      makeJoinScript(installs: [makeInstall("k3s", sha256: String(repeating: "0", count: 64))]))
     #expect(booted.status == 1 && booted.output.contains("/v1/k3s has another checksum"))
     #expect(host.root.files(below: "usr/local/bin").allSatisfy { $0.hasSuffix("k3s.new") })
   }
 
   @Test(
     "keeps the compacted scripts valid and within their size limit")
-  func size() throws {
+  func scriptsFitSizeLimit() throws {
     let scripts =
-      [NodeScripts.kill, MetadataRules.text].map(JoinScript.compact) + [try join().program]
+      [NodeScripts.kill, MetadataRules.text].map(JoinScript.compact) + [
+        try makeJoinScript().program
+      ]
     #expect(try syntaxErrors(scripts) == "")
     // If these scripts grow, the user data of existing pools could exceed the size limit.
     #expect(scripts.joined().utf8.count <= 4695)

@@ -8,7 +8,7 @@ struct MetadataRulesTests {
   @Test(
     "blocks metadata access for pods only, and is idempotent",
     .needsRootOrUserNamespace)
-  func rules() throws {
+  func blocksPodsOnly() throws {
     let folder = try ScratchFolder()
     let script = try folder.write(MetadataRules.text, to: "close", mode: 0o755)
     // The script only queries the kernel's routes; it sends no packets.

@@ -10,8 +10,8 @@ struct PoolChecksTests {
 
   @Test("enables a disabled firewall whose rules are up to date")
   func disabledFirewall() throws {
-    let plan = try PoolPlanCase(machine, "pool-firewall disabled").planned()
-    #expect(PoolPlanCase.steps(of: plan) == ["write"])
+    let plan = try PoolPlanCase(machine, "pool-firewall disabled").makePlan()
+    #expect(PoolPlanCase.stepNames(of: plan) == ["write"])
     #expect(
       fixtureText(of: plan).contains("firewall is disabled\n    status: disabled → enabled\n"))
   }
@@ -23,14 +23,14 @@ struct PoolChecksTests {
       ("not-found", "unknown Linode image \"linode/debian12\""),
     ])
   func unusableImage(support: String, summary: String) throws {
-    let plan = try PoolPlanCase("pool-image \(support)").planned()
+    let plan = try PoolPlanCase("pool-image \(support)").makePlan()
     #expect(plan.refusals.map(\.summary) == [summary])
     #expect(plan.graph.steps.isEmpty)
   }
 
   @Test("only warns about a retired image if no machine has to be created")
   func retiredImage() throws {
-    let plan = try PoolPlanCase(machine, "pool-image not-found").planned()
+    let plan = try PoolPlanCase(machine, "pool-image not-found").makePlan()
     #expect(plan.refusals.isEmpty)
     #expect(plan.warnings.map(\.summary) == ["unknown Linode image \"linode/debian12\""])
   }
@@ -38,16 +38,16 @@ struct PoolChecksTests {
   @Test("warns about a comma in a node label without replacing existing machines")
   func commaInLabel() throws {
     let label = "agent-config node-label a=b,c=d"
-    #expect(try PoolPlanCase(label).planned().warnings.isEmpty)
+    #expect(try PoolPlanCase(label).makePlan().warnings.isEmpty)
     let current = machine.replacing(" 600", with: " 600 template=ee1d31d9298ea01f")
-    let plan = try PoolPlanCase(label, current).planned()
+    let plan = try PoolPlanCase(label, current).makePlan()
     #expect(plan.graph.steps.isEmpty)
     #expect(plan.warnings.map(\.summary) == ["a node-label of pool burst has a comma"])
   }
 
   @Test("accepts a private image that cannot be verified")
   func privateImage() throws {
-    let plan = try PoolPlanCase("pool-image unverified").planned()
-    #expect(PoolPlanCase.steps(of: plan) == ["create", "join", "size"])
+    let plan = try PoolPlanCase("pool-image unverified").makePlan()
+    #expect(PoolPlanCase.stepNames(of: plan) == ["create", "join", "size"])
   }
 }

@@ -15,7 +15,7 @@ struct PoolPlanCase {
   }
 
   /// Returns the plan; `uptime` is the number of seconds since k3s started on the server.
-  func planned(uptime: Int? = nil) throws -> Plan {
+  func makePlan(uptime: Int? = nil) throws -> Plan {
     let file = fixtureDirectory(of: "ResourceTestSupport").appending(
       path: "k3s-hosts/server/k3s-state.txt")
     let state = try String(contentsOf: file, encoding: .utf8)
@@ -27,5 +27,5 @@ struct PoolPlanCase {
   }
 
   /// Returns the names of a plan's steps, sorted.
-  static func steps(of plan: Plan) -> [String] { plan.graph.steps.map(\.id.name).sorted() }
+  static func stepNames(of plan: Plan) -> [String] { plan.graph.steps.map(\.id.name).sorted() }
 }

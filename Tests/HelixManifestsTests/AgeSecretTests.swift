@@ -17,7 +17,7 @@ struct AgeSecretTests {
   private let project: ScratchFolder
   private let alice: AgeKeyPair
   private let bob: AgeKeyPair
-  private let unrelated: AgeKeyPair
+  private let unrelatedKeyPair: AgeKeyPair
 
   init() throws {
     var random = SystemRandomNumberGenerator()
@@ -25,17 +25,18 @@ struct AgeSecretTests {
     project = try ScratchFolder()
     alice = try AgeKeyPair(.x25519, using: &random)
     bob = try AgeKeyPair(.x25519, using: &random)
-    unrelated = try AgeKeyPair(.x25519, using: &random)
+    unrelatedKeyPair = try AgeKeyPair(.x25519, using: &random)
     try encrypt("a.yaml", for: [alice, bob])
   }
 
   @Test("installs only the project's keys, and keeps them when another operator applies")
   func twoOperators() throws {
-    let created = try apply(.keep, as: [unrelated, alice])
-    #expect(created.contains("a project key is safer") && !created.contains(unrelated.recipient))
+    let created = try apply(.keep, as: [unrelatedKeyPair, alice])
+    #expect(
+      created.contains("a project key is safer") && !created.contains(unrelatedKeyPair.recipient))
     #expect(try apply(.keep, as: [bob]) == "unchanged")
     #expect(try apply(.keep, as: []) == "unchanged")
-    #expect(try installed() == [key(alice)])
+    #expect(try installedKeys() == [key(alice)])
   }
 
   @Test("leaves the Secret unchanged if the secrets.identity file is missing")
@@ -51,29 +52,31 @@ struct AgeSecretTests {
 
   @Test("apply warns about an unrelated key, and bootstrap removes it")
   func unrelatedKey() throws {
-    try install([alice, unrelated].map { "# public key: \($0.recipient)\n\(key($0))\n" }.joined())
+    try install(
+      [alice, unrelatedKeyPair].map { "# public key: \($0.recipient)\n\(key($0))\n" }.joined())
     let kept = try apply(.keep, as: [bob])
-    #expect(kept.hasPrefix("unchanged") && kept.hasSuffix("project: \(unrelated.recipient)"))
+    #expect(kept.hasPrefix("unchanged") && kept.hasSuffix("project: \(unrelatedKeyPair.recipient)"))
     try encrypt("b.yaml", for: [bob])
-    let replaced = try apply(.replace, as: [alice, unrelated])
-    #expect(replaced.contains("removed key \(unrelated.recipient)"))
-    #expect(try installed() == [key(alice)])
+    let replaced = try apply(.replace, as: [alice, unrelatedKeyPair])
+    #expect(replaced.contains("removed key \(unrelatedKeyPair.recipient)"))
+    #expect(try installedKeys() == [key(alice)])
     #expect(try apply(.keep, as: [bob]).contains("cannot decrypt"))
   }
 
   @Test("adds the operator's key if the installed keys cannot decrypt any file")
-  func foreignSecret() throws {
-    try install(key(unrelated))
+  func addsKeyToUnrelatedSecret() throws {
+    try install(key(unrelatedKeyPair))
     #expect(try apply(.keep, as: [bob]).contains("may be unrelated"))
-    #expect(try apply(.keep, as: [alice, unrelated]).contains("added key \(alice.recipient)"))
-    #expect(try installed() == [key(unrelated), key(alice)])
+    #expect(
+      try apply(.keep, as: [alice, unrelatedKeyPair]).contains("added key \(alice.recipient)"))
+    #expect(try installedKeys() == [key(unrelatedKeyPair), key(alice)])
   }
 
   @Test("keeps the existing Secret if the cluster was not running during the plan")
   func startingCluster() throws {
     try install(key(alice))
     #expect(try apply(.keep, as: [bob], profile: "fresh").hasPrefix("changed"))
-    #expect(try installed() == [key(alice)])
+    #expect(try installedKeys() == [key(alice)])
   }
 
   @Test("rotates keys, but refuses to remove a key that is still needed")
@@ -84,7 +87,7 @@ struct AgeSecretTests {
     #expect(try apply(.replace, as: [bob]).contains("would lose an age identity"))
     for name in ["a.yaml", "b.yaml"] { try encrypt(name, for: [bob]) }
     #expect(try apply(.replace, as: [bob]).contains("removed key \(alice.recipient)"))
-    #expect(try installed() == [key(bob)])
+    #expect(try installedKeys() == [key(bob)])
   }
 
   private func key(_ pair: AgeKeyPair) -> String {
@@ -105,7 +108,7 @@ struct AgeSecretTests {
     try api.kubectl("create secret generic age --from-file=age.agekey=\(file)")
   }
 
-  private func installed() throws -> [String] {
+  private func installedKeys() throws -> [String] {
     let text = try api.kubectl(#"get secret age -o jsonpath='{.data.age\.agekey}'"#)
     let keys = String(decoding: try #require(Data(base64Encoded: text)), as: UTF8.self)
     return keys.components(separatedBy: "\n").filter { $0.hasPrefix("AGE-") }
@@ -140,8 +143,8 @@ struct AgeSecretTests {
         cluster: try K3sCluster(spec, inventory: cluster.inventory, managed: ["master-1"])),
       manifest: SecretManifest(
         namespace: api.namespace, name: "age",
-        data: [.init(key: ClusterAgeSecret.entry, value: "\(secret: .ageIdentities)")],
-        location: cluster.here), policy: policy)
+        data: [.init(key: ClusterAgeSecret.dataKey, value: "\(secret: .ageIdentities)")],
+        location: cluster.placeholderLocation), policy: policy)
     var observation = try api.observe(secret.requiredFacts.map(\.request), in: cluster)
     observation.identities = try IdentityVerification(store.identities, scan: scan, config: nil)
       .check(fingerprints)

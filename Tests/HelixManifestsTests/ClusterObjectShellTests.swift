@@ -27,7 +27,7 @@ struct ClusterObjectShellTests {
       manifest: ManifestObject(
         apiVersion: try #require(body["apiVersion"]?.text), kind: try #require(body["kind"]?.text),
         namespace: namespace, name: try #require(body["metadata"]?.mapping?["name"]?.text),
-        body: body, location: inventory.here))
+        body: body, location: inventory.placeholderLocation))
   }
 
   private let specialCharacterManifest = #"""
@@ -41,7 +41,7 @@ struct ClusterObjectShellTests {
   func sendsManifestUnchanged(shell: String) throws {
     let kubectl = try #require(kubectl)
     let object = try object(specialCharacterManifest)
-    try kubectl.answer("dry-run", Self.live)
+    try kubectl.answer("dry-run", Self.liveObjectJSON)
     #expect(try kubectl.ask(LiveObject.fact(object), in: shell) == .absent(.nothing))
     for verb in ["get", "dry-run"] {
       let arrived = try #require(try JSONReader.read(kubectl.input(of: verb)).mapping)
@@ -72,7 +72,7 @@ struct ClusterObjectShellTests {
   }
 
   @Test("returns an API error together with the live object", arguments: shells)
-  func refused(shell: String) throws {
+  func returnsAPIError(shell: String) throws {
     let kubectl = try #require(kubectl)
     try kubectl.answer("get", "{\n  \"kind\": \"ConfigMap\"\n}\n")
     try kubectl.answer("dry-run", "", failing: "error: Apply failed\n- .data.a\n")
@@ -214,7 +214,7 @@ struct ClusterObjectShellTests {
     ])
   func rollout(kind: String, state: String, isComplete: Bool) throws {
     let kubectl = try #require(kubectl)
-    try kubectl.answer("states", Self.line(of: kind, state))
+    try kubectl.answer("states", Self.stateLine(of: kind, state))
     let steps = try instructions(kind)
     guard case .wait(let wait) = try #require(steps.first) else {
       Issue.record("the first instruction is not a wait")
@@ -244,9 +244,9 @@ struct ClusterObjectShellTests {
         "accepted: False, message: image not found"
       ),
     ])
-  func failure(kind: String, state: String) throws {
+  func reportsFailedRollout(kind: String, state: String) throws {
     let kubectl = try #require(kubectl)
-    try kubectl.answer("states", Self.line(of: kind, state))
+    try kubectl.answer("states", Self.stateLine(of: kind, state))
     let steps = try instructions(kind)
     guard case .wait(let wait) = steps[0], case .run(let check) = steps[1] else {
       Issue.record("\(steps)")
@@ -303,10 +303,10 @@ struct ClusterObjectShellTests {
   func unfinishedRollout(kind: String, state: String, expected: String?) throws {
     let kubectl = try #require(kubectl)
     let fact = LiveObject.fact(try object(of: kind))
-    try kubectl.answer("get", Self.list(of: Self.live))
-    try kubectl.answer("dry-run", Self.live)
+    try kubectl.answer("get", Self.list(of: Self.liveObjectJSON))
+    try kubectl.answer("dry-run", Self.liveObjectJSON)
     for shell in Self.shells {
-      try kubectl.answer("states", Self.line(of: kind, state))
+      try kubectl.answer("states", Self.stateLine(of: kind, state))
       guard case .same(let reported) = try kubectl.ask(fact, in: shell) else {
         Issue.record("the object is not reported as unchanged")
         return
@@ -320,7 +320,7 @@ struct ClusterObjectShellTests {
   }
 
   /// The kubectl output for a single object, which is not wrapped in a List.
-  private static let live = "{\n    \"a\": \"same\\nlive\"\n}"
+  private static let liveObjectJSON = "{\n    \"a\": \"same\\nlive\"\n}"
 
   private static func list(of object: String) -> String {
     let lines = object.split(separator: "\n").map { "        \($0)" }
@@ -337,7 +337,7 @@ struct ClusterObjectShellTests {
   }
 
   @Test("waits for a HelmChart's install Job")
-  func chart() throws {
+  func waitsForInstallJob() throws {
     let kubectl = try #require(kubectl)
     guard case .wait(let wait) = try instructions("helm.cattle.io/v1 HelmChart")[0] else {
       Issue.record("the first instruction is not a wait")
@@ -357,14 +357,14 @@ struct ClusterObjectShellTests {
     ])
   func noWait(text: String) throws {
     let object = try object(text)
-    #expect(!object.options.waits || ObjectRollout(of: object.manifest) == nil)
+    #expect(!object.options.waitsUntilReady || ObjectRollout(of: object.manifest) == nil)
   }
 
   /// Returns the kubectl output for an object whose state is given as `name: value, …`.
-  private static func line(of kind: String, _ state: String) -> String {
+  private static func stateLine(of kind: String, _ state: String) -> String {
     let pairs = state.split(separator: ", ").map { $0.split(separator: ": ").map(String.init) }
     let values = Dictionary(uniqueKeysWithValues: pairs.map { ($0[0], $0[1]) })
-    let cells = ObjectRollout.cells.map { values[$0.name] ?? "" }
+    let cells = ObjectRollout.stateColumns.map { values[$0.name] ?? "" }
     let name =
       kind.hasSuffix("HelmChart")
       ? "Job/shop/helm-install-web" : "\(kind.split(separator: " ")[1])/shop/web"

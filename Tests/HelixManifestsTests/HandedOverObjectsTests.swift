@@ -9,10 +9,10 @@ import Testing
 struct HandedOverObjectsTests {
   private static let chart = "cluster/object:helmchart.helm.cattle.io/kube-system/cilium"
   private static let entry = "helmchart.helm.cattle.io__kube-system__cilium"
-  private static let managedByFlux = live("kustomize-controller", version: "2.0.0")
-  private static let managedByHelix = live("helix-infra", version: "2.0.0")
+  private static let managedByFlux = liveChartJSON("kustomize-controller", version: "2.0.0")
+  private static let managedByHelix = liveChartJSON("helix-infra", version: "2.0.0")
 
-  private static func live(_ manager: String, version: String) -> String {
+  private static func liveChartJSON(_ manager: String, version: String) -> String {
     #"{"apiVersion":"helm.cattle.io/v1","kind":"HelmChart","metadata":{"name":"cilium","#
       + #""namespace":"kube-system","managedFields":[{"manager":"\#(manager)","operation":"Apply","#
       + #""fieldsV1":{"f:spec":{"f:version":{}}}}]},"spec":{"version":"\#(version)"}}"#
@@ -33,7 +33,7 @@ struct HandedOverObjectsTests {
       ? [
         ManifestObject(
           apiVersion: "helm.cattle.io/v1", kind: "HelmChart", namespace: "kube-system",
-          name: "cilium", body: try #require(body.mapping), location: cluster.here)
+          name: "cilium", body: try #require(body.mapping), location: cluster.placeholderLocation)
       ] : []
     cluster.phases = phase
     let observation = try cluster.observation { _, fact in
@@ -69,7 +69,8 @@ struct HandedOverObjectsTests {
   @Test("keeps managing a chart after helix-infra failed to install it")
   func failedInstall() throws {
     let reasons = try reasons(
-      object: "live\n\(Self.managedByHelix)\nafter\n\(Self.live("helix-infra", version: "1.0.0"))",
+      object:
+        "live\n\(Self.managedByHelix)\nafter\n\(Self.liveChartJSON("helix-infra", version: "1.0.0"))",
       phases: "release kube-system/cilium\n", phase: [["network", "1", "once"]])
     #expect(reasons[Self.chart] == "object differs from the manifest")
   }
@@ -85,7 +86,7 @@ struct HandedOverObjectsTests {
   }
 
   @Test("does not prune a handed-over object when its manifest and phase are removed")
-  func removed() throws {
+  func doesNotPruneHandedOverObject() throws {
     let applied =
       "entry \(Self.entry) helm.cattle.io/v1 HelmChart kube-system cilium\nstale \(Self.entry) ours\n"
     let kept = try reasons(

@@ -7,19 +7,19 @@ import Testing
 
 @Suite("the spec of a HelmChart")
 struct HelmChartSpecTests {
-  private func applied(_ spec: ManifestValue, as apiVersion: String = "helm.cattle.io/v1")
+  private func appliedSpec(_ spec: ManifestValue, as apiVersion: String = "helm.cattle.io/v1")
     -> Mapping?
   {
     let chart = ManifestValue.fields([("spec", spec)]).object(
       apiVersion, "HelmChart", "web", in: "kube-system", at: SourceLocation(file: "web.yaml"))
-    return ClusterObject.applied(chart)["spec"]?.mapping
+    return ClusterObject.bodyToApply(chart)["spec"]?.mapping
   }
 
   @Test(
     "normalizes the timeout as helm-controller does",
     arguments: [("10m", "10m0s"), ("300s", "5m0s"), ("1h", "1h0m0s"), ("45s", "45s")])
   func timeout(written: String, stored: String) {
-    #expect(applied(["chart": "web", "timeout": .text(written)])?["timeout"]?.text == stored)
+    #expect(appliedSpec(["chart": "web", "timeout": .text(written)])?["timeout"]?.text == stored)
   }
 
   @Test(
@@ -34,13 +34,15 @@ struct HelmChartSpecTests {
 
   @Test("omits the empty fields that helm-controller drops")
   func emptyFields() {
-    let spec = applied(["chart": "web", "bootstrap": false, "repo": "", "backOffLimit": .number(0)])
+    let spec = appliedSpec([
+      "chart": "web", "bootstrap": false, "repo": "", "backOffLimit": .number(0),
+    ])
     #expect(spec?.entries.map(\.key) == ["chart", "backOffLimit"])
   }
 
   @Test("does not change a Flux HelmChart")
-  func flux() {
-    let spec = applied(["suspend": false], as: "source.toolkit.fluxcd.io/v1")
+  func ignoresFluxHelmChart() {
+    let spec = appliedSpec(["suspend": false], as: "source.toolkit.fluxcd.io/v1")
     #expect(spec?.entries.map(\.key) == ["suspend"])
   }
 }

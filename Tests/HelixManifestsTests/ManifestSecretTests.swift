@@ -11,13 +11,13 @@ import Testing
 struct ManifestSecretTests {
   private static let secret: String = "cluster/secret:shop/db"
   private static let namespace: String = "cluster/object:namespace/shop"
-  private static let removed: String = """
+  private static let removedNamespaceRecord: String = """
     entry namespace____shop v1 Namespace - shop
     stale namespace____shop ours
     """
   private static let entry: String = "entry secret__shop__db v1 Secret shop db"
 
-  private struct NoKey: Fingerprinter {
+  private struct FailingFingerprinter: Fingerprinter {
     let key: SecretValue = SecretValue("key")
     func fingerprint(of text: TemplateText) throws(Diagnostic) -> String? {
       throw Diagnostic("no key")
@@ -45,7 +45,7 @@ struct ManifestSecretTests {
     return cluster
   }
 
-  private func live(
+  private func liveSecretOutput(
     _ manager: String, value: String = "fp-a", fields: String = #""f:data":{"f:a":{}}"#
   ) -> String {
     """
@@ -56,11 +56,12 @@ struct ManifestSecretTests {
   }
 
   private func resources(_ cluster: K3sCaseCluster) throws -> [any Resource] {
-    let call = RoleCall(role: ManifestsRole.role.name, hosts: ["master-1"], location: cluster.here)
+    let call = RoleCall(
+      role: ManifestsRole.role.name, hosts: ["master-1"], location: cluster.placeholderLocation)
     return try ManifestsRole.resources(for: call, inventory: cluster.inventory)
   }
 
-  private func planned(
+  private func makePlan(
     _ cluster: K3sCaseCluster, secret: String = "absent", applied: String = "", phases: String = "",
     fingerprints: any Fingerprinter = PlainFingerprints()
   ) throws -> Plan {
@@ -107,10 +108,10 @@ struct ManifestSecretTests {
   }
 
   @Test("lists new container images and tracked objects in the plan")
-  func preview() throws {
+  func listsImagesAndTrackedObjects() throws {
     let body = #"{"spec":{"template":{"spec":{"containers":[{"image":"web:1"}]}}}}"#
-    let plan = try planned(cluster([object("apps/v1 Deployment shop web", body)]))
-    #expect(plan.pending.flatMap(\.fields).contains(FieldChange("image", after: "web:1")))
+    let plan = try makePlan(cluster([object("apps/v1 Deployment shop web", body)]))
+    #expect(plan.pendingChanges.flatMap(\.fields).contains(FieldChange("image", after: "web:1")))
     #expect(
       change("cluster/manifests", in: plan)?.fields.map(\.name) == [
         "tracked object", "tracked object",
@@ -119,7 +120,7 @@ struct ManifestSecretTests {
 
   @Test(
     "hides Secret values in apply and delete errors", arguments: ["forced-apply", "delete"])
-  func quotedValues(verb: String) throws {
+  func hidesValuesInErrors(verb: String) throws {
     var cluster = try cluster()
     var applied = ""
     if verb == "delete" {
@@ -130,7 +131,7 @@ struct ManifestSecretTests {
     let kubectl = try FakeKubectl()
     try kubectl.answer("get", "uid helix-infra/Apply")
     try kubectl.answer(verb, "", failing: "\(denial): the value was hunter2")
-    let steps = try planned(cluster, applied: applied).graph.steps
+    let steps = try makePlan(cluster, applied: applied).graph.steps
     let step = try #require(steps.first { $0.title.hasSuffix("Secret shop/db") })
     var script: String = step.instructions[0].script ?? ""
     if case .feed(let feed) = step.instructions[0] { script = feed.script }
@@ -158,11 +159,12 @@ struct ManifestSecretTests {
   @Test("defers a Secret that cannot be decrypted, unless it was handed over")
   func missingKey() throws {
     var cluster = try cluster()
-    let plan = try planned(cluster, fingerprints: NoKey())
+    let plan = try makePlan(cluster, fingerprints: FailingFingerprinter())
     #expect(plan.deferred.contains { "\($0.address)" == Self.secret })
     cluster.phases = [["first", "1", "once"]]
-    for (secret, phases) in [("absent", "left secret__shop__db"), (live("flux"), "")] {
-      let plan = try planned(cluster, secret: secret, phases: phases, fingerprints: NoKey())
+    for (secret, phases) in [("absent", "left secret__shop__db"), (liveSecretOutput("flux"), "")] {
+      let plan = try makePlan(
+        cluster, secret: secret, phases: phases, fingerprints: FailingFingerprinter())
       #expect(change(Self.secret, in: plan)?.reason == "object was handed over to another manager")
     }
   }
@@ -170,19 +172,20 @@ struct ManifestSecretTests {
   @Test("overwrites another program's value only if forced", arguments: ["data", "stringData"])
   func conflict(field: String) throws {
     var cluster = try cluster()
-    let secret = live("operator", value: "other", fields: #""f:\#(field)":{"f:a":{}}"#)
+    let secret = liveSecretOutput("operator", value: "other", fields: #""f:\#(field)":{"f:a":{}}"#)
     #expect(
-      try planned(cluster, secret: secret).deferred.contains { "\($0.address)" == Self.secret })
+      try makePlan(cluster, secret: secret).deferred.contains { "\($0.address)" == Self.secret })
     let body = #"{"metadata":{"annotations":{"helix.infra/force-conflicts":"true"}}}"#
     cluster.objects = [try object("v1 Secret shop db", body)]
-    let plan = try planned(cluster, secret: secret)
+    let plan = try makePlan(cluster, secret: secret)
     #expect(change(Self.secret, in: plan)?.fields.map(\.name) == ["a", "managed by"])
   }
 
   @Test("removes labels and annotations, even from an immutable Secret")
   func metadata() throws {
     let fields = #""f:metadata":{"f:labels":{"f:l":{}},"f:annotations":{"f:n":{}}}"#
-    let plan = try planned(cluster(), secret: live("helix-infra", fields: fields) + "\nimmutable")
+    let plan = try makePlan(
+      cluster(), secret: liveSecretOutput("helix-infra", fields: fields) + "\nimmutable")
     #expect(change(Self.secret, in: plan)?.fields.map(\.name) == ["label l", "annotation n"])
   }
 
@@ -191,15 +194,15 @@ struct ManifestSecretTests {
   func pruning() throws {
     var cluster = try cluster()
     let secret = try #require(cluster.objects?.first?.secret)
-    var plans = [try planned(cluster, applied: Self.removed)]
+    var plans = [try makePlan(cluster, applied: Self.removedNamespaceRecord)]
     cluster.objects = []
-    let applied = "\(Self.removed)\n\(Self.entry)\nstale secret__shop__db ours"
-    let deleted = try planned(cluster, applied: applied).pending.map { "\($0.address)" }
+    let applied = "\(Self.removedNamespaceRecord)\n\(Self.entry)\nstale secret__shop__db ours"
+    let deleted = try makePlan(cluster, applied: applied).pendingChanges.map { "\($0.address)" }
     #expect(deleted == [Self.secret, Self.namespace])
-    plans.append(try planned(cluster, applied: applied, phases: "left secret__shop__db"))
-    let name = Located("flux", at: cluster.here)
+    plans.append(try makePlan(cluster, applied: applied, phases: "left secret__shop__db"))
+    let name = Located("flux", at: cluster.placeholderLocation)
     cluster.bootstrap = BootstrapSpec(namespace: name, name: name, manifests: [secret])
-    plans.append(try planned(cluster, applied: applied))
+    plans.append(try makePlan(cluster, applied: applied))
     for plan in plans {
       #expect(!plan.changes.contains { $0.action == .delete })
       #expect(plan.warnings.map(\.reason) == ["Secret shop/db needs namespace shop"])
@@ -211,7 +214,7 @@ struct ManifestSecretTests {
     var cluster = try cluster()
     cluster.objects = []
     let applied = """
-      \(Self.removed)
+      \(Self.removedNamespaceRecord)
       content namespace____shop secret/db
       volume namespace____shop shop/a pv-a Delete
       volume namespace____shop shop/b pv-b Retain
@@ -222,6 +225,6 @@ struct ManifestSecretTests {
       keeps the data of claim shop/b (volume pv-b, reclaim policy Retain)
       """
     #expect(
-      change(Self.namespace, in: try planned(cluster, applied: applied))?.disruption == expected)
+      change(Self.namespace, in: try makePlan(cluster, applied: applied))?.disruption == expected)
   }
 }

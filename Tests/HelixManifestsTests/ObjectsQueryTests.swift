@@ -41,7 +41,8 @@ struct ObjectsQueryTests {
       manifest: ManifestObject(
         apiVersion: version, kind: kind,
         namespace: state == .namespaceMissing ? "gone" : "shop", name: name,
-        body: try #require(try JSONReader.read(text).mapping), location: inventory.here))
+        body: try #require(try JSONReader.read(text).mapping),
+        location: inventory.placeholderLocation))
   }
 
   private func expect(_ live: LiveObject, _ state: State) {
@@ -77,7 +78,7 @@ struct ObjectsQueryTests {
   }
 
   @Test("batches the get and dry-run calls for all objects")
-  func calls() throws {
+  func batchesKubectlCalls() throws {
     let kubectl = try #require(kubectl)
     let states = [State.same, .absent, .differs, .edited, .going]
     let objects = try (0..<100).map { try object($0, states[$0 % states.count]) }

@@ -38,14 +38,14 @@ struct PodDiagnosisTests {
   @Test(
     "reports an exited container as the cause, instead of the resulting probe failure",
     arguments: [(" Error", "exiting"), (" OOMKilled", "memory"), ("Completed ", "probe")])
-  func exits(terminated: String, cause: String) throws {
+  func reportsExitedContainer(terminated: String, cause: String) throws {
     try cluster.answer("events", "\(Self.pod)\tWarning\tUnhealthy: Readiness probe failed: EOF")
     try cluster.answer("pods", "\(Self.pod)\t \t\(terminated)")
     #expect(try cluster.diagnose(wait).finding?.knownError.cause.contains(cause) == true)
   }
 
   @Test("prints a message once when it repeats for several pods")
-  func repeats() throws {
+  func deduplicatesMessages() throws {
     let event = { (prefix: String, suffix: String) in
       "web-776447f6\tWarning\tFailedCreate: \(prefix)Error creating: "
         + "pods \"web-776447f6-\(suffix)\" \(Self.violation)"

@@ -13,7 +13,7 @@ import Testing
 @Suite("object pruning scripts")
 struct PruningShellTests {
   private let kubectl = try? FakeKubectl()
-  private let here = HelixModel.SourceLocation(file: "a", line: 1, column: 1)
+  private let sourceLocation = HelixModel.SourceLocation(file: "a", line: 1, column: 1)
 
   private var cluster: K3sCaseCluster {
     get throws {
@@ -91,7 +91,7 @@ struct PruningShellTests {
   @Test("an object is deleted only if helix-infra still manages it")
   func deletion() throws {
     let kubectl = try #require(kubectl)
-    let scripts = try removal("v1 ConfigMap a b")
+    let scripts = try removalScripts("v1 ConfigMap a b")
     try kubectl.answer("get", "uid helix-infra/Apply")
     #expect(try kubectl.perform(scripts[0]).status == 0)
     #expect(kubectl.calls.contains("delete --ignore-not-found --wait=false -f -"))
@@ -109,7 +109,8 @@ struct PruningShellTests {
   @Test("removes only the deleted object's key from the record")
   func removesRecordEntry() throws {
     let kubectl = try #require(kubectl)
-    _ = try kubectl.perform(try removal("rbac.authorization.k8s.io/v1 ClusterRole - system:a")[2])
+    _ = try kubectl.perform(
+      try removalScripts("rbac.authorization.k8s.io/v1 ClusterRole - system:a")[2])
     #expect(
       kubectl.calls == [
         "-n kube-system patch configmap helix-infra-manifests --type=merge"
@@ -118,7 +119,7 @@ struct PruningShellTests {
       ])
   }
 
-  private func removal(_ value: String) throws -> [String] {
+  private func removalScripts(_ value: String) throws -> [String] {
     let cluster = try K3sCluster(
       try #require(try cluster.inventory.cluster), inventory: try cluster.inventory, managed: [])
     let record = AppliedObjectsConfigMap(

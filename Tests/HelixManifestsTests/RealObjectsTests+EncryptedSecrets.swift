@@ -59,7 +59,7 @@ extension RealObjectsTests {
       """
     try api.kubectl("create -f -", input: Self.manifest("v1 PersistentVolume", name, spec))
     #expect(
-      try project.plan(nil).plan.pending.compactMap(\.disruption) == [
+      try project.plan(nil).plan.pendingChanges.compactMap(\.disruption) == [
         "keeps the data of claim \(name)/data (volume \(name), reclaim policy Retain)"
       ])
   }
@@ -92,10 +92,12 @@ private struct EncryptedProject {
     var cluster = try K3sCaseCluster("server master-1 server")
     let recorded = cluster
     var files = ManifestFiles(reader: DiskSourceReader())
-    let paths = try manifest.map { [Located(try encrypt($0), at: recorded.here)] } ?? []
+    let paths =
+      try manifest.map { [Located(try encrypt($0), at: recorded.placeholderLocation)] } ?? []
     cluster.objects = files.read([paths]).first
     try #require(files.problems.isEmpty, "\(files.problems)")
-    let call = RoleCall(role: ManifestsRole.role.name, hosts: ["master-1"], location: cluster.here)
+    let call = RoleCall(
+      role: ManifestsRole.role.name, hosts: ["master-1"], location: cluster.placeholderLocation)
     let item = Stage.Item(
       resources: try ManifestsRole.resources(for: call, inventory: cluster.inventory))
     let desired = DesiredState(stages: [Stage(title: "objects", items: [item])])

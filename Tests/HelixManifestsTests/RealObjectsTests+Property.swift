@@ -20,26 +20,26 @@ extension RealObjectsTests {
     for tool in ["apply", "apply --server-side", "create", "helm"] {
       let isProgram = ["apply --server-side", "helm"].contains(tool)
       let others =
-        isLongRun ? ["ConfigMap", "Service"] : [random.one(of: ["ConfigMap", "Service"])]
+        isLongRun ? ["ConfigMap", "Service"] : [random.randomChoice(of: ["ConfigMap", "Service"])]
       let created = (others + [random.workloadKind()]).enumerated().map {
         RandomManifests.Slot(
           kind: $1, name: "o\(slots.count + $0)",
-          isForced: isProgram && random.isChosen(4, of: 5))
+          isForced: isProgram && random.randomChance(4, of: 5))
       }
       try create(created.map { random.manifest($0) }, with: tool, on: api)
       slots += created
       if isProgram { coOwned += created.map(\.name) }
     }
-    try check(slots.map { try api.object(random.file($0)) }, coOwned: coOwned, on: api)
+    try check(slots.map { try api.object(random.helixManifest($0)) }, coOwned: coOwned, on: api)
 
     let drifts = ["apply", "replace", "label --overwrite tier=manual", "annotate note=manual"]
-    let drifted = slots.map { (slot: $0, command: random.one(of: drifts)) }
+    let drifted = slots.map { (slot: $0, command: random.randomChoice(of: drifts)) }
     for command in drifts {
       let manifests = drifted.filter { $0.command == command }.map { random.manifest($0.slot) }
       // The API rejects some random changes; those objects simply do not drift.
       _ = try api.attempt("kubectl \(command) -f -", input: manifests.joined())
     }
-    try check(slots.map { try api.object(random.file($0)) }, coOwned: coOwned, on: api)
+    try check(slots.map { try api.object(random.helixManifest($0)) }, coOwned: coOwned, on: api)
   }
 
   private func create(_ manifests: [String], with tool: String, on api: RealAPI) throws {
@@ -56,7 +56,8 @@ extension RealObjectsTests {
 
   private func check(_ objects: [ClusterObject], coOwned: [String], on api: RealAPI) throws {
     let read = {
-      let list = try api.kubectl("get -o json -f -", input: objects.map(\.manifest.stub).joined())
+      let list = try api.kubectl(
+        "get -o json -f -", input: objects.map(\.manifest.identityJSON).joined())
       return try #require(try JSONReader.read(list).mapping?["items"]?.list).map(
         FlattenedObject.init)
     }
@@ -81,7 +82,7 @@ extension RealObjectsTests {
         !["managed by", "rollout"].contains($0.name) && ($0.before ?? $0.after) != "{}"
       }
       #expect(shown.map(\.name).sorted() == actual.keys.sorted(), "\(object.title)")
-      for field in shown where !field.name.contains(LiveSecret.lastApplied) {
+      for field in shown where !field.name.contains(LiveSecret.lastAppliedAnnotation) {
         #expect(field.before == actual[field.name]?.before, "\(object.title) \(field.name)")
         guard field.after != "(known after apply)" else { continue }
         #expect(field.after == actual[field.name]?.after, "\(object.title) \(field.name)")
@@ -96,18 +97,18 @@ extension RealObjectsTests {
 /// An object's leaf values by path, for a diff that is independent of the code under test.
 private struct FlattenedObject {
   /// The fields that the API server and its controllers maintain.
-  private static let ignored = [
+  private static let ignoredPaths = [
     "status", "metadata.generation", "metadata.resourceVersion",
     "metadata.annotations[deployment.kubernetes.io/revision]",
     "metadata.annotations[deprecated.daemonset.template.generation]",
   ]
   private var values: [String: String] = [:]
-  private var orders: [String: [String]] = [:]
+  private var elementNamesByPath: [String: [String]] = [:]
 
   init(_ object: YAMLNode) { add(object, at: "") }
 
   private mutating func add(_ node: YAMLNode, at path: String) {
-    guard !Self.ignored.contains(path) else { return }
+    guard !Self.ignoredPaths.contains(path) else { return }
     if let mapping = node.mapping {
       for entry in mapping.entries {
         let key = entry.key.contains(".") ? "[\(entry.key)]" : (path.isEmpty ? "" : ".") + entry.key
@@ -115,7 +116,7 @@ private struct FlattenedObject {
       }
     } else if let list = node.list, list.contains(where: { $0.mapping != nil }) {
       let names = list.enumerated().map { $1.mapping?["name"]?.text ?? "\($0)" }
-      orders[path] = names
+      elementNamesByPath[path] = names
       for (name, element) in zip(names, list) { add(element, at: "\(path)[\(name)]") }
     } else if let list = node.list {
       values[path] = "[\(list.compactMap(\.text).joined(separator: ", "))]"
@@ -129,8 +130,8 @@ private struct FlattenedObject {
     for path in Set(values.keys).union(new.values.keys) where values[path] != new.values[path] {
       changes[path] = (values[path], new.values[path])
     }
-    for (path, names) in orders {
-      let after = (new.orders[path] ?? []).filter(names.contains)
+    for (path, names) in elementNamesByPath {
+      let after = (new.elementNamesByPath[path] ?? []).filter(names.contains)
       let before = names.filter(after.contains)
       guard before != after else { continue }
       changes["order of \(path)"] = (before.joined(separator: ", "), after.joined(separator: ", "))
@@ -152,22 +153,22 @@ private struct RandomManifests {
 
   init(seed: Int) { random = SeededGenerator(seed: UInt64(seed)) }
 
-  mutating func isChosen(_ count: Int, of total: Int) -> Bool {
+  mutating func randomChance(_ count: Int, of total: Int) -> Bool {
     Int.random(in: 0..<total, using: &random) < count
   }
 
-  mutating func one(of choices: [String]) -> String {
+  mutating func randomChoice(of choices: [String]) -> String {
     choices[Int.random(in: choices.indices, using: &random)]
   }
 
   mutating func workloadKind() -> String {
-    one(of: ["Deployment", "Deployment", "StatefulSet", "DaemonSet"])
+    randomChoice(of: ["Deployment", "Deployment", "StatefulSet", "DaemonSet"])
   }
 
   /// Returns a random manifest for helix-infra to apply.
   ///
   /// If `slot.isForced` is true, the manifest has the force-conflicts annotation.
-  mutating func file(_ slot: Slot) -> String {
+  mutating func helixManifest(_ slot: Slot) -> String {
     manifest(slot, annotations: slot.isForced ? [#""helix.infra/force-conflicts":"true""#] : [])
   }
 
@@ -192,7 +193,7 @@ private struct RandomManifests {
   private mutating func service() -> String {
     let ports = randomFragments(
       [#"{"name":"admin","port":81,"targetPort":900%}"#], and: [#"{"name":"http","port":80}"#])
-    let type = one(of: ["ClusterIP", "NodePort", "LoadBalancer"])
+    let type = randomChoice(of: ["ClusterIP", "NodePort", "LoadBalancer"])
     return randomFragments(
       [#""type":"\#(type)""#, #""selector":{"app":"a%"}"#, #""publishNotReadyAddresses":true"#],
       and: [#""ports":[\#(ports)]"#])
@@ -207,7 +208,7 @@ private struct RandomManifests {
         #""env":[\#(variables)]"#, #""args":["-v","l%"]"#,
         #""resources":{"limits":{"cpu":"%000m"}}"#,
         #""readinessProbe":{"httpGet":{"port":808%}}"#,
-      ], and: [#""name":"app","image":"app:\#(one(of: ["1", "2"]))""#])
+      ], and: [#""name":"app","image":"app:\#(randomChoice(of: ["1", "2"]))""#])
     let containers = randomFragments(
       [#"{"name":"sidecar","image":"sidecar:%"}"#], and: ["{\(container)}"])
     let pod = randomFragments(
@@ -215,7 +216,7 @@ private struct RandomManifests {
       and: [#""containers":[\#(containers)]"#])
     let (key, other) =
       slot.kind == "Deployment" ? ("strategy", "Recreate") : ("updateStrategy", "OnDelete")
-    let strategy = #""\#(key)":{"type":"\#(one(of: ["RollingUpdate", other]))"}"#
+    let strategy = #""\#(key)":{"type":"\#(randomChoice(of: ["RollingUpdate", other]))"}"#
     let labels = #"{"app":"\#(slot.name)"}"#
     return randomFragments(
       [strategy, #""minReadySeconds":%"#] + (slot.kind == "DaemonSet" ? [] : [#""replicas":%"#]),
@@ -231,8 +232,8 @@ private struct RandomManifests {
   private mutating func randomFragments(_ optional: [String], and required: [String] = []) -> String
   {
     var chosen = required
-    for fragment in optional where isChosen(3, of: 5) {
-      chosen.append(fragment.replacingOccurrences(of: "%", with: one(of: ["1", "2"])))
+    for fragment in optional where randomChance(3, of: 5) {
+      chosen.append(fragment.replacingOccurrences(of: "%", with: randomChoice(of: ["1", "2"])))
     }
     return chosen.joined(separator: ",")
   }

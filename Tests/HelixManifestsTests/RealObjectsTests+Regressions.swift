@@ -36,7 +36,7 @@ extension RealObjectsTests {
     #expect(try api.plan([reduced]).deferred.count == 1)
 
     let plan = try api.plan([api.object(both)])
-    #expect(plan.pending.flatMap(\.fields).map(\.name) == ["managed by"])
+    #expect(plan.pendingChanges.flatMap(\.fields).map(\.name) == ["managed by"])
     try api.apply(plan)
     #expect(try api.kubectl("get statefulset db -o jsonpath={.metadata.generation}") == "1")
 
@@ -58,7 +58,7 @@ extension RealObjectsTests {
       "apply -f -", input: Self.workload("StatefulSet", "db", spec: #""replicas":2,"#))
     let before = try api.kubectl("get statefulset db -o json")
     let plan = try api.plan([object])
-    try #require(plan.pending.map { $0.fields.map(\.name) } == [["rollout"]])
+    try #require(plan.pendingChanges.map { $0.fields.map(\.name) } == [["rollout"]])
     try api.apply(plan)
     #expect(try api.kubectl("get statefulset db -o json") == before)
   }
@@ -77,7 +77,7 @@ extension RealObjectsTests {
     ]
     let plan = try converge(after.map(api.object), on: api)
     #expect(
-      plan.pending.flatMap(\.fields).map(\.name) == [
+      plan.pendingChanges.flatMap(\.fields).map(\.name) == [
         "spec.replicas", "spec.strategy.rollingUpdate.maxSurge",
         "spec.strategy.rollingUpdate.maxUnavailable", "spec.strategy.type",
         "spec.updateStrategy.rollingUpdate.partition", "spec.updateStrategy.type",
@@ -93,7 +93,7 @@ extension RealObjectsTests {
     let cluster = try K3sCaseCluster("server master-1 server\nupgrade controller")
     let call = RoleCall(
       role: SystemUpgradeRole.role.name, hosts: ["master-1"], earlier: [:], given: [],
-      location: cluster.here)
+      location: cluster.placeholderLocation)
     let resources = try Catalogue.core.resources(for: call, inventory: cluster.inventory).filter {
       $0.address.kind == ClusterObject.kind
     }
@@ -145,7 +145,7 @@ extension RealObjectsTests {
     let phase = ManifestPhase(name: api.namespace, objects: [job.manifest])
     let gate = PhaseGate(api: api.api, phase: phase, objects: [job], after: [], location: nil)
     let second = try api.plan([job, gate])
-    try #require(second.pending.map(\.address) == [gate.address])
+    try #require(second.pendingChanges.map(\.address) == [gate.address])
     try api.apply(second)
 
     // Reapplying simulates a plan that was made while the Job still existed, or while no server was running.
@@ -154,12 +154,12 @@ extension RealObjectsTests {
     #expect(api.server.calls.count { $0.contains(" apply ") } == applies)
 
     let changed = try api.plan([api.object(Self.job(image: "app:2"))])
-    #expect(changed.pending.map(\.action) == [.create])
+    #expect(changed.pendingChanges.map(\.action) == [.create])
 
     // The Job also runs again after it is removed from the manifests and added back.
     let record = AppliedObjectsConfigMap(api: api.api, objects: [], prune: true, location: nil)
     try api.apply(api.plan([record]))
-    #expect(try api.plan([job]).pending.map(\.action) == [.create])
+    #expect(try api.plan([job]).pendingChanges.map(\.action) == [.create])
   }
 
   @Test(
@@ -176,7 +176,7 @@ extension RealObjectsTests {
     #expect(plan.changes.first?.reason.contains("has failed") == true)
     #expect(throws: Diagnostic.self) { try api.apply(plan) }
     try api.kubectl("delete job migrate")
-    #expect(try api.plan([job]).pending.map(\.action) == [.create])
+    #expect(try api.plan([job]).pendingChanges.map(\.action) == [.create])
   }
 
   @Test(
@@ -196,7 +196,7 @@ extension RealObjectsTests {
       api: api.api, objects: [manifest], prune: true, location: nil)
     try api.apply(api.plan([record]))
     try api.kubectl("create namespace \(api.namespace)-new")
-    #expect(try api.plan([job]).pending.map(\.action) == [.create])
+    #expect(try api.plan([job]).pendingChanges.map(\.action) == [.create])
   }
 
   @Test(
@@ -215,7 +215,7 @@ extension RealObjectsTests {
     #expect(try api.server.perform(wait.script, stopping: false).status != 0)
     let end = try #require(PhaseRecord.markReady(api.namespace).script)
     #expect(try api.server.perform("\(end)\n\(reopen)").status == 0)
-    #expect(try api.plan([gate]).pending.count == 1)
+    #expect(try api.plan([gate]).pendingChanges.count == 1)
     #expect(try api.server.perform(wait.script, stopping: false).status == 0)
   }
 
@@ -321,7 +321,7 @@ extension RealObjectsTests {
       Self.manifest("v1 Service", "web", #""spec":{"type":"NodePort","ports":[{"port":80}]}"#),
       Self.manifest("v1 ConfigMap", "web", #""data":{"a":"1"}"#),
     ]
-    let fields = try api.plan(after.map(api.object)).pending.map(\.fields)
+    let fields = try api.plan(after.map(api.object)).pendingChanges.map(\.fields)
     try #require(fields.count == 3)
     #expect(fields[0].map(\.name) == ["spec.template.spec.containers[app].args"])
     #expect(fields[1].contains(FieldChange("spec.ports[0].nodePort", after: "(known after apply)")))

@@ -21,7 +21,7 @@ extension RealObjectsTests {
     try api.apply(api.plan([namespace, secret]))
 
     let live = try #require(try api.server.ask(LiveSecret.fact(manifest)))
-    #expect(live.owned == ["id.agekey", "b"] && live.labels == manifest.labels)
+    #expect(live.ownedDataKeys == ["id.agekey", "b"] && live.labels == manifest.labels)
     let two = try #require(live.values["b"])
     #expect(live.annotations["example.org/b"] == two && live.annotations["example.org/a"] != two)
     #expect(live.identities == [try #require(live.values["id.agekey"])])

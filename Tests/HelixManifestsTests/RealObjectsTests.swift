@@ -42,7 +42,7 @@ struct RealObjectsTests {
   ///
   /// Rollout waits are omitted, because rollouts never finish in a cluster without nodes.
   static func changedFields(in plan: Plan) -> [[FieldChange]] {
-    plan.pending.map(\.fields).filter { $0.map(\.name) != ["rollout"] }
+    plan.pendingChanges.map(\.fields).filter { $0.map(\.name) != ["rollout"] }
   }
 
   func expectEmptyPlan(_ resources: [any Resource], on api: RealAPI) throws {
@@ -58,7 +58,7 @@ struct RealObjectsTests {
     try api.apply(api.plan([object]))
     try api.kubectl(#"patch configmap web -p '{"data":{"a":"2"}}'"#)
     let plan = try converge([object], on: api)
-    #expect(plan.pending.map(\.fields) == [[FieldChange("data.a", before: "2", after: "1")]])
-    #expect(plan.pending.map(\.reason) == ["object was changed with kubectl-patch"])
+    #expect(plan.pendingChanges.map(\.fields) == [[FieldChange("data.a", before: "2", after: "1")]])
+    #expect(plan.pendingChanges.map(\.reason) == ["object was changed with kubectl-patch"])
   }
 }

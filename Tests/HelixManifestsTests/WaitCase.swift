@@ -43,7 +43,7 @@ struct WaitCase {
 
   /// Sets the values that kubectl returns for the `ObjectRollout.stateJSONPath` query.
   func state(_ values: [String: String]) throws {
-    let cells = ObjectRollout.cells.map { values[$0.name] ?? "" }
+    let cells = ObjectRollout.stateColumns.map { values[$0.name] ?? "" }
     try answer("state", (["Kind/shop/web"] + cells).joined(separator: "|"))
   }
 

@@ -45,7 +45,7 @@ struct FilledTextTests {
   }
 
   @Test("error messages never contain a secret's value")
-  func problems() {
+  func errorsHideValues() {
     for text: TemplateText in [
       "\(secret: SecretName("nobody"))", "\(secret: SecretName("bytes").coded(.decodedFromBase64))",
       "\(secret: SecretName("bytes").coded(.quotedForJSON))",
@@ -63,11 +63,11 @@ struct FilledTextTests {
   }
 
   @Test("reports the first learned value that is not known yet")
-  func missing() throws {
+  func missingLearnedValue() throws {
     let text: TemplateText = "\(learned: LearnedName("a"))\(learned: LearnedName("b"))"
-    #expect(try Store().fill(text).missing == LearnedName("a"))
+    #expect(try Store().fill(text).firstMissingName == LearnedName("a"))
     let known = try Store().fill(text, learned: [LearnedName("a"): "1", LearnedName("b"): "2"])
-    #expect(known.missing == nil)
+    #expect(known.firstMissingName == nil)
     #expect(known.value == SecretValue("12"))
   }
 }

@@ -37,12 +37,12 @@ struct JSONReaderTests {
       "", " ", "{", "[1", "[1,]", "{\"a\"}", "{\"a\":}", "{a:1}", "\"a", "\"\\x\"", "\"\\u12\"",
       "\"\n\"", "1.", "-", "tru", "1 2", "{} x", "'a'", "[1 2]", "{\"a\":1 \"b\":2}",
     ])
-  func refused(text: String) {
+  func rejectsInvalidJSON(text: String) {
     #expect(throws: Diagnostic.self) { try JSONReader.read(text) }
   }
 
   @Test("JSON that is nested too deeply is an error, not a crash")
-  func deep() {
+  func excessiveNesting() {
     let text = String(repeating: "[", count: 100_000)
     #expect(throws: Diagnostic.self) { try JSONReader.read(text) }
   }

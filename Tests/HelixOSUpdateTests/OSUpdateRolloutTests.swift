@@ -19,7 +19,7 @@ struct OSUpdateRolloutTests {
   }
 
   @Test("pending updates are read from apt's output")
-  func pending() throws {
+  func parsesPendingUpdates() throws {
     try host.program(
       "apt-get",
       #"""
@@ -28,11 +28,11 @@ struct OSUpdateRolloutTests {
         'Remv old-thing [1.0]' 'Conf base-files (12.4+deb12u8 Debian:12.8/stable [amd64])'
       """#)
     let packages = try #require(try host.ask(PendingPackages.fact))
-    #expect(!packages.wasInterrupted && packages.trouble == nil)
+    #expect(!packages.wasInterrupted && packages.aptError == nil)
     #expect(
       packages.updates == [
-        .init(name: "base-files", before: "12.4+deb12u7", after: "12.4+deb12u8"),
-        .init(name: "linux-image-6.1.0-27-amd64", before: nil, after: "6.1.115-1"),
+        .init(name: "base-files", installedVersion: "12.4+deb12u7", newVersion: "12.4+deb12u8"),
+        .init(name: "linux-image-6.1.0-27-amd64", installedVersion: nil, newVersion: "6.1.115-1"),
       ])
     #expect(packages.removals == ["old-thing"])
     #expect(packages.needsReboot && !packages.rebootIsRequired && packages.newerKernel == nil)
@@ -43,7 +43,7 @@ struct OSUpdateRolloutTests {
   }
 
   @Test("detects a pending reboot and a newly installed kernel")
-  func reboots() throws {
+  func detectsPendingReboot() throws {
     try host.program("apt-get", "true")
     #expect(try host.ask(PendingPackages.fact)?.needsReboot == false)
     // Older kernels and other kernel flavors need no reboot, because the host would not boot them.
@@ -63,12 +63,12 @@ struct OSUpdateRolloutTests {
       "apt-get", "echo 'E: Unmet dependencies.' >&2; echo 'W: something' >&2; exit 100")
     try host.program("dpkg", "echo 'The following packages are only half configured'")
     let packages = try #require(try host.ask(PendingPackages.fact))
-    #expect(packages.lists == .stale && packages.wasInterrupted)
-    #expect(packages.trouble == "Unmet dependencies.")
+    #expect(packages.listStatus == .stale && packages.wasInterrupted)
+    #expect(packages.aptError == "Unmet dependencies.")
   }
 
   @Test("reboots servers one at a time and agents within the concurrency limit")
-  func order() throws {
+  func rebootOrder() throws {
     let agents = (1...5).map { "agent worker-\($0) agent\n" }.joined()
     let cluster = try K3sCaseCluster(
       "os-update concurrency=2\nserver master-1 server\nserver master-2 server\n"
@@ -82,7 +82,7 @@ struct OSUpdateRolloutTests {
     let reboots = plan.graph.steps.filter { $0.id.name == "reboot" }
     #expect(reboots.count == 8)
     for server in reboots.prefix(3) {
-      #expect(server.spends == server.host.map(QuorumCost.voter))
+      #expect(server.quorumCost == server.host.map(QuorumCost.voter))
       for other in reboots where other.id > server.id {
         #expect(other.waits(for: server.id, among: steps), "\(other.id) after \(server.id)")
       }
@@ -93,7 +93,7 @@ struct OSUpdateRolloutTests {
         $0.id != worker.id && !$0.waits(for: worker.id, among: steps)
           && !worker.waits(for: $0.id, among: steps)
       }
-      #expect(concurrent.count <= 2 && worker.spends == nil, "\(index)")
+      #expect(concurrent.count <= 2 && worker.quorumCost == nil, "\(index)")
     }
     for canary: HostName in ["master-1", "worker-1"] {
       let canarySteps = plan.graph.steps.filter { $0.id.address.host == canary }

@@ -11,7 +11,7 @@ struct AptTaskTests {
   private static let refresh = "apt-get -qq update"
 
   @Test("state=latest upgrades the named packages without prompts or service restarts")
-  func latest() throws {
+  func upgradesToLatest() throws {
     let host = try ShellHost.withApt(
       """
       publish aa 1; publish bb 1; publish aa 2; \(Self.refresh); apt-get -qq install aa=1 bb
@@ -28,7 +28,7 @@ struct AptTaskTests {
   }
 
   @Test("resolves only virtual package names to their installed provider")
-  func provided() throws {
+  func resolvesVirtualPackages() throws {
     let host = try ShellHost.withApt(
       """
       publish aa 1 'Provides: virtual, real'; publish aa 2 'Provides: virtual, real'; publish real 1
@@ -63,7 +63,7 @@ struct AptTaskTests {
   }
 
   @Test("aborts a removal if a dependent package was installed after planning")
-  func dependent() throws {
+  func abortsForNewDependent() throws {
     let host = try ShellHost.withApt(
       "publish aa 1; publish bb 1 'Depends: aa'; \(Self.refresh); apt-get -qq install aa")
     let task: [String: Value] = ["name": .text("aa"), "state": .text("absent")]
@@ -76,7 +76,7 @@ struct AptTaskTests {
   }
 
   @Test("marks a held package as manually installed and never upgrades it")
-  func held() throws {
+  func heldPackage() throws {
     let host = try ShellHost.withApt(
       """
       publish aa 1; publish aa 2; \(Self.refresh); apt-get -qq install aa=1
@@ -116,13 +116,13 @@ struct AptTaskTests {
   @Test(
     "delegates unsupported package name patterns to Ansible",
     arguments: ["jq*", "jq:amd64", "jq>=1.6", "jq=1.?", "jq/stable", "*", "jq curl", "jq=1.6"])
-  func delegated(name: String) throws {
+  func delegatesUnsupportedNames(name: String) throws {
     let state = name == "jq=1.6" ? "latest" : "present"
     try expectDelegated(["name": .text(name), "state": .text(state)])
   }
 
   @Test("delegates a non-string package name to Ansible")
-  func notAString() throws {
+  func delegatesNonStringName() throws {
     let number = YAMLNode(.integer(2048), at: SourceLocation(file: "site.yaml"))
     try expectDelegated(["name": .list([number])])
   }

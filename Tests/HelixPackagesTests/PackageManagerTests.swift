@@ -9,7 +9,7 @@ import Testing
 
 @Suite("locks, proxies and package lists with the real apt")
 struct PackageManagerTests {
-  private static let oneUpdate =
+  private static let pendingUpdateSetup =
     "publish aa 1; publish aa 2; apt-get -qq update; apt-get -qq install aa=1"
 
   /// Plans the OS update of one server, with the package facts read from `host`.
@@ -20,8 +20,8 @@ struct PackageManagerTests {
       cluster, cluster.observation { _, fact in fact == "os-packages" ? answer : nil })
   }
 
-  private func lists(_ host: ShellHost) throws -> PendingPackages.ListStatus? {
-    try PendingPackages.fact.parse(host.answer(to: PendingPackages.fact.request))?.lists
+  private func packageListStatus(_ host: ShellHost) throws -> PendingPackages.ListStatus? {
+    try PendingPackages.fact.parse(host.answer(to: PendingPackages.fact.request))?.listStatus
   }
 
   private func step(_ name: String, of plan: Plan) throws -> Step {
@@ -48,7 +48,7 @@ struct PackageManagerTests {
       "var/lib/dpkg/lock-frontend", "var/lib/dpkg/lock", "var/lib/apt/lists/lock",
       "var/cache/apt/archives/lock",
     ])
-  func waits(lock: String) throws {
+  func waitsForLocks(lock: String) throws {
     let host = try ShellHost.withApt("publish aa 1")
     try host.stub("sleep", ": >release\nexec /bin/sleep 0.1")
     let plan = try host.plan(apt: [["name": .text("aa"), "update_cache": .bool(true)]])
@@ -60,7 +60,7 @@ struct PackageManagerTests {
   }
 
   @Test("retries a command if another process took a lock first")
-  func race() throws {
+  func retriesAfterLockRace() throws {
     let host = try ShellHost.withApt("true")
     let holder = try host.lock("var/lib/apt/lists/lock")
     try host.stub("sleep", ": >release\nexec /bin/sleep 0.1")
@@ -77,8 +77,8 @@ struct PackageManagerTests {
   }
 
   @Test("waits for the apt locks before draining and reports the lock holder on timeout")
-  func beforeDrain() throws {
-    let host = try ShellHost.withApt(Self.oneUpdate)
+  func waitsForLocksBeforeDrain() throws {
+    let host = try ShellHost.withApt(Self.pendingUpdateSetup)
     let plan = try osUpdate(host)
     let locks = try step("locks", of: plan)
     #expect(try step("drain", of: plan).after.contains(locks.id))
@@ -97,7 +97,7 @@ struct PackageManagerTests {
 
   @Test("an OS update uses the proxy in /etc/environment without exposing it in arguments")
   func proxy() throws {
-    let host = try ShellHost.withApt(Self.oneUpdate)
+    let host = try ShellHost.withApt(Self.pendingUpdateSetup)
     let plan = try osUpdate(host)
     try host.root.write(
       """
@@ -129,14 +129,14 @@ struct PackageManagerTests {
     ])
   func staleLists(change: String) throws {
     let host = try ShellHost.withApt("publish aa 1")
-    #expect(try lists(host) == .stale)
+    #expect(try packageListStatus(host) == .stale)
     #expect(try refresh(host).status == 0)
     #expect(try osUpdate(host).changes.last?.reason == "up to date")
     try host.output(of: change)
     let plan = try osUpdate(host)
     #expect(plan.graph.steps.map(\.id.name) == ["refresh"] && plan.deferred.count == 1)
     #expect(try refresh(host).status == 0)
-    #expect(try lists(host) == .current)
+    #expect(try packageListStatus(host) == .current)
   }
 
   @Test("defers the update if any package source failed to refresh")
@@ -158,8 +158,8 @@ struct PackageManagerTests {
   }
 
   @Test("installs updates in a single apply if another program refreshed the package lists")
-  func unverified() throws {
-    let host = try ShellHost.withApt(Self.oneUpdate)
+  func updatesFromUnverifiedLists() throws {
+    let host = try ShellHost.withApt(Self.pendingUpdateSetup)
     let plan = try osUpdate(host)
     let refresh = try step("refresh", of: plan)
     #expect(try plan.deferred.isEmpty && step("locks", of: plan).after.contains(refresh.id))

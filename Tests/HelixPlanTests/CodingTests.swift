@@ -32,11 +32,11 @@ struct CodingTests {
     let address = ResourceAddress(host: "a", kind: "file", name: "/etc/hosts#1:2")
     let step = Step(
       StepID(address, "write"), title: "write", host: "a", instructions: everyInstruction,
-      spends: .membership)
+      quorumCost: .membership)
     var changes = [
       Change(
         address: address, action: .create, fields: [FieldChange("x", before: "1", diff: "@@")],
-        reason: "why", relied: [UsedFact(host: "a", fact: FactID("f"), summary: "s")],
+        reason: "why", usedFacts: [UsedFact(host: "a", fact: FactID("f"), summary: "s")],
         steps: [step.id])
     ]
     for place in everyPlace {

@@ -5,7 +5,7 @@ import Testing
 @Suite("steps that wait for a deferred change")
 struct DeferredStepTests {
   @Test("defers a change whose step depends on a deferred step")
-  func defers() throws {
+  func defersDependentChange() throws {
     let first = StubResource.address("a/first")
     let second = StubResource.address("b/second")
     var step = StubResource.step(second)

@@ -27,8 +27,8 @@ struct StubResource: Resource {
 
   func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
     tracker.map { tracker in
-      let seats = tracker.votes.voters.map { QuorumCheck.Server(host: HostName($0), node: $0) }
-      return Quorum(counting: QuorumCheck(seats: seats, script: "count"), seen: tracker)
+      let servers = tracker.votes.voters.map { QuorumCheck.Server(host: HostName($0), node: $0) }
+      return Quorum(counting: QuorumCheck(servers: servers, script: "count"), seen: tracker)
     }
   }
 

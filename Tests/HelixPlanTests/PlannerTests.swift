@@ -90,7 +90,7 @@ struct PlannerTests {
       summary: { $0 })
     let viewReader: @Sendable (String) -> StubResource = { name in
       StubResource(address: StubResource.address(name)) { facts throws(Diagnostic) in
-        _ = try facts.shared(View.self) { inner throws(Diagnostic) in
+        _ = try facts.sharedView(View.self) { inner throws(Diagnostic) in
           _ = try inner.read(fact, on: "b")
           return View()
         }
@@ -107,7 +107,7 @@ struct PlannerTests {
     let result = try Planner.plan(
       desired, observation: observation, fingerprints: PlainFingerprinter())
     let expected = [UsedFact(host: "b", fact: FactID("word"), summary: "hello")]
-    #expect(result.changes.map(\.relied) == [expected, expected])
+    #expect(result.changes.map(\.usedFacts) == [expected, expected])
   }
 
   @Test("reports a duplicate resource by address")

@@ -7,7 +7,7 @@ struct QuorumForecastTests {
   /// Returns a tracker for `count` servers, with the servers in `down` unhealthy.
   private static func votes(_ count: Int, down: Set<Int>) -> QuorumTracker {
     let hosts = (1...count).map { HostName("m\($0)") }
-    var tracker = QuorumTracker(seats: hosts.map { .init(host: $0, node: $0.rawValue) })
+    var tracker = QuorumTracker(servers: hosts.map { .init(host: $0, node: $0.rawValue) })
     var list: [String: Bool] = [:]
     for number in 1...count { list["m\(number)"] = !down.contains(number) }
     var reports: [HostName: EtcdStatus] = [:]
@@ -23,12 +23,13 @@ struct QuorumForecastTests {
 
   /// Returns a resource of any type whose change has one step.
   private func change(
-    _ text: String, spends: QuorumCost? = nil, brings: HostName? = nil, after: [String] = [],
+    _ text: String, quorumCost: QuorumCost? = nil, healthyVoterOnSuccess: HostName? = nil,
+    after: [String] = [],
     requires: [String] = [], votes: QuorumTracker?
   ) -> StubResource {
     let address = StubResource.address(text)
     var step = StubResource.step(address)
-    (step.spends, step.brings) = (spends, brings)
+    (step.quorumCost, step.healthyVoterOnSuccess) = (quorumCost, healthyVoterOnSuccess)
     let work = ResourceChange(
       .update, reason: "differs",
       dependencies: Dependency.on(after.map(StubResource.address), .succeededIfChanged)
@@ -40,7 +41,8 @@ struct QuorumForecastTests {
   {
     let host = HostName("m\(number)")
     return change(
-      "m\(number)/restart", spends: .voter(host), brings: host, after: after, votes: votes)
+      "m\(number)/restart", quorumCost: .voter(host), healthyVoterOnSuccess: host, after: after,
+      votes: votes)
   }
 
   private func statuses(_ plan: Plan) -> [String] {
@@ -62,7 +64,7 @@ struct QuorumForecastTests {
       [
         [restart(1, votes), .new("m1/file", after: ["m1/restart"]), .new("m2/file")],
         [
-          change("m2/join", spends: .membership, brings: "m2", votes: votes)
+          change("m2/join", quorumCost: .membership, healthyVoterOnSuccess: "m2", votes: votes)
         ],
       ]
     ])
@@ -84,7 +86,7 @@ struct QuorumForecastTests {
     "allows a restart only if the failed member can be recovered first")
   func recoveredMember() throws {
     let votes = Self.votes(3, down: [3])
-    let start = change("m3/start", brings: "m3", votes: votes)
+    let start = change("m3/start", healthyVoterOnSuccess: "m3", votes: votes)
     #expect(try plan([[[start, restart(1, votes)]]]).refusals.isEmpty)
     #expect(try plan([[[restart(1, votes), start]]]).refusals.isEmpty)
     #expect(try plan([[[start]], [[restart(1, votes)]]]).refusals.isEmpty)
@@ -149,16 +151,17 @@ struct QuorumForecastTests {
   }
 
   @Test("allows a restart after a failed member is removed and rejoins")
-  func members() throws {
+  func replacedMember() throws {
     let votes = Self.votes(3, down: [3])
-    let forget = change("m3/forget", spends: .membership, votes: votes)
-    let join = change("m3/join", spends: .membership, brings: "m3", votes: votes)
+    let forget = change("m3/forget", quorumCost: .membership, votes: votes)
+    let join = change("m3/join", quorumCost: .membership, healthyVoterOnSuccess: "m3", votes: votes)
     #expect(try plan([[[restart(1, votes), forget, join]]]).refusals.isEmpty)
   }
 
   @Test("refuses a step that affects quorum if the voting members are unknown")
   func unknownQuorum() throws {
-    let withoutQuorum = change("m1/restart", spends: .voter("m1"), brings: "m1", votes: nil)
+    let withoutQuorum = change(
+      "m1/restart", quorumCost: .voter("m1"), healthyVoterOnSuccess: "m1", votes: nil)
     let result = try plan([[[withoutQuorum], [.new("m1/other")]]])
     #expect(result.graph.steps.isEmpty)
     #expect(
@@ -168,6 +171,6 @@ struct QuorumForecastTests {
     let reported = Self.votes(3, down: [])
     let counted = try plan([[[restart(2, reported)], [withoutQuorum]]])
     #expect(counted.refusals.isEmpty)
-    #expect(counted.quorum?.seats.map(\.node) == ["m1", "m2", "m3"])
+    #expect(counted.quorum?.servers.map(\.node) == ["m1", "m2", "m3"])
   }
 }

@@ -37,7 +37,7 @@ struct QuorumTrackerTests {
     _ count: Int, _ statuses: [HostName: EtcdStatus], at times: [Duration] = [.zero]
   ) -> QuorumTracker {
     var tracker = QuorumTracker(
-      seats: (1...count).map { .init(host: host($0), node: "m\($0)") })
+      servers: (1...count).map { .init(host: host($0), node: "m\($0)") })
     for time in times { tracker.record(statuses, at: time) }
     return tracker
   }
@@ -190,12 +190,12 @@ struct QuorumTrackerTests {
     return statuses
   }
 
-  private let three = ["m1-00000001": true, "m2-00000002": true, "m3-00000003": true]
+  private let threeVoters = ["m1-00000001": true, "m2-00000002": true, "m3-00000003": true]
 
   @Test("reads voters from etcd's member list, falling back to the Kubernetes nodes")
   func memberLists() {
     // A node can keep its voter condition after removal from etcd, and a voter may have no node.
-    var reports = withMemberList(statuses(3), three, on: [1, 2, 3])
+    var reports = withMemberList(statuses(3), threeVoters, on: [1, 2, 3])
     for host in reports.keys { reports[host]?.voters = ["m1": true, "m2": true, "m4": false] }
     #expect(tracker(3, reports).votes.voters == ["m1", "m2", "m3"])
     #expect(isGranted(tracker(3, reports).decide(claim(1), held: [])))
@@ -203,10 +203,10 @@ struct QuorumTrackerTests {
     #expect(tracker(3, reports).votes.voters == ["m1", "m2", "m3", "m4"])
     #expect(!isGranted(tracker(3, reports).decide(claim(1), held: [])))
     // If the lists differ, a member that votes in any list counts as a voter.
-    var differing = withMemberList(statuses(3), three, on: [1, 2, 3])
+    var differing = withMemberList(statuses(3), threeVoters, on: [1, 2, 3])
     differing[host(2)]?.members?["m5-00000005"] = true
     #expect(tracker(3, differing).votes.voters == ["m1", "m2", "m3", "m5"])
-    let learner = three.merging(["m4-00000004": false]) { $1 }
+    let learner = threeVoters.merging(["m4-00000004": false]) { $1 }
     let learning = tracker(3, withMemberList(statuses(3), learner, on: [1, 2, 3])).votes
     #expect(learning.voters.count == 3 && learning.learners == ["m4"])
   }
@@ -220,17 +220,18 @@ struct QuorumTrackerTests {
   }
 
   @Test("a voter that does not answer etcd's leader is unhealthy")
-  func unhealthy() {
+  func unresponsiveVoter() {
     var reports = statuses(3)
-    reports[host(1)]?.unhealthy = ["m3"]
+    reports[host(1)]?.unhealthyVoters = ["m3"]
     #expect(tracker(3, reports).votes.unhealthyVoters == ["m3"])
     #expect(!isGranted(tracker(3, reports).decide(claim(1), held: [])))
   }
 
   @Test("detects a split brain and refuses to stop a server")
   func twoClusters() {
-    #expect(tracker(3, withMemberList(statuses(3), three, on: [1, 2, 3])).votes.splitBrain == nil)
-    var reset = withMemberList(statuses(3), three, on: [2, 3])
+    #expect(
+      tracker(3, withMemberList(statuses(3), threeVoters, on: [1, 2, 3])).votes.splitBrain == nil)
+    var reset = withMemberList(statuses(3), threeVoters, on: [2, 3])
     reset[host(1)]?.member = "m1-00000001"
     reset[host(1)]?.members = ["m1-00000001": true]
     #expect(tracker(3, reset).votes.splitBrain == ["m1", "m2"])
@@ -260,7 +261,7 @@ struct QuorumTrackerTests {
   @Test("counts a voter as unhealthy while an upgrade job may restart it")
   func upgradeJob() {
     var reports = statuses(3)
-    reports[host(1)]?.upgrading = ["m2", "w1"]
+    reports[host(1)]?.upgradingNodes = ["m2", "w1"]
     let tracker = tracker(3, reports, at: [.zero, .seconds(30), .seconds(60)])
     #expect(tracker.votes.unhealthyVoters == ["m2"])
     guard case .refused(let message) = tracker.decide(claim(1), held: []) else {
@@ -274,7 +275,7 @@ struct QuorumTrackerTests {
     #expect(tracker.blockingReason(to: claim(1)) != nil)
     #expect(isGranted(tracker.decide(claim(2), held: [])))
     var five = self.statuses(5)
-    five[host(4)]?.upgrading = ["m4"]
+    five[host(4)]?.upgradingNodes = ["m4"]
     #expect(isGranted(self.tracker(5, five).decide(claim(1), held: [])))
   }
 

@@ -129,7 +129,7 @@ struct RolloutOrderTests {
     #expect(withHook.graph.steps.contains { $0.host == "frame" })
     hosts[0].wasRolledBack = true
     let unattended = try plan(hosts, concurrency: 1, isUnattended: true, hasHook: true)
-    #expect(unattended.graph.steps.isEmpty && unattended.pending.isEmpty)
-    #expect(try plan([], concurrency: 1, hasHook: true).pending.isEmpty)
+    #expect(unattended.graph.steps.isEmpty && unattended.pendingChanges.isEmpty)
+    #expect(try plan([], concurrency: 1, hasHook: true).pendingChanges.isEmpty)
   }
 }

@@ -28,10 +28,10 @@ struct UnifiedDiffTests {
   }
 
   @Test("equal texts have no diff")
-  func equal() { #expect(unifiedDiff(from: "a\nb\n", to: "a\nb\n").isEmpty) }
+  func equalTexts() { #expect(unifiedDiff(from: "a\nb\n", to: "a\nb\n").isEmpty) }
 
   @Test("includes three lines of context around a change")
-  func middle() {
+  func contextLines() {
     let old = (1...9).map { "\($0)\n" }.joined()
     let diff = unifiedDiff(from: old, to: old.replacingOccurrences(of: "5", with: "five"))
     #expect(diff == "@@ -2,7 +2,7 @@\n 2\n 3\n 4\n-5\n+five\n 6\n 7\n 8")

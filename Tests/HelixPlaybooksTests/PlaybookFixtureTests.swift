@@ -12,13 +12,13 @@ struct PlaybookFixtureTests {
   private let reader = FolderReader(root: fixtures)
 
   @Test("a valid playbook produces the expected calls", arguments: try cases(in: "good"))
-  func good(name: String) throws {
+  func validPlaybook(name: String) throws {
     try expectRecorded(
       dump(try read("good/\(name)")), at: fixtures.appending(path: "good/\(name)/expected.txt"))
   }
 
   @Test("every error is reported at its location", arguments: try cases(in: "broken"))
-  func broken(name: String) throws {
+  func invalidPlaybook(name: String) throws {
     let error = try #require(throws: Diagnostics.self) {
       try read("broken/\(name)", engine: "native")
     }
@@ -41,7 +41,7 @@ struct PlaybookFixtureTests {
   }
 
   @Test("reading a playbook is deterministic")
-  func repeatable() throws {
+  func isDeterministic() throws {
     for name in try cases(in: "good") {
       #expect(dump(try read("good/\(name)")) == dump(try read("good/\(name)")))
     }

@@ -17,7 +17,7 @@ struct EvictionThresholdTests {
     return try scenario.plan()
   }
 
-  private func namesThreshold(_ diagnostics: [Diagnostic]) -> Bool {
+  private func mentionsThreshold(_ diagnostics: [Diagnostic]) -> Bool {
     diagnostics.contains { $0.reason?.contains("eviction threshold") == true }
   }
 
@@ -32,21 +32,21 @@ struct EvictionThresholdTests {
     ])
   func install(argument: String, isRefused: Bool) throws {
     let refusals = try plan("fresh", "config kubelet-arg [\(argument)]").refusals
-    #expect(namesThreshold(refusals) == isRefused)
+    #expect(mentionsThreshold(refusals) == isRefused)
   }
 
   @Test("warns about low disk space on a running node and refuses to upgrade the node")
   func runningNode() throws {
     let running = try plan("server")
-    #expect(namesThreshold(running.warnings) && !namesThreshold(running.refusals))
+    #expect(mentionsThreshold(running.warnings) && !mentionsThreshold(running.refusals))
     let upgrade = try plan("server", "runs v1.29.1+k3s2\nversion v1.29.15+k3s1")
-    #expect(namesThreshold(upgrade.refusals))
+    #expect(mentionsThreshold(upgrade.refusals))
   }
 
   @Test(
     "in a multi-node cluster, an upgrade is refused only if it would cross the threshold",
     arguments: [("5%", false), ("1900Mi", true)])
-  func crossing(threshold: String, isRefused: Bool) throws {
+  func refusesUpgradeCrossingThreshold(threshold: String, isRefused: Bool) throws {
     let lines = """
       agent worker-1 agent
       runs v1.29.1+k3s2
@@ -54,8 +54,8 @@ struct EvictionThresholdTests {
       config kubelet-arg [eviction-hard=imagefs.available<\(threshold)]
       """
     let upgrade = try plan("server", lines)
-    #expect(namesThreshold(upgrade.refusals) == isRefused)
-    #expect(isRefused || namesThreshold(upgrade.warnings))
+    #expect(mentionsThreshold(upgrade.refusals) == isRefused)
+    #expect(isRefused || mentionsThreshold(upgrade.warnings))
   }
 
   @Test(

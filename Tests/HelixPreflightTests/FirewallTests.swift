@@ -11,7 +11,7 @@ struct FirewallTests {
   private static let nodes = "server master-1 fresh\nserver master-2 fresh\nagent worker-1 fresh"
   private static let everyPort = "6443/tcp, 2379/tcp, 2380/tcp, 8472/udp, 10250/tcp"
 
-  private func recorded(_ name: String) throws -> String {
+  private func firewallFixture(_ name: String) throws -> String {
     try String(
       contentsOf: fixtureDirectory(of: "HelixPreflightTests").appending(
         path: "firewalls/\(name).txt"), encoding: .utf8)
@@ -26,7 +26,7 @@ struct FirewallTests {
       scenario.answers["\(member.name)/shared-address"] = "whole\n"
     }
     try scenario.setMachine(of: host, adding: "interface eth0 {address}/24")
-    scenario.answers["\(host)/k3s-firewall"] = try recorded(firewall)
+    scenario.answers["\(host)/k3s-firewall"] = try firewallFixture(firewall)
     return scenario
   }
 
@@ -64,27 +64,27 @@ struct FirewallTests {
 
   @Test(
     "the suggested commands open every required port", arguments: ["ufw", "firewalld", "nftables"])
-  func fix(name: String) throws {
+  func suggestedFixOpensPorts(name: String) throws {
     func plan(_ state: String) throws -> Plan {
       var scenario = try scenario("endpoint 192.0.2.10\n\(Self.nodes)", "\(name)-\(state)")
       scenario.cluster.usesVirtualIP = name != "ufw"
       return try scenario.plan()
     }
     let remedy = try plan("default").preflightRemedy
-    let script = shellQuoted(String(try recorded("\(name)-fix").dropLast()))
+    let script = shellQuoted(String(try firewallFixture("\(name)-fix").dropLast()))
     #expect(remedy.hasSuffix(": helix-infra exec --become master-1 -- \(script)"), "\(remedy)")
     #expect(try plan("fixed").preflight == [])
   }
 
   @Test("the fix uses the firewalld zone that matches the traffic")
-  func zone() throws {
+  func fixUsesMatchingZone() throws {
     #expect(
       try scenario(Self.nodes, "firewalld-zones").plan().preflightRemedy.contains(
         "--zone=internal "))
   }
 
   @Test("the fix uses a subnet instead of addresses if there are many nodes")
-  func subnet() throws {
+  func fixUsesSubnet() throws {
     let agents = (1...17).map { "agent worker-\($0) fresh" }.joined(separator: "\n")
     let remedy = try scenario("server master-1 fresh\n\(agents)", "ufw-default").plan()
       .preflightRemedy
@@ -104,7 +104,7 @@ struct FirewallTests {
       ("vxlan", "refused", "8472/udp, "), ("wireguard-native", "warning", "51820/udp, "),
       ("none", "warning", "8472/udp, "), ("host-gw", "warning", ""),
     ])
-  func backend(name: String, status: String, port: String) throws {
+  func podNetworkPortPerBackend(name: String, status: String, port: String) throws {
     let cluster =
       "server-config flannel-backend \(name)\nserver master-1 fresh\nagent worker-1 fresh"
     #expect(
@@ -129,7 +129,7 @@ struct FirewallTests {
   }
 
   @Test("warns if the firewall of a single node may block pod traffic")
-  func pods() throws {
+  func warnsAboutPodTraffic() throws {
     #expect(
       try scenario("server master-1 fresh", "ufw-default").plan().preflight == [
         "warning: ufw on master-1 may block 6443/tcp, 10250/tcp from pods"
@@ -138,7 +138,7 @@ struct FirewallTests {
 
   @Test(
     "only warns about peers behind a router, because NAT may change their addresses")
-  func router() throws {
+  func warnsAboutRoutedPeers() throws {
     var scenario = try scenario(Self.nodes, "nftables-set")
     try scenario.setMachine(of: "master-1", adding: "interface eth0 {address}/32")
     #expect(try scenario.plan().preflight.map { $0.hasPrefix("warning") } == [true])
@@ -147,9 +147,9 @@ struct FirewallTests {
   @Test(
     "only warns if the rules cannot be parsed",
     arguments: ["ufw-default", "nftables-default", "firewalld-default"])
-  func truncated(name: String) throws {
+  func warnsAboutTruncatedRules(name: String) throws {
     var scenario = try scenario(Self.nodes, name)
-    let text = try recorded(name)
+    let text = try firewallFixture(name)
     scenario.answers["master-1/k3s-firewall"] = String(text.prefix(text.count / 4))
     #expect(try scenario.plan().preflight.map { $0.hasPrefix("warning") } == [true])
   }
@@ -168,7 +168,7 @@ struct FirewallTests {
   @Test("skips blocklists and the kube-proxy table when reading nftables rules")
   func largeRuleset() throws {
     let host = try ShellHost()
-    try host.write(try recorded("nftables-blocklist"), to: "listings")
+    try host.write(try firewallFixture("nftables-blocklist"), to: "listings")
     let output = try answer(
       on: host,
       nft: """
@@ -185,7 +185,7 @@ struct FirewallTests {
         """)
     #expect(try !host.calls.contains { $0.hasSuffix(" bad") || $0.contains("kube-proxy") })
     var scenario = try scenario(Self.nodes, "nftables-blocklist")
-    #expect(try output.hasSuffix(recorded("nftables-blocklist")))
+    #expect(try output.hasSuffix(firewallFixture("nftables-blocklist")))
     scenario.answers["master-1/k3s-firewall"] = output
     #expect(try scenario.plan().preflight == [])
   }
@@ -210,8 +210,10 @@ struct FirewallTests {
     ])
   func networkPolicies(backend: String, firewall: String, first: String, last: String) throws {
     let host = try ShellHost()
-    let rules = try recorded(firewall).split(separator: "\n").filter { $0.hasPrefix("iptables -") }
-      .map { String($0.dropFirst("iptables ".count)) }
+    let rules = try firewallFixture(firewall).split(separator: "\n").filter {
+      $0.hasPrefix("iptables -")
+    }
+    .map { String($0.dropFirst("iptables ".count)) }
     try host.write(([first] + rules + [last, ""]).joined(separator: "\n"), to: "rules")
     var scenario = try scenario(
       "server-config flannel-backend \(backend)\nserver master-1 fresh", firewall)

@@ -65,7 +65,7 @@ struct PreflightTests {
     #expect(plan.refusals.isEmpty == (status == "deferred"))
     #expect(plan.preflightRemedy.contains("playbooks/raspberry-pi.yaml"))
     #expect(plan.preflightRemedy.hasSuffix("/boot/firmware/cmdline.txt && reboot'"))
-    #expect(!plan.pending.contains { $0.address.kind == "k3s-service" })
+    #expect(!plan.pendingChanges.contains { $0.address.kind == "k3s-service" })
   }
 
   @Test(
@@ -87,7 +87,7 @@ struct PreflightTests {
   }
 
   @Test("the machine fact reads routes, mount options and cmdline.txt", arguments: [true, false])
-  func fact(hasRoute: Bool) throws {
+  func readsMachineFacts(hasRoute: Bool) throws {
     let host = try ShellHost()
     try host.write("", to: "boot/firmware/cmdline.txt")
     try host.write(

@@ -14,7 +14,7 @@ struct SELinuxPolicyTests {
   init() throws { host = try ShellHost(directories: [], relocating: ["/etc/", "/usr/", "/var/"]) }
 
   /// Returns the output of `helix_selinux_state` on a host with the given files and programs.
-  private func lines(
+  private func selinuxStateOutput(
     mode: String = "Enforcing", atBoot: String = "enforcing", system: String = rocky,
     files: [String] = ["usr/bin/dnf"]
   ) throws -> String {
@@ -32,7 +32,7 @@ struct SELinuxPolicyTests {
     return result.output
   }
 
-  private func planned(_ profile: String, selinux: String) throws -> Plan {
+  private func makePlan(_ profile: String, selinux: String) throws -> Plan {
     let cluster = try K3sCaseCluster(
       "server-config secrets-encryption true\nserver master-1 \(profile)")
     let usual = try cluster.observation { _, _ in nil }
@@ -44,8 +44,9 @@ struct SELinuxPolicyTests {
   @Test(
     "requires the policy for installation if SELinux is enforcing now or after a reboot",
     arguments: [("Enforcing", "permissive"), ("Permissive", "enforcing")])
-  func refusal(mode: String, atBoot: String) throws {
-    let refusals = try planned("fresh", selinux: lines(mode: mode, atBoot: atBoot)).refusals
+  func refusesWithoutPolicy(mode: String, atBoot: String) throws {
+    let refusals = try makePlan("fresh", selinux: selinuxStateOutput(mode: mode, atBoot: atBoot))
+      .refusals
     #expect(
       refusals.map(\.summary) == [
         "master-1 enforces SELinux, but the k3s-selinux policy is not installed"
@@ -54,8 +55,8 @@ struct SELinuxPolicyTests {
   }
 
   @Test("warns if a running node lacks the policy")
-  func warning() throws {
-    let plan = try planned("server", selinux: lines())
+  func warnsWithoutPolicy() throws {
+    let plan = try makePlan("server", selinux: selinuxStateOutput())
     #expect(plan.refusals.isEmpty)
     #expect(plan.warnings.contains { $0.summary.contains("k3s-selinux") })
   }
@@ -66,9 +67,10 @@ struct SELinuxPolicyTests {
       ("Enforcing", "enforcing", true), ("Permissive", "permissive", false),
       ("Disabled", "enforcing", false),
     ])
-  func accepted(mode: String, atBoot: String, hasPolicy: Bool) throws {
+  func allowsInstallation(mode: String, atBoot: String, hasPolicy: Bool) throws {
     let files = hasPolicy ? ["usr/share/selinux/packages/k3s.pp"] : []
-    let plan = try planned("fresh", selinux: lines(mode: mode, atBoot: atBoot, files: files))
+    let plan = try makePlan(
+      "fresh", selinux: selinuxStateOutput(mode: mode, atBoot: atBoot, files: files))
     #expect(plan.refusals.isEmpty)
     let scripts = plan.graph.steps.flatMap(\.instructions).compactMap(\.script)
     #expect(scripts.contains { $0 == SELinuxState.labelBinary.script } == (mode != "Disabled"))
@@ -95,8 +97,10 @@ struct SELinuxPolicyTests {
         "transactional-update --no-selfupdate -d run zypper --gpg-auto-import-keys install -y k3s-selinux"
       ),
     ])
-  func command(system: String, program: String, distribution: String, call: String) throws {
-    let state = SELinuxState(FactLines(try lines(system: system, files: [program])))
+  func suggestsPolicyPackage(system: String, program: String, distribution: String, call: String)
+    throws
+  {
+    let state = SELinuxState(FactLines(try selinuxStateOutput(system: system, files: [program])))
     let repositories = call.contains("zypper") ? "etc/zypp/repos.d" : "etc/yum.repos.d"
     try host.root.folder(repositories)
     let installer = String(call.prefix { $0 != " " })
@@ -116,8 +120,10 @@ struct SELinuxPolicyTests {
   }
 
   @Test("suggests building the policy from source on Debian")
-  func debian() throws {
-    let refusals = try planned("fresh", selinux: lines(system: "ID=debian\n", files: [])).refusals
+  func suggestsSourceBuildOnDebian() throws {
+    let refusals = try makePlan(
+      "fresh", selinux: selinuxStateOutput(system: "ID=debian\n", files: [])
+    ).refusals
     #expect(refusals.first?.remedy?.contains("github.com/k3s-io/k3s-selinux") == true)
   }
 }

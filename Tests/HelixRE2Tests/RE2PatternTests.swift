@@ -15,14 +15,14 @@ struct RE2PatternTests {
   }
 
   @Test("matches input that is not valid UTF-8")
-  func bytes() throws {
+  func invalidUTF8() throws {
     #expect(try RE2Pattern("^a.b$").matches([0x61, 0xFF, 0x62]))
   }
 
   @Test(
     "supports both of Go's named group syntaxes",
     arguments: ["(?<kind>data|text)", "(?P<kind>data|text)"])
-  func names(group: String) throws {
+  func namedGroups(group: String) throws {
     #expect(try RE2Pattern("^\(group)$").matches("data"))
     #expect(try !RE2Pattern("^\(group)$").matches("metadata"))
   }

@@ -54,7 +54,7 @@ struct BlockedDrainTests {
     }
   }
 
-  private func restarted(_ steps: [Step]) -> [String] {
+  private func restartedHosts(_ steps: [Step]) -> [String] {
     steps.filter { ["restart", "reboot"].contains($0.id.name) }.compactMap { $0.host?.rawValue }
       .sorted()
   }
@@ -65,10 +65,10 @@ struct BlockedDrainTests {
   func blockedAgent(lines: String) throws {
     let blocked = try plan(lines, blocking: "worker-1")
     #expect(blocked.warnings.contains { $0.summary.hasPrefix("worker-1 may be deferred") })
-    #expect(restarted(completedSteps(of: blocked, status: 0)) == Self.nodes)
-    #expect(restarted(completedSteps(of: blocked, status: 1)) == Self.servers)
+    #expect(restartedHosts(completedSteps(of: blocked, status: 0)) == Self.nodes)
+    #expect(restartedHosts(completedSteps(of: blocked, status: 1)) == Self.servers)
     let steps = completedSteps(of: blocked, status: BackgroundScript.deferredStatus)
-    #expect(restarted(steps) == Self.servers + ["worker-2"])
+    #expect(restartedHosts(steps) == Self.servers + ["worker-2"])
     #expect(steps.contains { $0.host == "worker-2" && $0.watch != nil })
   }
 
@@ -76,7 +76,7 @@ struct BlockedDrainTests {
   func blockedServer() throws {
     let blocked = try plan(Self.upgrade, blocking: "master-2")
     let steps = completedSteps(of: blocked, status: BackgroundScript.deferredStatus)
-    #expect(restarted(steps) == ["master-1", "master-3"])
+    #expect(restartedHosts(steps) == ["master-1", "master-3"])
   }
 
   @Test(
@@ -91,11 +91,11 @@ struct BlockedDrainTests {
       #expect(hosts.sorted() == Self.servers)
     }
     #expect(hooksRun.contains { $0.phase == .afterAll })
-    #expect(restarted(steps) == ["master-1", "master-3"])
+    #expect(restartedHosts(steps) == ["master-1", "master-3"])
   }
 
   @Test("with the upgrade controller, continues past a blocked server but defers the agents")
-  func controller() throws {
+  func blockedControllerUpgrade() throws {
     let fixture = UpgradeCase(
       name: "blocked",
       text: """

@@ -92,24 +92,24 @@ struct ContainerRestartTests {
   }
 
   /// Returns the grace period and container ID from each `crictl stop` call.
-  private func stops() throws -> [String] {
+  private func stopCalls() throws -> [String] {
     let prefix = "crictl --timeout 30s stop --timeout "
     return try host.calls.filter { $0.hasPrefix(prefix) }.map { String($0.dropFirst(prefix.count)) }
   }
 
   @Test("restarts network plugins first and databases last, once per restore")
-  func order() throws {
+  func restartOrder() throws {
     try add("db", "stateful")
     try add("db", "stateful", name: "sidecar")
     try add("dns", "other")
     try add("network", "host")
     let result = try restart()
     #expect(result.status == 0, "\(result.all)")
-    #expect(try stops() == ["45 network-main", "45 dns-main", "45 db-main", "45 db-sidecar"])
+    #expect(try stopCalls() == ["45 network-main", "45 dns-main", "45 db-main", "45 db-sidecar"])
     #expect(try host.read(Self.doneMarker) == "1000\n")
-    #expect(try restart().status == 0 && stops().count == 4)
+    #expect(try restart().status == 0 && stopCalls().count == 4)
     _ = try restart(restoredAt: 1200)
-    #expect(try stops().count == 8)
+    #expect(try stopCalls().count == 8)
   }
 
   @Test("skips new containers, jobs, init containers and FUSE servers, but restarts static pods")
@@ -123,18 +123,18 @@ struct ContainerRestartTests {
     try add("static", nil)
     let result = try restart()
     #expect(result.status == 0 && result.output.contains("shop/job keeps running"), "\(result.all)")
-    #expect(try stops() == ["45 static-main"])
+    #expect(try stopCalls() == ["45 static-main"])
   }
 
   @Test("passes the exact arguments to a preStop hook, and ignores its failure")
-  func hook() throws {
+  func runsPreStopHook() throws {
     try add("db", "stateful", spec: "Always x7368 x x2a20275cc3a40a")
-    #expect(try restart().status == 0 && stops().count == 1)
+    #expect(try restart().status == 0 && stopCalls().count == 1)
     #expect(try host.read("hook") == "<db-main><sh><><* '\\ä\n>")
   }
 
   @Test("restarts the k3s agent only if it started before the restore", arguments: [1970, 2000])
-  func agent(year: Int) throws {
+  func restartsStaleAgent(year: Int) throws {
     try add("dns", "other")
     try startAgent(in: year)
     #expect(try restart().status == 0)
@@ -158,7 +158,7 @@ struct ContainerRestartTests {
     try add("dns", "other")
     try host.remove("specs")
     #expect(try restart(mayDefer: mayDefer).status == (mayDefer ? 0 : 2))
-    #expect(try stops().isEmpty)
+    #expect(try stopCalls().isEmpty)
     #expect((try? host.read(Self.doneMarker)) == nil)
   }
 
@@ -215,6 +215,6 @@ struct ContainerRestartTests {
     _ = try host.apply([.run(script: "\(ScriptLibrary.restoreRecord)\nhelix_record_restore")])
     let state = try host.ask(K3sHostState.fact)
     #expect(state.restoreTime == 9_000_000_001)
-    #expect(state.containersSince == 9_000_000_000)
+    #expect(state.earliestContainerStartTime == 9_000_000_000)
   }
 }

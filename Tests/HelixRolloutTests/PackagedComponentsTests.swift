@@ -14,8 +14,8 @@ struct PackagedComponentsTests {
   private static let manifests = "var/lib/rancher/k3s/server/manifests"
   /// The SHA-256 of an empty manifest.
   private static let checksum = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
-  private static let available = "workload|coredns|1|1|1|1|1|1|"
-  private static let unavailable = "workload|coredns|2|2|1|1|1||"
+  private static let availableRow = "workload|coredns|1|1|1|1|1|1|"
+  private static let unavailableRow = "workload|coredns|2|2|1|1|1||"
 
   private let host: ShellHost
   private let components = PackagedComponents(on: "master-1")
@@ -44,7 +44,7 @@ struct PackagedComponentsTests {
       """)
   }
 
-  private func report(_ rows: [String], to file: String = "api") throws {
+  private func setAPIResponse(_ rows: [String], to file: String = "api") throws {
     let addons = ["coredns", "traefik"].map { "addon|\($0)|\(Self.checksum)" }
     try host.write((addons + rows).joined(separator: "\n") + "\n", to: file)
   }
@@ -57,13 +57,13 @@ struct PackagedComponentsTests {
   }
 
   private func record(_ rows: String...) throws {
-    try report(rows)
-    let result = try run(components.record)
+    try setAPIResponse(rows)
+    let result = try run(components.recordBaseline)
     try #require(result.status == 0, "\(result.all)")
   }
 
   private func check(_ rows: String...) throws -> ProcessResult {
-    if rows.isEmpty { try host.remove("api") } else { try report(rows) }
+    if rows.isEmpty { try host.remove("api") } else { try setAPIResponse(rows) }
     let id = StepID(ResourceAddress(host: "master-1", kind: ComponentCheck.kind), "check")
     return try run(components.check(id).instructions[0])
   }
@@ -72,15 +72,16 @@ struct PackagedComponentsTests {
 
   @Test("names the pod and the cause, and fails until the component is repaired")
   func imageCannotBePulled() throws {
-    try record(Self.available)
+    try record(Self.availableRow)
     let failed = try check(
-      Self.unavailable, "pod|coredns-5d7-x2k|worker-1|Pending|False|||    ErrImagePull not found")
+      Self.unavailableRow, "pod|coredns-5d7-x2k|worker-1|Pending|False|||    ErrImagePull not found"
+    )
     #expect(failed.status == 1 && isPending)
     #expect(failed.output.contains("coredns-5d7-x2k on worker-1: ErrImagePull not found"))
     #expect(try host.ask(K3sHostState.fact).hasPendingComponentCheck)
-    try record(Self.unavailable)
-    #expect(try check(Self.unavailable).status == 1)
-    #expect(try check(Self.available).status == 0)
+    try record(Self.unavailableRow)
+    #expect(try check(Self.unavailableRow).status == 1)
+    #expect(try check(Self.availableRow).status == 0)
     #expect(!isPending)
   }
 
@@ -88,35 +89,35 @@ struct PackagedComponentsTests {
     "does not count an outdated replica as available",
     arguments: ["workload|coredns|2|1|1|1|1|1|", "workload|coredns|2|2|1|2|1|1|"])
   func oldReplica(row: String) throws {
-    try record(Self.available)
+    try record(Self.availableRow)
     #expect(try check(row).status == 1)
   }
 
   @Test("waits until k3s has written and applied its manifest", arguments: [true, false])
   func waitsForManifest(isWritten: Bool) throws {
-    try record(Self.available)
+    try record(Self.availableRow)
     let file = "\(Self.manifests)/coredns.yaml"
     if isWritten {
       try host.write("new", to: file)
     } else {
       try host.setModificationTime(of: file, to: "2000-01-01")
     }
-    try report([Self.unavailable], to: "later")
-    #expect(try check(Self.available).status == 1)
+    try setAPIResponse([Self.unavailableRow], to: "later")
+    #expect(try check(Self.availableRow).status == 1)
   }
 
   @Test("ignores components that were already unavailable or are now disabled")
-  func ignored() throws {
-    try record(Self.unavailable)
-    #expect(try check(Self.unavailable).status == 0)
-    try record(Self.available)
+  func ignoresUnavailableOrDisabled() throws {
+    try record(Self.unavailableRow)
+    #expect(try check(Self.unavailableRow).status == 0)
+    try record(Self.availableRow)
     try host.remove("\(Self.manifests)/coredns.yaml")
-    #expect(try check(Self.unavailable).status == 0)
+    #expect(try check(Self.unavailableRow).status == 0)
   }
 
   @Test("leaves the check pending if the API does not respond")
-  func noAPI() throws {
-    try record(Self.available)
+  func staysPendingWithoutAPI() throws {
+    try record(Self.availableRow)
     #expect(try check().status == 3)
     #expect(isPending)
   }
@@ -124,7 +125,7 @@ struct PackagedComponentsTests {
   @Test(
     "requires the Traefik install Job to complete, unless an older server lacks the chart",
     arguments: [true, false])
-  func traefik(isLastServer: Bool) throws {
+  func requiresTraefikJob(isLastServer: Bool) throws {
     try host.write("", to: "\(Self.manifests)/traefik.yaml")
     let traefik = "workload|traefik|1|1|1|1|1|1|"
     try record(traefik, "chart|traefik|1", "job|helm-install-traefik|a|1")

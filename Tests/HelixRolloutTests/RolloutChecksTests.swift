@@ -38,7 +38,7 @@ struct RolloutChecksTests {
   }
 
   @Test("reports a check and its output after three consecutive failures")
-  func fails() throws {
+  func reportsRepeatedFailure() throws {
     let result = try run(
       ["true", "test ! -e bad || { echo >>count; grep -c '' count >&2; exit 7; }\n:"],
       change: ": >bad")
@@ -53,14 +53,14 @@ struct RolloutChecksTests {
   }
 
   @Test("two failures in a row are tolerated")
-  func recovers() throws {
+  func toleratesTwoFailures() throws {
     let result = try run(
       ["test ! -e bad || { echo >>count; test $(wc -l <count) = 3; }"], change: ": >bad")
     #expect(result.status == 0, "\(result.all)")
   }
 
   @Test("a check that failed before the change is ignored, with a warning")
-  func failedBefore() throws {
+  func ignoresAlreadyFailingCheck() throws {
     let check = "echo refused; false"
     #expect(try run([check, "true"]).status == 0)
     #expect(
@@ -79,7 +79,7 @@ struct RolloutChecksTests {
   }
 
   @Test("a hanging check times out")
-  func hangs() throws {
+  func hangingCheckTimesOut() throws {
     let result = try run(["test ! -e bad || tail -f bad"], change: ": >bad", timeout: 2)
     #expect(result.status == 1 && result.output.contains("timed out after 2 s"), "\(result.all)")
   }
@@ -97,7 +97,7 @@ struct RolloutChecksTests {
   }
 
   @Test("passes a check's script to sh unchanged")
-  func verbatim() throws {
+  func passesScriptVerbatim() throws {
     let text = "# it's \"$(a)\" `b` \\n %s\n\n. kubectl.sh"
     let result = try run(
       ["test -e bad || exit 0\ncat <<'END'\n\(text)\nEND\nfalse"], change: ": >bad")
@@ -112,7 +112,7 @@ struct RolloutChecksTests {
 
   // MARK: - Plans
 
-  private func planned(_ name: String, checks: [HookCommand]) throws -> Plan {
+  private func makePlan(_ name: String, checks: [HookCommand]) throws -> Plan {
     var fixture = try #require(K3sCase.all.first { $0.name == name })
     fixture.cluster.rollout.checks = checks
     return try planCluster(fixture.cluster, fixture.observation())
@@ -123,7 +123,8 @@ struct RolloutChecksTests {
     var other = HookCommand("not-for-the-canary")
     other.hosts = ["worker-2"]
     let checks = [HookCommand("curl -f localhost"), other, HookCommand("one\ntwo\n")]
-    let shown = try planned("turns-around-agents", checks: checks).pending.flatMap { change in
+    let shown = try makePlan("turns-around-agents", checks: checks).pendingChanges.flatMap {
+      change in
       change.fields.filter { $0.name == "canary check" }.map {
         "\(change.address): \($0.diff ?? $0.after ?? "")"
       }
@@ -137,7 +138,7 @@ struct RolloutChecksTests {
 
   @Test("adding a check does not cause any planned changes")
   func noChange() throws {
-    let plan = try planned("turns-with-nothing-to-do", checks: [HookCommand("true")])
-    #expect(plan.pending.isEmpty)
+    let plan = try makePlan("turns-with-nothing-to-do", checks: [HookCommand("true")])
+    #expect(plan.pendingChanges.isEmpty)
   }
 }

@@ -26,15 +26,17 @@ struct UpgradeHintTests {
     return try K3sCluster(try #require(inventory.cluster), inventory: inventory, managed: [])
   }
 
-  private func next(_ cluster: K3sCluster) throws -> UpgradePath.Next {
+  private func nextHop(_ cluster: K3sCluster) throws -> UpgradePath.Next {
     UpgradePath.next(
       servers: [.init("m1", try #require(K3sVersion("v1.28.15+k3s1")))], agents: [],
-      wanted: cluster.version, by: .inventory(through: cluster.upgrade?.through))
+      wanted: cluster.version, by: .inventory(through: cluster.upgrade?.intermediateVersions))
   }
 
   /// Returns the suggested fix for a refused upgrade, starting at the text `key`.
   private func hint(for cluster: K3sCluster, from key: String) throws -> String {
-    guard case .refused(let diagnostic) = try next(cluster) else { throw Diagnostic("not refused") }
+    guard case .refused(let diagnostic) = try nextHop(cluster) else {
+      throw Diagnostic("not refused")
+    }
     let remedy = try #require(diagnostic.remedy)
     return String(remedy[try #require(remedy.firstRange(of: key), "\(remedy)").lowerBound...])
   }
@@ -43,20 +45,22 @@ struct UpgradeHintTests {
     #expect(after.upgradesOverSSH == before.upgradesOverSSH)
     let running = K3sVersion("v1.28.15+k3s1")
     #expect(after.agentConcurrency(from: running) == before.agentConcurrency(from: running))
-    #expect(K3sNodeRole.allCases.map(after.cordons) == K3sNodeRole.allCases.map(before.cordons))
-    guard case .hop(let hop) = try next(after) else { throw Diagnostic("still refused") }
+    #expect(
+      K3sNodeRole.allCases.map(after.cordonsDuringUpgrade)
+        == K3sNodeRole.allCases.map(before.cordonsDuringUpgrade))
+    guard case .hop(let hop) = try nextHop(after) else { throw Diagnostic("still refused") }
     #expect(hop.description == "hop 1 of 3")
   }
 
   @Test("the suggested upgrade section preserves the strategy, concurrency and cordon settings")
-  func withoutSection() throws {
+  func withoutUpgradeSection() throws {
     let before = try cluster(adding: "")
     try expectOnlyPathDiffers(
       before, try cluster(adding: try hint(for: before, from: "upgrade: {")))
   }
 
   @Test("the suggested upgrade path includes the versions that are already listed")
-  func withSection() throws {
+  func withUpgradeSection() throws {
     let section = "upgrade:\n  strategy: ssh\n  "
     let before = try cluster(adding: section + "through: [v1.30.14+k3s2]")
     let list = try hint(for: before, from: "through: [").prefix { $0 != "]" }

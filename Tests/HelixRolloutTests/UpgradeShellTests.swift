@@ -22,7 +22,8 @@ struct UpgradeShellTests {
     let spec = try #require(cluster.inventory.cluster)
     let k3s = try K3sCluster(spec, inventory: cluster.inventory, managed: [])
     return NodeDrain(
-      node: K3sNode(cluster: k3s, member: k3s.agents[0], role: .agent, location: cluster.here),
+      node: K3sNode(
+        cluster: k3s, member: k3s.agents[0], role: .agent, location: cluster.placeholderLocation),
       purpose: "upgrade", drain: drain)
   }
 
@@ -71,7 +72,7 @@ struct UpgradeShellTests {
       (#"b|True||{"effect":"PreferNoSchedule","key":"spot"}"#, false),
       (#"b|True||{"effect":"NoSchedule","key":"edge"}"#, false),
     ])
-  func onlyNode(other: String, uncordons: Bool) throws {
+  func uncordonsOnlySchedulableNode(other: String, uncordons: Bool) throws {
     for mark in ["", "upgrade"] {
       try host.program(
         "k3s",

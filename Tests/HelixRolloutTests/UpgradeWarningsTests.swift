@@ -27,7 +27,7 @@ struct UpgradeWarningsTests {
   @Test(
     "upgrades one agent at a time when moving to v1.31, which restarts all containers",
     arguments: [("30.14", true), ("31.1", false)])
-  func containers(from: String, restarts: Bool) throws {
+  func containerRestarts(from: String, restarts: Bool) throws {
     let upgrade = try plan(from, "31.14")
     let announced = upgrade.changes.count { $0.disruption?.contains("every container") == true }
     #expect(announced == (restarts ? 4 : 0))
@@ -85,7 +85,7 @@ struct UpgradeWarningsTests {
   }
 
   @Test("queries the API only before an upgrade", arguments: [("36.6", true), ("37.2", false)])
-  func fact(installed: String, queries: Bool) throws {
+  func queriesOnlyBeforeUpgrade(installed: String, queries: Bool) throws {
     let host = try ShellHost()
     try host.program("systemctl", "true")
     try host.program(

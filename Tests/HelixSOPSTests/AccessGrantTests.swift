@@ -22,14 +22,14 @@ struct AccessGrantTests {
         "- key_groups:\n  - age: [age1x]\n  - age: [age1own,age1new]"
       ),
     ])
-  func layouts(before: String, after: String) throws {
+  func extendsMatchingRules(before: String, after: String) throws {
     let edited = try grant.extending(rules: "creation_rules:\n\(before)\n", file: ".sops.yaml")
     #expect(edited == "creation_rules:\n\(after)\n")
     #expect(try grant.extending(rules: edited, file: ".sops.yaml") == edited)
   }
 
   @Test("fails if the YAML layout prevents updating every matching rule")
-  func unsupported() {
+  func rejectsUnsupportedLayout() {
     #expect(throws: Diagnostics.self) {
       try grant.extending(
         rules: "keys:\n- &me age1own\ncreation_rules:\n- age: [*me]\n", file: ".sops.yaml")

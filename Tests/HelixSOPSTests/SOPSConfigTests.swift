@@ -37,7 +37,7 @@ struct SOPSConfigTests {
   }
 
   @Test("parses a rule's keys, selection and source location")
-  func oneRule() throws {
+  func parsesRule() throws {
     let rule = try #require(
       rules(
         """
@@ -65,7 +65,7 @@ struct SOPSConfigTests {
   }
 
   @Test("accepts keys as a string, a list or aliases")
-  func namedKeys() throws {
+  func acceptsAllKeySyntaxes() throws {
     let all = try rules(
       """
       keys: [&alice age1alice, &ssh "ssh-ed25519 AAAA me, myself"]
@@ -93,7 +93,7 @@ struct SOPSConfigTests {
   }
 
   @Test("merges key groups and ignores keys outside the groups")
-  func groups() throws {
+  func parsesKeyGroups() throws {
     let text = """
       creation_rules:
         - age: age1nobody
@@ -192,7 +192,7 @@ struct SOPSConfigTests {
   }
 
   @Test("does not print a secret key that is given as a recipient")
-  func secretKeyIsNotQuoted() {
+  func doesNotPrintSecretKey() {
     do {
       _ = try SOPSConfig.read(
         "creation_rules:\n- age: age1a,age-secret-key-1canary\n- pgp: AGE-SECRET-KEY-1CANARY",
@@ -318,7 +318,7 @@ struct ConfigSearchTests {
 
   private func find(
     _ files: [String], from folder: String = ".", named: String? = nil, variable: String? = nil
-  ) throws -> SOPSConfig.Search {
+  ) throws -> SOPSConfig.SearchResult {
     var contents: [String: String] = [:]
     for file in files { contents[file] = text }
     return try SOPSConfig.find(
@@ -334,14 +334,14 @@ struct ConfigSearchTests {
       (["../../.sops.yaml"], ".", "../../.sops.yaml"), (["../.sops.yaml"], "..", "../.sops.yaml"),
       ([".sops.yaml"], "a/b", ".sops.yaml"), (["../.sops.yaml"], "a", "../.sops.yaml"),
     ])
-  func nearest(files: [String], folder: String, expected: String) throws {
+  func findsNearestConfig(files: [String], folder: String, expected: String) throws {
     let search = try find(files, from: folder)
     #expect(search.config?.file == expected)
     #expect(search.warnings.isEmpty)
   }
 
   @Test("tries an explicit path, then SOPS_CONFIG, then the directory search")
-  func named() throws {
+  func prefersExplicitPath() throws {
     let files = [".sops.yaml", "x.yaml", "y.yaml"]
     #expect(try find(files, named: "x.yaml", variable: "y.yaml").config?.file == "x.yaml")
     #expect(try find(files, variable: "y.yaml").config?.file == "y.yaml")

@@ -11,7 +11,7 @@ struct SOPSFormatTests {
       (".env", .dotenv), ("e.ini", .ini), ("f.yaml.sops", .binary), (".env.local", .binary),
       ("secrets.env.enc", .binary), ("g.YAML", .binary),
     ])
-  func byName(path: String, format: SOPSFormat) {
+  func infersFormatFromExtension(path: String, format: SOPSFormat) {
     #expect(SOPSFormat(path: path) == format)
   }
 }

@@ -12,7 +12,7 @@ struct SelectionTests {
   }
 
   @Test("the default rule encrypts everything except keys ending in _unencrypted")
-  func standard() throws {
+  func appliesDefaultRule() throws {
     #expect(try selects(.standard, ["a"]))
     #expect(try selects(.standard, []))
     #expect(try !selects(.standard, ["a_unencrypted"]))
@@ -21,7 +21,7 @@ struct SelectionTests {
   }
 
   @Test("a matching key applies to its entire subtree")
-  func subtree() throws {
+  func matchAppliesToSubtree() throws {
     let rule = SelectionRule.encryptedRegex("^(data|stringData)$")
     #expect(try selects(rule, ["data", "password"]))
     #expect(try !selects(rule, ["metadata", "name"]))
@@ -49,13 +49,13 @@ struct SelectionTests {
   }
 
   @Test("suffixes are compared byte by byte")
-  func suffixBytes() throws {
+  func comparesSuffixBytes() throws {
     #expect(try !selects(.encryptedSuffix("\u{E9}"), ["cafe\u{301}"]))
     #expect(try selects(.encryptedSuffix("\u{301}"), ["cafe\u{301}"]))
   }
 
   @Test("comment rules match comments instead of keys")
-  func comments() throws {
+  func matchesComments() throws {
     #expect(try selects(.encryptedCommentRegex("sops:enc"), ["a"], comments: [" x", " sops:enc"]))
     #expect(try !selects(.encryptedCommentRegex("sops:enc"), ["sops:enc"], comments: [" x"]))
     #expect(try !selects(.unencryptedCommentRegex("plain"), ["a"], comments: [" plain"]))

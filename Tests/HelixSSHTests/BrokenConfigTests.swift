@@ -84,7 +84,7 @@ struct BrokenConfigTests {
   }
 
   @Test("rejects a config file that other users can write")
-  func unsafe() throws {
+  func worldWritableConfig() throws {
     let path = try folder.write("User ops\n", to: ".ssh/config", mode: 0o602)
     #expect(problems().map(\.summary) == ["the SSH config file \(path) is writable by other users"])
     try folder.write("Include more\n", to: ".ssh/config")
@@ -93,7 +93,7 @@ struct BrokenConfigTests {
   }
 
   @Test("an include loop is reported once")
-  func loop() throws {
+  func includeLoop() throws {
     let lines = "Include \(folder.file(".ssh/*"))\nInclude config\nUser ops\n"
     try folder.write(lines, to: ".ssh/config")
     try folder.write(lines, to: ".ssh/other")
@@ -101,7 +101,7 @@ struct BrokenConfigTests {
   }
 
   @Test("rejects a config path that is a directory, and ignores a missing file")
-  func noFile() throws {
+  func missingOrDirectoryConfig() throws {
     #expect(problems().isEmpty)
     try runLocally("/bin/mkdir", folder.file(".ssh/config"))
     #expect(

@@ -27,7 +27,7 @@ struct BrokenPeerTests {
   }
 
   @Test("a peer that sends endless data is disconnected")
-  func endless() async throws {
+  func endlessData() async throws {
     let listener = try Listener { peer in
       for _ in 0..<100_000 where sendText("\u{1B}[2Jblah blah\n", to: peer) {}
     }
@@ -73,7 +73,7 @@ struct BrokenPeerTests {
   @Test(
     "fails cleanly when the peer sends garbage instead of packets",
     arguments: [0, 1, 5, 100, 20_000])
-  func noise(count: Int) async throws {
+  func garbagePackets(count: Int) async throws {
     let listener = try Listener { peer in
       sendText("SSH-2.0-Test_1.0\r\n", to: peer)
       sendText(String(repeating: "\u{7F}x\u{0}", count: count), to: peer)
@@ -84,39 +84,39 @@ struct BrokenPeerTests {
 
   @Test("connections to 64 unresponsive peers time out concurrently")
   func concurrentTimeouts() async throws {
-    let open = OpenPeers()
-    let listener = try Listener { peer in open.during { waitForDisconnect(of: peer) } }
+    let open = ConnectionCounter()
+    let listener = try Listener { peer in open.trackConnection { waitForDisconnect(of: peer) } }
     defer { listener.stop() }
     let settings = try peerSettings(port: listener.port, login: .seconds(5))
     await withTaskGroup(of: Void.self) { group in
       for _ in 0..<64 {
-        group.addTask { await #expect(throws: SSHError.self) { try await failing(settings) } }
+        group.addTask { await #expect(throws: SSHError.self) { try await attemptLogin(settings) } }
       }
     }
     #expect(open.peak > 32)
   }
 
-  private func failing(_ settings: SSHSettings) async throws {
+  private func attemptLogin(_ settings: SSHSettings) async throws {
     _ = try await peerLink(settings).liveSession()
   }
 
   @Test("a pending connection attempt can be cancelled and closed")
-  func cancel() async throws {
-    let open = OpenPeers()
-    let listener = try Listener { peer in open.during { waitForDisconnect(of: peer) } }
+  func cancelledConnection() async throws {
+    let open = ConnectionCounter()
+    let listener = try Listener { peer in open.trackConnection { waitForDisconnect(of: peer) } }
     defer { listener.stop() }
     let link = peerLink(try peerSettings(port: listener.port, login: .seconds(3600)))
     let task = Task { _ = try await link.liveSession() }
-    #expect(await eventually { open.now > 0 })
+    #expect(await eventually { open.currentCount > 0 })
     task.cancel()
     await #expect(throws: CancellationError.self) { try await task.value }
     await link.close()
-    #expect(await eventually { open.now == 0 })
+    #expect(await eventually { open.currentCount == 0 })
     #expect(open.peak == 1)
   }
 
   @Test("failed connections do not leak descriptors")
-  func descriptors() async throws {
+  func noDescriptorLeak() async throws {
     let listener = try Listener { sendText("hello\n", to: $0) }
     defer { listener.stop() }
     let port = listener.port
@@ -153,13 +153,13 @@ func waitForDisconnect(of peer: Int32) {
 }
 
 /// Tracks the current and peak number of open connections.
-private final class OpenPeers: Sendable {
+private final class ConnectionCounter: Sendable {
   private let counts = Mutex((now: 0, peak: 0))
 
-  var now: Int { counts.withLock { $0.now } }
+  var currentCount: Int { counts.withLock { $0.now } }
   var peak: Int { counts.withLock { $0.peak } }
 
-  func during(_ work: () -> Void) {
+  func trackConnection(_ work: () -> Void) {
     counts.withLock { counts in
       counts.now += 1
       counts.peak = max(counts.peak, counts.now)

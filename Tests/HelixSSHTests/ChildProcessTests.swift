@@ -32,7 +32,7 @@ struct ChildProcessTests {
   }
 
   @Test("terminating a process kills its whole process group")
-  func end() async throws {
+  func terminatesProcessGroup() async throws {
     let mark = "33\(UInt16.random(in: 1000...9999))"
     let child = try start("trap '' TERM; sleep \(mark) & sleep \(mark); wait")
     #expect(await child.waitForExit(within: .milliseconds(100)) == nil)
@@ -45,7 +45,7 @@ struct ChildProcessTests {
   }
 
   @Test("keeps only the last lines of long output")
-  func flood() async throws {
+  func longOutput() async throws {
     let child = try start("yes word | head -n 500000 >&2; echo end >&2")
     #expect(await child.waitForExit(within: .seconds(30)) == 0)
     #expect(child.standardErrorTail.last == "end")
@@ -53,17 +53,17 @@ struct ChildProcessTests {
   }
 
   @Test("a background process does not delay the result")
-  func background() async throws {
+  func backgroundProcess() async throws {
     let child = try start("sleep 50 >&2 & echo done >&2")
     #expect(await child.waitForExit(within: .seconds(30)) == 0)
     #expect(child.standardErrorTail == ["done"])
   }
 
   @Test("connects a command to a socket without leaking other descriptors")
-  func connected() async throws {
+  func commandOnSocket() async throws {
     let unrelated = open("/dev/null", O_RDONLY)
     defer { close(unrelated) }
-    let (descriptor, child) = try ChildProcess.connected(
+    let (descriptor, child) = try ChildProcess.startWithSocket(
       "sh -c 'ls /proc/self/fd >&2; read -r line; echo \"got $line\"'", loop: loop)
     defer { close(descriptor) }
     #expect(fcntl(descriptor, F_GETFL) & O_NONBLOCK != 0)
@@ -79,7 +79,7 @@ struct ChildProcessTests {
   }
 
   @Test("names a missing program in the error")
-  func missing() {
+  func missingProgram() {
     #expect(throws: SSHError.cannotStart(program: "/no/such", reason: "no such file or directory"))
     {
       try ChildProcess(

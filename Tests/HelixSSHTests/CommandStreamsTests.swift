@@ -35,12 +35,12 @@ struct CommandStreamsTests {
     #expect(!streams.mayWriteInput)
     feed("helix-x 42\n") { streams.output.take($0) }
     #expect(streams.mayWriteInput)
-    #expect(streams.process == 42)
+    #expect(streams.remotePID == 42)
     #expect(!streams.isPromptUnanswered)
   }
 
   @Test("a second prompt means that the password was wrong")
-  func refused() {
+  func wrongPassword() {
     var streams = streams(password: "secret")
     feed("password-x:") { streams.errors.take($0) }
     _ = streams.takePassword()
@@ -66,7 +66,7 @@ struct CommandStreamsTests {
   }
 
   @Test("the password does not appear in the command line")
-  func argv() {
+  func passwordNotInCommandLine() {
     let streams = streams(password: "hunter2")
     #expect(!streams.script.line.contains("hunter2"))
     #expect(streams.script.line.contains("sudo -S -p \u{2}password-x:\u{4}\u{2} -u root -- sh -c "))
@@ -98,11 +98,11 @@ struct CommandStreamsTests {
         BecomeProblem.passwordNeeded, .passwordNeeded, .terminalNeeded, .passwordRefused,
         .notAllowed("joe is not in the sudoers file."),
         .notAllowed("Sorry, user joe is not allowed to execute '/bin/sh' as root on n1."),
-        .pathTooShort("sudo: sh: command not found"), .passwordNeeded,
-        .notAllowed("doas: Operation not permitted"), .missing,
+        .shellNotInPath("sudo: sh: command not found"), .passwordNeeded,
+        .notAllowed("doas: Operation not permitted"), .notInstalled,
         .other("sudo: unable to stat /etc/sudoers"),
       ]))
-  func refusals(line: String, problem: BecomeProblem) {
+  func classifiesErrors(line: String, problem: BecomeProblem) {
     var errors = OutputCollector(marker: "helix-x", limit: 1000)
     feed(line) { errors.take($0) }
     let status = line.hasPrefix("bash") ? 127 : 1

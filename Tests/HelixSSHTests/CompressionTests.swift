@@ -12,7 +12,7 @@ struct CompressionTests {
   }
 
   @Test("chooses the level from the compression speed and the network speed")
-  func choice() {
+  func choosesLevel() {
     let text = [sample(1, 3.5, 120e6), sample(6, 4.5, 40e6)]
     let remaining = 200_000_000
     #expect(Compression.level(bandwidth: 1e6, remaining: remaining, text) == 6)
@@ -22,7 +22,7 @@ struct CompressionTests {
   }
 
   @Test("skips compression for incompressible data and nearly complete uploads")
-  func plain() {
+  func skipsCompression() {
     let program = [sample(1, 1.02, 40e6), sample(6, 1.03, 20e6)]
     #expect(Compression.level(bandwidth: 1e5, remaining: 200_000_000, program) == nil)
     let text = [sample(1, 3.5, 120e6)]
@@ -33,7 +33,7 @@ struct CompressionTests {
   }
 
   @Test("gzip decompresses concatenated members", arguments: Compression.levels)
-  func members(level: Int) throws {
+  func concatenatedMembers(level: Int) throws {
     let folder = try ScratchFolder()
     let parts = [[], Array("hello\n".utf8), [UInt8](repeating: 7, count: 300_000)]
     let packed = parts.flatMap { Compression.gzip($0, level: level) }
@@ -45,7 +45,7 @@ struct CompressionTests {
   }
 
   @Test("handles incompressible data that grows when compressed")
-  func noise() {
+  func incompressibleData() {
     var generator = SystemRandomNumberGenerator()
     let bytes = (0..<SharedFile.pieceSize).map { _ in UInt8.random(in: 0...255, using: &generator) }
     #expect(Compression.gzip(bytes, level: 6).count > bytes.count)
@@ -57,29 +57,29 @@ struct TransferStateTests {
   @Test("retries are limited, and progress resets the limit")
   func retryPolicy() {
     var retryPolicy = RetryPolicy()
-    let pauses = (0..<10).compactMap { _ in retryPolicy.pause() }
+    let pauses = (0..<10).compactMap { _ in retryPolicy.nextDelay() }
     #expect(pauses.first == .milliseconds(500))
     #expect(pauses == pauses.sorted() && pauses.count == 6)
     retryPolicy.noteProgress(blocks: 0)
-    #expect(retryPolicy.pause() == nil)
+    #expect(retryPolicy.nextDelay() == nil)
     retryPolicy.noteProgress(blocks: 1)
-    #expect(retryPolicy.pause() == .milliseconds(500))
+    #expect(retryPolicy.nextDelay() == .milliseconds(500))
     retryPolicy.noteProgress(blocks: 1)
-    #expect(retryPolicy.pause() == .milliseconds(1000))
+    #expect(retryPolicy.nextDelay() == .milliseconds(1000))
   }
 
   @Test("ignores unknown program names in the host's response")
   func readState() {
     let state = UploadState(
       "checksummer openssl\nunpacker zstd\nblock aa\nblock bb\nunpacker reboot\n")
-    #expect(state.checksummer == "openssl dgst -sha256 -r")
-    #expect(state.unpacker == "zstd -dc")
-    #expect(state.blocks == ["aa", "bb"])
-    #expect(UploadState("noise\n\n").unpacker == nil)
+    #expect(state.checksumCommand == "openssl dgst -sha256 -r")
+    #expect(state.decompressCommand == "zstd -dc")
+    #expect(state.blockChecksums == ["aa", "bb"])
+    #expect(UploadState("noise\n\n").decompressCommand == nil)
   }
 
   @Test("caches recent pieces and rereads evicted pieces")
-  func keptPieces() async throws {
+  func pieceCache() async throws {
     let folder = try ScratchFolder()
     let size = 64 * SharedFile.pieceSize
     let path = try folder.write(String(repeating: "x", count: size), to: "file")
@@ -95,7 +95,7 @@ struct TransferStateTests {
   }
 
   @Test("does not reuse the cache for a replaced file")
-  func replaced() async throws {
+  func replacedFile() async throws {
     let folder = try ScratchFolder()
     let path = try folder.write("one", to: "file")
     let files = SharedFiles()

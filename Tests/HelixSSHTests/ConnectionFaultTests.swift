@@ -14,10 +14,10 @@ struct ConnectionFaultTests {
   /// The byte offset of the end of each stage, measured in a fault-free session.
   private struct StageOffsets {
     var greetingEnd = 0
-    var keysEnd = 0
+    var keyExchangeEnd = 0
     var loginEnd = 0
     var end = 0
-    var clientEnd = 0
+    var clientByteCount = 0
   }
 
   let server: SSHServer
@@ -37,10 +37,10 @@ struct ConnectionFaultTests {
     var offsets = StageOffsets()
     offsets.loginEnd = relay.traffic.toClient
     _ = try await link.run(request(limit: .seconds(30)))
-    (offsets.end, offsets.clientEnd) = (relay.traffic.toClient, relay.traffic.toServer)
+    (offsets.end, offsets.clientByteCount) = (relay.traffic.toClient, relay.traffic.toServer)
     let plain = relay.traffic.handshakeBytes
     offsets.greetingEnd = try #require(plain.firstIndex(of: UInt8(ascii: "\n"))) + 1
-    offsets.keysEnd = try endOfPlainPackets(plain, from: offsets.greetingEnd)
+    offsets.keyExchangeEnd = try endOfPlainPackets(plain, from: offsets.greetingEnd)
     await link.close()
     return offsets
   }
@@ -98,14 +98,14 @@ struct ConnectionFaultTests {
   }
 
   @Test("a disconnect at any point of the login reports the correct stage")
-  func cutLogin() async throws {
+  func disconnectDuringLogin() async throws {
     let offsets = try await offsets()
     let outcomes = Lock<[Int: SSHError?]>([:])
     try await concurrently((0..<280).map { offsets.loginEnd * $0 / 280 }, atOnce: 32) { offset in
       let error = try await login(.cut(.toClient, after: offset), limit: .seconds(60))
       outcomes.withLock { $0[offset] = .some(error) }
     }
-    try expectStages(outcomes.withLock { $0 }, offsets, atLeast: 200) { stageOfLoss($0) }
+    try expectStages(outcomes.withLock { $0 }, offsets, atLeast: 200) { disconnectStage($0) }
   }
 
   /// Expects each fault during the login to be reported with the correct stage.
@@ -126,16 +126,17 @@ struct ConnectionFaultTests {
       let stage = try #require(stage(error), "after \(offset): \(error)")
       switch offset {
       case ..<offsets.greetingEnd: #expect(stage == .greet, "after \(offset)")
-      case ..<offsets.keysEnd: #expect(stage == .exchangeKeys, "after \(offset)")
+      case ..<offsets.keyExchangeEnd: #expect(stage == .exchangeKeys, "after \(offset)")
       // Accept either stage here, because libssh2 requests the login service as part of its key exchange.
-      case ..<(offsets.keysEnd + 200 + extensionBytes): #expect(stage != .greet, "after \(offset)")
+      case ..<(offsets.keyExchangeEnd + 200 + extensionBytes):
+        #expect(stage != .greet, "after \(offset)")
       default: #expect(stage == .logIn, "after \(offset)")
       }
     }
   }
 
   /// Returns the stage in which a connection was lost.
-  private func stageOfLoss(_ error: SSHError?) -> SSHError.Stage? {
+  private func disconnectStage(_ error: SSHError?) -> SSHError.Stage? {
     switch error {
     case .disconnected(let stage, _): stage
     case .loginRefused(let attempts) where attempts.disconnectMessage != nil: .logIn
@@ -144,7 +145,7 @@ struct ConnectionFaultTests {
   }
 
   @Test("a disconnect during a command never returns partial output as success")
-  func cutCommand() async throws {
+  func disconnectDuringCommand() async throws {
     let offsets = try await offsets()
     let rest = offsets.end - offsets.loginEnd
     let losses = Lock(0)
@@ -155,7 +156,7 @@ struct ConnectionFaultTests {
       {
       case .success(let result): #expect(isComplete(result), "cut after \(offset)")
       case .failure(let error):
-        #expect(stageOfLoss(error) == .run, "cut after \(offset): \(error)")
+        #expect(disconnectStage(error) == .run, "cut after \(offset): \(error)")
         losses.withLock { $0 += 1 }
       }
     }
@@ -163,18 +164,20 @@ struct ConnectionFaultTests {
   }
 
   @Test("detects a disconnect while sending to the server")
-  func cutTowardsServer() async throws {
+  func disconnectWhileSending() async throws {
     let offsets = try await offsets()
-    try await concurrently((0..<60).map { offsets.clientEnd * $0 / 60 }, atOnce: 32) { offset in
+    try await concurrently((0..<60).map { offsets.clientByteCount * $0 / 60 }, atOnce: 32) {
+      offset in
       switch try await run(.cut(.toServer, after: offset)) {
       case .success(let result): #expect(isComplete(result), "cut after \(offset)")
-      case .failure(let error): #expect(stageOfLoss(error) != nil, "cut after \(offset): \(error)")
+      case .failure(let error):
+        #expect(disconnectStage(error) != nil, "cut after \(offset): \(error)")
       }
     }
   }
 
   @Test("a stall at any point of the login times out and reports the correct stage")
-  func stall() async throws {
+  func stallDuringLogin() async throws {
     let offsets = try await offsets()
     let limit = Duration.seconds(10)
     let outcomes = Lock<[Int: SSHError?]>([:])
@@ -207,7 +210,7 @@ struct ConnectionFaultTests {
     arguments: [FaultRelay.Direction.toClient, .toServer])
   func corruption(_ direction: FaultRelay.Direction) async throws {
     let offsets = try await offsets()
-    let end = direction == .toClient ? offsets.end : offsets.clientEnd
+    let end = direction == .toClient ? offsets.end : offsets.clientByteCount
     try await concurrently((0..<80).map { end * $0 / 80 }, atOnce: 80) { offset in
       let outcome = try await run(.corrupt(direction, at: offset), limit: .seconds(10))
       guard case .success(let result) = outcome else { return }
@@ -216,7 +219,7 @@ struct ConnectionFaultTests {
   }
 
   @Test("the login times out when the server sends one byte at a time")
-  func trickle() async throws {
+  func byteByByteLogin() async throws {
     let limit = Duration.seconds(2)
     let error = try await login(.trickle(every: .milliseconds(20)), limit: limit)
     guard case .timedOut(_, limit) = error else {

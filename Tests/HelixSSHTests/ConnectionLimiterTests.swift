@@ -15,7 +15,7 @@ struct ConnectionLimiterTests {
       for number in 0..<40 {
         let address = number.isMultiple(of: 2) ? "a" : "b"
         group.addTask {
-          let permit = await limiter.enter(address)
+          let permit = await limiter.acquirePermit(address)
           counts.withLock { counts in
             counts.now[address, default: 0] += 1
             counts.all += 1
@@ -24,7 +24,7 @@ struct ConnectionLimiterTests {
           }
           await Task.yield()
           counts.withLock { $0.now[address, default: 0] -= 1 }
-          await limiter.leave(permit)
+          await limiter.releasePermit(permit)
         }
       }
     }
@@ -36,17 +36,17 @@ struct ConnectionLimiterTests {
   @Test("an address at its limit does not delay other addresses")
   func otherAddress() async {
     let limiter = ConnectionLimiter(limit: 1)
-    let first = await limiter.enter("a")
+    let first = await limiter.acquirePermit("a")
     #expect(await admits("b", limiter))
-    await limiter.leave(first)
+    await limiter.releasePermit(first)
     #expect(await admits("a", limiter))
   }
 
   @Test("stalled handshakes do not block later connections")
   func stalledHandshakes() async {
     let limiter = ConnectionLimiter(limit: 10, total: 2, handshakeTimeout: .milliseconds(50))
-    _ = await limiter.enter("silent-1")
-    _ = await limiter.enter("silent-2")
+    _ = await limiter.acquirePermit("silent-1")
+    _ = await limiter.acquirePermit("silent-2")
     #expect(await admits("good", limiter))
   }
 
@@ -56,7 +56,7 @@ struct ConnectionLimiterTests {
   private func admits(_ address: String, _ limiter: ConnectionLimiter) async -> Bool {
     let hasEntered = Lock(false)
     Task {
-      _ = await limiter.enter(address)
+      _ = await limiter.acquirePermit(address)
       hasEntered.withLock { $0 = true }
     }
     return await eventually { hasEntered.withLock { $0 } }

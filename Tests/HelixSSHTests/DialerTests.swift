@@ -30,7 +30,7 @@ struct DialerTests {
   }
 
   @Test("connects to a working address without waiting for failing addresses")
-  func headStart() async throws {
+  func staggeredAttempts() async throws {
     let (unresponsive, callers) = try unresponsiveListener()
     let (closed, open) = (try Listener(on: "127.0.0.3"), try Listener(on: "127.0.0.4"))
     let refusing = closed.port
@@ -51,7 +51,7 @@ struct DialerTests {
   }
 
   @Test("lists the error for each address when all addresses fail")
-  func refusals() async throws {
+  func allAddressesFail() async throws {
     let (unresponsive, callers) = try unresponsiveListener()
     let closed = try Listener(on: "127.0.0.3")
     let refusing = closed.port
@@ -75,11 +75,11 @@ struct DialerTests {
   }
 
   @Test("alternates between IPv6 and IPv4 addresses")
-  func families() throws {
+  func alternatesFamilies() throws {
     let six = [try address("::1", 1), try address("::1", 2), try address("::1", 3)]
     let four = [try address("127.0.0.1", 4)]
     #expect(
-      SocketAddress.alternating(six + four).map(\.text)
+      SocketAddress.interleavedByFamily(six + four).map(\.text)
         == [six[0], four[0], six[1], six[2]].map(\.text))
   }
 }

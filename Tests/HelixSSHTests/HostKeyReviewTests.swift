@@ -11,7 +11,7 @@ struct HostKeyReviewTests {
   private struct Outcome {
     /// The fingerprints shown in each prompt.
     var prompts: [[String]]
-    var remaining: [HostName]
+    var unconfirmedHosts: [HostName]
     /// The errors from logging in after the review.
     var errors: [Diagnostic]
   }
@@ -24,7 +24,7 @@ struct HostKeyReviewTests {
     file = server.folder.file("reviewed")
   }
 
-  private var stored: String { server.folder.text(of: "reviewed") }
+  private var knownHostsContents: String { server.folder.text(of: "reviewed") }
 
   private func entry(_ server: SSHServer) -> String {
     "[127.0.0.1]:\(server.port) \(server.publicKey())\n"
@@ -49,62 +49,64 @@ struct HostKeyReviewTests {
     }
     await provider.closeAll()
     return Outcome(
-      prompts: prompts.withLock { $0 }, remaining: remaining.map(\.host), errors: errors)
+      prompts: prompts.withLock { $0 }, unconfirmedHosts: remaining.map(\.host), errors: errors)
   }
 
   @Test(
     "lists all unknown keys in one prompt and stores them when confirmed",
     arguments: TransportChoice.both)
-  func accepted(transport: TransportChoice) async throws {
+  func acceptedKeys(transport: TransportChoice) async throws {
     let other = try SSHServer()
     let outcome = try await review([
       server.host("a", knownHosts: file, transport: transport), other.host("b", knownHosts: file),
     ])
     #expect(outcome.prompts == [[fingerprint(server), fingerprint(other)]])
-    #expect(outcome.remaining.isEmpty && outcome.errors.isEmpty, "\(outcome)")
-    #expect(stored == entry(server) + entry(other))
+    #expect(outcome.unconfirmedHosts.isEmpty && outcome.errors.isEmpty, "\(outcome)")
+    #expect(knownHostsContents == entry(server) + entry(other))
   }
 
   @Test(
     "does not store a declined key or send credentials to its host", arguments: TransportChoice.both
   )
-  func declined(transport: TransportChoice) async throws {
+  func declinedKey(transport: TransportChoice) async throws {
     let outcome = try await review([server.host(knownHosts: file, transport: transport)]) { false }
-    #expect(outcome.remaining == ["h1"] && stored.isEmpty)
+    #expect(outcome.unconfirmedHosts == ["h1"] && knownHostsContents.isEmpty)
     #expect(outcome.errors.map { $0.isReported && $0.isAccessDenied } == [true])
     #expect(!server.log.contains("publickey"))
   }
 
   @Test("stores the confirmed key without contacting the host again")
-  func shownKey() async throws {
+  func storesKeyWithoutReconnecting() async throws {
     _ = try await review([server.host(knownHosts: file, transport: .ssh)]) {
       server.stop()
       return true
     }
-    #expect(stored == entry(server))
+    #expect(knownHostsContents == entry(server))
   }
 
   @Test(
     "reports an unknown key without prompting when SSH options disable prompts",
     arguments: ["StrictHostKeyChecking=yes", "BatchMode=yes"])
-  func forbidden(option: String) async throws {
+  func promptsDisabled(option: String) async throws {
     let outcome = try await review([server.host(knownHosts: file, options: [option])])
-    #expect(outcome.prompts.isEmpty && outcome.remaining == ["h1"] && stored.isEmpty)
+    #expect(
+      outcome.prompts.isEmpty && outcome.unconfirmedHosts == ["h1"] && knownHostsContents.isEmpty)
   }
 
   @Test("never prompts to accept a changed or revoked key", arguments: TransportChoice.both)
-  func untrusted(transport: TransportChoice) async throws {
+  func changedOrRevokedKey(transport: TransportChoice) async throws {
     let changed = "[127.0.0.1]:\(server.port) \(server.folder.text(of: "user.pub"))"
     for known in [changed, "@revoked " + entry(server)] {
       try server.folder.write(known, to: "reviewed")
       let outcome = try await review([server.host(knownHosts: file, transport: transport)])
-      #expect(outcome.prompts.isEmpty && outcome.remaining.isEmpty && stored == known)
+      #expect(
+        outcome.prompts.isEmpty && outcome.unconfirmedHosts.isEmpty && knownHostsContents == known)
       #expect(outcome.errors.map { !$0.isReported && $0.isAccessDenied } == [true])
     }
   }
 
   @Test("a host with a known key is not contacted")
-  func known() async throws {
+  func knownHostNotContacted() async throws {
     let events = EventLog()
     let provider = SSHShellProvider(local: server.local, report: events.add)
     let remaining = try await provider.reviewHostKeys(of: [server.host()]) { _ in true }
@@ -132,7 +134,7 @@ struct HostKeyReviewTests {
     #expect(
       outcome.prompts == [[fingerprint(bastion)], [fingerprint(server), fingerprint(server)]])
     #expect(outcome.errors.isEmpty, "\(outcome)")
-    #expect(stored == entry(bastion) + entry(server))
+    #expect(knownHostsContents == entry(bastion) + entry(server))
   }
 
   @Test("reports access denied for login failures but not for connection failures")

@@ -37,7 +37,7 @@ struct HostileDefenseTests {
     arguments: ["kexinit-flood", "banner-flood", "stranger-flood"])
   func unsolicitedPackets(_ scenario: String) async {
     await #expect(processExitsWith: .success) { [scenario] in
-      try await expectBounded(scenario)
+      try await expectBoundedMemory(scenario)
     }
   }
 

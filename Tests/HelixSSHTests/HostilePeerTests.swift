@@ -15,8 +15,8 @@ struct HostileCase: Sendable, CustomTestStringConvertible {
   let isExpected: @Sendable (SSHError) -> Bool
   var testDescription: String { scenario }
 
-  static let login = Duration.seconds(20)
-  static let command = Duration.seconds(8)
+  static let loginTimeout = Duration.seconds(20)
+  static let commandTimeout = Duration.seconds(8)
 
   init(_ scenario: String, _ isExpected: @escaping @Sendable (SSHError) -> Bool) {
     self.scenario = scenario
@@ -24,21 +24,22 @@ struct HostileCase: Sendable, CustomTestStringConvertible {
   }
 
   /// Expects the login to time out in the given stage.
-  static func silent(_ scenario: String, _ stage: SSHError.Stage) -> HostileCase {
-    HostileCase(scenario) { $0 == .timedOut(stage, after: login) }
+  static func loginTimesOut(_ scenario: String, _ stage: SSHError.Stage) -> HostileCase {
+    HostileCase(scenario) { $0 == .timedOut(stage, after: loginTimeout) }
   }
 
   /// Expects the command to time out.
-  static func slow(_ scenario: String) -> HostileCase {
+  static func commandTimesOut(_ scenario: String) -> HostileCase {
     var slow = HostileCase(scenario) {
-      [.commandTimedOut(after: command), .timedOut(.open, after: command)].contains($0)
+      [.commandTimedOut(after: commandTimeout), .timedOut(.open, after: commandTimeout)].contains(
+        $0)
     }
-    slow.limit = command
+    slow.limit = commandTimeout
     return slow
   }
 
   /// Expects a libssh2 error, or a disconnect in one of the given stages.
-  static func broken(_ scenario: String, _ stages: Set<SSHError.Stage>) -> HostileCase {
+  static func connectionFails(_ scenario: String, _ stages: Set<SSHError.Stage>) -> HostileCase {
     HostileCase(scenario) { error in
       switch error {
       case .libssh2: true
@@ -57,7 +58,7 @@ struct HostilePeerTests {
   /// Runs a command and returns its result or error, leaving the link open.
   private func outcome(
     _ link: HostLink, _ command: String = "echo in", input: RemoteInput = .nothing,
-    limit: Duration = HostileCase.command
+    limit: Duration = HostileCase.commandTimeout
   ) async throws -> Result<RemoteResult, SSHError> {
     do {
       return .success(
@@ -68,7 +69,7 @@ struct HostilePeerTests {
   }
 
   private func link(_ scenario: String) throws -> HostLink {
-    peerLink(try HostileServer.shared.get().settings(scenario, login: HostileCase.login))
+    peerLink(try HostileServer.shared.get().settings(scenario, login: HostileCase.loginTimeout))
   }
 
   @Test(
@@ -86,23 +87,23 @@ struct HostilePeerTests {
   }
 
   static let cases: [HostileCase] = [
-    .silent("silent-within-greeting", .greet),
-    .silent("silent-after-greeting", .exchangeKeys),
-    .silent("silent-within-kexinit", .exchangeKeys),
-    .silent("silent-after-kexinit", .exchangeKeys),
-    .silent("silent-after-newkeys", .exchangeKeys),
-    .silent("silent-after-service", .logIn),
-    .silent("silent-before-last-word", .logIn),
-    .slow("silent-after-login"),
-    .slow("silent-after-open"),
-    .slow("silent-after-exec"),
-    .slow("window-never-opened"),
-    .slow("never-closed"),
-    .broken("wrong-signature", [.exchangeKeys]),
-    .broken("wrong-mac", [.exchangeKeys, .logIn]),
-    .broken("huge-packet", [.exchangeKeys]),
-    .broken("empty-packet", [.exchangeKeys]),
-    .broken("garbage-after-login", [.run]),
+    .loginTimesOut("silent-within-greeting", .greet),
+    .loginTimesOut("silent-after-greeting", .exchangeKeys),
+    .loginTimesOut("silent-within-kexinit", .exchangeKeys),
+    .loginTimesOut("silent-after-kexinit", .exchangeKeys),
+    .loginTimesOut("silent-after-newkeys", .exchangeKeys),
+    .loginTimesOut("silent-after-service", .logIn),
+    .loginTimesOut("silent-before-last-word", .logIn),
+    .commandTimesOut("silent-after-login"),
+    .commandTimesOut("silent-after-open"),
+    .commandTimesOut("silent-after-exec"),
+    .commandTimesOut("window-never-opened"),
+    .commandTimesOut("never-closed"),
+    .connectionFails("wrong-signature", [.exchangeKeys]),
+    .connectionFails("wrong-mac", [.exchangeKeys, .logIn]),
+    .connectionFails("huge-packet", [.exchangeKeys]),
+    .connectionFails("empty-packet", [.exchangeKeys]),
+    .connectionFails("garbage-after-login", [.run]),
     HostileCase("closed-at-once") { if case .notStarted = $0 { true } else { false } },
     HostileCase("rude-greeting") { if case .notSSH = $0 { true } else { false } },
     HostileCase("rude-algorithms") { if case .noCommonAlgorithm = $0 { true } else { false } },
@@ -118,7 +119,7 @@ struct HostilePeerTests {
   ]
 
   @Test("each protocol violation fails with the expected error", arguments: cases)
-  func broken(_ testCase: HostileCase) async throws {
+  func protocolViolation(_ testCase: HostileCase) async throws {
     let link = try link(testCase.scenario)
     do {
       let result = try await outcome(link, "cat", limit: testCase.limit).get()
@@ -129,13 +130,13 @@ struct HostilePeerTests {
       Issue.record("unexpected success: \(result.output.text)")
     } catch let error as SSHError {
       #expect(testCase.isExpected(error), "\(error)")
-      expectClean(error.diagnostic(await link.settings, command: "cat"))
+      expectNoControlCharacters(error.diagnostic(await link.settings, command: "cat"))
     }
     await link.close()
   }
 
   /// Expects that no control characters from the server appear in a diagnostic.
-  private func expectClean(_ diagnostic: Diagnostic) {
+  private func expectNoControlCharacters(_ diagnostic: Diagnostic) {
     let words =
       [diagnostic.summary, diagnostic.reason, diagnostic.remedy].compactMap(\.self)
       + (diagnostic.evidence?.lastLines ?? [])

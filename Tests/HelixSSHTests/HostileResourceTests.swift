@@ -17,12 +17,12 @@ struct HostileResourceTests {
       ["window-ignored"], long: ["ignore-flood", "question-flood", "noise-flood", "crumb-flood"]))
   func flood(_ scenario: String) async {
     await #expect(processExitsWith: .success) { [scenario] in
-      try await expectBounded(scenario)
+      try await expectBoundedMemory(scenario)
     }
   }
 
   @Test("memory stays bounded for very large command output", .long, arguments: [false, true])
-  func output(_ isQuery: Bool) async {
+  func largeOutput(_ isQuery: Bool) async {
     await #expect(processExitsWith: .success) { [isQuery] in
       let server = try SSHServer()
       let link = peerLink(try server.settings(through: server.port))
@@ -42,7 +42,7 @@ struct HostileResourceTests {
   }
 
   @Test("memory stays bounded for very large login shell output", .long)
-  func noise() async {
+  func largeLoginShellOutput() async {
     await #expect(processExitsWith: .success) {
       let noise = "head -c 40000000 /dev/zero; head -c 40000000 /dev/zero >&2"
       let server = try SSHServer(
@@ -77,7 +77,7 @@ struct HostileResourceTests {
 }
 
 /// Runs a flooding scenario and expects bounded memory growth.
-func expectBounded(_ scenario: String) async throws {
+func expectBoundedMemory(_ scenario: String) async throws {
   let hostile = try HostileServer()
   let honest = peerLink(try hostile.settings("honest"))
   let before = try await baselineMemory(honest)

@@ -19,7 +19,7 @@ struct KeyFormatTests {
     try LocalProcess(command, log: folder.file("keygen-log")).wait()
   }
 
-  private func text(_ path: String) throws -> KeyText {
+  private func loadKeyText(_ path: String) throws -> KeyText {
     let bytes = Array(try Data(contentsOf: URL(fileURLWithPath: path)))
     let buffer = try #require(
       SecretBuffer(capacity: bytes.count) { memory in
@@ -34,7 +34,7 @@ struct KeyFormatTests {
   }
 
   @Test("Blowfish's initial state matches the digits of pi")
-  func pi() {
+  func initialStateMatchesPi() {
     #expect(Bcrypt.initialState.count == 4 * (18 + 4 * 256))
     // Compute pi in base 2^32 with Machin's formula. Compute extra digits, so that rounding cannot affect the
     // comparison.
@@ -78,9 +78,9 @@ struct KeyFormatTests {
   }
 
   @Test("decrypts ssh-keygen keys with each supported cipher and various round counts")
-  func locked() async throws { try await runBlocking { try lockedForms() } }
+  func encryptedKeys() async throws { try await runBlocking { try checkEncryptedKeys() } }
 
-  private func lockedForms() throws {
+  private func checkEncryptedKeys() throws {
     let forms = [
       ("1", "aes256-ctr", "ed25519"), ("16", "aes256-ctr", "ecdsa"), ("24", "aes256-ctr", "rsa"),
       ("2", "aes128-ctr", "ed25519"), ("2", "aes192-ctr", "ed25519"),
@@ -91,7 +91,7 @@ struct KeyFormatTests {
       let path = folder.file("key\(number)")
       let passphrase = "s3cret  ü\(number)"
       try keygen("-t", type, "-a", rounds, "-Z", cipher, "-N", passphrase, "-f", path)
-      let text = try text(path)
+      let text = try loadKeyText(path)
       #expect(text.isLocked)
       #expect(text.publicKey == (try publicKey(path)))
       #expect(throws: KeyText.DecodingFailure.wrongPassphrase) { try text.key(passphrase: nil) }
@@ -110,7 +110,7 @@ struct KeyFormatTests {
       "-t", "ed25519", "-a", "1", "-Z", "chacha20-poly1305@openssh.com", "-N", "secret", "-f", path)
     let problem = KeyFileProblem.cipher(path: path, name: "chacha20-poly1305@openssh.com")
     #expect(throws: KeyText.DecodingFailure.problem(problem)) {
-      try text(path).key(passphrase: SecretValue("secret"))
+      try loadKeyText(path).key(passphrase: SecretValue("secret"))
     }
     #expect(problem.message.remedy?.contains("ssh-keygen -p -Z aes256-ctr -f \(path)") == true)
   }
@@ -120,17 +120,17 @@ struct KeyFormatTests {
     arguments: ["ecdsa:256", "ecdsa:384", "ecdsa:521", "rsa:2048", "ed25519:256"],
     ["PEM", "PKCS8"])
   func pem(type: String, form: String) async throws {
-    try await runBlocking { try pemForms(type, form) }
+    try await runBlocking { try checkPEMKeys(type, form) }
   }
 
-  private func pemForms(_ type: String, _ form: String) throws {
+  private func checkPEMKeys(_ type: String, _ form: String) throws {
     let kind = type.split(separator: ":").map(String.init)
     // ssh-keygen writes ed25519 keys only in OpenSSH format, so use openssl.
     guard kind[0] != "ed25519" else { return try ed25519() }
     for (number, passphrase) in ["", "secret"].enumerated() {
       let path = folder.file("\(kind[0])-\(form)-\(number)")
       try keygen("-t", kind[0], "-b", kind[1], "-m", form, "-N", passphrase, "-f", path)
-      let text = try text(path)
+      let text = try loadKeyText(path)
       #expect(text.isLocked == !passphrase.isEmpty)
       #expect(text.publicKey == nil)
       let key = try text.key(passphrase: passphrase.isEmpty ? nil : SecretValue(passphrase))
@@ -153,7 +153,7 @@ struct KeyFormatTests {
       try runLocally(
         "/usr/bin/openssl", "pkcs8", "-topk8", "-iter", "1", "-in", plain, "-out", path,
         "-passout", "pass:secret")
-      let text = try text(path)
+      let text = try loadKeyText(path)
       // Try many passphrases, because one in 256 wrong passphrases produces valid padding.
       for number in 0..<2000 {
         #expect(throws: KeyText.DecodingFailure.wrongPassphrase) {
@@ -173,7 +173,7 @@ struct KeyFormatTests {
         "/usr/bin/openssl", "pkcs8", "-topk8", "-v1", "PBE-MD5-DES", "-provider", "legacy",
         "-provider", "default", "-in", plain, "-out", path, "-passout", "pass:secret")
       #expect(throws: KeyText.DecodingFailure.problem(.cipher(path: path, name: nil))) {
-        try text(path).key(passphrase: SecretValue("secret"))
+        try loadKeyText(path).key(passphrase: SecretValue("secret"))
       }
     }
   }
@@ -181,37 +181,37 @@ struct KeyFormatTests {
   private func ed25519() throws {
     let path = folder.file("pkcs8")
     try runLocally("/usr/bin/openssl", "genpkey", "-algorithm", "ed25519", "-out", path)
-    let key = try text(path).key(passphrase: nil)
+    let key = try loadKeyText(path).key(passphrase: nil)
     #expect(key.publicKey.algorithm == "ssh-ed25519")
     #expect(key.publicKey.blob.count == 51)
   }
 
   @Test("RSA keys below 2048 bits are refused")
-  func weak() throws {
+  func weakRSAKey() throws {
     let path = folder.file("weak")
     try keygen("-t", "rsa", "-b", "1024", "-N", "", "-f", path)
     #expect(throws: KeyText.DecodingFailure.problem(.weak(path: path, bits: 1024))) {
-      try text(path).key(passphrase: nil)
+      try loadKeyText(path).key(passphrase: nil)
     }
     #expect(try publicKey(path).rsaBits == 1024)
   }
 
   @Test("rejects a key file that is truncated at any point")
-  func truncated() throws {
+  func truncatedKeyFile() throws {
     let path = folder.file("whole")
     try keygen("-t", "ecdsa", "-N", "", "-f", path)
     let whole = Array(try Data(contentsOf: URL(fileURLWithPath: path)))
     for count in stride(from: 0, to: whole.count - 40, by: 3) {
       try Data(whole.prefix(count)).write(to: URL(fileURLWithPath: folder.file("cut")))
-      #expect(throws: (any Error).self) { try text(folder.file("cut")).key(passphrase: nil) }
+      #expect(throws: (any Error).self) { try loadKeyText(folder.file("cut")).key(passphrase: nil) }
     }
   }
 
   @Test("does not reveal a private key when the key is printed or dumped")
-  func hidden() throws {
+  func keyNotInDescription() throws {
     let path = folder.file("key")
     try keygen("-t", "ed25519", "-N", "", "-f", path)
-    let text = try text(path)
+    let text = try loadKeyText(path)
     let key = try text.key(passphrase: nil)
     var dumped = ""
     dump(key, to: &dumped)

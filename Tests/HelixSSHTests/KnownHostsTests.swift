@@ -9,12 +9,12 @@ import Testing
 struct KnownHostsTests {
   static let path =
     "\(URL(fileURLWithPath: #filePath).deletingLastPathComponent().path)/Fixtures/known_hosts"
-  let known: KnownHosts
+  let knownHosts: KnownHosts
 
   init() throws {
     var known = KnownHosts()
     known.add(try String(contentsOfFile: Self.path, encoding: .utf8), file: "known_hosts")
-    self.known = known
+    self.knownHosts = known
   }
 
   @Test(
@@ -30,27 +30,27 @@ struct KnownHostsTests {
         [3, 4], [3, 4], [3], [5], [6], [], [7], [], [15], [], [], [], [], [],
       ]))
   func lookUp(name: String, lines: [Int]) {
-    #expect(known.lookUp(for: name, portless: nil).keys.map(\.place.line) == lines)
+    #expect(knownHosts.lookUp(for: name, portless: nil).keys.map(\.place.line) == lines)
   }
 
   @Test("separates @revoked and @cert-authority entries from trusted keys")
   func markers() {
-    let old = known.lookUp(for: "old.example.com", portless: nil)
+    let old = knownHosts.lookUp(for: "old.example.com", portless: nil)
     #expect(old.keys.isEmpty)
     #expect(old.revoked.map(\.place.line) == [8])
-    let ca = known.lookUp(for: "x.ca.example.com", portless: nil)
+    let ca = knownHosts.lookUp(for: "x.ca.example.com", portless: nil)
     #expect(ca.keys.isEmpty)
     #expect(ca.authorities.map(\.line) == [9])
   }
 
   @Test("an entry without a port can verify a key but never marks a key as changed")
-  func portless() throws {
-    let answer = known.lookUp(for: "[alpha.example.com]:22022", portless: "alpha.example.com")
+  func entryWithoutPort() throws {
+    let answer = knownHosts.lookUp(for: "[alpha.example.com]:22022", portless: "alpha.example.com")
     #expect(answer.keys.isEmpty)
-    #expect(answer.portless.map(\.place.line) == [3, 4])
+    #expect(answer.keysWithoutPort.map(\.place.line) == [3, 4])
     let check = HostKeyCheck(
       name: "[alpha.example.com]:22022", knownEntries: answer, policy: .strict, file: nil)
-    #expect(check.verdict(on: answer.portless[0].key) == .trusted)
+    #expect(check.verdict(on: answer.keysWithoutPort[0].key) == .trusted)
     let other = HostKey(blob: [0, 0, 0, 1, 65])
     #expect(
       check.verdict(on: other)
@@ -59,7 +59,7 @@ struct KnownHostsTests {
 
   @Test("prefers the algorithms of known keys and omits weak algorithms")
   func algorithms() throws {
-    let answer = known.lookUp(for: "alpha.example.com", portless: nil)
+    let answer = knownHosts.lookUp(for: "alpha.example.com", portless: nil)
     var check = HostKeyCheck(
       name: "alpha.example.com", knownEntries: answer, policy: .strict, file: nil)
     let supported = [
@@ -78,7 +78,7 @@ struct KnownHostsTests {
   @Test(
     "matches the same hashed entries as ssh-keygen -F",
     .enabled(if: SSHServer.isAvailable, "ssh-keygen is not installed"))
-  func oracle() throws {
+  func matchesSSHKeygen() throws {
     let folder = try ScratchFolder()
     // Only names without patterns can be hashed.
     let text = try String(contentsOfFile: Self.path, encoding: .utf8)

@@ -24,7 +24,7 @@ struct LiveCertificateTests {
   }
 
   /// Creates a key and its `-cert.pub` certificate, and returns the key's path.
-  private func certified(
+  private func makeCertifiedKey(
     _ name: String, _ type: String, validity: String = "+1h", bits: String = "256"
   ) async throws -> String {
     let key = server.folder.file(name)
@@ -41,7 +41,7 @@ struct LiveCertificateTests {
     "logs in with an ECDSA certificate from a -cert.pub file, an agent or CertificateFile",
     arguments: ["256", "384", "521"])
   func ecdsa(bits: String) async throws {
-    let key = try await certified("user-ca", "ecdsa", bits: bits)
+    let key = try await makeCertifiedKey("user-ca", "ecdsa", bits: bits)
     #expect(try await bench.logIn(key: key) == "in\n")
     let agent = try LocalAgent(in: server.folder)
     try agent.add(key)
@@ -60,9 +60,9 @@ struct LiveCertificateTests {
   }
 
   @Test("reports that a rejected certificate has expired")
-  func expired() async throws {
-    let key = try await certified("late", "ecdsa", validity: "20200101:20210101")
-    let error = try await bench.refusal(bench.settings { $0.identityFiles = [key] })
+  func expiredCertificate() async throws {
+    let key = try await makeCertifiedKey("late", "ecdsa", validity: "20200101:20210101")
+    let error = try await bench.loginError(bench.settings { $0.identityFiles = [key] })
     guard case .loginRefused(let attempts) = error else {
       Issue.record("\(String(describing: error))")
       return
@@ -75,7 +75,7 @@ struct LiveCertificateTests {
     "falls back to OpenSSH for a certificate that libssh2 does not support",
     arguments: ["ed25519", "rsa"])
   func unsupportedCertificate(type: String) async throws {
-    let key = try await certified("beyond", type, bits: "2048")
+    let key = try await makeCertifiedKey("beyond", type, bits: "2048")
     var settings = try bench.settings { $0.identityFiles = [key] }
     let (output, fallbackReason) = try await bench.logInWithFallback(settings)
     #expect(output == "in\n")
@@ -86,7 +86,7 @@ struct LiveCertificateTests {
     let reason = try #require(fallbackReason)
     #expect(reason.contains("\(key)-cert.pub") && reason.contains("ssh-\(type)-cert-v01"))
     settings.transport = .libssh2
-    guard case .loginRefused(let attempts) = try await bench.refusal(settings) else {
+    guard case .loginRefused(let attempts) = try await bench.loginError(settings) else {
       Issue.record("libssh2 was not used")
       return
     }
@@ -101,7 +101,7 @@ struct LiveCertificateTests {
   }
 
   @Test("falls back to OpenSSH for a hardware key")
-  func hardware() async throws {
+  func hardwareKey() async throws {
     var blob: [UInt8] = []
     for field in ["sk-ssh-ed25519@openssh.com", String(repeating: "k", count: 32), "ssh:"] {
       blob.appendString(field.utf8)
@@ -120,7 +120,7 @@ struct LiveCertificateTests {
   }
 
   @Test("a pinned key overrides known_hosts unless the key is revoked")
-  func pinned() async throws {
+  func pinnedHostKey() async throws {
     let server = try await runBlocking { try SSHServer(hostKeys: ["ed25519", "ecdsa"]) }
     let bench = LoginBench(server)
     let (shown, other) = (
@@ -137,7 +137,7 @@ struct LiveCertificateTests {
     let wrongKey = HostKey(
       line: try String(contentsOfFile: makeKey(in: folder, "x") + ".pub", encoding: .utf8))
     let pins = try settings(wrongKey, "\(name) \(server.publicKey())\n")
-    let error = try await bench.refusal(pins)
+    let error = try await bench.loginError(pins)
     #expect(error == .hostKey(.notPinned(shown, name: name, pinned: wrongKey)))
     let diagnostic = error?.diagnostic(pins)
     #expect(diagnostic?.reason?.contains(wrongKey.fingerprint) == true)
@@ -145,12 +145,12 @@ struct LiveCertificateTests {
     #expect(diagnostic?.remedy?.contains("inventory") == true)
     let revoked = try settings(shown, "# old\n@revoked * \(server.publicKey())\n")
     #expect(
-      try await LoginBench(server).refusal(revoked)
+      try await LoginBench(server).loginError(revoked)
         == .hostKey(.revoked(shown, at: .init(file: server.folder.file("known"), line: 2))))
   }
 
   @Test("falls back to OpenSSH for host keys that libssh2 cannot verify, unless libssh2 is forced")
-  func uncheckable() async throws {
+  func unverifiableHostKey() async throws {
     let server = try await runBlocking { try SSHServer(hostKeys: ["rsa"]) }
     let bench = LoginBench(server)
     let key = HostKey(line: server.publicKey("rsa"))
@@ -170,7 +170,7 @@ struct LiveCertificateTests {
       let reason = try #require(try await bench.logInWithFallback(settings).reason)
       #expect(reason.contains(name))
       settings.transport = .libssh2
-      guard case .hostKey(let problem) = try await bench.refusal(settings) else {
+      guard case .hostKey(let problem) = try await bench.loginError(settings) else {
         Issue.record("libssh2 was not used")
         continue
       }

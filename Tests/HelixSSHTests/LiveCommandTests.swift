@@ -231,7 +231,7 @@ struct LiveCommandTests {
   }
 
   @Test("runs a long command that is within the length limit")
-  func fittingCommand() async throws {
+  func commandWithinLengthLimit() async throws {
     let shell = try await provider.shell(to: server.host())
     let line = "echo " + String(repeating: "x", count: 29_000)
     let output = try await shell.run(Command(line, become: .never))

@@ -28,7 +28,7 @@ struct LiveConfigTests {
     try server.folder.write((lines + all).joined(separator: "\n") + "\n", to: ".ssh/config")
   }
 
-  private func answer(_ server: SSHServer, _ host: HelixModel.Host) async throws -> String {
+  private func runEchoCommand(_ server: SSHServer, _ host: HelixModel.Host) async throws -> String {
     let provider = SSHShellProvider(local: server.local)
     do {
       let shell = try await provider.shell(to: host)
@@ -42,12 +42,12 @@ struct LiveConfigTests {
   }
 
   @Test("connects with the key, port and known_hosts file from ssh_config")
-  func reached() async throws {
+  func connectsUsingConfig() async throws {
     let server = try SSHServer()
     try configure(server, ["IdentityFile \(server.userKey)"])
-    #expect(try await answer(server, host("there")) == "reached\n")
+    #expect(try await runEchoCommand(server, host("there")) == "reached\n")
     let error = await #expect(throws: Diagnostic.self) {
-      try await answer(server, host("elsewhere.invalid"))
+      try await runEchoCommand(server, host("elsewhere.invalid"))
     }
     #expect(error?.summary == "cannot resolve \"elsewhere.invalid\"")
   }
@@ -56,10 +56,10 @@ struct LiveConfigTests {
   func missingKeys() async throws {
     let server = try SSHServer()
     try configure(server, ["IdentityFile ~/nowhere", "IdentityFile \(server.userKey)"])
-    #expect(try await answer(server, host("there")) == "reached\n")
+    #expect(try await runEchoCommand(server, host("there")) == "reached\n")
     let named = Connection(address: "there", privateKeyFile: server.folder.file("nowhere"))
     let error = await #expect(throws: Diagnostic.self) {
-      try await answer(server, host("there", named))
+      try await runEchoCommand(server, host("there", named))
     }
     #expect(error?.summary == "the private key \(server.folder.file("nowhere")) does not exist")
   }
@@ -81,14 +81,16 @@ struct LiveConfigTests {
     #expect(mismatch.clientAlgorithms == ["aes256-ctr", "aes192-ctr"])
     #expect(mismatch.offered == ["aes128-ctr"])
     try configure(server, ["IdentityFile \(server.userKey)", "Ciphers ^aes128-*"])
-    #expect(try await answer(server, host("there")) == "reached\n")
+    #expect(try await runEchoCommand(server, host("there")) == "reached\n")
   }
 
   @Test("an invalid configuration is reported before any connection is opened")
-  func broken() async throws {
+  func invalidConfig() async throws {
     let server = try SSHServer()
     try configure(server, ["Prot 22"])
-    let error = await #expect(throws: Diagnostics.self) { try await answer(server, host("there")) }
+    let error = await #expect(throws: Diagnostics.self) {
+      try await runEchoCommand(server, host("there"))
+    }
     #expect(error?.all.map(\.summary) == ["unknown ssh option \"Prot\""])
   }
 }

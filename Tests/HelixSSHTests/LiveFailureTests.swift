@@ -11,7 +11,7 @@ import Testing
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
 struct LiveFailureTests {
   @Test("excludes login shell messages from a command's output")
-  func noise() async throws {
+  func loginShellMessages() async throws {
     let server = try SSHServer(
       config: ["ForceCommand echo WELCOME; echo motd >&2; eval \"$SSH_ORIGINAL_COMMAND\""])
     let provider = SSHShellProvider(local: server.local)
@@ -131,7 +131,7 @@ struct LiveFailureTests {
   }
 
   @Test("adapts to a server with a low MaxSessions limit")
-  func fewChannels() async throws {
+  func lowChannelLimit() async throws {
     let server = try SSHServer(config: ["MaxSessions 2"])
     let provider = SSHShellProvider(local: server.local)
     let shell = try await provider.shell(to: server.host())

@@ -10,7 +10,7 @@ import Testing
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
 struct LiveJumpTests {
   /// A link cache that shares jump host connections in the same way as `SSHShellProvider`.
-  private actor JumpHosts {
+  private actor LinkCache {
     let keyStore = KeyStore()
     private(set) var links: [SSHSettings: HostLink] = [:]
 
@@ -32,9 +32,9 @@ struct LiveJumpTests {
   }
 
   @Test("all targets share one connection to each jump host")
-  func chain() async throws {
+  func sharedJumpConnections() async throws {
     let (first, second, end) = (try SSHServer(), try SSHServer(), try SSHServer())
-    let jumpHosts = JumpHosts()
+    let jumpHosts = LinkCache()
     try await withThrowingTaskGroup(of: Void.self) { group in
       for number in 0..<15 {
         var target = try settings(end, "end-\(number)")
@@ -57,7 +57,7 @@ struct LiveJumpTests {
   @Test("transfers large data unchanged in both directions")
   func bigStreams() async throws {
     let (first, end) = (try SSHServer(), try SSHServer())
-    let jumpHosts = JumpHosts()
+    let jumpHosts = LinkCache()
     var target = try settings(end, "end")
     target.jumps = [try settings(first, "first")]
     let bytes = (0..<4_000_000).map { UInt8(truncatingIfNeeded: $0 &* 31 &+ $0 >> 8) % 64 + 32 }
@@ -68,11 +68,11 @@ struct LiveJumpTests {
   }
 
   @Test("names the failing jump host in the error")
-  func refusals() async throws {
+  func jumpHostFailures() async throws {
     let (first, end) = (try SSHServer(), try SSHServer())
     let closed = try SSHServer(config: ["AllowTcpForwarding no"])
     var target = try settings(end, "end")
-    let jumpHosts = JumpHosts()
+    let jumpHosts = LinkCache()
     func failure() async throws -> Diagnostic {
       let link = await jumpHosts.link(target)
       let error = await #expect(throws: SSHError.self) { _ = try await link.liveSession() }
@@ -98,7 +98,7 @@ struct LiveJumpTests {
   @Test("reconnects after the jump host connection is lost")
   func lostJumpHost() async throws {
     let (first, end) = (try SSHServer(), try SSHServer())
-    let jumpHosts = JumpHosts()
+    let jumpHosts = LinkCache()
     var target = try settings(end, "end")
     target.jumps = [try settings(first, "first")]
     let link = await jumpHosts.link(target)
@@ -143,7 +143,7 @@ struct LiveProxyTests {
   }
 
   @Test("runs commands through the proxy, and stops the proxy when the connection closes")
-  func works() async throws {
+  func runsThroughProxy() async throws {
     let server = try SSHServer()
     let folder = try ScratchFolder()
     let path = try proxyScript(folder, to: server.port)
@@ -158,7 +158,7 @@ struct LiveProxyTests {
   }
 
   @Test("reports the output of a failed ProxyCommand")
-  func fails() async throws {
+  func failingProxy() async throws {
     let server = try SSHServer()
     let link = try link(server, "sh -c 'echo no way to the gate >&2; exit 3'")
     let error = await #expect(throws: SSHError.self) { _ = try await link.liveSession() }

@@ -38,7 +38,7 @@ struct LiveLoginTests {
     arguments: [
       ("ed25519", "256"), ("ecdsa", "256"), ("ecdsa", "384"), ("ecdsa", "521"), ("rsa", "2048"),
     ])
-  func forms(type: String, bits: String) async throws {
+  func keyFormats(type: String, bits: String) async throws {
     for form in ["RFC4716", "PEM", "PKCS8"] {
       let key = try await key(form, type, bits: bits, form: form)
       try bench.authorize(key)
@@ -79,12 +79,12 @@ struct LiveLoginTests {
   }
 
   @Test("lists the rejected keys when RSA retries exceed MaxAuthTries")
-  func refusedTwice() async throws {
+  func rsaRetriesExceedMaxAuthTries() async throws {
     let keys = [
       try await key("r1", "rsa"), try await key("r2", "rsa"), try await key("r3", "rsa"),
       try await key("e1"),
     ]
-    let error = try await bench.refusal(bench.settings { $0.identityFiles = keys })
+    let error = try await bench.loginError(bench.settings { $0.identityFiles = keys })
     guard case .loginRefused(let attempts) = error else {
       Issue.record("\(String(describing: error))")
       return
@@ -119,7 +119,7 @@ struct LiveLoginTests {
     let prompter = ScriptedPrompter(["secret"])
     let bench = LoginBench(server, prompter: prompter)
     let key = try await key("locked", passphrase: "secret")
-    let error = try await bench.refusal(bench.settings { $0.identityFiles = [key] })
+    let error = try await bench.loginError(bench.settings { $0.identityFiles = [key] })
     guard case .loginRefused(let attempts) = error else {
       Issue.record("\(String(describing: error))")
       return
@@ -138,11 +138,11 @@ struct LiveLoginTests {
     let settings = try bench.settings { $0.identityFiles = [key] }
     for _ in 0..<2 {
       #expect(
-        try await bench.refusal(settings) == .keyFile(.wrongPassphrase(path: key, tries: 3)))
+        try await bench.loginError(settings) == .keyFile(.wrongPassphrase(path: key, tries: 3)))
     }
     #expect(prompter.questions.count == 3)
     // If prompting is impossible, the error suggests a fix.
-    let withoutPrompt = try await LoginBench(server).refusal(settings)
+    let withoutPrompt = try await LoginBench(server).loginError(settings)
     #expect(withoutPrompt == .keyFile(.encrypted(path: key, .unavailable)))
     #expect(
       withoutPrompt?.diagnostic(settings).remedy
@@ -150,7 +150,7 @@ struct LiveLoginTests {
   }
 
   @Test("prompts for an encrypted default key only after all other keys fail")
-  func lockedDefault() async throws {
+  func encryptedDefaultKey() async throws {
     let prompter = ScriptedPrompter(["secret"])
     let bench = LoginBench(server, prompter: prompter)
     let (locked, plain) = (
@@ -193,7 +193,7 @@ struct LiveLoginTests {
     }
     defer { relay.stop() }
     let bench = LoginBench(server, prompter: prompter)
-    let error = try await bench.refusal(
+    let error = try await bench.loginError(
       bench.settings {
         $0.identityFiles = keys
         $0.hostKeyAlias = "[\($0.address)]:\($0.port)"
@@ -204,7 +204,7 @@ struct LiveLoginTests {
 
   @Test(
     "reconnects without prompting again when LoginGraceTime expires during a prompt")
-  func lateAnswer() async throws {
+  func graceTimeExpiresOnce() async throws {
     let prompter = ScriptedPrompter(["secret"], delay: .seconds(4))
     let (error, logins) = try await logInPastGraceTime(["locked"], prompter)
     #expect(error == nil)
@@ -213,7 +213,7 @@ struct LiveLoginTests {
   }
 
   @Test("retries only once when a login times out at a prompt")
-  func lateAnswers() async throws {
+  func graceTimeExpiresTwice() async throws {
     let prompter = ScriptedPrompter(["secret", "secret"], delay: .seconds(4))
     let (error, logins) = try await logInPastGraceTime(
       ["first", "second"], config: ["AuthenticationMethods publickey,publickey"], prompter)

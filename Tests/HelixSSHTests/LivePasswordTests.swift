@@ -12,8 +12,8 @@ import Testing
       && FileManager.default.isExecutableFile(atPath: "/usr/sbin/useradd"),
     "needs sshd, and root to make a user with a password"), .timeLimit(.minutes(5)))
 struct LivePasswordTests {
-  private static let pam = ["UsePAM yes", "KbdInteractiveAuthentication yes"]
-  private static let password = ["PasswordAuthentication yes"]
+  private static let pamConfig = ["UsePAM yes", "KbdInteractiveAuthentication yes"]
+  private static let passwordConfig = ["PasswordAuthentication yes"]
 
   let user: TemporaryUser
 
@@ -39,22 +39,23 @@ struct LivePasswordTests {
 
   @Test(
     "logs in with password or keyboard-interactive authentication",
-    arguments: [Self.password, Self.pam, Self.pam + Self.password])
+    arguments: [Self.passwordConfig, Self.pamConfig, Self.pamConfig + Self.passwordConfig])
   func correctPassword(config: [String]) async throws {
     let bench = try await bench(config)
     #expect(try await bench.logIn(settings(bench, password: user.password)) == "in\n")
   }
 
   @Test("reports a wrong password without revealing it")
-  func wrong() async throws {
-    for config in [Self.password, Self.pam] {
+  func wrongPassword() async throws {
+    for config in [Self.passwordConfig, Self.pamConfig] {
       let bench = try await bench(config)
       let settings = try settings(bench, password: "not-the-Secret") {
         $0.identityFiles = [bench.server.userKey]
         $0.user = user.name
       }
       try bench.server.folder.write("", to: "authorized_keys")
-      guard let error = try await bench.refusal(settings), case .loginRefused(let attempts) = error
+      guard let error = try await bench.loginError(settings),
+        case .loginRefused(let attempts) = error
       else {
         Issue.record("the login was not refused")
         continue
@@ -68,10 +69,11 @@ struct LivePasswordTests {
   }
 
   @Test("suggests --ask-pass when a password is needed but not set")
-  func none() async throws {
-    let bench = try await bench(Self.password)
+  func missingPassword() async throws {
+    let bench = try await bench(Self.passwordConfig)
     let settings = try settings(bench, password: nil)
-    guard let error = try await bench.refusal(settings), case .noKeys(let attempts) = error else {
+    guard let error = try await bench.loginError(settings), case .noKeys(let attempts) = error
+    else {
       Issue.record("the login was not refused")
       return
     }
@@ -85,15 +87,16 @@ struct LivePasswordTests {
       "publickey,password", "password,publickey", "publickey,keyboard-interactive",
       "keyboard-interactive,publickey",
     ])
-  func both(methods: String) async throws {
-    let bench = try await bench(Self.pam + Self.password + ["AuthenticationMethods \(methods)"])
+  func twoRequiredMethods(methods: String) async throws {
+    let bench = try await bench(
+      Self.pamConfig + Self.passwordConfig + ["AuthenticationMethods \(methods)"])
     var settings = try settings(bench, password: user.password) {
       $0.identityFiles = [bench.server.userKey]
     }
     #expect(try await bench.logIn(settings) == "in\n")
     // With only one credential, the error lists the accepted credential and the missing method.
     settings.password = nil
-    guard case .loginRefused(let attempts) = try await bench.refusal(settings) else {
+    guard case .loginRefused(let attempts) = try await bench.loginError(settings) else {
       if methods.hasSuffix("publickey") { return }
       Issue.record("the login was not refused")
       return
@@ -103,7 +106,7 @@ struct LivePasswordTests {
       #expect(attempts.allowedMethods == [String(methods.split(separator: ",")[1])])
     }
     settings.password = SecretValue("wrong")
-    guard case .loginRefused(let wrong) = try await bench.refusal(settings) else {
+    guard case .loginRefused(let wrong) = try await bench.loginError(settings) else {
       Issue.record("the login was not refused")
       return
     }
@@ -125,8 +128,8 @@ struct LivePasswordTests {
   }
 
   @Test("tries only the configured authentication methods, in order")
-  func order() async throws {
-    let bench = try await bench(Self.password)
+  func methodOrder() async throws {
+    let bench = try await bench(Self.passwordConfig)
     let settings = try settings(bench, password: user.password) {
       $0.identityFiles = [bench.server.userKey]
       $0.methods = [.password, .publicKey]
@@ -136,22 +139,22 @@ struct LivePasswordTests {
       await eventually { bench.server.log.contains("Accepted password for \(user.name)") })
     var keys = settings
     keys.methods = [.keyboardInteractive]
-    guard case .noKeys? = try await bench.refusal(keys) else {
+    guard case .noKeys? = try await bench.loginError(keys) else {
       Issue.record("a method that is not configured was tried")
       return
     }
   }
 
   @Test("reports an expired password")
-  func expired() async throws {
+  func expiredPassword() async throws {
     try runLocally("/usr/bin/chage", "-d", "0", user.name)
-    let bench = try await bench(Self.pam)
+    let bench = try await bench(Self.pamConfig)
     let settings = try settings(bench, password: user.password)
-    #expect(try await bench.refusal(settings) == .passwordExpired)
+    #expect(try await bench.loginError(settings) == .passwordExpired)
   }
 
   @Test("sends the password only for the first password prompt")
-  func questions() {
+  func answersOnlyFirstPrompt() {
     let keyboardInteractive = KeyboardInteractive(password: SecretValue("x"))
     #expect(keyboardInteractive.answer("Verification code: ", isShown: false) == nil)
     #expect(keyboardInteractive.answer("Password: ", isShown: true) == nil)

@@ -14,12 +14,12 @@ struct LiveQueryTests {
   }
 
   /// Returns the number of command sessions in the server's log.
-  private func sessions(_ server: SSHServer) -> Int {
+  private func sessionCount(_ server: SSHServer) -> Int {
     server.log.components(separatedBy: "Starting session: command").count - 1
   }
 
   @Test("runs sequential queries in one shell without sharing state")
-  func oneShell() async throws {
+  func queriesShareShell() async throws {
     let server = try SSHServer()
     let provider = SSHShellProvider(local: server.local)
     let shell = try await provider.shell(to: server.host())
@@ -28,7 +28,7 @@ struct LiveQueryTests {
         query("echo \(number)${x-}; x=1; cd /; echo e >&2; exit \(number)"))
       #expect(output == CommandOutput(status: number, output: "\(number)\n", errors: "e\n"))
     }
-    #expect(sessions(server) == 1)
+    #expect(sessionCount(server) == 1)
     await provider.closeAll()
   }
 
@@ -64,7 +64,7 @@ struct LiveQueryTests {
     #expect(try await shell.run(query("wc -c", .text(text))).output == "2040000\n")
     let flood = try await shell.run(query("head -c 9000000 /dev/zero | tr '\\0' x"))
     #expect(flood.isTruncated && flood.output.utf8.count == SSHSession.outputLimit)
-    #expect(sessions(server) == 1)
+    #expect(sessionCount(server) == 1)
     await provider.closeAll()
   }
 
@@ -83,7 +83,7 @@ struct LiveQueryTests {
   }
 
   @Test("retries a query after its shell or connection is killed")
-  func killed() async throws {
+  func retriesKilledQuery() async throws {
     let server = try SSHServer()
     let events = EventLog()
     let provider = SSHShellProvider(local: server.local, report: events.add)

@@ -31,7 +31,7 @@ struct LiveTrustTests {
     }
   }
 
-  private func refusal(
+  private func requireLoginError(
     _ host: HelixModel.Host, policy: HostKeyPolicy = .strict, agent: String? = nil
   ) async throws -> Diagnostic {
     try #require(
@@ -43,7 +43,7 @@ struct LiveTrustTests {
   @Test("rejects an unknown host key and reports its fingerprint")
   func unknownKey() async throws {
     let empty = try server.folder.write("", to: "empty")
-    let error = try await refusal(server.host(knownHosts: empty))
+    let error = try await requireLoginError(server.host(knownHosts: empty))
     let fingerprint = HostKey(line: server.publicKey()).fingerprint
     #expect(error.summary == "the host key of [127.0.0.1]:\(server.port) is unknown")
     #expect(error.reason?.contains("ED25519 \(fingerprint)") == true)
@@ -63,9 +63,9 @@ struct LiveTrustTests {
     let text = server.folder.text(of: "other.pub")
     let file = try server.folder.write(
       before + "[127.0.0.1]:\(server.port) \(text)", to: "stale")
-    let error = try await refusal(server.host(knownHosts: file), policy: .acceptNew)
+    let error = try await requireLoginError(server.host(knownHosts: file), policy: .acceptNew)
     #expect(error.summary.contains("has changed"))
-    #expect(SSHShellProvider.isAboutHostKey(error))
+    #expect(SSHShellProvider.isHostKeyError(error))
     #expect(error.reason?.contains(HostKey(line: server.publicKey()).fingerprint) == true)
     #expect(error.reason?.contains(HostKey(line: text).fingerprint) == true)
     #expect(error.reason?.contains("\(file):\(before.contains("\n") ? 2 : 1)") == true)
@@ -80,7 +80,7 @@ struct LiveTrustTests {
       [UInt8(unit & 0xFF), UInt8(unit >> 8)]
     }
     let file = try server.folder.write([0xFF, 0xFE] + units, to: "utf16")
-    let error = try await refusal(server.host(knownHosts: file), policy: .acceptNew)
+    let error = try await requireLoginError(server.host(knownHosts: file), policy: .acceptNew)
     #expect(error.reason?.contains("UTF-16") == true, "\(error)")
   }
 
@@ -88,14 +88,16 @@ struct LiveTrustTests {
   func revokedKey() async throws {
     let line = "[127.0.0.1]:\(server.port) \(server.publicKey())\n"
     let file = try server.folder.write(line + "@revoked " + line, to: "revoked")
-    #expect(try await refusal(server.host(knownHosts: file)).summary == "the host key is revoked")
+    #expect(
+      try await requireLoginError(server.host(knownHosts: file)).summary
+        == "the host key is revoked")
   }
 
   @Test("libssh2 rejects a host that has only a @cert-authority entry")
-  func authority() async throws {
+  func certificateAuthorityOnly() async throws {
     let line = "@cert-authority [127.0.0.1]:\(server.port) \(server.publicKey())\n"
     let file = try server.folder.write(line, to: "authority")
-    let error = try await refusal(server.host(knownHosts: file, transport: .libssh2))
+    let error = try await requireLoginError(server.host(knownHosts: file, transport: .libssh2))
     #expect(error.summary.contains("certificate authority"))
     #expect(error.reason?.hasPrefix("\(file):1 is a @cert-authority line") == true)
   }
@@ -127,7 +129,7 @@ struct LiveTrustTests {
     if Algorithms.verifiesRSAHostKeys {
       #expect(try await connect(onlyRSA) == "in\n")
     } else {
-      #expect(try await refusal(onlyRSA).summary.contains("cannot be verified"))
+      #expect(try await requireLoginError(onlyRSA).summary.contains("cannot be verified"))
     }
     // Like ssh, the client avoids a key type if its known key is revoked. The RSA case may need the system's ssh.
     for good in ["ecdsa", "rsa"] {
@@ -149,9 +151,9 @@ struct LiveTrustTests {
   @Test("a login error lists the rejected key and the allowed methods")
   func wrongKey() async throws {
     let key = try makeKey(in: server.folder, "stranger")
-    let error = try await refusal(server.host(key: key))
+    let error = try await requireLoginError(server.host(key: key))
     #expect(error.summary.hasSuffix("refused the login"))
-    #expect(!SSHShellProvider.isAboutHostKey(error))
+    #expect(!SSHShellProvider.isHostKeyError(error))
     #expect(error.reason?.contains(key) == true)
     #expect(
       error.reason?.contains(HostKey(line: server.folder.text(of: "stranger.pub")).fingerprint)
@@ -161,12 +163,12 @@ struct LiveTrustTests {
 
   @Test("reports an unknown user as a refused login")
   func unknownUser() async throws {
-    let error = try await refusal(server.host(user: "nobody-here"))
+    let error = try await requireLoginError(server.host(user: "nobody-here"))
     #expect(error.summary == "nobody-here@[127.0.0.1]:\(server.port) refused the login")
   }
 
   @Test("logs in with each supported key format", arguments: ["ecdsa", "ed25519"])
-  func keyForms(type: String) async throws {
+  func keyFormats(type: String) async throws {
     let key = try makeKey(in: server.folder, "form", type: type)
     try server.folder.write(server.folder.text(of: "form.pub"), to: "authorized_keys")
     #expect(try await connect(server.host(key: key)) == "in\n")
@@ -182,12 +184,13 @@ struct LiveTrustTests {
   func unusableKeys() async throws {
     let open = try makeKey(in: server.folder, "open")
     chmod(open, 0o644)
-    #expect(try await refusal(server.host(key: open)).remedy == "chmod 600 \(open)")
+    #expect(try await requireLoginError(server.host(key: open)).remedy == "chmod 600 \(open)")
     let text = try server.folder.write("hello\n", to: "text")
-    #expect(try await refusal(server.host(key: text)).summary.hasSuffix("is not a private key"))
+    #expect(
+      try await requireLoginError(server.host(key: text)).summary.hasSuffix("is not a private key"))
     let missing = server.folder.file("missing")
     #expect(
-      try await refusal(server.host(key: missing)).summary
+      try await requireLoginError(server.host(key: missing)).summary
         == "the private key \(missing) does not exist")
   }
 
@@ -210,7 +213,9 @@ struct LiveTrustTests {
     ]
     #expect(try await connect(any) == "in\n")
     any.connection.sshArguments = [Located("-oIdentityAgent=none", at: host.location)]
-    #expect(try await refusal(any, agent: agent.socket).summary.hasPrefix("no usable SSH key for"))
+    #expect(
+      try await requireLoginError(any, agent: agent.socket).summary.hasPrefix(
+        "no usable SSH key for"))
   }
 
   @Test("logs in with an encrypted key that is loaded in the agent")
@@ -247,28 +252,28 @@ struct LiveTrustTests {
   func noCommonAlgorithm() async throws {
     // helix-infra never requests these algorithms, whichever version of libssh2 it uses.
     let server = try SSHServer(config: ["Ciphers aes256-cbc"])
-    let error = try await refusal(server.host(transport: .libssh2))
+    let error = try await requireLoginError(server.host(transport: .libssh2))
     #expect(error.summary == "no cipher algorithm in common with the server")
     #expect(error.reason?.contains("aes256-cbc") == true)
     #expect(error.reason?.contains("aes128-ctr") == true)
     let macs = try SSHServer(config: ["Ciphers aes128-ctr", "MACs umac-128-etm@openssh.com"])
     #expect(
-      try await refusal(macs.host(transport: .libssh2)).summary
+      try await requireLoginError(macs.host(transport: .libssh2)).summary
         == "no MAC algorithm in common with the server")
     let rsa = try SSHServer(hostKeys: ["rsa"], config: ["HostKeyAlgorithms ssh-rsa"])
     let unknown = try rsa.folder.write("", to: "empty")
     #expect(
-      try await refusal(rsa.host(knownHosts: unknown, transport: .libssh2)).summary
+      try await requireLoginError(rsa.host(knownHosts: unknown, transport: .libssh2)).summary
         == "no host key algorithm in common with the server")
   }
 
   @Test("reports a refused connection and an unresolvable hostname")
-  func unreachable() async throws {
+  func unreachableHost() async throws {
     var host = try server.host()
     server.stop()
-    #expect(try await refusal(host).reason == "127.0.0.1: connection refused")
+    #expect(try await requireLoginError(host).reason == "127.0.0.1: connection refused")
     host.connection.address = "no-such-host.invalid"
-    let error = try await refusal(host)
+    let error = try await requireLoginError(host)
     #expect(error.summary == "cannot resolve \"no-such-host.invalid\"")
   }
 }

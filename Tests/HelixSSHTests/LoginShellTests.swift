@@ -10,12 +10,12 @@ struct LoginShellTests {
   private static let shells = ["bash", "dash", "fish", "tcsh"]
 
   /// Every ASCII character, and the sequences that shells treat specially inside quotes.
-  private static let text =
+  private static let specialCharacters =
     String(decoding: Array<UInt8>(1...127), as: UTF8.self)
     + #"a\\b \' !! !$ $(id) ü€😀"# + "'\u{301}\\\n\r\n."
 
   @Test("commands, queries and uploads arrive unchanged", arguments: shells, TransportChoice.both)
-  func unchanged(loginShell: String, transport: TransportChoice) async throws {
+  func dataArrivesUnchanged(loginShell: String, transport: TransportChoice) async throws {
     let sudo = try FakeSudo(password: "secret")
     let server = try SSHServer(
       config: [#"ForceCommand exec \#(loginShell) -c "$SSH_ORIGINAL_COMMAND""#],
@@ -28,9 +28,12 @@ struct LoginShellTests {
       for effect in [CommandEffect.change, .query] {
         let output = try await shell.run(
           Command(
-            "printf %s \(shellQuoted(Self.text)); cat; echo e >&2; exit 127", input: .text("in"),
+            "printf %s \(shellQuoted(Self.specialCharacters)); cat; echo e >&2; exit 127",
+            input: .text("in"),
             become: become, effect: effect))
-        #expect(output == CommandOutput(status: 127, output: Self.text + "in", errors: "e\n"))
+        #expect(
+          output == CommandOutput(status: 127, output: Self.specialCharacters + "in", errors: "e\n")
+        )
       }
       let fixture = try UploadFixture(random: 100_000)
       try await shell.send(fixture.transfer(become: become))
@@ -44,7 +47,7 @@ struct LoginShellTests {
   }
 
   @Test("a cancelled command is killed", arguments: ["fish", "tcsh"], TransportChoice.both)
-  func killed(loginShell: String, transport: TransportChoice) async throws {
+  func killsCancelledCommand(loginShell: String, transport: TransportChoice) async throws {
     let server = try SSHServer(
       config: [#"ForceCommand exec \#(loginShell) -c "$SSH_ORIGINAL_COMMAND""#])
     let provider = SSHShellProvider(local: server.local)

@@ -28,7 +28,7 @@ struct OpenSSHFallbackTests {
     }
   }
 
-  private func refusal(
+  private func requireLoginError(
     _ server: SSHServer, _ host: HelixModel.Host, policy: HostKeyPolicy = .strict
   ) async throws -> Diagnostic {
     try #require(
@@ -49,7 +49,7 @@ struct OpenSSHFallbackTests {
     }
   }
 
-  private func reasons(_ events: EventLog) -> [String] {
+  private func fallbackReasons(_ events: EventLog) -> [String] {
     events.all.compactMap { if case .openSSHFallback(_, let reason) = $0 { reason } else { nil } }
   }
 
@@ -70,7 +70,8 @@ struct OpenSSHFallbackTests {
     #expect(error.summary == "no \(purpose) algorithm in common with the server")
     let (output, events) = try await runCommand(server, server.host())
     #expect(output == "in\n")
-    #expect(reasons(events) == ["libssh2 has no \(purpose) algorithm in common with the host"])
+    #expect(
+      fallbackReasons(events) == ["libssh2 has no \(purpose) algorithm in common with the host"])
   }
 
   @Test(
@@ -79,14 +80,14 @@ struct OpenSSHFallbackTests {
   func noCommonAlgorithm(transport: TransportChoice) async throws {
     let server = try SSHServer(config: ["Ciphers aes256-cbc"])
     let host = try server.host(options: ["Ciphers=aes128-ctr"], transport: transport)
-    let error = try await refusal(server, host)
+    let error = try await requireLoginError(server, host)
     #expect(error.summary == "no cipher algorithm in common with the server")
     #expect(error.reason == "the server offers aes256-cbc; the OpenSSH client accepts none of them")
     #expect(error.remedy?.hasSuffix("or allow an offered algorithm in ssh_config") == true)
   }
 
   @Test("falls back for Kerberos only if GSSAPIAuthentication is enabled")
-  func ticket() async throws {
+  func kerberosFallback() async throws {
     let server = try SSHServer(config: ["GSSAPIAuthentication yes"])
     try server.folder.write("", to: "authorized_keys")
     for (isWanted, count) in [("yes", 1), ("no", 0)] {
@@ -97,13 +98,13 @@ struct OpenSSHFallbackTests {
         try await provider.shell(to: host)
       }
       #expect(error?.summary.contains("refused the login") == true)
-      #expect(reasons(log).count { $0.contains("Kerberos login") } == count)
+      #expect(fallbackReasons(log).count { $0.contains("Kerberos login") } == count)
       await provider.closeAll()
     }
   }
 
   @Test("falls back to OpenSSH to verify an RSA host key")
-  func onlyRSA() async throws {
+  func rsaHostKey() async throws {
     let server = try SSHServer(hostKeys: ["rsa"])
     let file = try server.knownHosts(["rsa"])
     guard
@@ -113,8 +114,8 @@ struct OpenSSHFallbackTests {
     #expect(error.summary.contains("cannot be verified"))
     let (output, events) = try await runCommand(server, server.host(knownHosts: file))
     #expect(output == "in\n")
-    #expect(reasons(events).count == 1)
-    #expect(reasons(events).first?.contains("cannot verify the known host key") == true)
+    #expect(fallbackReasons(events).count == 1)
+    #expect(fallbackReasons(events).first?.contains("cannot verify the known host key") == true)
   }
 
   @Test("verifies a host certificate, and rejects an unknown authority or a wrong hostname")
@@ -126,18 +127,19 @@ struct OpenSSHFallbackTests {
     let file = try server.folder.write(line, to: "authorities")
     let (output, events) = try await runCommand(server, server.host(knownHosts: file))
     #expect(output == "in\n")
-    #expect(reasons(events).count == 1)
-    #expect(reasons(events).first?.hasSuffix("cannot verify host certificates") == true)
-    let error = try await refusal(server, server.host(knownHosts: file, transport: .libssh2))
+    #expect(fallbackReasons(events).count == 1)
+    #expect(fallbackReasons(events).first?.hasSuffix("cannot verify host certificates") == true)
+    let error = try await requireLoginError(
+      server, server.host(knownHosts: file, transport: .libssh2))
     #expect(error.summary.contains("certificate authority"))
 
     _ = try makeKey(in: authority, "other")
     let untrusted = try server.folder.write(
       "@cert-authority * \(authority.text(of: "other.pub"))", to: "strangers")
-    let refusal = try await refusal(server, server.host(knownHosts: untrusted))
+    let refusal = try await requireLoginError(server, server.host(knownHosts: untrusted))
     #expect(refusal.summary == "the host key of [127.0.0.1]:\(server.port) is unknown")
     let elsewhere = try SSHServer(authority: key, certified: "elsewhere")
-    let mismatch = try await self.refusal(elsewhere, elsewhere.host(knownHosts: file))
+    let mismatch = try await self.requireLoginError(elsewhere, elsewhere.host(knownHosts: file))
     #expect(mismatch.summary.hasPrefix("the host certificate of "))
   }
 
@@ -161,9 +163,9 @@ struct OpenSSHFallbackTests {
     let text = server.folder.text(of: "other.pub")
     let file = try server.folder.write("# old\n[127.0.0.1]:\(server.port) \(text)", to: "stale")
     for policy in [HostKeyPolicy.strict, .acceptNew] {
-      let error = try await refusal(
+      let error = try await requireLoginError(
         server, server.host(knownHosts: file, transport: .ssh), policy: policy)
-      let ours = try await refusal(server, server.host(knownHosts: file), policy: policy)
+      let ours = try await requireLoginError(server, server.host(knownHosts: file), policy: policy)
       #expect(error == ours)
       #expect(error.reason?.contains(HostKey(line: text).fingerprint) == true)
     }
@@ -174,8 +176,8 @@ struct OpenSSHFallbackTests {
     let server = try SSHServer()
     let file = try server.folder.write("", to: "empty")
     let host = try server.host(knownHosts: file, transport: .ssh)
-    let error = try await refusal(server, host)
-    #expect(error == (try await refusal(server, server.host(knownHosts: file))))
+    let error = try await requireLoginError(server, host)
+    #expect(error == (try await requireLoginError(server, server.host(knownHosts: file))))
     let (_, events) = try await runCommand(server, host, policy: .acceptNew)
     let fingerprint = HostKey(line: server.publicKey()).fingerprint
     #expect(
@@ -191,8 +193,8 @@ struct OpenSSHFallbackTests {
     let server = try SSHServer()
     let line = "[127.0.0.1]:\(server.port) \(server.publicKey())\n"
     let file = try server.folder.write(line + "@revoked " + line, to: "revoked")
-    let error = try await refusal(server, server.host(knownHosts: file, transport: .ssh))
-    #expect(error == (try await refusal(server, server.host(knownHosts: file))))
+    let error = try await requireLoginError(server, server.host(knownHosts: file, transport: .ssh))
+    #expect(error == (try await requireLoginError(server, server.host(knownHosts: file))))
   }
 
   @Test("a pinned key overrides every known_hosts file")
@@ -238,7 +240,7 @@ struct OpenSSHFallbackTests {
   func refusedKey() async throws {
     let server = try SSHServer()
     let untrusted = try makeKey(in: server.folder, "stranger")
-    let error = try await refusal(
+    let error = try await requireLoginError(
       server, server.host(key: untrusted, options: ["IdentitiesOnly=yes"], transport: .ssh))
     #expect(error.summary.hasSuffix("refused the login"))
     #expect(error.reason?.contains("\(untrusted) ED25519 SHA256:") == true)
@@ -249,20 +251,20 @@ struct OpenSSHFallbackTests {
   func unreachableHost() async throws {
     let server = try SSHServer()
     server.stop()
-    let error = try await refusal(server, server.host(transport: .ssh))
-    #expect(error == (try await refusal(server, server.host(transport: .libssh2))))
-    let unknown = try await refusal(
+    let error = try await requireLoginError(server, server.host(transport: .ssh))
+    #expect(error == (try await requireLoginError(server, server.host(transport: .libssh2))))
+    let unknown = try await requireLoginError(
       server, server.host(address: "no-such-host.invalid", transport: .ssh))
     #expect(unknown.summary == "cannot resolve \"no-such-host.invalid\"")
     let web = try Listener { sendText("HTTP/1.1 400 Bad Request\r\nServer: x\r\n\r\n", to: $0) }
     defer { web.stop() }
     var host = try server.host(transport: .ssh)
     host.connection.port = web.port
-    #expect(try await refusal(server, host).summary.hasSuffix("is not an SSH server"))
+    #expect(try await requireLoginError(server, host).summary.hasSuffix("is not an SSH server"))
   }
 
   @Test("the login times out when the server is unresponsive")
-  func silence() async throws {
+  func unresponsiveServer() async throws {
     let server = try SSHServer()
     let silent = try Listener { descriptor in
       var byte: UInt8 = 0
@@ -298,7 +300,7 @@ struct OpenSSHFallbackTests {
   }
 
   @Test("applies inventory options that only OpenSSH supports")
-  func arguments() async throws {
+  func appliesOpenSSHOnlyOptions() async throws {
     let server = try SSHServer(config: ["AcceptEnv HELIX_*"])
     let agent = try LocalAgent(in: server.folder)
     let (output, events) = try await runCommand(
@@ -306,12 +308,12 @@ struct OpenSSHFallbackTests {
       server.host(options: ["SetEnv=HELIX_SET=given", "LogLevel=QUIET", "RequestTTY=force"]),
       "echo \"$HELIX_SET ${SSH_AUTH_SOCK:-none}\"")
     #expect(output == "given none\n")
-    #expect(reasons(events) == ["SetEnv HELIX_SET=given"])
+    #expect(fallbackReasons(events) == ["SetEnv HELIX_SET=given"])
     let forwarded = try await runCommand(
       server, server.host(options: ["ForwardAgent=yes", "IdentityAgent=\(agent.socket)"]),
       "ssh-add -l; echo \"$?\"")
     #expect(forwarded.output.hasSuffix("1\n"))
-    #expect(reasons(forwarded.events).count == 1)
+    #expect(fallbackReasons(forwarded.events).count == 1)
   }
 
   @Test("prompts for a key passphrase without triggering the login timeout")

@@ -97,11 +97,11 @@ struct OpenSSHSessionTests {
     let mark = server.folder.file("begun")
     let task = Task { try await shell.run(Command("touch \(mark); sleep 20", become: .never)) }
     #expect(await eventually { FileManager.default.fileExists(atPath: mark) })
-    for master in try masters(server) { kill(master, SIGKILL) }
+    for master in try masterPIDs(server) { kill(master, SIGKILL) }
     let error = await #expect(throws: Diagnostic.self) { try await task.value }
     #expect(error?.summary.hasSuffix("closed the connection during the session") == true)
     #expect(try await shell.run(Command("echo again", become: .never)).output == "again\n")
-    for master in try masters(server) { kill(master, SIGKILL) }
+    for master in try masterPIDs(server) { kill(master, SIGKILL) }
     try await Task.sleep(for: .milliseconds(200))
     #expect(try await shell.run(Command("echo unnoticed", become: .never)).output == "unnoticed\n")
     #expect(events.logins == 3)
@@ -109,7 +109,7 @@ struct OpenSSHSessionTests {
   }
 
   @Test("a closed session leaks no processes, directories or descriptors")
-  func leftovers() async throws {
+  func noLeaksAfterClose() async throws {
     let folder = try ScratchFolder()
     let settings = try SSHSettings(
       server.host(transport: .ssh), local: server.local, policy: .strict)
@@ -121,10 +121,10 @@ struct OpenSSHSessionTests {
       let request = RemoteRequest(
         command: "cat", input: .bytes(Array("x".utf8)), limit: .seconds(30))
       #expect(try await session.run(request) {}.output.text == "x")
-      #expect(try masters(server).count == 1)
+      #expect(try masterPIDs(server).count == 1)
       #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path).count == 1)
       await session.close()
-      #expect(try masters(server).isEmpty)
+      #expect(try masterPIDs(server).isEmpty)
       #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path).isEmpty)
       // Filter by path, because concurrent tests also open and close sockets.
       #expect(try openSockets(named: folder.path).isEmpty)
@@ -132,7 +132,7 @@ struct OpenSSHSessionTests {
   }
 
   @Test("stops the master and removes its directory when the parent process dies")
-  func orphan() async throws {
+  func orphanedMaster() async throws {
     let folder = try ScratchFolder()
     let settings = try SSHSettings(
       server.host(transport: .ssh), local: server.local, policy: .strict)
@@ -142,13 +142,13 @@ struct OpenSSHSessionTests {
     _ = try await session.logIn(KeyStore())
     await session.closeWatchdogPipe()
     #expect(await eventually { await session.failure != nil })
-    #expect(try masters(server).isEmpty)
+    #expect(try masterPIDs(server).isEmpty)
     #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path).isEmpty)
     await session.close()
   }
 
   /// Returns the PIDs of the masters that are connected to a server.
-  private func masters(_ server: SSHServer) throws -> [Int32] {
+  private func masterPIDs(_ server: SSHServer) throws -> [Int32] {
     try runLocally("/usr/bin/pgrep", "-f", "^[^ ]*ssh -M .* Port=\(server.port) ")
       .split(separator: "\n").compactMap { Int32($0) }
   }

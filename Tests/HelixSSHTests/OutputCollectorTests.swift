@@ -12,7 +12,7 @@ struct OutputCollectorTests {
   }
 
   @Test("collects the output after the marker line, regardless of chunk boundaries")
-  func anySplit() {
+  func arbitraryChunkBoundaries() {
     let text = "noise\nmore mark 42\nout\nput"
     for first in 0...text.count {
       let start = text.prefix(first)
@@ -32,7 +32,7 @@ struct OutputCollectorTests {
   }
 
   @Test("treats all output as login noise when the marker is missing")
-  func noise() {
+  func missingMarker() {
     let flood = collect(Array(repeating: String(repeating: "x", count: 1000) + "\n", count: 200))
     #expect(flood.markerPayload == nil)
     #expect(flood.text.isEmpty)
@@ -41,7 +41,7 @@ struct OutputCollectorTests {
   }
 
   @Test("omits a long line of login output instead of truncating it")
-  func longNoise() {
+  func longLoginLine() {
     let line = String(repeating: "x", count: 390) + "s3cr3t-s3cr3t-s3cr3t"
     #expect(collect(["\(line)\nshort\n"]).noiseLines == ["(a line of 410 bytes)", "short"])
   }

@@ -23,7 +23,7 @@ struct PersistentCommandTests {
   }
 
   @Test("ending a run kills only that run's commands", arguments: [false, true])
-  func endWithRun(hasInput: Bool) async throws {
+  func killsOnlyOwnCommands(hasInput: Bool) async throws {
     let (ending, staying) = (runs.start(server), runs.start(server))
     let host = try server.host()
     let (first, second) = (try await ending.shell(to: host), try await staying.shell(to: host))

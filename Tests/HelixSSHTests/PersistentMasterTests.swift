@@ -27,10 +27,10 @@ struct PersistentMasterTests {
     let listed = try await runs.connections().list()
     #expect(listed.map(\.host) == ["h1"])
     #expect(listed.map(\.target) == ["\(NSUserName())@[127.0.0.1]:\(server.port)"])
-    #expect(try runs.masters().count == 1)
+    #expect(try runs.masterPIDs().count == 1)
     try await runs.connections().closeAll()
     #expect(try await runs.connections().list().isEmpty)
-    #expect(runs.names.isEmpty)
+    #expect(runs.fileNames.isEmpty)
     #expect(await eventually { server.log.contains("Disconnected from user") })
   }
 
@@ -49,7 +49,7 @@ struct PersistentMasterTests {
   func recordRemovedDuringLogin() async throws {
     let host = try server.host()
     try await runs.complete(runs.start(server), on: host)
-    let name = try #require(runs.names.first { $0.hasSuffix(PersistentMaster.recordSuffix) })
+    let name = try #require(runs.fileNames.first { $0.hasSuffix(PersistentMaster.recordSuffix) })
     let record = "\(runs.directory)/\(name)"
     await PersistentMaster(record: record).stop()
     try #require(await eventually { runs.sockets.isEmpty })
@@ -65,7 +65,7 @@ struct PersistentMasterTests {
     #expect(try await logins == 1)
     #expect(try await runs.connections().list().map(\.host) == ["h1"])
     try await runs.connections().closeAll()
-    #expect(runs.names.isEmpty)
+    #expect(runs.fileNames.isEmpty)
   }
 
   /// Returns the number of descriptors that this process has open for a file.
@@ -91,7 +91,7 @@ struct PersistentMasterTests {
   func killedMaster() async throws {
     let run = runs.start(server)
     let shell = try await run.shell(to: server.host())
-    kill(try #require(try runs.masters().first), SIGKILL)
+    kill(try #require(try runs.masterPIDs().first), SIGKILL)
     #expect(try await eventually { try await runs.connections().list().isEmpty })
     #expect(
       try await shell.run(Command("echo on", become: .never, effect: .query)).output == "on\n")
@@ -177,20 +177,20 @@ struct PersistentMasterTests {
   @Test(
     "uses non-persistent connections for hosts that need libssh2",
     arguments: ["password", "transport: libssh2", "PATH"])
-  func notPersistent(cause: String) async throws {
+  func nonPersistentHosts(cause: String) async throws {
     var hosts = try ["h1", "h2"].map {
       try server.host($0, transport: cause == "transport: libssh2" ? .libssh2 : .auto)
     }
     for index in hosts.indices where cause == "password" {
       hosts[index].connection.password = SecretValue("unused")
     }
-    let run = runs.start(server, path: cause == "PATH" ? runs.runtime : "/usr/bin:/bin")
+    let run = runs.start(server, path: cause == "PATH" ? runs.runtimeDirectory : "/usr/bin:/bin")
     #expect(try await runs.complete(run, on: hosts[0], hosts[1]) == 2)
     let notes = runs.events.all.compactMap { event -> String? in
       if case .notPersistent(_, let reason) = event { reason } else { nil }
     }
     #expect(notes.map { $0.contains(cause) } == [true])
-    #expect(runs.names.isEmpty)
+    #expect(runs.fileNames.isEmpty)
   }
 
   @Test(
@@ -228,7 +228,7 @@ struct PersistentMasterTests {
       mkdir(runs.directory, 0o700)
       chmod(runs.directory, 0o755)
     } else {
-      symlink(runs.runtime, runs.directory)
+      symlink(runs.runtimeDirectory, runs.directory)
     }
     try "".write(toFile: "\(runs.directory)/a.host", atomically: false, encoding: .utf8)
     let error = await #expect(throws: Diagnostic.self) {
@@ -241,7 +241,7 @@ struct PersistentMasterTests {
   }
 
   @Test("closing all connections also stops the daemon of an earlier release")
-  func earlierDaemon() async throws {
+  func stopsLegacyDaemon() async throws {
     let path = try runs.connections().prepareDirectory() + "/0123456789abcdef.sock"
     let listener = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
     defer { close(listener) }

@@ -19,7 +19,7 @@ struct PersistentShellScriptTests {
   }
 
   @Test("isolates queries and reports each exit status")
-  func sequence() throws {
+  func isolatesQueries() throws {
     let queries = [
       ("echo one; echo two >&2", ""), ("exit 3", ""), ("(((", ""), ("cat; echo", "in put"),
       ("head -c 1", "xyz\nrest that nobody reads\n"), ("read -r a; echo \"$a\"", "line\n"),
@@ -61,7 +61,7 @@ struct PersistentShellScriptTests {
   }
 
   @Test("runs multiline scripts of any length", arguments: [1, 511, 512, 513, 5000, 100_000])
-  func lengths(count: Int) throws {
+  func scriptLengths(count: Int) throws {
     let text = "printf %s '" + String(repeating: "ab\n c\\", count: count / 6 + 1) + "'"
     let bytes =
       PersistentShellScript.bytes(of: ShellQuery(text), mark: "m")
@@ -71,7 +71,7 @@ struct PersistentShellScriptTests {
   }
 
   @Test("finds the end marker regardless of chunk boundaries", arguments: 1...12)
-  func pieces(size: Int) {
+  func chunkedEndMarker(size: Int) {
     let stream = Array("\nhelix-\nhelix-x\n\n\nhelix-mark 17\n".utf8)
     var reader = QueryOutputReader(mark: "helix-mark", limit: 1000)
     for start in stride(from: 0, to: stream.count, by: size) {
@@ -88,14 +88,14 @@ struct PersistentShellScriptTests {
     Array("\nm ".utf8).withUnsafeBytes { reader.take($0) }
     var rescanned = 0
     for _ in 0..<100 {
-      rescanned += reader.held.count
+      rescanned += reader.bufferedBytes.count
       [UInt8](repeating: 0, count: 1024).withUnsafeBytes { reader.take($0) }
     }
     #expect(rescanned < 1024 && reader.trailer == "")
   }
 
   @Test("truncates query output at the limit")
-  func endless() {
+  func truncatesOutput() {
     var reader = QueryOutputReader(mark: "m", limit: 100)
     let block = [UInt8](repeating: 10, count: 64 * 1024)
     for _ in 0..<100 { block.withUnsafeBytes { reader.take($0) } }

@@ -8,13 +8,13 @@ import Testing
 
 @Suite("prompting for secrets", .timeLimit(.minutes(1)))
 struct PrompterTests {
-  private static let noProgram = AskPass { _ in nil }
+  private static let disabledAskPass = AskPass { _ in nil }
 
   @Test("disables echo during a prompt and restores it afterwards")
   func terminal() async throws {
     let terminal = try PseudoTerminal()
     let before = terminal.isEchoing
-    let prompter = TerminalPrompter(terminal: terminal.path, askpass: Self.noProgram)
+    let prompter = TerminalPrompter(terminal: terminal.path, askpass: Self.disabledAskPass)
     let answer = Task { try await prompter.ask("Secret, please: ") }
     #expect(await terminal.read(until: "please: ") == "Secret, please: ")
     #expect(!terminal.isEchoing)
@@ -25,11 +25,11 @@ struct PrompterTests {
   }
 
   @Test("Ctrl-C and Ctrl-D cancel the prompt and restore the terminal")
-  func interrupted() async throws {
+  func interruptedPrompt() async throws {
     let terminal = try PseudoTerminal()
     let wasEchoing = Lock<Bool?>(nil)
     let prompter = TerminalPrompter(
-      terminal: terminal.path, askpass: Self.noProgram,
+      terminal: terminal.path, askpass: Self.disabledAskPass,
       interrupt: { wasEchoing.withLock { $0 = terminal.isEchoing } })
     for (key, interrupts) in [("\u{3}", true), ("\u{4}", false)] {
       wasEchoing.withLock { $0 = nil }
@@ -43,9 +43,9 @@ struct PrompterTests {
   }
 
   @Test("cancelling the task closes the prompt and restores the terminal")
-  func cancelled() async throws {
+  func cancelledPrompt() async throws {
     let terminal = try PseudoTerminal()
-    let prompter = TerminalPrompter(terminal: terminal.path, askpass: Self.noProgram)
+    let prompter = TerminalPrompter(terminal: terminal.path, askpass: Self.disabledAskPass)
     let asking = Task { try await prompter.ask("? ") }
     _ = await terminal.read(until: "? ")
     asking.cancel()
@@ -56,7 +56,7 @@ struct PrompterTests {
   @Test("serializes concurrent prompts")
   func concurrentPrompts() async throws {
     let terminal = try PseudoTerminal()
-    let prompter = TerminalPrompter(terminal: terminal.path, askpass: Self.noProgram)
+    let prompter = TerminalPrompter(terminal: terminal.path, askpass: Self.disabledAskPass)
     let (first, second) = (
       Task { try await prompter.ask("? ") }, Task { try await prompter.ask("? ") }
     )
@@ -70,7 +70,7 @@ struct PrompterTests {
 
   @Test("fails when neither a terminal nor SSH_ASKPASS is available")
   func noTerminal() async throws {
-    let prompter = TerminalPrompter(terminal: "/nowhere/tty", askpass: Self.noProgram)
+    let prompter = TerminalPrompter(terminal: "/nowhere/tty", askpass: Self.disabledAskPass)
     await #expect(throws: PromptFailure.unavailable) { try await prompter.ask("? ") }
   }
 
@@ -85,13 +85,13 @@ struct PrompterTests {
       (["SSH_ASKPASS_REQUIRE": "FORCE"], false, true),
       (["DISPLAY": ":0", "SSH_ASKPASS_REQUIRE": "never"], false, false),
     ])
-  func rules(variables: [String: String], hasTerminal: Bool, isUsed: Bool) {
+  func askPassSelection(variables: [String: String], hasTerminal: Bool, isUsed: Bool) {
     let askpass = AskPass { variables[$0] ?? ($0 == "SSH_ASKPASS" ? "/bin/ask" : nil) }
     #expect(askpass.program(hasTerminal: hasTerminal) == (isUsed ? "/bin/ask" : nil))
   }
 
   @Test("passes the prompt to the askpass program and returns its first output line")
-  func program() async throws {
+  func runsAskPassProgram() async throws {
     let folder = try ScratchFolder()
     let program = try folder.program(
       "#!/bin/sh\nprintf '%s|' \"$@\" > \(folder.file("asked"))\necho 'pass word'\necho more\n",
@@ -117,45 +117,45 @@ struct PrompterTests {
 /// A pseudo-terminal that a test can type into and read from.
 final class PseudoTerminal: Sendable {
   let path: String
-  private let keyboard: Int32
-  private let screen: Int32
+  private let primaryDescriptor: Int32
+  private let replicaDescriptor: Int32
 
   init() throws {
-    keyboard = open("/dev/ptmx", O_RDWR | O_NOCTTY)
+    primaryDescriptor = open("/dev/ptmx", O_RDWR | O_NOCTTY)
     var locked: Int32 = 0
     var number: UInt32 = 0
     // Use the TIOCSPTLCK and TIOCGPTN ioctls, because the Glibc module lacks unlockpt and ptsname.
-    guard keyboard >= 0, ioctl(keyboard, 0x4004_5431, &locked) == 0,
-      ioctl(keyboard, 0x8004_5430, &number) == 0
+    guard primaryDescriptor >= 0, ioctl(primaryDescriptor, 0x4004_5431, &locked) == 0,
+      ioctl(primaryDescriptor, 0x8004_5430, &number) == 0
     else { throw Diagnostic("no terminal is free") }
     path = "/dev/pts/\(number)"
     // Keep the terminal open, so that its settings persist between prompts.
-    screen = open(path, O_RDWR | O_NOCTTY)
+    replicaDescriptor = open(path, O_RDWR | O_NOCTTY)
   }
 
   deinit {
-    close(screen)
-    close(keyboard)
+    close(replicaDescriptor)
+    close(primaryDescriptor)
   }
 
   var isEchoing: Bool {
     var state = termios()
-    tcgetattr(screen, &state)
+    tcgetattr(replicaDescriptor, &state)
     return state.c_lflag & tcflag_t(ECHO) != 0
   }
 
-  func type(_ keys: String) { _ = write(keyboard, keys, keys.utf8.count) }
+  func type(_ keys: String) { _ = write(primaryDescriptor, keys, keys.utf8.count) }
 
   /// Reads terminal output until it ends with `end` or the read times out.
-  func read(until end: String) async -> String { await blocking { self.shown(until: end) } }
+  func read(until end: String) async -> String { await blocking { self.readBlocking(until: end) } }
 
-  private func shown(until end: String) -> String {
+  private func readBlocking(until end: String) -> String {
     var shown = ""
     while !shown.hasSuffix(end) {
-      var event = pollfd(fd: keyboard, events: Int16(POLLIN), revents: 0)
+      var event = pollfd(fd: primaryDescriptor, events: Int16(POLLIN), revents: 0)
       guard poll(&event, 1, 20_000) > 0 else { break }
       var byte: UInt8 = 0
-      guard Glibc.read(keyboard, &byte, 1) == 1 else { break }
+      guard Glibc.read(primaryDescriptor, &byte, 1) == 1 else { break }
       shown.unicodeScalars.append(Unicode.Scalar(byte))
     }
     return shown

@@ -42,7 +42,7 @@ struct RoundTripTests {
   ///
   /// This costs an extra round trip, but our login needs fewer round trips than OpenSSH's login.
   @Test("logging in and running a query takes no more round trips than OpenSSH")
-  func againstSSH() async throws {
+  func comparedWithOpenSSH() async throws {
     let ours = try await minimumCounts([8]) {
       let server = try SSHServer()
       let relay = try FaultRelay(to: server.address, port: server.port, .delay(.milliseconds(50)))

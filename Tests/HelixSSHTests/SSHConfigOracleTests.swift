@@ -10,7 +10,7 @@ import Testing
   .enabled(if: SSHClient.isAvailable, "ssh is not installed"))
 struct SSHConfigOracleTests {
   @Test("each fixture resolves to the same settings as ssh -G", arguments: SSHConfigCase.all)
-  func cases(testCase: SSHConfigCase) throws {
+  func fixturesMatchOpenSSH(testCase: SSHConfigCase) throws {
     let folder = try ScratchFolder()
     let config = try testCase.write(to: folder)
     #expect(!testCase.calls.isEmpty)

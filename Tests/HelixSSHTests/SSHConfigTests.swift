@@ -31,13 +31,13 @@ struct SSHConfigTests {
     return try SSHSettings(host, local: local, policy: policy)
   }
 
-  private func user(_ lines: String) throws {
+  private func writeUserConfig(_ lines: String) throws {
     try folder.write(lines, to: ".ssh/config")
   }
 
   @Test("arguments override the user's config, which overrides the system config")
-  func order() throws {
-    try user("Host web-*\n  User mine\n  IdentityFile ~/.ssh/%n\n")
+  func configPrecedence() throws {
+    try writeUserConfig("Host web-*\n  User mine\n  IdentityFile ~/.ssh/%n\n")
     try folder.write("User all\nPort 2200\nConnectTimeout 3\nIdentityFile /all\n", to: "system")
     let settings = try settings("-oConnectTimeout=4;-i;/first")
     #expect(settings.target == "mine@[web-1]:2200")
@@ -49,8 +49,8 @@ struct SSHConfigTests {
   }
 
   @Test("ansible_ssh_args overrides host variables, which override ansible_ssh_common_args")
-  func ansible() throws {
-    try user("User file\nPort 1\n")
+  func ansibleVariablePrecedence() throws {
+    try writeUserConfig("User file\nPort 1\n")
     let place = SourceLocation(file: "hosts.yaml", line: 9, column: 5)
     let settings = try settings("-oUser=common;-oPort=3;-i;/late") {
       $0.leadingSSHArguments = ["-oPort=2", "-i", "/early"].map { Located($0, at: place) }
@@ -92,13 +92,13 @@ struct SSHConfigTests {
     try runLocally("/bin/mkdir", folder.file(".ssh/config.d"))
     try folder.write("Port 2201\n", to: ".ssh/config.d/b.conf")
     try folder.write("Port 2202\n", to: ".ssh/config.d/a.conf")
-    try user("Include config.d/*.conf\nInclude ~/.ssh/nowhere\n")
+    try writeUserConfig("Include config.d/*.conf\nInclude ~/.ssh/nowhere\n")
     #expect(try settings().port == 2202)
   }
 
   @Test("-F replaces the default config files, and -F none disables them")
-  func onlyFile() throws {
-    try user("Port 1\n")
+  func explicitConfigFile() throws {
+    try writeUserConfig("Port 1\n")
     try folder.write("Port 2\n", to: "system")
     let other = try folder.write("User other\n", to: "other")
     #expect(try settings("-F;\(other)").target == "other@web-1")
@@ -110,7 +110,7 @@ struct SSHConfigTests {
 
   @Test("config files can change host key checking but cannot disable it")
   func policies() throws {
-    try user(
+    try writeUserConfig(
       """
       Host off
         StrictHostKeyChecking no
@@ -144,13 +144,13 @@ struct SSHConfigTests {
     let preferred = try settings(
       "-oPreferredAuthentications=password,gssapi-with-mic,publickey;-oPasswordAuthentication=yes")
     #expect(preferred.methods == [.password, .publicKey])
-    #expect(preferred.needsOpenSSH.isEmpty)
+    #expect(preferred.openSSHReasons.isEmpty)
     let none = try settings("-oPreferredAuthentications=gssapi-with-mic")
     #expect(none.methods.isEmpty)
-    #expect(none.needsOpenSSH == ["PreferredAuthentications gssapi-with-mic"])
+    #expect(none.openSSHReasons == ["PreferredAuthentications gssapi-with-mic"])
     let off = try settings(
       "-oPubkeyAuthentication=no;-oPasswordAuthentication=no;-oKbdInteractiveAuthentication=no")
-    #expect(off.needsOpenSSH == ["public key and password logins are disabled"])
+    #expect(off.openSSHReasons == ["public key and password logins are disabled"])
   }
 
   @Test("applies the inventory's password, transport, become method and pinned key")
@@ -209,19 +209,19 @@ extension SSHConfigTests {
       ("Match exec \"exit 0\"\n  Port 1", "Match exec at @:1:1"),
       ("Match user nobody exec \"exit 0\"\n  Port 1", nil),
     ])
-  func reasons(lines: String, reason: String?) throws {
+  func reportsOpenSSHOnlyOptions(lines: String, reason: String?) throws {
     let path = folder.file(".ssh/config")
-    try user(lines + "\n")
+    try writeUserConfig(lines + "\n")
     let settings = try settings()
-    #expect(settings.needsOpenSSH == (reason.map { [$0.replacing("@", with: path)] } ?? []))
+    #expect(settings.openSSHReasons == (reason.map { [$0.replacing("@", with: path)] } ?? []))
     #expect(settings.port == 22)
   }
 
   @Test("arguments override and extend the OpenSSH-only options from config files")
-  func reasonsInArguments() throws {
-    try user("VerifyHostKeyDNS yes\nBindAddress 10.0.0.1\n")
+  func openSSHOnlyArguments() throws {
+    try writeUserConfig("VerifyHostKeyDNS yes\nBindAddress 10.0.0.1\n")
     #expect(
-      try settings("-oVerifyHostKeyDNS=no;-oForwardAgent=yes;-A;-b;10.0.0.2").needsOpenSSH
+      try settings("-oVerifyHostKeyDNS=no;-oForwardAgent=yes;-A;-b;10.0.0.2").openSSHReasons
         == ["ForwardAgent yes", "the argument -A", "BindAddress 10.0.0.2"])
   }
 
@@ -237,8 +237,8 @@ extension SSHConfigTests {
 
   @Test("files are read once for all hosts")
   func readOnce() throws {
-    try user("Port 1\n")
-    let files = ConfigFiles()
+    try writeUserConfig("Port 1\n")
+    let files = ConfigFileCache()
     let place = SourceLocation(file: "hosts.yaml", line: 3, column: 5)
     func port(_ name: String) throws -> Int {
       let host = Host(
@@ -247,7 +247,7 @@ extension SSHConfigTests {
       return try SSHSettings(host, local: local, policy: .strict, files: files).port
     }
     #expect(try port("web-1") == 1)
-    try user("Port 2\n")
+    try writeUserConfig("Port 2\n")
     #expect(try port("web-2") == 1)
     #expect(try settings().port == 2)
   }
@@ -277,7 +277,7 @@ extension SSHConfigTests {
   @Test(
     "resolves jump host settings independently of the target's arguments")
   func jumps() throws {
-    try user(
+    try writeUserConfig(
       """
       Host outer
         HostName 10.0.0.1
@@ -307,7 +307,7 @@ extension SSHConfigTests {
 
   @Test("follows a jump host's own ProxyJump")
   func nestedJumpHosts() throws {
-    try user(
+    try writeUserConfig(
       """
       Host inner
         ProxyJump outer
@@ -320,19 +320,19 @@ extension SSHConfigTests {
     #expect(settings.jumps.map(\.address) == ["outer", "inner"])
     #expect(settings.jumps.map(\.host) == ["outer", "inner"])
     #expect(settings.jumps.allSatisfy { $0.transport == .ssh && $0.password == nil })
-    #expect(settings.needsOpenSSH == ["BindAddress 10.0.0.9 (jump host outer) (jump host inner)"])
+    #expect(settings.openSSHReasons == ["BindAddress 10.0.0.9 (jump host outer) (jump host inner)"])
   }
 
   @Test("rejects a loop of jump hosts")
   func jumpHostLoops() throws {
-    try user("Host *\n  ProxyJump bastion\n")
+    try writeUserConfig("Host *\n  ProxyJump bastion\n")
     let own = #expect(throws: Diagnostics.self) { try settings() }
     #expect(own?.all.map(\.summary) == ["the jump hosts of web-1 form a loop"])
     #expect(
       own?.all.first?.reason
         == "web-1 is reached through bastion is reached through bastion")
     #expect(own?.all.first?.location?.line == 2)
-    try user("Host a\n  ProxyJump b\nHost b\n  ProxyJump c\nHost c\n  ProxyJump a\n")
+    try writeUserConfig("Host a\n  ProxyJump b\nHost b\n  ProxyJump c\nHost c\n  ProxyJump a\n")
     let three = #expect(throws: Diagnostics.self) { try settings(name: "a") }
     #expect(
       three?.all.first?.reason
@@ -341,7 +341,8 @@ extension SSHConfigTests {
 
   @Test("expands ProxyCommand tokens and supports ProxyCommand none")
   func proxyCommands() throws {
-    try user("Host db\n  ProxyCommand none\nHost *\n  ProxyCommand nc -x '%h:%p' %% %r %n %k\n")
+    try writeUserConfig(
+      "Host db\n  ProxyCommand none\nHost *\n  ProxyCommand nc -x '%h:%p' %% %r %n %k\n")
     #expect(
       try settings("-oHostName=10.0.0.1;-p;99;-l;ops").proxyCommand
         == "nc -x '10.0.0.1:99' % ops web-1 web-1")

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("ssh options of the inventory")
 struct SSHOptionsTests {
-  private func located(_ words: String) -> [Located<String>] {
+  private func locatedArguments(_ words: String) -> [Located<String>] {
     words.split(separator: ";").enumerated().map { index, word in
       Located(
         String(word), at: SourceLocation(file: "hosts.yaml", line: 1, column: index + 1))
@@ -17,7 +17,7 @@ struct SSHOptionsTests {
     _ words: String, policy: HostKeyPolicy = .strict,
     change: (inout Connection) -> Void = { _ in }
   ) throws -> SSHSettings {
-    var connection = Connection(address: "10.0.0.7", sshArguments: located(words))
+    var connection = Connection(address: "10.0.0.7", sshArguments: locatedArguments(words))
     change(&connection)
     let host = Host(
       name: "n1", connection: connection, groups: [], variables: Mapping(),
@@ -123,7 +123,7 @@ struct SSHOptionsTests {
         "the ssh option \"ConnectTimeout=\" has no value", "the ssh option \"-z\" is not supported",
         "\"perhaps\" is not a valid value for StrictHostKeyChecking",
       ]))
-  func refusals(words: String, summary: String) {
+  func invalidOptions(words: String, summary: String) {
     let problems = problems(of: words)
     #expect(problems.first?.summary == summary)
     #expect(problems.allSatisfy { $0.location?.file == "hosts.yaml" && $0.reason != nil })
@@ -131,7 +131,7 @@ struct SSHOptionsTests {
 
   private func problems(of words: String) -> [Diagnostic] {
     var reader = SSHArgumentReader(SSHOptions())
-    reader.read(located(words))
+    reader.read(locatedArguments(words))
     return reader.problems
   }
 

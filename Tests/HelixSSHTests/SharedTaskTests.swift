@@ -6,7 +6,7 @@ import Testing
 struct SharedTaskTests {
   /// Produces sequential numbers from a shared task that waits until `open` is called.
   private actor Counter {
-    struct Broken: Error {}
+    struct InjectedError: Error {}
 
     private let attempt = SharedTask<Int>()
     private(set) var callCount = 0
@@ -36,7 +36,7 @@ struct SharedTaskTests {
   }
 
   @Test("runs once for concurrent callers, and again for a later caller")
-  func once() async throws {
+  func runsOnce() async throws {
     let counter = Counter()
     let tasks = try await startCallers(counter, 10)
     await counter.open(.success(()))
@@ -48,8 +48,8 @@ struct SharedTaskTests {
   func failure() async throws {
     let counter = Counter()
     let tasks = try await startCallers(counter, 10)
-    await counter.open(.failure(Counter.Broken()))
-    for task in tasks { await #expect(throws: Counter.Broken.self) { try await task.value } }
+    await counter.open(.failure(Counter.InjectedError()))
+    for task in tasks { await #expect(throws: Counter.InjectedError.self) { try await task.value } }
     #expect(await counter.runCount == 1)
   }
 

@@ -48,7 +48,7 @@ struct SlowHostTests {
     "hosts that flood their connections do not delay a healthy host",
     .enabled(if: HostileServer.isAvailable, "python3 with cryptography is not installed"),
     arguments: cases(["crumb-flood"], long: ["noise-flood", "window-ignored"]))
-  func flooding(_ scenario: String) async throws {
+  func floodingHosts(_ scenario: String) async throws {
     let server = try SSHServer()
     let ended = Lock(0)
     // Use one flooding host per event loop, so that the healthy host shares a loop with a flooding host.

@@ -118,7 +118,7 @@ struct SudoTests {
   }
 
   @Test("a PerSourcePenalties rejection is not reported as a wrong port")
-  func penalty() throws {
+  func perSourcePenalty() throws {
     let server = try SSHServer()
     let settings = try SSHSettings(server.host(), local: server.local, policy: .strict)
     let diagnostic = SSHError.notSSH(serverMessage: "Not allowed at this time").diagnostic(settings)

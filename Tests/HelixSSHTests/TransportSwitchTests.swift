@@ -20,11 +20,11 @@ struct TransportSwitchTests {
     #expect(try TransportSwitch(settings { _ in }) == .libssh2)
     #expect(try TransportSwitch(settings { $0.transport = .ssh }) == .openSSH(nil))
     #expect(
-      try TransportSwitch(settings { $0.needsOpenSSH = ["a", "b"] }) == .openSSH("a; b"))
+      try TransportSwitch(settings { $0.openSSHReasons = ["a", "b"] }) == .openSSH("a; b"))
     #expect(
       try TransportSwitch(
         settings {
-          $0.needsOpenSSH = ["a"]
+          $0.openSSHReasons = ["a"]
           $0.transport = .libssh2
         }) == .libssh2)
   }

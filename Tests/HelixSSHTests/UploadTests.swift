@@ -41,7 +41,9 @@ struct UploadTests {
     return try SSHServer(environment: ["PATH=\(folder.path)"])
   }
 
-  private let needed = ["cat", "cp", "dd", "mkdir", "mv", "rm", "sh", "sha256sum", "tr", "wc"]
+  private let requiredPrograms = [
+    "cat", "cp", "dd", "mkdir", "mv", "rm", "sh", "sha256sum", "tr", "wc",
+  ]
 
   @Test(
     "uploads a file and creates missing directories",
@@ -62,7 +64,7 @@ struct UploadTests {
   @Test(
     "an interrupted transfer resumes after the last complete block",
     arguments: [300_000, block + 3 * mebibyte, 2 * block + 3 * mebibyte, 3 * block + 3 * mebibyte])
-  func resumed(cut: Int) async throws {
+  func resumesAfterLastBlock(cut: Int) async throws {
     let fixture = try UploadFixture(random: 4 * block + 77)
     let server = try SSHServer()
     let relay = try Relay(to: server) { $0 == 0 ? .init(cutAfter: cut) : .init() }
@@ -88,7 +90,7 @@ struct UploadTests {
   }
 
   @Test("resumes a partial upload from an earlier run")
-  func leftover() async throws {
+  func resumesEarlierUpload() async throws {
     let fixture = try UploadFixture(random: 3 * block + 5)
     try fixture.writeDestination(fixture.bytes.prefix(2 * block + 1000))
     let server = try SSHServer()
@@ -166,7 +168,7 @@ struct UploadTests {
   }
 
   @Test("rejects a source that is missing or is not a regular file")
-  func noSource() async throws {
+  func invalidSource() async throws {
     let fixture = try UploadFixture(random: 1)
     let server = try SSHServer()
     let pipe = fixture.folder.file("pipe")
@@ -226,7 +228,7 @@ struct UploadTests {
   }
 
   @Test("a transfer that times out is resumed by the next run")
-  func timedOut() async throws {
+  func resumesAfterTimeout() async throws {
     let fixture = try UploadFixture(random: 3 * block)
     let server = try SSHServer()
     let relay = try Relay(to: server) { $0 == 0 ? .init(rate: 6e6) : .init() }
@@ -261,7 +263,7 @@ struct UploadTests {
 
 extension UploadTests {
   @Test("over a slow connection, compressible files are compressed")
-  func compressed() async throws {
+  func compressesOnSlowLink() async throws {
     let fixture = try UploadFixture(lines: 400_000)
     let server = try SSHServer()
     let relay = try Relay(to: server) { _ in .init(rate: 8e6) }
@@ -273,7 +275,7 @@ extension UploadTests {
   }
 
   @Test("uploads an incompressible file over a slow connection")
-  func incompressible() async throws {
+  func incompressibleFile() async throws {
     let fixture = try UploadFixture(random: 3 * block)
     let server = try SSHServer()
     let relay = try Relay(to: server) { _ in .init(rate: 12e6) }
@@ -296,10 +298,10 @@ extension UploadTests {
   }
 
   @Test("skips compression if the host has no decompression tool")
-  func bareHost() async throws {
+  func hostWithoutDecompressor() async throws {
     let fixture = try UploadFixture(lines: 200_000)
     let folder = try ScratchFolder()
-    let server = try server(with: needed, in: folder)
+    let server = try server(with: requiredPrograms, in: folder)
     let relay = try Relay(to: server) { _ in .init(rate: 12e6) }
     defer { relay.stop() }
     try await send(fixture.transfer(), to: relay.host(server), server)
@@ -308,10 +310,10 @@ extension UploadTests {
   }
 
   @Test("reports a missing checksum program on the host")
-  func noChecksums() async throws {
+  func missingChecksumTool() async throws {
     let fixture = try UploadFixture(random: 5)
     let folder = try ScratchFolder()
-    let server = try server(with: needed.filter { $0 != "sha256sum" }, in: folder)
+    let server = try server(with: requiredPrograms.filter { $0 != "sha256sum" }, in: folder)
     let error = await #expect(throws: Diagnostic.self) {
       try await send(fixture.transfer(), to: server)
     }
@@ -372,7 +374,7 @@ extension UploadTests {
   }
 
   @Test("a slow host does not delay uploads to other hosts")
-  func slowNeighbour() async throws {
+  func slowHostIsolation() async throws {
     let server = try SSHServer()
     let relay = try Relay(to: server) { _ in .init(rate: 2e6) }
     defer { relay.stop() }

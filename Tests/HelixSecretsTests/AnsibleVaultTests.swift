@@ -65,7 +65,7 @@ struct AnsibleVaultTests {
   }
 
   @Test("reads the password from a file, a script or a prompt")
-  func sources() throws {
+  func readsEachPasswordSource() throws {
     try folder.write(" horse\r\n", to: "file")
     try folder.program("#!/bin/sh\necho horse\n", "plain.sh")
     try folder.program(
@@ -84,7 +84,7 @@ struct AnsibleVaultTests {
   }
 
   @Test("lists every password source tried and its error")
-  func refusals() throws {
+  func listsFailedPasswordSources() throws {
     #expect(throws: Diagnostic.self) { try decrypt(with: []) }
     try folder.write("cow", to: "wrong")
     try folder.write("", to: "empty")
@@ -109,7 +109,7 @@ struct AnsibleVaultTests {
   }
 
   @Test("passes passwords to Ansible through files to avoid a second prompt")
-  func environment() throws {
+  func passesPasswordsInFiles() throws {
     try folder.write("horse", to: "file")
     var settings = VaultSettings()
     settings.identities = ["prod@\(folder.path)/file", "\(folder.path)/none"]
@@ -128,7 +128,7 @@ struct AnsibleVaultTests {
     settings.promptsForPassword = false
     #expect(throws: Diagnostic.self) { try AnsibleVault(settings) { _ in nil }.environment() }
     // Without a dummy password, Ansible would prompt or exit.
-    settings.isLocked = true
+    settings.skipsDecryption = true
     #expect(
       try AnsibleVault(settings) { _ in nil }.environment().files["HELIX_VAULT_PASSWORD_0"]
         == SecretValue("none"))

@@ -22,12 +22,12 @@ struct AtomicFileTests {
     try String(contentsOfFile: path(name), encoding: .utf8)
   }
 
-  private var names: [String] {
+  private var fileNames: [String] {
     (try? FileManager.default.contentsOfDirectory(atPath: scratch.path).sorted()) ?? []
   }
 
   @Test("preserves the file mode and symlinks")
-  func modeAndLink() throws {
+  func preservesModeAndSymlinks() throws {
     _ = try write("old", to: "a")
     try FileManager.default.setAttributes([.posixPermissions: 0o640], ofItemAtPath: path("a"))
     try FileManager.default.createSymbolicLink(
@@ -37,7 +37,7 @@ struct AtomicFileTests {
     let attributes = try FileManager.default.attributesOfItem(atPath: path("a"))
     #expect(attributes[.posixPermissions] as? Int == 0o640)
     #expect(try FileManager.default.destinationOfSymbolicLink(atPath: path("link")) == path("a"))
-    #expect(names == ["a", "link"])
+    #expect(fileNames == ["a", "link"])
   }
 
   @Test("does not overwrite a concurrent change")
@@ -47,7 +47,7 @@ struct AtomicFileTests {
     let error = #expect(throws: Diagnostic.self) { try file.replace(with: Array("ours".utf8)) }
     #expect(error?.summary.hasSuffix("changed after it was read") == true)
     #expect(try text("a") == "theirs")
-    #expect(names == ["a"])
+    #expect(fileNames == ["a"])
   }
 
   @Test("replaces either all files or none")
@@ -61,10 +61,10 @@ struct AtomicFileTests {
       try AtomicFile.replaceAll([(files[0], [65]), (files[1], [66]), (last, [67])])
     }
     #expect(try [text("a"), text("b")] == ["1", "2"])
-    #expect(names == ["a", "b", "c"])
+    #expect(fileNames == ["a", "b", "c"])
     try AtomicFile.replaceAll([(files[0], [65]), (files[1], [66])])
     #expect(try [text("a"), text("b")] == ["A", "B"])
-    #expect(names == ["a", "b", "c"])
+    #expect(fileNames == ["a", "b", "c"])
   }
 
   @Test("rolls back the replaced files when a later rename fails")
@@ -79,7 +79,7 @@ struct AtomicFileTests {
     }
     #expect(error?.reason == "Is a directory")
     #expect(try [text("a"), text("b")] == ["1", "2"])
-    #expect(names == ["a", "b", "c"])
+    #expect(fileNames == ["a", "b", "c"])
   }
 
   @Test("never overwrites an existing file when creating a file")

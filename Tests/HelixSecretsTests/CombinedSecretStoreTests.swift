@@ -19,7 +19,7 @@ struct CombinedSecretStoreTests {
     try scratch.folder("plain")
   }
 
-  private func seal(_ text: String, as name: String) throws -> String {
+  private func writeEncryptedFile(_ text: String, as name: String) throws -> String {
     var random = SystemRandomNumberGenerator()
     let path = "\(scratch.path)/\(name)"
     let sealed = try SOPSDocument.encrypt(
@@ -48,7 +48,7 @@ struct CombinedSecretStoreTests {
 
   @Test("resolves a name to a top-level key, a path in an encrypted file, or a plaintext file")
   func resolvesNames() throws {
-    let file = try seal(
+    let file = try writeEncryptedFile(
       "k3s-token: abc\nstringData: { \"tls.crt\": pem }\n---\nstringData: { a: second }\n",
       as: "cluster.sops.yaml")
     try NewFile.write(Array("from a folder\n".utf8), to: "\(scratch.path)/plain/own")
@@ -66,8 +66,8 @@ struct CombinedSecretStoreTests {
   }
 
   @Test("reports duplicate secrets, missing secrets and unreadable files")
-  func errors() throws {
-    let file = try seal("twice: abc\n", as: "cluster.sops.yaml")
+  func reportsLookupErrors() throws {
+    let file = try writeEncryptedFile("twice: abc\n", as: "cluster.sops.yaml")
     try NewFile.write([65], to: "\(scratch.path)/plain/twice")
     let twice = #expect(throws: Diagnostic.self) {
       try store([file]).value(of: SecretName("twice"))

@@ -48,14 +48,14 @@ struct DoctorTests {
   }
 
   @Test("reports a Secret that is missing or in the wrong namespace")
-  func missing() {
+  func reportsMissingSecret() {
     #expect(problems([])[0].hasPrefix("Secret flux-system/sops-age does not exist in the cluster"))
     let elsewhere = problems([entry("default", "age.agekey", [pair.recipient])])
     #expect(elsewhere[0].hasSuffix("a Secret with this name exists in default"))
   }
 
   @Test("reports a Secret with no key ending in .agekey")
-  func name() {
+  func reportsWrongKeyName() {
     let found = problems([entry("flux-system", "age.key", [pair.recipient])])
     #expect(found[0].hasPrefix("Secret flux-system/sops-age contains no age key for Flux"))
     #expect(found[0].hasSuffix("age.key"))

@@ -15,7 +15,7 @@ struct EditorTempFileTests {
   }
 
   @Test("cleans up after a killed edit session and does not follow symlinks")
-  func stale() throws {
+  func removesStaleFiles() throws {
     let scratch = try ScratchFolder()
     let elsewhere = try scratch.write("not ours to wipe", to: "elsewhere")
     let left = try folder()

@@ -30,7 +30,7 @@ struct FingerprintTests {
     arguments: [
       "", "\n", "short", "token: %s\\n \"'$(x)`é‹›\n\n", String(repeating: "x", count: 9999),
     ])
-  func oracle(value: String) throws {
+  func matchesHostScript(value: String) throws {
     let file = try scratch.write(value, to: "copy")
     let script = hostScript.replacing("FILE", with: file)
     let line = String(decoding: key.reveal(), as: UTF8.self) + "\n"
@@ -39,7 +39,7 @@ struct FingerprintTests {
   }
 
   @Test("substitutes secrets before computing the fingerprint")
-  func filled() throws {
+  func substitutesSecrets() throws {
     let named: TemplateText = "token: \(secret: SecretName("token"))\n"
     let filled: TemplateText = "token: canary-7f3c9a51\n"
     #expect(
@@ -47,7 +47,7 @@ struct FingerprintTests {
   }
 
   @Test("fingerprints a secret without its prefix, or returns nil if the prefix does not match")
-  func afterPrefix() throws {
+  func fingerprintsAfterPrefix() throws {
     let token = SecretName("token")
     #expect(
       try fingerprinter.fingerprint(of: token, after: "canary-")
@@ -56,7 +56,7 @@ struct FingerprintTests {
   }
 
   @Test("different keys produce different fingerprints")
-  func keyed() throws {
+  func dependsOnKey() throws {
     let other = try FingerprintKeyFile(path: "\(scratch.path)/other-key").key()
     let otherFingerprinter = KeyedFingerprinter(
       key: other, secrets: FolderSecretStore(folder: scratch.path))
@@ -64,12 +64,12 @@ struct FingerprintTests {
   }
 
   @Test("returns no fingerprint if the text contains an unresolved value")
-  func learned() throws {
+  func skipsUnresolvedValues() throws {
     #expect(try fingerprinter.fingerprint(of: "a\(learned: LearnedName("id"))") == nil)
   }
 
   @Test("reports an unknown secret even if the text also contains an unresolved value")
-  func unknown() throws {
+  func reportsUnknownSecret() throws {
     let text: TemplateText = "\(learned: LearnedName("id"))\(secret: SecretName("tokem"))"
     let problem = try #require(throws: Diagnostic.self) {
       try fingerprinter.fingerprint(of: text)
@@ -94,7 +94,7 @@ struct FingerprintTests {
   }
 
   @Test("omits the key from debug output")
-  func printed() {
+  func omitsKeyFromDebugOutput() {
     #expect(!debugOutput(fingerprinter).contains(String(decoding: key.reveal(), as: UTF8.self)))
   }
 }
@@ -127,7 +127,7 @@ struct FingerprintKeyFileTests {
   }
 
   @Test("concurrent runs use the same key")
-  func race() async throws {
+  func concurrentRunsShareKey() async throws {
     let file = FingerprintKeyFile(path: "\(scratch.path)/state/fingerprint-key")
     let keys = try await withThrowingTaskGroup(of: [UInt8].self) { group in
       for _ in 0..<16 { group.addTask { try file.key().reveal() } }
@@ -139,7 +139,7 @@ struct FingerprintKeyFileTests {
   @Test(
     "rejects an invalid key file without modifying it",
     arguments: ["", "canary", String(repeating: "A", count: 64), String(repeating: "a", count: 65)])
-  func notAKey(text: String) throws {
+  func rejectsInvalidKeyFile(text: String) throws {
     let path = try scratch.write(text, to: "fingerprint-key")
     let problem = try #require(throws: Diagnostic.self) { try FingerprintKeyFile(path: path).key() }
     #expect(problem.summary == "\(path) is not a valid fingerprint key")
@@ -148,7 +148,7 @@ struct FingerprintKeyFileTests {
   }
 
   @Test("rejects a key file that other users can read")
-  func openMode() throws {
+  func rejectsWorldReadableKey() throws {
     let path = try scratch.write(
       String(repeating: "a", count: 64), to: "fingerprint-key", mode: 0o644)
     let problem = try #require(throws: Diagnostic.self) { try FingerprintKeyFile(path: path).key() }
@@ -156,14 +156,14 @@ struct FingerprintKeyFileTests {
   }
 
   @Test("fails if the directory cannot be created")
-  func noFolder() throws {
+  func failsWithoutFolder() throws {
     let file = FingerprintKeyFile(path: "\(scratch.path)/not/there/key")
     let problem = try #require(throws: Diagnostic.self) { try file.key() }
     #expect(problem.summary.hasPrefix("cannot save the fingerprint key "))
   }
 
   @Test("HELIX_FINGERPRINT_KEY_FILE overrides the path unless it is empty")
-  func environment() {
+  func environmentOverridesPath() {
     let name = "HELIX_FINGERPRINT_KEY_FILE"
     #expect(FingerprintKeyFile(environment: [name: "/keys/a"]).path == "/keys/a")
     #expect(FingerprintKeyFile(environment: [name: ""]).path == ".helix-infra/fingerprint-key")

@@ -20,7 +20,7 @@ struct FolderSecretStoreTests {
   }
 
   @Test("returns the file's contents without the trailing newline", arguments: ["", "\n"])
-  func value(ending: String) throws {
+  func trimsTrailingNewline(ending: String) throws {
     try scratch.write(canary + ending, to: "secrets/token")
     #expect(try store.value(of: SecretName("token")).reveal() == Array(canary.utf8))
   }
@@ -42,9 +42,9 @@ struct FolderSecretStoreTests {
   }
 
   @Test("for an unknown secret, suggests a similar name and a command to store the value")
-  func unknown() throws {
+  func suggestsFixForUnknownSecret() throws {
     try scratch.write(canary, to: "secrets/k3s-token")
-    let problem = try refusal(of: "k3s-tokn")
+    let problem = try lookupError(of: "k3s-tokn")
     #expect(problem.summary == "no secret named \"k3s-tokn\"")
     let remedy = try #require(problem.remedy)
     #expect(remedy.contains("did you mean \"k3s-token\"?"))
@@ -55,16 +55,16 @@ struct FolderSecretStoreTests {
   @Test(
     "advises recovering a missing or empty secret instead of generating it",
     arguments: ["none", "empty"])
-  func neverGenerated(name: String) throws {
+  func advisesRecovery(name: String) throws {
     try scratch.write("", to: "secrets/empty")
-    let remedy = try #require(try refusal(of: name).remedy)
+    let remedy = try #require(try lookupError(of: name).remedy)
     #expect(remedy.contains("recover") && !remedy.contains("openssl"), "\(remedy)")
   }
 
   @Test("the suggested command creates a valid secret")
   func suggestedCommandWorks() throws {
     let store = FolderSecretStore(folder: "\(scratch.path)/new folder")
-    let problem = try refusal(of: "k3s-token", in: store)
+    let problem = try lookupError(of: "k3s-token", in: store)
     let remedy = try #require(problem.remedy)
     let line = "echo \(canary) | " + remedy[try #require(remedy.range(of: "(umask")).lowerBound...]
     _ = try output(of: "/bin/sh", ["-c", line])
@@ -75,9 +75,9 @@ struct FolderSecretStoreTests {
   @Test(
     "rejects a file that other users can access",
     arguments: [0o640, 0o604, 0o644, 0o660, 0o620, 0o666])
-  func mode(bits: Int) throws {
+  func rejectsInsecureMode(bits: Int) throws {
     try scratch.write(canary, to: "secrets/token", mode: bits)
-    let problem = try refusal(of: "token")
+    let problem = try lookupError(of: "token")
     #expect(problem.summary.contains("mode \(String(bits, radix: 8))"))
     #expect(problem.remedy == "chmod 600 \(scratch.path)/secrets/token")
   }
@@ -95,33 +95,33 @@ struct FolderSecretStoreTests {
       ("\(canary)\nmore", "multiple lines"), ("\(canary)\n\n", "multiple lines"),
       ("\(canary)\r\n", "carriage return"), ("\(canary)\0", "NUL"),
     ])
-  func contents(text: String, words: String) throws {
+  func rejectsInvalidContents(text: String, words: String) throws {
     try scratch.write(text, to: "secrets/token")
-    #expect(try refusal(of: "token").summary.contains(words))
+    #expect(try lookupError(of: "token").summary.contains(words))
   }
 
   @Test("bytes that are not UTF-8 are refused")
-  func binary() throws {
+  func rejectsInvalidUTF8() throws {
     try scratch.write(Array(canary.utf8) + [0xC3, 0x28], to: "secrets/token")
-    #expect(try refusal(of: "token").summary.contains("not UTF-8"))
+    #expect(try lookupError(of: "token").summary.contains("not UTF-8"))
   }
 
   @Test("a file too large for a secret is refused")
-  func large() throws {
+  func rejectsOversizedFile() throws {
     try scratch.write(String(repeating: canary, count: 10_000), to: "secrets/token")
-    #expect(try refusal(of: "token").summary.contains("larger than 64 KiB"))
+    #expect(try lookupError(of: "token").summary.contains("larger than 64 KiB"))
   }
 
   @Test(
     "rejects secret names that are not plain file names",
     arguments: ["", ".", "..", "../outside", "a/b", "/etc/shadow", ".hidden", "a\0b", "a\nb"])
-  func names(name: String) throws {
+  func rejectsInvalidNames(name: String) throws {
     try scratch.write(canary, to: "outside")
-    #expect(try refusal(of: name).summary.contains("invalid secret name"))
+    #expect(try lookupError(of: name).summary.contains("invalid secret name"))
   }
 
   @Test("follows symlinks only within the secrets directory")
-  func links() throws {
+  func restrictsSymlinks() throws {
     let outside = try scratch.write(canary, to: "outside")
     try scratch.write(canary, to: "secrets/inside")
     let files = FileManager.default
@@ -129,7 +129,7 @@ struct FolderSecretStoreTests {
       atPath: "\(scratch.path)/secrets/away", withDestinationPath: outside)
     try files.createSymbolicLink(
       atPath: "\(scratch.path)/secrets/alias", withDestinationPath: "inside")
-    #expect(try refusal(of: "away").summary.contains("points outside"))
+    #expect(try lookupError(of: "away").summary.contains("points outside"))
     #expect(try store.value(of: SecretName("alias")).reveal() == Array(canary.utf8))
   }
 
@@ -139,21 +139,21 @@ struct FolderSecretStoreTests {
     let old = try scratch.write(canary, to: "secrets-old/token")
     try FileManager.default.createSymbolicLink(
       atPath: "\(scratch.path)/secrets/token", withDestinationPath: old)
-    #expect(try refusal(of: "token").summary.contains("points outside"))
+    #expect(try lookupError(of: "token").summary.contains("points outside"))
   }
 
   @Test(
     "rejects a directory or named pipe without blocking",
     .timeLimit(.minutes(1)))
-  func notFiles() throws {
+  func rejectsNonRegularFiles() throws {
     try scratch.folder("secrets/folder")
     #expect(mkfifo("\(scratch.path)/secrets/pipe", 0o600) == 0)
-    #expect(try refusal(of: "folder").summary.contains("not a regular file"))
-    #expect(try refusal(of: "pipe").summary.contains("not a regular file"))
+    #expect(try lookupError(of: "folder").summary.contains("not a regular file"))
+    #expect(try lookupError(of: "pipe").summary.contains("not a regular file"))
   }
 
   @Test("lists secret names in sorted order and skips other files")
-  func listing() throws {
+  func listsSecretNames() throws {
     for name in ["b", "a", ".hidden", "README.md", "cluster.sops.yaml"] {
       try scratch.write(canary, to: "secrets/\(name)")
     }
@@ -161,7 +161,7 @@ struct FolderSecretStoreTests {
   }
 
   @Test("omits secret values from debug output")
-  func printed() throws {
+  func omitsValuesFromDebugOutput() throws {
     try scratch.write(canary, to: "secrets/token")
     let value = try store.value(of: SecretName("token"))
     #expect(!debugOutput(value).contains(canary))
@@ -169,7 +169,7 @@ struct FolderSecretStoreTests {
   }
 
   /// Returns the error from looking up a secret, and checks that the error does not contain the canary.
-  private func refusal(
+  private func lookupError(
     of name: String, in other: FolderSecretStore? = nil,
     sourceLocation: Testing.SourceLocation = #_sourceLocation
   ) throws -> Diagnostic {

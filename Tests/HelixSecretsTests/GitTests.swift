@@ -16,20 +16,20 @@ struct GitTests {
   init() throws {
     scratch = try ScratchFolder()
     store = FolderSecretStore(folder: try scratch.folder("project/secrets"))
-    try inRepository("init", "-q")
+    try runGit("init", "-q")
     try scratch.write("canary", to: "project/secrets/token")
   }
 
   @Test("accepts an untracked file")
-  func untracked() throws {
+  func acceptsUntrackedFile() throws {
     try scratch.write("x", to: "project/other")
-    try inRepository("add", "project/other")
+    try runGit("add", "project/other")
     _ = try store.value(of: SecretName("token"))
   }
 
   @Test("rejects a file tracked by git", arguments: [["add", "-f"], ["add", "-f", "-N"]])
-  func tracked(how: [String]) throws {
-    try inRepository(how + ["project/secrets/token"])
+  func rejectsTrackedFile(how: [String]) throws {
+    try runGit(how + ["project/secrets/token"])
     let problem = try #require(throws: Diagnostic.self) {
       try store.value(of: SecretName("token"))
     }
@@ -40,16 +40,16 @@ struct GitTests {
   func sharedSuffix() throws {
     try scratch.folder("copy/project/secrets")
     try scratch.write("x", to: "copy/project/secrets/token")
-    try inRepository("add", "-f", "copy/project/secrets/token")
+    try runGit("add", "-f", "copy/project/secrets/token")
     _ = try store.value(of: SecretName("token"))
   }
 
   @Test("uses the worktree's own index")
   func worktree() throws {
     try scratch.write("x", to: "project/other")
-    try inRepository("add", "project/other")
-    try inRepository("-c", "user.name=t", "-c", "user.email=t@t", "commit", "-qm", "one")
-    try inRepository("worktree", "add", "-q", "\(scratch.path)/tree")
+    try runGit("add", "project/other")
+    try runGit("-c", "user.name=t", "-c", "user.email=t@t", "commit", "-qm", "one")
+    try runGit("worktree", "add", "-q", "\(scratch.path)/tree")
     try scratch.folder("tree/project/secrets")
     try scratch.write("canary", to: "tree/project/secrets/token")
     _ = try output(of: git, ["-C", "\(scratch.path)/tree", "add", "-f", "project/secrets/token"])
@@ -58,9 +58,9 @@ struct GitTests {
     _ = try store.value(of: SecretName("token"))
   }
 
-  private func inRepository(_ arguments: String...) throws { try inRepository(arguments) }
+  private func runGit(_ arguments: String...) throws { try runGit(arguments) }
 
-  private func inRepository(_ arguments: [String]) throws {
+  private func runGit(_ arguments: [String]) throws {
     _ = try output(of: git, ["-C", scratch.path] + arguments)
   }
 }

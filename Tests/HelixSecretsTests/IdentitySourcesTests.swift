@@ -30,7 +30,7 @@ struct IdentitySourcesTests {
 
   private func sources(
     _ environment: [String: String], configured: String? = nil,
-    run: @escaping IdentitySources.Runner = { _ in [] }
+    run: @escaping IdentitySources.KeyCommandRunner = { _ in [] }
   ) -> IdentitySources {
     IdentitySources(
       environment: environment, home: scratch.path, configuredFile: configured, keys: AgeKeys(),
@@ -38,7 +38,7 @@ struct IdentitySourcesTests {
   }
 
   @Test("loads the cluster.yaml identity first, then all other sources in SOPS order")
-  func order() throws {
+  func loadsSourcesInOrder() throws {
     let keys = try (0..<6).map { _ in try key() }
     let printed = text(keys[4])
     let configured = try file("configured.key", keys[0])
@@ -60,7 +60,7 @@ struct IdentitySourcesTests {
   }
 
   @Test("reports an unreadable source and still loads the remaining sources")
-  func unreadable() throws {
+  func continuesAfterUnreadableSource() throws {
     let pair = try key()
     let found = sources(
       ["SOPS_AGE_KEY_FILE": "/none", "SOPS_AGE_KEY": "AGE-SECRET-KEY-1BROKEN"],
@@ -84,7 +84,7 @@ struct IdentitySourcesTests {
   }
 
   @Test("formats the configured identities as a key file for the cluster")
-  func clusterText() throws {
+  func formatsClusterKeyFile() throws {
     let pair = try key()
     let found = sources(
       ["SOPS_AGE_KEY": text(try key())], configured: try file("configured.key", pair)

@@ -9,14 +9,14 @@ import Testing
 @Suite("verification of the cluster's identities")
 struct IdentityVerificationTests {
   private let scratch: ScratchFolder
-  private let own: AgeKeyPair
-  private let other: AgeKeyPair
+  private let clusterKey: AgeKeyPair
+  private let unrelatedKey: AgeKeyPair
 
   init() throws {
     var random = SystemRandomNumberGenerator()
     scratch = try ScratchFolder()
-    own = try AgeKeyPair(.x25519, using: &random)
-    other = try AgeKeyPair(.x25519, using: &random)
+    clusterKey = try AgeKeyPair(.x25519, using: &random)
+    unrelatedKey = try AgeKeyPair(.x25519, using: &random)
   }
 
   private func encrypt(_ name: String, for pair: AgeKeyPair) throws {
@@ -28,11 +28,14 @@ struct IdentityVerificationTests {
     try scratch.write(sealed, to: name)
   }
 
-  private func proof(_ files: [String], rules: [(String, AgeKeyPair)]) throws -> IdentityCheck {
+  private func verifyIdentities(_ files: [String], rules: [(String, AgeKeyPair)]) throws
+    -> IdentityCheck
+  {
     let text = rules.map { "  - path_regex: \($0.0)\n    age: \($0.1.recipient)\n" }.joined()
     let config = try SOPSConfig.read(
       "creation_rules:\n\(text)", file: "\(scratch.path)/.sops.yaml")
-    let identity = try AgeKeys().identity(String(decoding: own.identity.reveal(), as: UTF8.self))
+    let identity = try AgeKeys().identity(
+      String(decoding: clusterKey.identity.reveal(), as: UTF8.self))
     let finding = IdentityFinding(
       source: "test", identities: [identity], problem: nil, isFromEnvironment: false,
       isConfigured: true)
@@ -44,13 +47,14 @@ struct IdentityVerificationTests {
   }
 
   @Test("decrypts one file per rule and lists the files encrypted for other recipients")
-  func succeeds() throws {
-    for name in ["a1.yaml", "a2.yaml", "b.yaml"] { try encrypt(name, for: own) }
-    try encrypt("c.yaml", for: other)
-    let proof = try proof(
-      ["a1.yaml", "a2.yaml", "b.yaml", "c.yaml"], rules: [("^a", own), ("^b", own), ("^c", other)])
+  func decryptsOneFilePerRule() throws {
+    for name in ["a1.yaml", "a2.yaml", "b.yaml"] { try encrypt(name, for: clusterKey) }
+    try encrypt("c.yaml", for: unrelatedKey)
+    let proof = try verifyIdentities(
+      ["a1.yaml", "a2.yaml", "b.yaml", "c.yaml"],
+      rules: [("^a", clusterKey), ("^b", clusterKey), ("^c", unrelatedKey)])
     #expect(proof.problems.isEmpty)
-    #expect(proof.recipients == [own.recipient])
+    #expect(proof.recipients == [clusterKey.recipient])
     #expect(proof.files == 3)
     #expect(proof.decrypted.map { $0.suffix(7) } == ["a1.yaml", "/b.yaml"])
     #expect(proof.closedFiles.map { $0.suffix(6) } == ["c.yaml"])
@@ -58,25 +62,25 @@ struct IdentityVerificationTests {
 
   @Test("fails if the cluster's recipient is in a file's rule but missing from the file")
   func missingRecipient() throws {
-    try encrypt("a.yaml", for: other)
-    let proof = try proof(["a.yaml"], rules: [("^a", own)])
+    try encrypt("a.yaml", for: unrelatedKey)
+    let proof = try verifyIdentities(["a.yaml"], rules: [("^a", clusterKey)])
     #expect(proof.problems.count == 1)
     #expect(proof.problems.first?.summary.contains("is not encrypted for") == true)
   }
 
   @Test("fails if the cluster's recipients are missing from all rules or from all files")
   func noMatchingRuleOrFile() throws {
-    try encrypt("a.yaml", for: other)
-    #expect(try proof(["a.yaml"], rules: [("^a", other)]).problems.count == 1)
-    #expect(try proof([], rules: [("^a", own)]).problems.count == 1)
+    try encrypt("a.yaml", for: unrelatedKey)
+    #expect(try verifyIdentities(["a.yaml"], rules: [("^a", unrelatedKey)]).problems.count == 1)
+    #expect(try verifyIdentities([], rules: [("^a", clusterKey)]).problems.count == 1)
   }
 
   @Test("fails if an encrypted file is corrupt")
   func corruptFile() throws {
-    try encrypt("a.yaml", for: own)
+    try encrypt("a.yaml", for: clusterKey)
     let path = "\(scratch.path)/a.yaml"
     let text = String(decoding: try AtomicFile(reading: path).bytes, as: UTF8.self)
     try scratch.write(text.replacing("type:str]\nsops", with: "type:int]\nsops"), to: "a.yaml")
-    #expect(try proof(["a.yaml"], rules: [("^a", own)]).problems.count == 1)
+    #expect(try verifyIdentities(["a.yaml"], rules: [("^a", clusterKey)]).problems.count == 1)
   }
 }

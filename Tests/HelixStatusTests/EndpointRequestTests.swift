@@ -8,7 +8,7 @@ import Testing
 @Suite("the cluster endpoint check in status")
 struct EndpointRequestTests {
   @Test("reports the cluster as unhealthy if the endpoint serves only the CA certificate")
-  func withoutEtcd() throws {
+  func endpointServingOnlyCA() throws {
     let fixture = StatusCase.all.first { $0.testDescription == "endpoint-without-etcd" }
     let report = try #require(fixture).report()
     #expect(report.endpoint?.answers == false && !report.isHealthy)

@@ -38,7 +38,7 @@ struct HostFactsCase: CustomTestStringConvertible, Sendable {
 @Suite("general host facts")
 struct HostFactsTests {
   @Test("parses a host's output into the expected facts", arguments: HostFactsCase.all)
-  func recorded(_ fixture: HostFactsCase) throws {
+  func matchesGoldenFile(_ fixture: HostFactsCase) throws {
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
     let facts = try HostFacts(fixture.answers())
@@ -63,7 +63,7 @@ struct HostFactsTests {
   @Test(
     "gathers this machine's facts in every supported shell",
     arguments: ["sh", "bash", "busybox sh"])
-  func thisMachine(shell: String) throws {
+  func gathersLocalFacts(shell: String) throws {
     let words = shell.split(separator: " ").map(String.init)
     try #require(isInstalled(words[0]), "\(words[0]) is not installed")
     var answers: [FactID: FactAnswer] = [:]

@@ -34,7 +34,7 @@ struct KubectlCallsTests {
   }
 
   @Test("status runs at most two commands on each host", arguments: StatusCase.all)
-  func executions(_ fixture: StatusCase) throws {
+  func limitsCommandsPerHost(_ fixture: StatusCase) throws {
     let hosts = try fixture.observe().rounds.flatMap(\.keys)
     #expect(hosts.allSatisfy { host in hosts.count { $0 == host } <= 2 })
   }
@@ -63,7 +63,7 @@ struct KubectlCallsTests {
       esac
       """, "usr/local/bin/k3s")
     let script = ObservationScript(
-      requests.filter { ($0.together ?? $0.command).contains("kubectl ") }, nonce: "nonce")
+      requests.filter { ($0.batchScript ?? $0.command).contains("kubectl ") }, nonce: "nonce")
     let text = String(
       decoding: script.text(key: SecretValue("key"), now: 0).reveal(), as: UTF8.self)
     let relocated = ["/etc/rancher", "/usr/local/bin", "/var/lib"].reduce(text) {

@@ -17,7 +17,7 @@ import Testing
 struct RealStatusTests {
   @Test(
     "reads nodes, pods, UpgradePlans, Flux's objects and k3s's charts", arguments: RealAPI.versions)
-  func cluster(version: String) throws {
+  func readsClusterObjects(version: String) throws {
     let api = try RealAPI(version)
     #expect(try api.server.ask(ClusterAPIFacts.fact).conditions != nil)
     try populate(api)
@@ -36,20 +36,20 @@ struct RealStatusTests {
     let answers = try api.server.ask(
       [NodeList.fact.request, marks.request].map { request in
         Fact(
-          request.id.rawValue, command: request.command, together: request.together,
+          request.id.rawValue, command: request.command, batchScript: request.batchScript,
           parse: { $0 }, summary: \.output)
       })
     #expect(api.server.calls.count == before + 1)
     let nodes = try #require(try NodeList.fact.parse(answers[0])).nodes
     #expect(nodes["status-server"]?.isVoter == true && nodes["status-agent"]?.isCordoned == true)
-    #expect(try marks.parse(answers[1])?["status-agent"]?.managed.labels == ["zone": "a"])
+    #expect(try marks.parse(answers[1])?["status-agent"]?.managedEntries.labels == ["zone": "a"])
   }
 
   private func expectObjects(on api: RealAPI) throws {
     let messages = try api.server.ask(ClusterAPIFacts.fact)
     let agent = try #require(messages.conditions?["status-agent"])
     #expect(agent.isCordoned && agent.message == "no network")
-    #expect(agent.planHashes == [UpgradePlanObject.agentsName: "abc"])
+    #expect(agent.planHashes == [UpgradePlanObject.agentPlanName: "abc"])
     #expect(messages.conditions?["status-server"]?.isServer == true)
     #expect(messages.plans.filter { $0.namespace == api.namespace }.map(\.hash) == ["abc"])
     #expect(
@@ -77,16 +77,16 @@ struct RealStatusTests {
   }
 
   private func populate(_ api: RealAPI) throws {
-    try define("HelmRepository", "helmrepositories", "source.toolkit.fluxcd.io", on: api)
-    try define("HelmChart", "helmcharts", "source.toolkit.fluxcd.io", on: api)
-    try define("HelmRelease", "helmreleases", "helm.toolkit.fluxcd.io", ["v2"], on: api)
-    try define("HelmChart", "helmcharts", "helm.cattle.io", on: api)
-    try define("Plan", "plans", "upgrade.cattle.io", on: api)
+    try createCRD("HelmRepository", "helmrepositories", "source.toolkit.fluxcd.io", on: api)
+    try createCRD("HelmChart", "helmcharts", "source.toolkit.fluxcd.io", on: api)
+    try createCRD("HelmRelease", "helmreleases", "helm.toolkit.fluxcd.io", ["v2"], on: api)
+    try createCRD("HelmChart", "helmcharts", "helm.cattle.io", on: api)
+    try createCRD("Plan", "plans", "upgrade.cattle.io", on: api)
     let file = fixtureDirectory(of: "HelixStatusTests").appending(
       path: "status-objects/objects.yaml")
     let objects = try String(contentsOf: file, encoding: .utf8)
       .replacing("NAMESPACE", with: api.namespace)
-      .replacing("PLAN", with: UpgradePlanObject.agentsName)
+      .replacing("PLAN", with: UpgradePlanObject.agentPlanName)
     try api.kubectl("create -f -", input: objects)
     let status = """
       {"status":{"phase":"Running","containerStatuses":[{"name":"helm","restartCount":4,\
@@ -99,7 +99,7 @@ struct RealStatusTests {
   /// Makes list requests for Buckets fail by configuring an unreachable conversion webhook.
   private func breakResourceType(on api: RealAPI) throws {
     let type = "buckets.source.toolkit.fluxcd.io"
-    try define("Bucket", "buckets", "source.toolkit.fluxcd.io", ["v1beta2", "v1"], on: api)
+    try createCRD("Bucket", "buckets", "source.toolkit.fluxcd.io", ["v1beta2", "v1"], on: api)
     try api.kubectl(
       "create -f -",
       input: "apiVersion: source.toolkit.fluxcd.io/v1beta2\nkind: Bucket\nmetadata: {name: a}")
@@ -115,7 +115,7 @@ struct RealStatusTests {
   /// Creates a CRD without a schema or a status subresource.
   ///
   /// The first entry in `versions` is the storage version.
-  private func define(
+  private func createCRD(
     _ kind: String, _ plural: String, _ group: String, _ versions: [String] = ["v1"],
     on api: RealAPI
   ) throws {

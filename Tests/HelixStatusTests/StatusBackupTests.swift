@@ -6,8 +6,8 @@ import Testing
 
 @Suite("Velero backups in status")
 struct StatusBackupTests {
-  private static let failed = "the latest backup of Velero Schedule velero/daily failed"
-  private static let overdue = "the backup of Velero Schedule velero/daily is overdue"
+  private static let failedSummary = "the latest backup of Velero Schedule velero/daily failed"
+  private static let overdueSummary = "the backup of Velero Schedule velero/daily is overdue"
   // `StatusCase.now` is 2023-11-14T22:13:20Z.
   private static let today = "2023-11-14T02:00:00Z"
   private static let yesterday = "2023-11-13T02:00:00Z"
@@ -18,7 +18,8 @@ struct StatusBackupTests {
     let old = backup("Completed", Self.yesterday)
     let running = backup("InProgress", "2023-11-14T22:00:00Z")
     for phase in ["Failed", "PartiallyFailed"] {
-      #expect(try warnings(schedule(), backup(phase, Self.today), old, running) == [Self.failed])
+      #expect(
+        try warnings(schedule(), backup(phase, Self.today), old, running) == [Self.failedSummary])
     }
     let recovered = backup("Completed", Self.today)
     #expect(try warnings(schedule(), recovered, backup("Failed", Self.yesterday)) == [])
@@ -39,8 +40,9 @@ struct StatusBackupTests {
   func lateBackups() throws {
     #expect(try warnings(schedule(), backup("Completed", "2023-11-13T17:13:20Z")) == [])
     let late = backup("Completed", "2023-11-13T17:13:19Z")
-    #expect(try warnings(schedule(), late) == [Self.overdue])
-    #expect(try warnings(schedule(), late, backup("InProgress", Self.today)) == [Self.overdue])
+    #expect(try warnings(schedule(), late) == [Self.overdueSummary])
+    #expect(
+      try warnings(schedule(), late, backup("InProgress", Self.today)) == [Self.overdueSummary])
     #expect(try warnings(schedule("@weekly"), late) == [])
     #expect(try warnings(schedule(paused: "true"), late) == [])
   }
@@ -49,20 +51,22 @@ struct StatusBackupTests {
   func noCompletedBackup() throws {
     #expect(try warnings(schedule(created: Self.today)) == [])
     #expect(try warnings(schedule(lastRun: Self.today)) == [])
-    #expect(try warnings(schedule()) == [Self.overdue])
+    #expect(try warnings(schedule()) == [Self.overdueSummary])
     let stuck = backup("InProgress", Self.yesterday)
-    #expect(try warnings(schedule(lastRun: Self.today), stuck) == [Self.overdue])
+    #expect(try warnings(schedule(lastRun: Self.today), stuck) == [Self.overdueSummary])
   }
 
   @Test("ignores manual backups and backups of other schedules")
   func otherBackups() throws {
     let weekly = backup("Completed", Self.today, of: "weekly")
     #expect(
-      try warnings(schedule(), weekly, backup("Failed", Self.today, of: "")) == [Self.overdue])
+      try warnings(schedule(), weekly, backup("Failed", Self.today, of: "")) == [
+        Self.overdueSummary
+      ])
   }
 
   @Test("warns if a schedule cannot be checked or backups cannot be listed")
-  func unchecked() throws {
+  func warnsIfBackupsCannotBeChecked() throws {
     #expect(
       try warnings(schedule("nightly", phase: "FailedValidation")) == [
         "Velero Schedule velero/daily is invalid and creates no backups"

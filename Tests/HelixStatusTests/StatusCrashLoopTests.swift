@@ -28,7 +28,7 @@ struct StatusCrashLoopTests {
   }
 
   @Test("shows the state as crash loop, not as starting or exited")
-  func text() {
+  func rendersCrashLoopState() {
     let text = StatusText().render(report)
     let rows = text.split(separator: "\n").filter {
       $0.hasPrefix("  ") && $0.contains("crash loop")
@@ -38,7 +38,7 @@ struct StatusCrashLoopTests {
   }
 
   @Test("suggests --lost if one of five servers is down")
-  func deadServerOfFive() throws {
+  func suggestsLostFlag() throws {
     let folder = StatusCase.root.appending(path: "one-of-five-down")
     let remedies = try StatusCase(folder: folder).report().problems.compactMap(\.remedy)
     #expect(

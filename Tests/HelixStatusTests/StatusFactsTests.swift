@@ -19,12 +19,12 @@ struct StatusFactsTests {
   @Test("every fact succeeds on a host without k3s", arguments: shells)
   func bareHost(shell: String) throws {
     try host.program("systemctl", "exit 1")
-    #expect(try ask(EtcdMetrics.fact, in: shell) == nil)
-    let certificates = try ask(CertificateExpiries.fact, in: shell)
-    #expect(certificates.entries.isEmpty && certificates.unreadable.isEmpty)
-    #expect(try ask(HostVitals.fact, in: shell).restarts == [:])
-    #expect(try ask(HostVitals.fact, in: shell).freeBytes ?? 0 > 0)
-    #expect(try ask(ClusterAPIFacts.fact, in: shell).conditions == nil)
+    #expect(try readFact(EtcdMetrics.fact, in: shell) == nil)
+    let certificates = try readFact(CertificateExpiries.fact, in: shell)
+    #expect(certificates.entries.isEmpty && certificates.unreadableFiles.isEmpty)
+    #expect(try readFact(HostVitals.fact, in: shell).restarts == [:])
+    #expect(try readFact(HostVitals.fact, in: shell).freeBytes ?? 0 > 0)
+    #expect(try readFact(ClusterAPIFacts.fact, in: shell).conditions == nil)
   }
 
   @Test("reads etcd's role, size and fsync latency from its metrics", arguments: shells)
@@ -33,19 +33,19 @@ struct StatusFactsTests {
     try host.write(StatusSamples.etcd, to: "page")
     try host.program(
       "curl", #"case "$*" in *:2381/metrics) cat \#(host.root.path)/page ;; *) exit 7 ;; esac"#)
-    let metrics = try #require(try ask(EtcdMetrics.fact, in: shell))
+    let metrics = try #require(try readFact(EtcdMetrics.fact, in: shell))
     #expect(metrics.hasLeader == true && !metrics.isLeader && metrics.isLearner)
     #expect(metrics.leaderChanges == 3)
     #expect(metrics.databaseBytes == 25_513_984 && metrics.quotaBytes == 2_147_483_648)
     // The 99th percentile, sample 990, is halfway between the buckets for 8 ms (980) and 16 ms (1000).
-    #expect(metrics.fsync99 == 0.012)
+    #expect(metrics.fsyncP99Seconds == 0.012)
   }
 
   @Test("an unreachable etcd yields no metrics and no error")
   func unreachableEtcd() throws {
     try host.root.folder("var/lib/rancher/k3s/server/db/etcd/member")
     try host.program("curl", "exit 7")
-    #expect(try ask(EtcdMetrics.fact) == nil)
+    #expect(try readFact(EtcdMetrics.fact) == nil)
   }
 
   @Test(
@@ -72,7 +72,7 @@ struct StatusFactsTests {
       to: "\(tls)/etcd/client.crt")
     try host.write("nothing of the sort\n", to: "var/lib/rancher/k3s/agent/serving-kubelet.crt")
     try host.write(pem("MIIB"), to: "var/lib/rancher/k3s/agent/client-kubelet.crt")
-    let read = try ask(CertificateExpiries.fact, in: shell)
+    let read = try readFact(CertificateExpiries.fact, in: shell)
     #expect(
       Dictionary(uniqueKeysWithValues: read.entries.map { ($0.file, $0.expiresAt) }) == [
         "server/tls/client-admin.crt": 1_730_419_200, "server/tls/server-ca.crt": 2_614_636_800,
@@ -80,7 +80,8 @@ struct StatusFactsTests {
         "server/tls/etcd/client.crt": 1_699_574_400,
       ])
     #expect(read.earliest?.file == "server/tls/etcd/client.crt")
-    #expect(read.unreadable.sorted() == ["agent/client-kubelet.crt", "agent/serving-kubelet.crt"])
+    #expect(
+      read.unreadableFiles.sorted() == ["agent/client-kubelet.crt", "agent/serving-kubelet.crt"])
   }
 
   @Test("truncated or corrupt certificates do not crash the parser")
@@ -102,7 +103,7 @@ struct StatusFactsTests {
     try host.program(
       "systemctl", #"printf '%s\n' NRestarts=41 Id=k3s.service '' Id=k3s-agent.service NRestarts=0"#
     )
-    #expect(try ask(HostVitals.fact, in: shell).restarts == ["k3s": 41, "k3s-agent": 0])
+    #expect(try readFact(HostVitals.fact, in: shell).restarts == ["k3s": 41, "k3s-agent": 0])
   }
 }
 
@@ -119,7 +120,7 @@ extension StatusFactsTests {
       *phase=Failed*) ;;
       *pods*) printf '%s\\n' \(StatusSamples.pods.map(shellQuoted).joined(separator: " ")) ;;
       """)
-    let messages = try ask(ClusterAPIFacts.fact, in: shell)
+    let messages = try readFact(ClusterAPIFacts.fact, in: shell)
     let worker = try #require(messages.conditions?["worker-1"])
     #expect(!worker.isServer && worker.isCordoned && worker.cordonPurpose == "apply-1")
     #expect(worker.planHashes == ["agents": "abc", "other": "def"])
@@ -144,14 +145,14 @@ extension StatusFactsTests {
       *plans.upgrade*) echo 'error: the server does not have a resource type "plans"' >&2; exit 1 ;;
       *) exit 0 ;;
       """)
-    let messages = try ask(ClusterAPIFacts.fact)
+    let messages = try readFact(ClusterAPIFacts.fact)
     #expect(messages.plans == [] && messages.conditions == [:] && messages.pods?.count == 0)
   }
 
   @Test("Velero's objects are requested only if its CRDs exist", arguments: shells)
   func backups(shell: String) throws {
     try stubK3s("*velero*) : > \(host.root.path)/asked-velero ;;")
-    #expect(try ask(ClusterAPIFacts.fact, in: shell).backupSchedules == [])
+    #expect(try readFact(ClusterAPIFacts.fact, in: shell).backupSchedules == [])
     #expect(!FileManager.default.fileExists(atPath: host.path("asked-velero")))
 
     let discovery = "*api-resources*) printf '%s\\n' nodes backups.velero.io schedules.velero.io ;;"
@@ -161,13 +162,13 @@ extension StatusFactsTests {
       "velero-Backup\tvelero\tdaily-1\tFailed\t\(time)\t\(time)\tdaily\tdenied\nunlisted objects",
     ].map(shellQuoted).joined(separator: " ")
     try stubK3s("\(discovery)\n*velero*) printf '%s\\n' \(rows) ;;")
-    let listed = try ask(ClusterAPIFacts.fact, in: shell)
+    let listed = try readFact(ClusterAPIFacts.fact, in: shell)
     #expect(listed.backupSchedules.map(\.expression) == ["0 2 * * *"])
     #expect(listed.backupSchedules.first?.backups.map(\.message) == ["denied"])
     #expect(listed.listError == nil && listed.backupListError == nil)
 
     try stubK3s("\(discovery)\n*velero*) echo 'error: timeout' >&2; exit 1 ;;")
-    let failed = try ask(ClusterAPIFacts.fact, in: shell)
+    let failed = try readFact(ClusterAPIFacts.fact, in: shell)
     #expect(failed.backupListError == "error: timeout" && failed.listError == nil)
   }
 
@@ -181,7 +182,7 @@ extension StatusFactsTests {
         echo "kube-system coredns-1 0/1 Error 0 3d 10.42.0.2 worker-1 <none> <none>" ;;
       *) exit 1 ;;
       """)
-    let messages = try ask(ClusterAPIFacts.fact)
+    let messages = try readFact(ClusterAPIFacts.fact)
     #expect(messages.pods?.count == 251 && messages.pods?.pods.count == 201)
     #expect(messages.pods?.pods.last?.name == "coredns-1")
     #expect(messages.conditions == nil)
@@ -199,7 +200,7 @@ extension StatusFactsTests {
       *jobs*) printf '%s\\n' \(StatusSamples.jobs.map(shellQuoted).joined(separator: " ")) ;;
       *) exit 1 ;;
       """)
-    let pods = try #require(try ask(ClusterAPIFacts.fact, in: shell).pods)
+    let pods = try #require(try readFact(ClusterAPIFacts.fact, in: shell).pods)
     #expect(
       pods.pods.map { "\($0.namespace)/\($0.name)" } == [
         "system-upgrade/apply-agents-on-b-x", "shop/apply-agents-on-a-y", "shop/gone-z",
@@ -209,7 +210,7 @@ extension StatusFactsTests {
   }
 
   @Test("still reports all pods and nodes if Jobs cannot be listed")
-  func jobsUnknown() throws {
+  func toleratesJobListFailure() throws {
     try stubK3s(
       """
       *phase=Failed*) ;;
@@ -217,7 +218,7 @@ extension StatusFactsTests {
       *jobs*) printf '%s\\n' \(StatusSamples.nodes.map(shellQuoted).joined(separator: " ")); exit 1 ;;
       *) exit 1 ;;
       """)
-    let messages = try ask(ClusterAPIFacts.fact)
+    let messages = try readFact(ClusterAPIFacts.fact)
     #expect(messages.pods?.count == 5 && messages.conditions?.count == 2)
   }
 
@@ -226,7 +227,7 @@ extension StatusFactsTests {
     let cells = ["component", "HelmChart", "shop", "web", "1"] + Array(repeating: "", count: 12)
     let chart = (cells + ["helm.cattle.io/v1", "", "", ""]).joined(separator: "\t")
     try stubK3s("*jobs*) echo '\(chart)'; exit \(status) ;;")
-    #expect(try ask(ClusterAPIFacts.fact).components.count == 1 - status)
+    #expect(try readFact(ClusterAPIFacts.fact).components.count == 1 - status)
   }
 
   @Test(
@@ -244,11 +245,11 @@ extension StatusFactsTests {
     try stubK3s(answer)
     let output = Fact(
       "output", command: ClusterAPIFacts.fact.request.command, parse: { $0 }, summary: \.output)
-    #expect(FactLines(try ask(output).output).all("unlisted").joined() == expected)
+    #expect(FactLines(try readFact(output).output).all("unlisted").joined() == expected)
   }
 
   @Test("reports the failing checks of an unready API, and stops querying it", arguments: shells)
-  func notReady(shell: String) throws {
+  func reportsUnreadyAPI(shell: String) throws {
     let fact = Fact(
       "state", command: K3sHostState.requestWithoutUpgrades.command,
       parse: K3sHostState.fact.parse, summary: K3sHostState.fact.summary)
@@ -259,21 +260,21 @@ extension StatusFactsTests {
         echo '[-]poststarthook/rbac/bootstrap-roles failed: reason withheld' >&2; exit 1 ;;
       *) : > \(host.root.path)/asked-more ;;
       """)
-    let failing = try ask(fact, in: shell)
+    let failing = try readFact(fact, in: shell)
     #expect(!failing.apiIsReady)
     #expect(failing.failingChecks == ["etcd", "poststarthook/rbac/bootstrap-roles"])
     #expect(!FileManager.default.fileExists(atPath: host.path("asked-more")))
     try stubK3s("*) echo 'connection refused' >&2; exit 1 ;;")
-    let unreachable = try ask(fact, in: shell)
+    let unreachable = try readFact(fact, in: shell)
     #expect(!unreachable.apiIsReady && unreachable.failingChecks.isEmpty)
     try stubK3s("*readyz*) printf ok ;;")
-    #expect(try ask(fact, in: shell).apiIsReady)
+    #expect(try readFact(fact, in: shell).apiIsReady)
   }
 
   @Test("splits the output of a shared node query between its facts", arguments: shells)
-  func sharedNodes(shell: String) throws {
+  func splitsSharedNodeQuery(shell: String) throws {
     let requests = ["a", "b", "c"].map {
-      FactRequest(id: FactID($0), command: "{.\($0)}", together: NodeQuery.program)
+      FactRequest(id: FactID($0), command: "{.\($0)}", batchScript: NodeQuery.program)
     }
     let script = ObservationScript(requests, nonce: "nonce")
     let text = String(
@@ -305,7 +306,7 @@ extension StatusFactsTests {
 // MARK: - Helpers
 
 extension StatusFactsTests {
-  private func ask<Value>(_ fact: Fact<Value>, in shell: String = "sh") throws -> Value {
+  private func readFact<Value>(_ fact: Fact<Value>, in shell: String = "sh") throws -> Value {
     try fact.parse(host.answer(to: fact.request, in: shell))
   }
 

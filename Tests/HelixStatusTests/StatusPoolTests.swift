@@ -7,7 +7,7 @@ import Testing
 @Suite("Linode pools in status")
 struct StatusPoolTests {
   @Test("shows a pool as paused after a failover, and ignores its deleted machines")
-  func paused() throws {
+  func showsPausedPool() throws {
     let status = try report(at: "pilot-light")
     #expect(status.pools.map(\.pausedBy) == ["pilot-light"])
     #expect(status.problems.map(\.summary) == [])
@@ -16,7 +16,7 @@ struct StatusPoolTests {
   }
 
   @Test("counts and checks a pool's nodes at the primary site")
-  func active() throws {
+  func checksActivePool() throws {
     let status = try report(at: "home")
     #expect(status.pools.map(\.pausedBy) == [nil])
     #expect(status.problems.first?.summary == "node burst-1 is not ready")

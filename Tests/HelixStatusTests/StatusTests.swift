@@ -12,7 +12,7 @@ import Testing
 struct StatusTests {
   @Test(
     "the text, JSON and exit status match the golden files", arguments: StatusCase.all)
-  func recorded(_ fixture: StatusCase) throws {
+  func matchesGoldenFiles(_ fixture: StatusCase) throws {
     let report = try fixture.report()
     let screen = "exit \(report.isHealthy ? 0 : 1)\n" + StatusText().render(report)
     try expectRecorded(screen, at: fixture.folder.appending(path: "screen.txt"))
@@ -37,7 +37,7 @@ struct StatusTests {
 
   @Test("merges identical warnings from several hosts, unless their fixes differ")
   func equalWarnings() throws {
-    var report = try healthy()
+    var report = try healthyReport()
     report.problems = (1...4).map { number in
       Diagnostic(
         "node-\(number) is slow", remedy: number == 2 ? "replace it" : "wait",
@@ -65,7 +65,7 @@ struct StatusTests {
   }
 
   @Test("colours do not change the text", arguments: StatusCase.all)
-  func coloursOnly(_ fixture: StatusCase) throws {
+  func coloursDoNotChangeText(_ fixture: StatusCase) throws {
     let report = try fixture.report()
     let coloured = StatusText(style: .coloured).render(report)
     #expect(coloured.replacing(/\u{1B}\[[0-9;]*m/, with: "") == StatusText().render(report))
@@ -83,8 +83,8 @@ struct StatusTests {
   }
 
   @Test("control characters in names of hosts and pods are escaped")
-  func escapes() throws {
-    var report = try healthy()
+  func escapesControlCharacters() throws {
+    var report = try healthyReport()
     report.nodes[0].name = "a\u{1B}[2J"
     report.pods = .init(
       notReady: 1,
@@ -100,7 +100,7 @@ struct StatusTests {
 
   @Test("lists only the agents with problems in a large cluster")
   func manyAgents() throws {
-    var report = try healthy()
+    var report = try healthyReport()
     let agent = try #require(report.nodes.last)
     for number in 5...100 {
       var more = agent
@@ -115,7 +115,7 @@ struct StatusTests {
   }
 
   @Test("reports a lock as stale if the local process holding it has exited")
-  func endedRun() throws {
+  func reportsStaleLock() throws {
     let held = try #require(StatusCase.all.first { $0.testDescription == "lock-held" })
     #expect(try held.report().lock?.state == .live)
     let report = try held.report(hasEnded: { $0.run.user == "alice" })
@@ -129,12 +129,12 @@ struct StatusTests {
 
   @Test("reports the lock as free only if a majority of servers confirms it")
   func unknownLock() throws {
-    #expect(try healthy().lock == .init(state: .free, copies: 3))
+    #expect(try healthyReport().lock == .init(state: .free, copies: 3))
     let down = try #require(StatusCase.all.first { $0.testDescription == "two-servers-silent" })
     #expect(try down.report().lock == nil)
   }
 
-  private func healthy() throws -> StatusReport {
+  private func healthyReport() throws -> StatusReport {
     try #require(StatusCase.all.first { $0.testDescription == "healthy" }).report()
   }
 }

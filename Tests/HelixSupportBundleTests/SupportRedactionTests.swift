@@ -5,7 +5,7 @@ import Testing
 
 @Suite("redaction of logs for a support bundle")
 struct SupportRedactionTests {
-  private let patterns = TextRedactor(values: [])
+  private let patternRedactor = TextRedactor(values: [])
 
   @Test(
     "detects an undeclared credential by its format or key name",
@@ -36,7 +36,9 @@ struct SupportRedactionTests {
       ("canary\n-----END PRIVATE KEY-----", "‹redacted›-----END PRIVATE KEY-----"),
       ("-----BEGIN PRIVATE KEY-----\ncanary", "-----BEGIN PRIVATE KEY-----‹redacted›"),
     ])
-  func unknown(text: String, expected: String) { #expect(patterns.redacted(text) == expected) }
+  func redactsUnknownCredential(text: String, expected: String) {
+    #expect(patternRedactor.redacted(text) == expected)
+  }
 
   @Test(
     "redacts environment values, commands and arguments in a logged container spec",
@@ -51,7 +53,7 @@ struct SupportRedactionTests {
       "a\nk3s[7]: b\nk3s[7]: c",
     ])
   func container(form: String, value: String) {
-    let text = patterns.redacted(form.replacing("§", with: "canary\(value)canary"))
+    let text = patternRedactor.redacted(form.replacing("§", with: "canary\(value)canary"))
     #expect(!text.contains("canary"), "\(text)")
     // Skip the exact comparison if the value contains a closing delimiter. In that case, the start of the line is
     // redacted too.
@@ -73,7 +75,7 @@ struct SupportRedactionTests {
       ("k3s[7]: §] []]]", "97 100"), ("Raw:[]uint8{§}", "0x6b, 0x38"),
     ])
   func loggedObject(form: String, value: String) {
-    let text = patterns.redacted(form.replacing("§", with: value))
+    let text = patternRedactor.redacted(form.replacing("§", with: value))
     #expect(text == form.replacing("§", with: "‹redacted›"))
   }
 
@@ -87,7 +89,8 @@ struct SupportRedactionTests {
       "{\"level\":\"info\"} kept\ncanary,ValueFrom:nil,}",
     ], ["", "2026-12-27T11:00:15.928Z k3s[7]: "])
   func truncatedValue(messages: String, prefix: String) {
-    let text = patterns.redacted(journal: prefix + messages.replacing("\n", with: "\n\(prefix)"))
+    let text = patternRedactor.redacted(
+      journal: prefix + messages.replacing("\n", with: "\n\(prefix)"))
     #expect(!text.contains("canary") && text.contains("kept"), "\(text)")
   }
 
@@ -103,10 +106,10 @@ struct SupportRedactionTests {
       "eviction-hard=nodefs.available<90%", "docker-pullable://rancher/pause@sha256:ab12",
       "https://example.org/users/me@example.org", "token: ‹secret k3s-token›", "token=", "-u", "",
     ])
-  func kept(text: String) { #expect(patterns.redacted(text) == text) }
+  func keepsDiagnosticText(text: String) { #expect(patternRedactor.redacted(text) == text) }
 
   @Test("redacts a known value that is truncated, escaped by Go, or part of a longer credential")
-  func known() {
+  func redactsKnownValue() {
     let redactor = TextRedactor(values: [
       ("long", SecretValue("canary-0123456789abcdef")), ("odd", SecretValue(#"a&b"cä<"#)),
       ("phrase", SecretValue("two words")),

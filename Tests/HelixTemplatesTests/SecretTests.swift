@@ -64,7 +64,7 @@ struct SecretTests {
       ("{{ [pw, none, 1.5] | to_json }}", "[‹secret pw|to_json›, null, 1.5]"),
       ("{{ ('x' ~ pw) | to_json }}", "‹x‹secret pw›|to_json›"),
     ])
-  func named(text: String, shown: String) throws {
+  func preservesReferences(text: String, shown: String) throws {
     #expect(try render(text).templateText == shown)
   }
 
@@ -89,7 +89,7 @@ struct SecretTests {
       ("{{ (user ~ pw) | length }}", 18), ("{{ keys | quote }}", 11),
       ("{{ keys | urlencode }}", 11),
     ])
-  func refused(text: String, column: Int) throws {
+  func rejectsPlaintextOperations(text: String, column: Int) throws {
     #expect {
       let value = try render(text)
       Issue.record("\(value.templateText)")
@@ -102,9 +102,9 @@ struct SecretTests {
   }
 
   @Test("formats a single secret as template output, but not a list of secrets")
-  func written() throws {
-    #expect(try render("{{ keys }}").written == nil)
-    #expect(try render("{{ pw }}").written == "\(secret: SecretName("pw"))")
-    #expect(try render("{{ db.port }}").written == "5432")
+  func formatsAsOutput() throws {
+    #expect(try render("{{ keys }}").templateOutput == nil)
+    #expect(try render("{{ pw }}").templateOutput == "\(secret: SecretName("pw"))")
+    #expect(try render("{{ db.port }}").templateOutput == "5432")
   }
 }

@@ -47,7 +47,7 @@ struct Variables: VariableScope {
 
   init(_ mapping: Mapping) { self.mapping = mapping }
 
-  func member(_ name: String) -> Member? { mapping[name].map(Member.written) }
+  func member(_ name: String) -> Member? { mapping[name].map(Member.unrendered) }
 
   var memberNames: [String] { mapping.keys }
   var undecryptedFile: String? { mapping.undecryptedFile }

@@ -8,7 +8,7 @@ import Testing
 @Suite("templates")
 struct TemplateTests {
   @Test("expressions evaluate to the expected values")
-  func table() throws {
+  func expressionResults() throws {
     let variables = try fixtureVariables()
     var answers = ""
     for line in try lines("expressions.txt") {
@@ -46,7 +46,7 @@ struct TemplateTests {
   }
 
   @Test("errors are reported at their location", arguments: try cases(in: "broken", ending: ".j2"))
-  func broken(name: String) throws {
+  func invalidTemplates(name: String) throws {
     let variables = try fixtureVariables()
     var problems: [Diagnostic] = []
     do {

@@ -28,14 +28,14 @@ struct VariableTests {
   }
 
   @Test("a single-expression template keeps its type through a chain of variables")
-  func native() throws {
+  func preservesType() throws {
     let pairs: [(String, Value)] = [("a", .text("{{ b }}")), ("b", .integer(6443))]
     #expect(try render("{{ a }}", pairs) == .integer(6443))
     #expect(try render(" {{ a }}", pairs) == .text(" 6443"))
   }
 
   @Test("renders only the accessed entries of a mapping")
-  func lazy() throws {
+  func lazyRendering() throws {
     let place = SourceLocation(file: Self.file, line: 9, column: 1)
     let inner = Mapping([
       .init(key: "good", keyLocation: place, value: YAMLNode(.text("{{ b }}"), at: place)),
@@ -60,12 +60,12 @@ struct VariableTests {
   }
 
   @Test("the output of a template is not rendered again")
-  func once() throws {
+  func rendersOnlyOnce() throws {
     #expect(try render("{{ '{{' ~ ' a }}' }}", []) == .text("{{ a }}"))
   }
 
   @Test("a long chain of variables gives an error, not a crash")
-  func deep() throws {
+  func longReferenceChain() throws {
     let pairs = (0..<5000).map { ("v\($0)", Value.text("{{ v\($0 + 1) }}")) }
     #expect(throws: Diagnostic.self) { try render("{{ v0 }}", pairs) }
   }
@@ -77,7 +77,7 @@ struct VariableTests {
       String(repeating: "not ", count: 5000) + "1", String(repeating: "-", count: 5000) + "1",
       "1" + String(repeating: "|int", count: 5000), String(repeating: "(", count: 5000),
     ])
-  func huge(expression: String) throws {
+  func oversizedExpression(expression: String) throws {
     #expect(throws: Diagnostics.self) {
       try Template("{{ \(expression) }}", origin: .file("t.j2"))
     }

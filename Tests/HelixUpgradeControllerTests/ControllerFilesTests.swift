@@ -70,7 +70,7 @@ struct ControllerFilesTests {
         given: [], location: sectionLocation), inventory: inventory)
   }
 
-  private static func refusal(
+  private static func firstError(
     _ objects: [ManifestObject], version: String? = nil, window: Bool = false
   ) -> Diagnostic? {
     do throws(Diagnostics) {
@@ -103,7 +103,7 @@ struct ControllerFilesTests {
 
   @Test("rejects a directory without the controller's Deployment, and points to the setting")
   func noController() {
-    let problem = Self.refusal(Self.objects().filter { $0.kind != "Deployment" })
+    let problem = Self.firstError(Self.objects().filter { $0.kind != "Deployment" })
     #expect(
       problem?.summary
         == "the controller's manifests do not contain Deployment system-upgrade/system-upgrade-controller"
@@ -115,21 +115,21 @@ struct ControllerFilesTests {
   @Test("rejects an UpgradePlan in the directory, and points to its manifest")
   func planInManifests() {
     let plan = Self.object("Plan", "server-plan", group: UpgradePlanObject.apiVersion)
-    let problem = Self.refusal(Self.objects() + [plan])
+    let problem = Self.firstError(Self.objects() + [plan])
     #expect(
       problem?.summary == "the controller's manifests must not contain UpgradePlan server-plan")
     #expect(problem?.place == .source(Self.manifestLocation))
   }
 
   @Test("rejects a controller version that differs from the manifests")
-  func otherVersion() {
-    let problem = Self.refusal(Self.objects(), version: "v0.13.4")
+  func rejectsVersionMismatch() {
+    let problem = Self.firstError(Self.objects(), version: "v0.13.4")
     #expect(
       problem?.summary
         == "the controller's manifests are for v0.16.3, but upgrade.controller.version is v0.13.4")
     #expect(problem?.place == .source(Self.versionLocation))
-    #expect(Self.refusal(Self.objects(), version: "v0.16.3") == nil)
-    #expect(Self.refusal(Self.objects()) == nil)
+    #expect(Self.firstError(Self.objects(), version: "v0.16.3") == nil)
+    #expect(Self.firstError(Self.objects()) == nil)
   }
 
   @Test(
@@ -140,12 +140,12 @@ struct ControllerFilesTests {
       ("registry.example.org:5000/suc", "v0.13.4", false),
       ("registry.example.org:5000/suc@sha256:12ab", "v0.16.3", true),
     ] as [(String, String?, Bool)])
-  func release(image: String, version: String?, hasWindow: Bool) throws {
+  func detectsControllerVersion(image: String, version: String?, hasWindow: Bool) throws {
     let objects = Self.objects(image: image)
-    #expect((Self.refusal(objects, version: version, window: true) == nil) == hasWindow)
+    #expect((Self.firstError(objects, version: version, window: true) == nil) == hasWindow)
     let plans = try Self.resources(objects, version: version).compactMap {
       $0 as? UpgradePlanResource
     }
-    #expect(plans.map { $0.release?.takesDurationText } == [hasWindow, hasWindow])
+    #expect(plans.map { $0.release?.usesDurationStrings } == [hasWindow, hasWindow])
   }
 }

@@ -35,7 +35,7 @@ struct K3sProcessesTests {
   }
 
   @Test("selects the service's process, and ignores other command lines that mention k3s")
-  func server() throws {
+  func selectsServiceProcess() throws {
     try addProcess(1, "/sbin/init|")
     try addProcess(700, "/bin/sh server|||")
     try addProcess(701, "/bin/sh|-c|journalctl -u k3s|", cgroup: "0::/user.slice/session-1.scope")
@@ -56,20 +56,22 @@ struct K3sProcessesTests {
     try addProcess(1, "/sbin/init|")
     try addProcess(900, "/bin/sh/k3s agent|", namespace: "pid:[9]", cgroup: "0::/docker/abc")
     let alone = try findProcesses()
-    #expect(alone.chosen.map(\.pid) == [900] && alone.chosen.map(\.programExists) == [false])
+    #expect(
+      alone.selectedProcesses.map(\.pid) == [900]
+        && alone.selectedProcesses.map(\.programExists) == [false])
     try addProcess(1, "/sbin/init|")
     try addProcess(900, "/bin/sh/k3s agent|", namespace: "pid:[9]", cgroup: "0::/docker/abc")
     try addProcess(812, "/bin/k3s agent|", cgroup: "1:name=systemd:/system.slice/k3s-agent.service")
     let both = try findProcesses()
-    #expect(both.found.count == 2 && both.chosen.map(\.pid) == [812])
-    #expect(both.chosen.map(\.unit) == ["k3s-agent.service"])
+    #expect(both.found.count == 2 && both.selectedProcesses.map(\.pid) == [812])
+    #expect(both.selectedProcesses.map(\.unit) == ["k3s-agent.service"])
   }
 
   @Test("detects a k3s process started manually without an absolute path")
   func startedManually() throws {
     try addProcess(1, "/sbin/init|")
     try addProcess(812, "k3s server|", cgroup: "0::/user.slice/user-0.slice/session-3.scope")
-    let k3s = try #require(try findProcesses().chosen.first)
+    let k3s = try #require(try findProcesses().selectedProcesses.first)
     #expect(k3s.program == "k3s" && !k3s.programExists && k3s.unit == "session-3.scope")
   }
 
@@ -77,7 +79,7 @@ struct K3sProcessesTests {
   func interpreter() throws {
     try addProcess(1, "/sbin/init|")
     try addProcess(812, "/usr/bin/python3|/usr/local/bin/k3s|server|")
-    #expect(try findProcesses().chosen.map(\.program) == ["/usr/local/bin/k3s"])
+    #expect(try findProcesses().selectedProcesses.map(\.program) == ["/usr/local/bin/k3s"])
   }
 
   @Test("rejects incomplete output, and omits the PID from the summary")

@@ -30,7 +30,7 @@ struct UpgradeBlockersTests {
   }
 
   /// Stubs the output of `kubectl get pods` and `kubectl logs`.
-  private func kubectl(pods: String, log: String) throws {
+  private func stubKubectl(pods: String, log: String) throws {
     try host.write("\(pods)\n", to: "etc/rancher/k3s/pods")
     try host.program(
       "k3s",
@@ -50,7 +50,7 @@ struct UpgradeBlockersTests {
     let rows = Self.pods { name, created in
       "pod\t\(name)\tapply-m1\tFailed\t\(created)\nupgrade: Error \(hasMessage ? why : "")"
     }
-    try kubectl(pods: rows, log: hasMessage ? "" : why)
+    try stubKubectl(pods: rows, log: hasMessage ? "" : why)
     let result = try host.run(.run(script: UpgradeDiagnosis.diagnosis.script))
     let knownErrors = result.output.split(separator: "\n").compactMap { line in
       UpgradeDiagnosis.knownError(in: String(line))
@@ -67,7 +67,7 @@ struct UpgradeBlockersTests {
 
   @Test("ignores a failed pod after a later pod has succeeded")
   func diagnosisAfterSuccess() throws {
-    try kubectl(
+    try stubKubectl(
       pods: """
         pod\tapply-m1-a\tapply-m1\tFailed\t2026-03-01T10:00:00Z
         upgrade: Error No K3s pids found
@@ -123,7 +123,7 @@ struct UpgradeBlockersTests {
       (["agent-plan"], ["not within configured window", "failed: BackoffLimitExceeded"]),
       (["agent-plan", "worker-1"], ["not within configured window"]),
     ])
-  func subjects(_ subject: [String], _ expected: [String]) throws {
+  func filtersJobsByPlanAndNode(_ subject: [String], _ expected: [String]) throws {
     try stubFailedJobs()
     let result = try host.run(.run(script: UpgradeDiagnosis.diagnosis.script(of: subject)))
     let knownErrors = result.output.split(separator: "\n").compactMap { line in
@@ -158,7 +158,7 @@ struct UpgradeBlockersTests {
   }
 
   @Test("each wait passes its UpgradePlan and node to the diagnosis")
-  func waits() throws {
+  func passesPlanAndNodeToDiagnosis() throws {
     let location = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
     let scripts = UpgradeScripts(
       plan: UpgradePlanObject(
@@ -177,7 +177,7 @@ struct UpgradeBlockersTests {
     let rows = Self.pods { name, created in
       "pod \(name)\tapply-m1\tmaster-1\tFailed\t\(created)\tupgrade\timage\t\(state)\t"
     }
-    try kubectl(pods: rows, log: "out of space\n+ exit 1")
+    try stubKubectl(pods: rows, log: "out of space\n+ exit 1")
     let pods = try host.ask(UpgradeBlockers.fact).pods
     #expect(pods.count == Self.count)
     #expect(pods.last?.name == "apply-m1-41")

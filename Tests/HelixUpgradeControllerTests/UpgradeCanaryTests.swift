@@ -9,22 +9,22 @@ import Testing
 
 @Suite("canaries in controller-based upgrades")
 struct UpgradeCanaryTests {
-  private static let old = "v1.30.14+k3s2"
-  private static let new = "v1.31.14+k3s1"
+  private static let oldVersion = "v1.30.14+k3s2"
+  private static let newVersion = "v1.31.14+k3s1"
 
   /// Plans an upgrade of three servers and three agents.
   ///
   /// `upgraded` is the number of nodes, starting with the servers, that already run the new version.
-  private func planned(upgraded: Int = 0, _ lines: String...) throws -> Plan {
+  private func makePlan(upgraded: Int = 0, _ lines: String...) throws -> Plan {
     let names = ["master-1", "master-2", "master-3", "worker-1", "worker-2", "worker-3"]
     let nodes = names.enumerated().map { index, name -> String in
-      let version = index < upgraded ? Self.new : Self.old
+      let version = index < upgraded ? Self.newVersion : Self.oldVersion
       let isOff = lines.contains("# \(name) is off")
       return "node \(name) \(version)\(index < 3 ? " server" : "")\(isOff ? " off" : "")"
     }
     let settings: [String] = [
-      "version \(Self.new)", "agents concurrency=2", "plan server-plan \(Self.new)",
-      "plan agent-plan \(Self.new)",
+      "version \(Self.newVersion)", "agents concurrency=2", "plan server-plan \(Self.newVersion)",
+      "plan agent-plan \(Self.newVersion)",
     ]
     let fixture = UpgradeCase(
       name: "canary", text: (settings + nodes + lines).joined(separator: "\n"))
@@ -38,7 +38,7 @@ struct UpgradeCanaryTests {
 
   @Test("verifies the first node of each role before upgrading the remaining nodes")
   func canaries() throws {
-    let plan = try planned("check test -e /srv/shop")
+    let plan = try makePlan("check test -e /srv/shop")
     let watched = plan.graph.steps.filter { $0.watch == 60 }
     #expect(watched.map(\.host) == ["master-1", "worker-1"])
     #expect(watched.allSatisfy { $0.instructions[0].script?.contains("/srv/shop") == true })
@@ -49,43 +49,45 @@ struct UpgradeCanaryTests {
   }
 
   @Test("warns that containers restart and that there is no rollback")
-  func announcements() throws {
-    let plan = try planned()
+  func warnsAboutDisruption() throws {
+    let plan = try makePlan()
     let disruptions = plan.changes.compactMap(\.disruption)
     #expect(disruptions.count == 2)
     for text in disruptions {
       #expect(text.contains("every container") && text.contains("does not roll back"))
     }
-    #expect(plan.notes.goals.compactMap(\.reached) == ["Upgraded to \(Self.new)."])
-    #expect(try planned(upgraded: 6).notes.goals.isEmpty)
+    #expect(plan.notes.goals.compactMap(\.successMessage) == ["Upgraded to \(Self.newVersion)."])
+    #expect(try makePlan(upgraded: 6).notes.goals.isEmpty)
   }
 
   @Test("repeats a node's failed checks before continuing or finishing the upgrade")
-  func repeats() throws {
-    let first = try planned(upgraded: 1, "components-unchecked master-1")
+  func repeatsFailedChecks() throws {
+    let first = try makePlan(upgraded: 1, "components-unchecked master-1")
     #expect(try first.runs(id("master-2", "upgrade"), after: id("master-1", "components")))
-    let crashed = try planned(upgraded: 3, "unverified worker-1 \(Self.old)", "# worker-1 is off")
+    let crashed = try makePlan(
+      upgraded: 3, "unverified worker-1 \(Self.oldVersion)", "# worker-1 is off")
     #expect(try crashed.runs(id("worker-2", "upgrade"), after: id("worker-1", "verify")))
-    let last = try planned(upgraded: 6, "unverified worker-3 \(Self.old)")
+    let last = try makePlan(upgraded: 6, "unverified worker-3 \(Self.oldVersion)")
     #expect(try last.requireStep(id("worker-3", "verify")).watch == 60)
-    #expect(last.notes.goals.compactMap(\.reached) == ["Upgraded to \(Self.new)."])
+    #expect(last.notes.goals.compactMap(\.successMessage) == ["Upgraded to \(Self.newVersion)."])
   }
 
   @Test("plans no verification after a cancelled upgrade")
-  func cancelled() throws {
-    #expect(try planned(upgraded: 6, "unverified worker-1 \(Self.new)").graph.steps.isEmpty)
+  func skipsVerificationAfterCancel() throws {
+    #expect(try makePlan(upgraded: 6, "unverified worker-1 \(Self.newVersion)").graph.steps.isEmpty)
   }
 
   @Test("keeps a host marked as unverified until its check passes")
-  func pendingOnHost() throws {
+  func keepsHostUnverified() throws {
     var scenario = try RestartScenario()
     scenario.node.cluster.rollout.checks = [HookCommand("grep -q old \(K3sPaths.config)")]
-    let canary = UpgradeVerification(node: scenario.node, version: K3sVersion(Self.old), watch: 5)
+    let canary = UpgradeVerification(
+      node: scenario.node, version: K3sVersion(Self.oldVersion), watch: 5)
     #expect(try scenario.run(canary.instruction(.record)).status == 0)
     try scenario.host.write("new\n", to: RestartScenario.config)
     #expect(try scenario.run(canary.instruction(.verify)).status == 1)
     #expect(try scenario.run(canary.instruction(.repeatCheck)).status == 1)
-    #expect(try scenario.host.ask(UpgradeVerification.fact) == Self.old)
+    #expect(try scenario.host.ask(UpgradeVerification.fact) == Self.oldVersion)
     try scenario.host.write("old\n", to: RestartScenario.config)
     #expect(try scenario.run(canary.instruction(.repeatCheck)).status == 0)
     #expect(try scenario.host.ask(UpgradeVerification.fact) == nil)

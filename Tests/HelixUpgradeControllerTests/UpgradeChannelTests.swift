@@ -80,7 +80,7 @@ struct UpgradeChannelTests {
   @Test(
     "holds all servers and waits until the channel is resolved", arguments: unresolvedStatuses
   )
-  func waits(_ row: String) throws {
+  func waitsForChannelResolution(_ row: String) throws {
     try host.program(
       "k3s",
       """
@@ -91,7 +91,7 @@ struct UpgradeChannelTests {
       esac
       """)
     // master-1 matches the stale version but is also held, because the target version is unknown.
-    let held = try mutatingCalls(scripts().mark).filter { $0.hasPrefix("label") }
+    let held = try mutatingCalls(scripts().labelNodes).filter { $0.hasPrefix("label") }
     #expect(
       held
         == (1...2).map {
@@ -115,7 +115,7 @@ struct UpgradeChannelTests {
       esac
       """)
     #expect(try host.run(.wait(scripts().untilProcessed)).status == 0)
-    let calls = try mutatingCalls(scripts().mark)
+    let calls = try mutatingCalls(scripts().labelNodes)
     #expect(calls.count == 2, "\(calls)")
     #expect(calls.first?.hasPrefix("label node master-1 --overwrite") == true)
     #expect(calls.first?.hasSuffix("=disabled") == false)

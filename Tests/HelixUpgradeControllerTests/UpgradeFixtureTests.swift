@@ -83,7 +83,7 @@ struct UpgradeFixtureTests {
   }
 
   @Test("finds the fixtures")
-  func cases() throws {
+  func findsFixtures() throws {
     #expect(UpgradeCase.all.count >= 15)
     let names = try FileManager.default.contentsOfDirectory(
       atPath: fixtureDirectory(of: "HelixUpgradeControllerTests").appending(path: "system-upgrade")

@@ -58,7 +58,7 @@ struct UpgradeNodeLabelTests {
       "back|v1.29.1+k3s2|disabled|agent-plan|False|back",
     ]
     #expect(
-      try labelAndAnnotateCalls(UpgradeScripts(plan: plan(.agent)).mark, rows) == [
+      try labelAndAnnotateCalls(UpgradeScripts(plan: plan(.agent)).labelNodes, rows) == [
         "label node fresh --overwrite agent-plan=\(Self.hash)",
         "label node held --overwrite agent-plan=\(Self.hash)", "annotate node held holds-plan-",
         "annotate node off --overwrite holds-plan=agent-plan",
@@ -77,7 +77,7 @@ struct UpgradeNodeLabelTests {
       "master-3|v1.29.1+k3s2|old||True|master-3", "master-4|v1.29.1+k3s2|||True|master-4",
       "master-5|v1.29.1+k3s2|disabled|server-plan|True|master-5",
     ]
-    let script = UpgradeScripts(plan: plan(.server)).mark
+    let script = UpgradeScripts(plan: plan(.server)).labelNodes
     #expect(
       try labelAndAnnotateCalls(script, rows, applying: #"["master-2","master-3","master-44"]"#)
         == [
@@ -99,7 +99,7 @@ struct UpgradeNodeLabelTests {
   @Test("holds all agents until the channel is resolved")
   func channel() throws {
     let channel = UpgradePlanObject.Target.channel("https://example.org/v1.29")
-    let script = UpgradeScripts(plan: plan(.agent, channel)).mark
+    let script = UpgradeScripts(plan: plan(.agent, channel)).labelNodes
     #expect(
       try labelAndAnnotateCalls(script, ["worker-1|v1.29.1+k3s2|disabled|agent-plan|True|worker-1"])
         .isEmpty)

@@ -13,7 +13,7 @@ struct UpgradePathTests {
   ) throws -> UpgradePath.Next {
     UpgradePath.next(
       servers: try nodeVersions("master", servers), agents: try nodeVersions("worker", agents),
-      wanted: try located(wanted), by: .inventory(through: try through.map(located)))
+      wanted: try locatedVersion(wanted), by: .inventory(through: try through.map(locatedVersion)))
   }
 
   private static func nodeVersions(_ name: String, _ tags: [String]) throws -> [UpgradePath
@@ -24,7 +24,7 @@ struct UpgradePathTests {
     }
   }
 
-  private static func located(_ tag: String) throws -> Located<K3sVersion> {
+  private static func locatedVersion(_ tag: String) throws -> Located<K3sVersion> {
     Located(try #require(K3sVersion(tag)), at: versionLocation)
   }
 
@@ -138,7 +138,7 @@ struct UpgradePathTests {
       ("v1.33.1+k3s1", "v1.34.13+k3s1", "through: [v1.33.10+k3s1]"),
       ("v1.36.1+k3s1", "v1.37.2+k3s1", "through: [v1.36.6+k3s1]"),
     ])
-  func etcd(from: String, to: String, fix: String) throws {
+  func refusesUnsupportedEtcdUpgrade(from: String, to: String, fix: String) throws {
     let refused = Self.describe(try Self.next(servers: [from, from], wanted: to))
     #expect(refused.contains("includes etcd 3.") && refused.contains(fix), "\(refused)")
     // The check no longer applies once a server runs the new etcd.

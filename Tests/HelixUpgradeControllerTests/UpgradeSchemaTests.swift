@@ -44,9 +44,9 @@ struct UpgradeSchemaTests {
     var full = UpgradeSpec.PlanSpec(drain: drain, location: location)
     full.concurrency = 2
     full.exclusive = true
-    full.window = release?.hasWindow == true ? window : nil
+    full.window = release?.supportsMaintenanceWindow == true ? window : nil
     full.deadline = 5400
-    full.prepare = at("registry.example.org/k3s-upgrade")
+    full.prepareImage = at("registry.example.org/k3s-upgrade")
     let taints = ["CriticalAddonsOnly=true:NoExecute", "dedicated=etcd:NoSchedule"]
     return [K3sNodeRole.server, .agent].flatMap { role in
       [UpgradeSpec.PlanSpec(location: location), full].map { spec in
@@ -66,7 +66,9 @@ struct UpgradeSchemaTests {
 
   /// Returns the objects as the JSON that is applied, without helix-infra's option annotations.
   private static func json(_ objects: [ManifestObject]) -> String {
-    let bodies = objects.map { JSONText.write(.mapping(ManifestOptions.stripped($0.body))) }
+    let bodies = objects.map {
+      JSONText.write(.mapping(ManifestOptions.removingOptionAnnotations($0.body)))
+    }
     return "[\(bodies.joined(separator: ",\n"))]\n"
   }
 
@@ -76,12 +78,12 @@ struct UpgradeSchemaTests {
   func schemas() throws {
     let folder = try ScratchFolder()
     var arguments = [Schemas.folder.appending(path: "check.py").path]
-    let known = ControllerRelease.known
+    let known = ControllerRelease.knownReleases
     // The oldest and newest versions cover both forms of the Plan CRD.
     let releases = isLongRun ? known : [known.first, known.last].compactMap(\.self)
     for release in releases {
       try folder.write(Self.json(Self.objects(release)), to: release.tag)
-      let definition = release.takesDurationText ? "v0.16.3" : "v0.15.3"
+      let definition = release.usesDurationStrings ? "v0.16.3" : "v0.15.3"
       arguments += [
         folder.file(release.tag),
         Schemas.folder.appending(path: "plan-crd-\(definition).yaml").path,
@@ -97,7 +99,7 @@ struct UpgradeSchemaTests {
     "kubectl apply --dry-run=client accepts every object",
     .needsKubectl)
   func kubectl() throws {
-    let release = try #require(ControllerRelease.known.last)
+    let release = try #require(ControllerRelease.knownReleases.last)
     let objects = try Self.objects(release)
     let text = #"{"apiVersion": "v1", "kind": "List", "items": \#(Self.json(objects))}"#
     let file = FileManager.default.temporaryDirectory
@@ -130,7 +132,7 @@ struct UpgradeSchemaTests {
   }
 
   @Test("the controller's objects match the golden files", arguments: ["v0.13.4", "v0.16.3"])
-  func recorded(tag: String) throws {
+  func matchesGoldenFiles(tag: String) throws {
     let release = try #require(ControllerRelease(tag))
     let controller = ControllerObjects(
       release: release, registry: "registry.example.org/", location: Self.location)

@@ -29,7 +29,7 @@ struct UpgradeScriptTests {
   }
 
   /// Stubs the kubectl output for UpgradePlans, Jobs and nodes; all other commands succeed.
-  private func kubectl(
+  private func stubKubectl(
     plan: String = "", jobs: String = "", nodes: String = "", node: String = "",
     obsoleteJobs: String = "", names: String = ""
   ) throws {
@@ -57,14 +57,14 @@ struct UpgradeScriptTests {
   }
 
   @Test("k3s-upgrade does not mistake polling commands for a second k3s process")
-  func pollsAreNotK3s() throws {
+  func pollingIsNotMistakenForK3s() throws {
     try host.program("k3s", "true")
     try host.program("timeout", "true")
     _ = try host.run(.run(script: "ln -s k3s /usr/local/bin/kubectl"))
     let cluster = try K3sCaseCluster("server server-1 server")
     let k3s = try K3sCluster(
       try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
-    let gate = HealthGate(node: k3s.node(k3s.servers[0], .server, at: cluster.here))
+    let gate = HealthGate(node: k3s.node(k3s.servers[0], .server, at: cluster.placeholderLocation))
     let plan = try scripts(.server)
     for wait in [
       plan.untilUpgraded("server-1", within: 1), plan.untilDone("server-1"), gate.serverReady,
@@ -83,8 +83,8 @@ struct UpgradeScriptTests {
       ("abc|abc||", true), ("abc|old||", false), ("|||", false), ("abc|abc|true|open", false),
       ("abc|abc|true|", true), ("abc|abc||open", true), ("", false),
     ])
-  func isDone(answer: String, isDone: Bool) throws {
-    try kubectl(plan: answer)
+  func detectsFinishedNode(answer: String, isDone: Bool) throws {
+    try stubKubectl(plan: answer)
     let wait = try scripts(.server).untilDone("server-1")
     #expect((try host.run(.wait(wait)).status == 0) == isDone)
     #expect(try host.calls.count == 1)
@@ -97,8 +97,8 @@ struct UpgradeScriptTests {
       ("v1.29.15+k3s1|False||", false), ("v1.29.15+k3s1|True|true|due", false),
       ("v1.29.15+k3s1|True|true|" + Self.hash, true), ("", true),
     ])
-  func agentsAreDone(row: String, isDone: Bool) throws {
-    try kubectl(node: row)
+  func waitsForUpgradedAgent(row: String, isDone: Bool) throws {
+    try stubKubectl(node: row)
     let result = try host.run(.wait(scripts(.agent).untilAgentIsDone("worker-1", within: 1)))
     #expect((result.status == 0) == isDone)
     #expect(result.output.contains("worker-1 runs") != isDone)
@@ -113,7 +113,7 @@ struct UpgradeScriptTests {
   @Test("holds every outdated server unless its Job is running")
   func marksServers() throws {
     let old = "v1.29.1+k3s2"
-    try kubectl(
+    try stubKubectl(
       plan: #"["master-1","master-2","master-3","master-5"]|"#,
       jobs: "master-1|True|\nmaster-2||\nmaster-4||\nmaster-5||True",
       nodes: (1...5).map { "master-\($0)|\(old)|||True|master-\($0)||" }
@@ -121,14 +121,14 @@ struct UpgradeScriptTests {
     // Only master-2 is being upgraded. master-1 has a failed Job, master-3 has no Job yet, master-4 is not in
     // `applying`, and master-5 has a completed Job.
     #expect(
-      try heldNodes(mutatingCalls(scripts(.server).mark)) == [
+      try heldNodes(mutatingCalls(scripts(.server).labelNodes)) == [
         "master-1", "master-3", "master-4", "master-5",
       ])
   }
 
   @Test("deletes a server's failed Job before releasing the server")
   func releasesAfterFailure() throws {
-    try kubectl(jobs: "apply-m1|True\napply-m1-old|", node: "server-plan||")
+    try stubKubectl(jobs: "apply-m1|True\napply-m1-old|", node: "server-plan||")
     let calls = try mutatingCalls(scripts(.server).release("master-1"))
     let words = ["delete job", "server-plan=due", "holds-plan-", "helix.infra/retried="]
     let indices = words.map { word in calls.firstIndex { $0.contains(word) } }
@@ -144,7 +144,7 @@ struct UpgradeScriptTests {
       ("server-plan|cordoned|", nil), ("||true", nil), ("server-plan||trueupgrade", "open"),
     ])
   func recordsServerCordon(_ node: String, _ note: String?) throws {
-    try kubectl(node: node)
+    try stubKubectl(node: node)
     let notes = try mutatingCalls(scripts(.server).release("master-1")).filter {
       $0.contains("before-upgrade")
     }
@@ -169,9 +169,9 @@ struct UpgradeScriptTests {
   func recordsAgentCordon(_ plan: String, _ jobs: String, _ hold: String, _ isRecorded: Bool) throws
   {
     let marks = hold.isEmpty ? "|" : hold
-    try kubectl(
+    try stubKubectl(
       plan: plan, jobs: jobs, nodes: "worker-1|v1.29.1+k3s2|\(marks)|True|worker-1|true|")
-    let calls = try mutatingCalls(scripts(.agent).mark)
+    let calls = try mutatingCalls(scripts(.agent).labelNodes)
     #expect(
       calls.contains("annotate node worker-1 --overwrite helix.infra/before-upgrade=cordoned")
         == isRecorded, "\(calls)")
@@ -186,10 +186,10 @@ struct UpgradeScriptTests {
     let rows = notes.map { node, note in
       wasInterrupted ? "\(node)|\(release)|hash||True|\(node)||\(note)" : "\(node)|\(note)"
     }
-    try kubectl(nodes: rows.joined(separator: "\n"))
+    try stubKubectl(nodes: rows.joined(separator: "\n"))
     let names = ["worker-1", "worker-2", "worker-3"]
     let script =
-      try wasInterrupted ? scripts(.agent).mark : scripts(.agent).restoreCordons(of: names)
+      try wasInterrupted ? scripts(.agent).labelNodes : scripts(.agent).restoreCordons(of: names)
     let calls = try mutatingCalls(script).filter { !$0.hasPrefix("label") }
     #expect(
       calls == [
@@ -204,9 +204,10 @@ struct UpgradeScriptTests {
   func deletesCompletedJobs(_ wasInterrupted: Bool) throws {
     let row =
       wasInterrupted ? "worker-1|v1.29.15+k3s1|hash||True|worker-1||cordoned" : "worker-1|cordoned"
-    try kubectl(jobs: "apply-w1|True\napply-w1-new|", nodes: row)
+    try stubKubectl(jobs: "apply-w1|True\napply-w1-new|", nodes: row)
     let script =
-      try wasInterrupted ? scripts(.agent).mark : scripts(.agent).restoreCordons(of: ["worker-1"])
+      try wasInterrupted
+      ? scripts(.agent).labelNodes : scripts(.agent).restoreCordons(of: ["worker-1"])
     let calls = try mutatingCalls(script).filter { !$0.hasPrefix("label") }
     try #require(calls.count == 3, "\(calls)")
     #expect(calls[0].hasSuffix("delete job --ignore-not-found apply-w1"), "\(calls)")
@@ -216,7 +217,7 @@ struct UpgradeScriptTests {
   @Test("keeps a node on hold until its obsolete Job is deleted")
   func cancelsJobs() throws {
     let row = "master-1|v1.29.15+k3s1|||True|master-1|true|"
-    try kubectl(
+    try stubKubectl(
       jobs: "master-1||", nodes: row, obsoleteJobs: "master-1||",
       names: "apply-m1|master-1\napply-m2|master-2")
     let calls = try mutatingCalls(scripts(.server).cancelJobs(on: ["master-1"]))
@@ -241,9 +242,9 @@ struct UpgradeScriptTests {
   func uncordonsAfterUnfinishedJob(
     _ marks: String, _ before: String, _ jobs: String, _ isUncordoned: Bool
   ) throws {
-    try kubectl(
+    try stubKubectl(
       jobs: jobs, nodes: "master-1|v1.29.15+k3s1|\(marks)|True|master-1|true|\(before)")
-    let calls = try mutatingCalls(scripts(.server).mark)
+    let calls = try mutatingCalls(scripts(.server).labelNodes)
     #expect(calls.contains("uncordon master-1") == isUncordoned, "\(calls)")
     #expect(!isUncordoned || calls.contains("annotate node master-1 helix.infra/before-upgrade-"))
   }
@@ -254,14 +255,16 @@ struct UpgradeScriptTests {
   @Test("holds an agent with a blocked drain until its upgrade step releases it")
   func marksAgents() throws {
     let nodes = ["worker-1", "worker-2"].map { "\($0)|v1.29.1+k3s2|old||True|\($0)||" }
-    try kubectl(
+    try stubKubectl(
       plan: #"["worker-1","worker-2"]|"#, jobs: "worker-1||\nworker-2||",
       nodes: nodes.joined(separator: "\n"))
     #expect(
-      try heldNodes(mutatingCalls(scripts(.agent, blocked: ["worker-2"]).mark)) == ["worker-2"])
-    try kubectl(
+      try heldNodes(mutatingCalls(scripts(.agent, blocked: ["worker-2"]).labelNodes)) == [
+        "worker-2"
+      ])
+    try stubKubectl(
       nodes: "worker-2|v1.29.1+k3s2|disabled|agent-plan|True|worker-2||", node: "agent-plan||")
-    #expect(try !mutatingCalls(scripts(.agent).mark).contains { $0.contains("=due") })
+    #expect(try !mutatingCalls(scripts(.agent).labelNodes).contains { $0.contains("=due") })
     #expect(
       try mutatingCalls(scripts(.agent).release("worker-2")).suffix(2) == [
         "label node worker-2 --overwrite plan.upgrade.cattle.io/agent-plan=due",

@@ -27,7 +27,7 @@ struct UpgradeStatusTests {
   }
 
   @Test("an upgrade is in progress while a node is cordoned by helix-infra")
-  func ownCordon() throws {
+  func inProgressWhileCordoned() throws {
     let nodes = """
       node master-1 v1.29.15+k3s1 server
       node worker-1 v1.29.15+k3s1 cordoned ours
@@ -42,7 +42,7 @@ struct UpgradeStatusTests {
   @Test(
     "reports a disruption budget only if the running Job drains its node",
     arguments: ["servers", "agents"])
-  func drains(_ role: String) throws {
+  func reportsBudgetOnlyWhenDraining(_ role: String) throws {
     let status = try status(
       """
       \(role) drain=300

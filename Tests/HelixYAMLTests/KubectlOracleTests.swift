@@ -34,7 +34,7 @@ struct KubectlOracleTests {
   }
 
   @Test("parses random scalars like kubectl, as values and as keys", arguments: 0..<tries(6))
-  func generated(seed: Int) throws {
+  func randomScalars(seed: Int) throws {
     var random = SeededGenerator(seed: UInt64(seed))
     let scalars = (0..<3000).map { _ in
       let pieces = Bool.random(using: &random) ? Self.pieces[...] : Self.pieces.prefix(24)

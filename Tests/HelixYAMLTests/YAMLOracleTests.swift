@@ -11,7 +11,7 @@ import Yams
 @Suite("Comparison with libyaml")
 struct YAMLOracleTests {
   @Test("parses generated documents like libyaml", arguments: 0..<tries(30))
-  func generated(block: Int) throws {
+  func generatedDocuments(block: Int) throws {
     for number in 0..<60 {
       let text = YAMLGenerator.make(seed: UInt64(block * 1000 + number))
       compare(text, "seed \(block * 1000 + number)")
@@ -19,7 +19,7 @@ struct YAMLOracleTests {
   }
 
   @Test("accepts or rejects mutated documents like libyaml", arguments: 0..<tries(20))
-  func mutated(block: Int) throws {
+  func mutatedDocuments(block: Int) throws {
     var random = SeededGenerator(seed: UInt64(7_000 + block))
     let alphabet = Array(" \n\t:-#'\"[]{},&*!|>?%@`~ab1\\.\r=".utf8)
     for number in 0..<100 {
@@ -38,7 +38,7 @@ struct YAMLOracleTests {
   }
 
   @Test("parses the public SOPS test files like libyaml", .needsPublicData(.sops))
-  func published() throws {
+  func publicSOPSFiles() throws {
     for part in ["files", "plain", "negative"] {
       let part = PublicData.sops.directory.appending(path: part)
       for name in try FileManager.default.contentsOfDirectory(atPath: part.path)

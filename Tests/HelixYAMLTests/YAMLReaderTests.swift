@@ -40,9 +40,9 @@ struct YAMLReaderTests {
   }
 
   @Test("keeps the source text of a converted scalar")
-  func written() throws {
+  func keepsSourceText() throws {
     let read = try entries("mode: 0644\nversion: 1.30\nname: x\nquoted: '7'\n")
-    #expect(read.entries.map(\.value.written) == ["0644", "1.30", nil, nil])
+    #expect(read.entries.map(\.value.sourceText) == ["0644", "1.30", nil, nil])
     #expect(read.entries.map(\.value.scalarText) == ["0644", "1.30", "x", "7"])
   }
 

@@ -89,7 +89,7 @@ struct HouseRulesTests {
   ///
   /// HelixModel redefines `String` methods to work on scalars, but it cannot change these two cases.
   @Test("text is processed by Unicode scalar, not by Character")
-  func textIsScalars() throws {
+  func textUsesUnicodeScalars() throws {
     for module in modules {
       for file in try sources(of: module) {
         for (number, line) in file.code.enumerated() {
@@ -131,7 +131,7 @@ struct HouseRulesTests {
   }
 
   @Test("every top-level package declaration has a doc comment")
-  func documented() throws {
+  func packageDeclarationsAreDocumented() throws {
     let starts = [
       "package struct ", "package enum ", "package protocol ", "package actor ",
       "package final class ", "package func ",

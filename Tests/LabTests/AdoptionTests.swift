@@ -17,7 +17,7 @@ extension EndToEndTests {
     }
 
     @Test("k3sup: adopts a custom data-dir and keeps user files during a reset")
-    func k3sup() throws {
+    func adoptsK3supCluster() throws {
       let adoption = try Adoption(
         "k3sup", servers: [.server("kube-server")], agent: .agent("kube-agent"))
       try adoption.adopt()
@@ -56,11 +56,11 @@ extension EndToEndTests {
         "k3s-ansible", servers: [.server("server-0")], agent: .agent("agent-0"))
       try adoption.adopt()
       try adoption.changeSetting()
-      try adoption.upgrade(to: Lab.nextMinor)
+      try adoption.upgrade(to: Lab.nextMinorRelease)
     }
 
     @Test("techno-tim: adopts three servers, and removes an agent that runs in k3s-node.service")
-    func technoTim() throws {
+    func adoptsTechnoTimCluster() throws {
       let adoption = try Adoption(
         "techno-tim", servers: (1...3).map { .server("k3s-0\($0)", number: $0) },
         agent: .agent("k3s-04", unit: "k3s-node.service"))
@@ -76,7 +76,7 @@ extension EndToEndTests {
     }
 
     @Test("xanmanning.k3s: rolls back the failed migration of an agent running as k3s.service")
-    func xanmanning() throws {
+    func adoptsXanmanningCluster() throws {
       let adoption = try Adoption(
         "xanmanning", servers: [.server("kube-0")], agent: .agent("kube-1", unit: "k3s.service"))
       try adoption.adopt()
@@ -95,7 +95,7 @@ private struct Adoption {
   private let workingCopy: WorkingCopy
   private let credentials: [String]
   private let podData: [String]
-  private let preserved: [String]
+  private let originalNodeState: [String]
 
   /// Installs the layout, starts pods with data, and copies the user's repository.
   init(_ layout: String, servers: [ForeignCluster.Node], agent: ForeignCluster.Node) throws {
@@ -106,7 +106,7 @@ private struct Adoption {
     try cluster.startPods()
     self.cluster = cluster
     podData = try cluster.podData()
-    preserved = try cluster.nodes.map(cluster.preservedState(on:))
+    originalNodeState = try cluster.nodes.map(cluster.preservedState(on:))
     let token = try cluster.nodeToken()
     let password = try #require(token.split(separator: ":").last)
     credentials = [
@@ -145,7 +145,7 @@ private struct Adoption {
     let settings = try cluster.settings(of: cluster.agent)
     try workingCopy.set(
       "kube-proxy-arg: [conntrack-tcp-timeout-established=long]", of: "agent", in: text)
-    let applied = try attempt(["apply", "--auto-approve"])
+    let applied = try runUnchecked(["apply", "--auto-approve"])
     let isRolledBack = applied.all.contains(/was rolled back|rolled back on/)
     try #require(applied.status != 0 && isRolledBack, "\(applied.all)")
     try cluster.waitUntilRegistered(cluster.agent)
@@ -223,12 +223,12 @@ private struct Adoption {
   /// Runs a command that must succeed.
   @discardableResult
   func helix(_ arguments: String...) throws -> ProcessResult {
-    let result = try attempt(arguments)
+    let result = try runUnchecked(arguments)
     try #require(result.status == 0, "\(arguments): \(result.all)")
     return result
   }
 
-  private func attempt(_ arguments: [String]) throws -> ProcessResult {
+  private func runUnchecked(_ arguments: [String]) throws -> ProcessResult {
     let result = try workingCopy.start(arguments).finish()
     #expect(!credentials.contains { result.all.contains($0) }, "\(arguments): \(result.all)")
     return result
@@ -262,7 +262,7 @@ private struct Adoption {
     let expected = Dictionary(uniqueKeysWithValues: cluster.nodes.map { ($0.name, version) })
     #expect(try versions() == expected)
     let now = try cluster.nodes.map(cluster.preservedState(on:))
-    #expect(now == preserved)
+    #expect(now == originalNodeState)
     #expect(try cluster.podData() == podData)
     for node in cluster.nodes {
       let marker = try cluster.shell(on: node, "find /var/tmp -name old-installer-ran")

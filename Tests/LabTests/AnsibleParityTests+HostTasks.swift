@@ -9,7 +9,7 @@ extension EndToEndTests.AnsibleParityTests {
   func hostTasks(seed: UInt64) throws {
     let random = RandomHostTasks(seed: seed, unitsOfEachType: 4)
     let hosts = [Self.ansibleHost, Self.helixHost]
-    defer { for host in hosts { _ = try? lab.shell(host, RandomHostTasks.reset) } }
+    defer { for host in hosts { _ = try? lab.shell(host, RandomHostTasks.resetScript) } }
     for host in hosts {
       let prepared = try lab.shell(host, random.setup)
       try #require(prepared.status == 0, "\(prepared.all)")

@@ -80,7 +80,7 @@ extension EndToEndTests {
       "random file tasks produce the same state as Ansible",
       .enabled(if: ansiblePlaybook != nil, "ansible is not in $HELIX_ORACLES/bin"),
       arguments: [1])
-    func files(seed: UInt64) throws {
+    func randomFileTasksMatch(seed: UInt64) throws {
       let random = RandomFiles(seed: seed, count: 40, root: "/srv/random")
       try folder.write(random.playbook, to: "random.yaml")
       for (path, text) in RandomFiles.sources { try folder.write(text, to: path) }
@@ -105,7 +105,7 @@ extension EndToEndTests {
     @Test(
       "a delegated play produces the same state as running Ansible directly",
       .enabled(if: ansiblePlaybook != nil, "ansible is not in $HELIX_ORACLES/bin"))
-    func delegated() throws {
+    func delegatedPlayMatches() throws {
       let playbook = Self.playbooks.appending(path: "ansible.yaml").path
       let first = try ansible(playbook, on: Self.ansibleHost)
       try #require(first.status == 0, "\(first.all)")

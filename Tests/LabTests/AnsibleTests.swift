@@ -30,7 +30,7 @@ extension EndToEndTests {
   @Suite("delegated Ansible plays on servers", .long)
   struct AnsibleTests {
     @Test("reboots servers one at a time and loses no acknowledged write")
-    func reboot() throws {
+    func rebootsServersSerially() throws {
       let lab = try Lab.acquire()
       let workingCopy = try WorkingCopy(lab)
       try workingCopy.writeInventory(servers: 3, agents: 1)

@@ -8,7 +8,7 @@ import Testing
 struct Applications {
   private static let program = repository.appending(path: "Tests/Lab/fixture").path
   /// Drain settings that skip the database pod, because its PodDisruptionBudget forbids eviction.
-  static let drain = "{ timeout: 300s, pod-selector: app!=db }"
+  static let drainSettings = "{ timeout: 300s, pod-selector: app!=db }"
 
   private let workingCopy: WorkingCopy
 

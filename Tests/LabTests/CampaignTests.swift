@@ -6,7 +6,7 @@ extension EndToEndTests {
   @Suite("fault campaign", .long, .injectsFault)
   struct CampaignTests {
     @Test("a cluster recovers from an injected fault with no lost writes or unsafe stops")
-    func oneRound() throws {
+    func convergesAfterFault() throws {
       // Reserve a lab only to limit the load on the machine. The campaign creates a separate lab.
       let idle = try Lab.acquire()
       try idle.install([])

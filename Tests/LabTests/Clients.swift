@@ -16,21 +16,21 @@ final class APIWriter {
     let longestGap: Double
   }
 
-  private let running: RunningProcess
+  private let process: RunningProcess
   private let report: URL
 
   /// Starts writing twice a second, connecting directly to the first three servers.
   init(_ workingCopy: WorkingCopy) throws {
     report = workingCopy.folder.appendingPathComponent("writer.json")
-    running = try workingCopy.startClient("writer", ["0.5", report.path])
+    process = try workingCopy.startClient("writer", ["0.5", report.path])
   }
 
   /// Stops the writer and checks that no write was lost or failed.
   ///
   /// Also checks that at most one server was unavailable at a time.
   func expectNoLostWrites() throws {
-    running.signal(SIGTERM)
-    let result = running.finish()
+    process.signal(SIGTERM)
+    let result = process.finish()
     let data = try #require(FileManager.default.contents(atPath: report.path), "\(result.all)")
     let report = try JSONDecoder().decode(Report.self, from: data)
     #expect(report.acknowledged > 0)
@@ -49,7 +49,7 @@ final class WebApp {
     let pods: [String]
   }
 
-  private let running: RunningProcess
+  private let pollerProcess: RunningProcess
 
   /// Deploys the app, waits until all replicas are ready, and starts to poll.
   init(_ workingCopy: WorkingCopy) throws {
@@ -63,14 +63,14 @@ final class WebApp {
       END
       """)
     try #require(deployed.status == 0, "\(deployed.all)")
-    running = try workingCopy.startClient("poller", [])
+    pollerProcess = try workingCopy.startClient("poller", [])
   }
 
   /// Stops polling, expects that every poll succeeded, and returns the pods that responded.
   @discardableResult
   func expectNoDowntime() throws -> [String] {
-    running.signal(SIGTERM)
-    let result = running.finish()
+    pollerProcess.signal(SIGTERM)
+    let result = pollerProcess.finish()
     try #require(result.status == 0, "\(result.all)")
     let report = try JSONDecoder().decode(Report.self, from: Data(result.output.utf8))
     #expect(report.pods.count >= 3, "\(report)")

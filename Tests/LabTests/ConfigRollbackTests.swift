@@ -45,7 +45,7 @@ extension EndToEndTests {
     /// Checks that each invalid setting reaches only one node, and that a rolled-back setting is not retried.
     private func rollBackWrongSettings() throws {
       let cluster = try workingCopy.clusterText()
-      let before = try configs()
+      let before = try configChecksums()
       for (role, setting) in Self.invalidSettings {
         let startTimes = try startTimes()
         try workingCopy.set(setting, of: role, in: cluster)
@@ -55,7 +55,7 @@ extension EndToEndTests {
         let restarted = try self.startTimes().filter { startTimes[$0.key] != $0.value }.keys
           .sorted()
         #expect(restarted == [role == "agent" ? "worker-1" : "master-1"], "\(applied.all)")
-        #expect(try configs() == before, "\(setting)")
+        #expect(try configChecksums() == before, "\(setting)")
       }
       try workingCopy.expectAllNodesReady()
       // The last setting is unchanged since its rollback, so apply does not retry it.
@@ -93,18 +93,18 @@ extension EndToEndTests {
       .long)
     func killedRun() throws {
       let cluster = try workingCopy.clusterText()
-      let before = try configs()
+      let before = try configChecksums()
       try workingCopy.set("kubelet-arg: [max-podz=80]", of: "agent", in: cluster)
       let warned = try workingCopy.helix("plan")
       #expect(warned.status == 0 && warned.all.contains("did you mean max-pods?"), "\(warned.all)")
       try workingCopy.set("kubelet-arg: [max-pods=many]", of: "agent", in: cluster)
       try workingCopy.apply(killedAt: "worker-1/k3s-service#restart") {
-        try configs()["worker-1"] != before["worker-1"]
+        try configChecksums()["worker-1"] != before["worker-1"]
       }
       // Wait for the rollback to finish. By design, an apply started earlier would report the rollback and fail.
       let steps = "systemctl list-units --no-legend --state=activating,active 'helix-step-*'"
       let isRolledBack = try pollBlocking {
-        try configs() == before && lab.shell("worker-1", steps).output.isEmpty
+        try configChecksums() == before && lab.shell("worker-1", steps).output.isEmpty
           && lab.shell("worker-1", "systemctl is-active k3s-agent").status == 0
       }
       #expect(isRolledBack)
@@ -113,7 +113,7 @@ extension EndToEndTests {
       try workingCopy.expectAllNodesReady()
     }
 
-    private func configs() throws -> [String: String] {
+    private func configChecksums() throws -> [String: String] {
       try workingCopy.runOnAllHosts("sha256sum </etc/rancher/k3s/config.yaml; ls /etc/rancher/k3s")
     }
 

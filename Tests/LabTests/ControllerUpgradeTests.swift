@@ -14,7 +14,7 @@ extension EndToEndTests {
     }
 
     @Test("upgrades through system-upgrade-controller without losing an acknowledged write")
-    func throughController() throws {
+    func upgradesWithController() throws {
       try configure("controller: { version: v0.13.4 }")
       try workingCopy.editClusterFile { text in
         text = text.replacingOccurrences(
@@ -33,10 +33,10 @@ extension EndToEndTests {
       try upgrade(to: Lab.patchRelease)
 
       // Also upgrade the controller. The newest version cannot decode drain timeouts written for the oldest version.
-      try workingCopy.setRelease(Lab.nextMinor)
-      let channel = try workingCopy.channel(to: Lab.nextMinor)
+      try workingCopy.setRelease(Lab.nextMinorRelease)
+      let channel = try workingCopy.channel(to: Lab.nextMinorRelease)
       try configure("controller: { version: v0.20.1 }\n  channel: \(channel)")
-      try upgrade(to: Lab.nextMinor)
+      try upgrade(to: Lab.nextMinorRelease)
 
       try writer.expectNoLostWrites()
     }

@@ -6,7 +6,7 @@ extension EndToEndTests {
   @Suite("the environment of the k3s service")
   struct EnvironmentTests {
     @Test("applies changes to k3s.environment and to the user's environment files", .long)
-    func environment() throws {
+    func appliesEnvironmentChanges() throws {
       let lab = try Lab.acquire()
       let workingCopy = try WorkingCopy(lab)
       try workingCopy.reuseOrCreateCluster()

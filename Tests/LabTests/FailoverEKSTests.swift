@@ -10,11 +10,11 @@ extension EndToEndTests {
   @Suite("failover to EKS", .long)
   struct FailoverEKSTests {
     private var site: FailoverLab
-    private let velero: [RunningProcess]
+    private let veleroProcesses: [RunningProcess]
     private let eks: WorkingCopy
     private var workingCopy: WorkingCopy { site.workingCopy }
 
-    private static let mailer = """
+    private static let mailerManifest = """
       apiVersion: apps/v1
       kind: Deployment
       metadata: { name: mailer, namespace: shop }
@@ -62,7 +62,7 @@ extension EndToEndTests {
           "restore: { velero: { schedule: daily }, namespaces: [shop] }", "autoscale: { max: 2 }",
           "quiet: [shop/mailer]", "checks: [sh -e check]",
         ], name: "warm", platform: "eks")
-      velero = try [home, eks].map {
+      veleroProcesses = try [home, eks].map {
         try home.start(
           repository.appending(path: "Tests/Doubles/Velero/server").path,
           [
@@ -87,7 +87,7 @@ extension EndToEndTests {
         .replacing("  agents: worker\n", with: "")
       }
       try eks.apply()
-      try site.apply([try FailoverLab.provisioner], on: "master-4")
+      try site.apply([try FailoverLab.provisionerManifest], on: "master-4")
       return eks
     }
 
@@ -106,7 +106,7 @@ extension EndToEndTests {
     }
 
     private func backUpShop() throws {
-      try site.deployShop([Self.mailer])
+      try site.deployShop([Self.mailerManifest])
       try site.apply(
         [
           """
@@ -125,7 +125,7 @@ extension EndToEndTests {
 
     @Test("moves a namespace and its data during a drill, a failover and a failback")
     func failoverAndFailback() throws {
-      defer { for server in velero { server.signal(SIGTERM) } }
+      defer { for server in veleroProcesses { server.signal(SIGTERM) } }
       try backUpShop()
       let drill = try site.failover("drill", "--auto-approve", "warm")
       #expect(drill.errors.contains("out of standard support"), "\(drill.all)")
@@ -159,7 +159,7 @@ extension EndToEndTests {
       "fails over from a lost site and retries a failed restore"
     )
     func lostSite() throws {
-      defer { for server in velero { server.signal(SIGTERM) } }
+      defer { for server in veleroProcesses { server.signal(SIGTERM) } }
       try backUpShop()
       for host in workingCopy.hosts { try site.lab.control("kill", host) }
 

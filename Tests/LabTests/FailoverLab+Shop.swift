@@ -3,7 +3,7 @@ import TestSupport
 
 /// A sample shop application that serves /data/orders from a local volume.
 extension FailoverLab {
-  private static let application = """
+  private static let shopManifest = """
     apiVersion: v1
     kind: Namespace
     metadata: { name: shop }
@@ -47,7 +47,7 @@ extension FailoverLab {
   /// The manifest of the local-path provisioner.
   ///
   /// The manifest is empty for the official k3s, which already includes the provisioner.
-  static var provisioner: String {
+  static var provisionerManifest: String {
     get throws { Lab.isOfficialK3s ? "" : try text(of: "Tests/Lab/local-path.yaml") }
   }
 
@@ -58,7 +58,7 @@ extension FailoverLab {
 
   /// Deploys the shop and additional manifests at the primary site, and writes the first order.
   func deployShop(_ manifests: [String]) throws {
-    try apply([try Self.provisioner, Self.application] + manifests, on: "master-1")
+    try apply([try Self.provisionerManifest, Self.shopManifest] + manifests, on: "master-1")
     try kubectl("master-1", "-n shop rollout status deployment/shop --timeout=600s")
     try addOrder("before", on: "master-1")
   }

@@ -11,7 +11,7 @@ struct FailoverLab {
   /// Additional environment variables for Tests/Doubles/AWS/aws.
   var environment = ["LAB_SPARE": "worker-3 worker-4"]
   private let moto: Moto
-  private var policy: URL { workingCopy.folder.appending(path: "policy.json") }
+  private var policyFile: URL { workingCopy.folder.appending(path: "policy.json") }
 
   init() throws {
     lab = try Lab.acquire()
@@ -30,13 +30,13 @@ struct FailoverLab {
     environment["PATH"] = "\(repository.path)/Tests/Doubles/AWS:\(environment["PATH"] ?? "")"
     environment["LAB_FOLDER"] = lab.folder.path
     environment["LAB_NAME"] = lab.name
-    if program == helixInfra { environment["STRICT_AWS_POLICY"] = policy.path }
+    if program == helixInfra { environment["STRICT_AWS_POLICY"] = policyFile.path }
     return try workingCopy.start(
       "/usr/bin/env", environment.map { "\($0.key)=\($0.value)" } + [program] + arguments)
   }
 
   func expectNoDeniedRequest() {
-    #expect((try? String(contentsOfFile: policy.path + ".denied", encoding: .utf8)) == nil)
+    #expect((try? String(contentsOfFile: policyFile.path + ".denied", encoding: .utf8)) == nil)
   }
 
   @discardableResult
@@ -80,7 +80,7 @@ struct FailoverLab {
           dns: { zone: \(zone), name: app.example.org, home: [203.0.113.7] }
           \(settings.joined(separator: "\n    "))
       """, to: "inventory/aws.yaml")
-    try workingCopy.write(try failover("policy").output, to: policy.lastPathComponent)
+    try workingCopy.write(try failover("policy").output, to: policyFile.lastPathComponent)
   }
 
   /// The addresses in the DNS record.

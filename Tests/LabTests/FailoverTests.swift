@@ -21,7 +21,7 @@ extension EndToEndTests {
         """
         #!/bin/sh
         if [ -e interrupt ]; then
-          '\(helixInfra)' \(Self.sharedHistory.joined(separator: " ")) >history-at-check 2>&1
+          '\(helixInfra)' \(Self.clusterHistoryArguments.joined(separator: " ")) >history-at-check 2>&1
           kill -INT "$(cat interrupt)"
           rm interrupt
           exit 1
@@ -87,7 +87,7 @@ extension EndToEndTests {
     }
 
     /// Makes a server check the cluster record, and returns the resulting state of the k3s service.
-    private func stateAfterCheck(_ host: String) throws -> String {
+    private func k3sStateAfterRecordCheck(_ host: String) throws -> String {
       try lab.shell(host, "systemctl start helix-place; systemctl is-active k3s").output
     }
 
@@ -96,9 +96,9 @@ extension EndToEndTests {
     /// apply detects the deletion from state stored on the server.
     private func deleteAndRepairRecord() throws {
       try uploadRecord(place: "home", generation: Int(Date().timeIntervalSince1970))
-      #expect(try stateAfterCheck("master-1") == "active\n")
+      #expect(try k3sStateAfterRecordCheck("master-1") == "active\n")
       _ = try site.aws("s3", "rm", Self.recordKey)
-      #expect(try stateAfterCheck("master-1") == "active\n")
+      #expect(try k3sStateAfterRecordCheck("master-1") == "active\n")
       let applied = try site.start(helixInfra, ["apply", "--auto-approve"]).finish()
       #expect(applied.status == 4 && applied.errors.contains("is missing"), "\(applied.all)")
       try site.failover("back", "pilot-light", "--place", "home", "--auto-approve")
@@ -118,7 +118,7 @@ extension EndToEndTests {
       let moved = try site.failover(
         "apply", "--planned", "--auto-approve", "pilot-light", status: 4)
       #expect(moved.errors.contains("nothing was stopped"), "\(moved.all)")
-      #expect(try stateAfterCheck("master-1") == "active\n")
+      #expect(try k3sStateAfterRecordCheck("master-1") == "active\n")
       try site.failover("back", "--auto-approve", "pilot-light")
       try workingCopy.write(declared, to: "inventory/aws.yaml")
     }
@@ -132,7 +132,7 @@ extension EndToEndTests {
         "s3://backups/home/", "s3://backups/home/")
     }
 
-    private func emptyHostKeyTags() throws {
+    private func clearHostKeyTags() throws {
       let machines = try site.aws(
         "ec2", "describe-instances", "--filters", "Name=instance-state-name,Values=running",
         "--query", "Reservations[].Instances[].InstanceId", "--output", "text")
@@ -158,7 +158,7 @@ extension EndToEndTests {
       #expect(try site.aws("s3", "cp", Self.recordKey, "-") == record)
     }
 
-    private static let sharedHistory = [
+    private static let clusterHistoryArguments = [
       "history", "--cluster", "--inventory", "inventory/hosts-pilot-light.yaml", "last",
     ]
 
@@ -174,7 +174,7 @@ extension EndToEndTests {
       let atCheck = try String(
         contentsOf: workingCopy.folder.appending(path: "history-at-check"), encoding: .utf8)
       #expect(atCheck.contains("Z  unfinished  "), "\(atCheck)")
-      let shared = try site.start(helixInfra, Self.sharedHistory).finish()
+      let shared = try site.start(helixInfra, Self.clusterHistoryArguments).finish()
       #expect(shared.output.contains("Z  interrupted  "), "\(shared.all)")
       try site.failover("apply", "--auto-approve", "pilot-light")
       return interrupted
@@ -211,7 +211,7 @@ extension EndToEndTests {
       #expect(try site.dnsRecord == "10.77.0.24")
       try connectAnotherMachine()
       // Repeating the failover is safe, and recovers instances whose host key tag is empty.
-      try emptyHostKeyTags()
+      try clearHostKeyTags()
       try site.failover("apply", "--auto-approve", "pilot-light")
       _ = try site.kubectl("worker-3", "create configmap during --from-literal=a=b")
 
@@ -226,9 +226,9 @@ extension EndToEndTests {
         "\(applied.all)")
       // An outdated cluster record neither stops the target nor starts the primary site.
       try uploadRecord(place: "home", generation: 1000)
-      #expect(try stateAfterCheck("worker-3") == "active\n")
+      #expect(try k3sStateAfterRecordCheck("worker-3") == "active\n")
       _ = try lab.shell("master-1", "systemctl start k3s")
-      #expect(try stateAfterCheck("master-1") == "inactive\n")
+      #expect(try k3sStateAfterRecordCheck("master-1") == "inactive\n")
       // Simulate a primary site that runs an older k3s version than the snapshot.
       if !Lab.isOfficialK3s {
         _ = try lab.shell(
@@ -251,7 +251,7 @@ extension EndToEndTests {
       // When the record names another site, the primary site stops k3s automatically. This works even if the operator
       // cannot reach the primary site.
       try uploadRecord(place: "pilot-light", generation: Int(Date().timeIntervalSince1970) + 60)
-      #expect(try stateAfterCheck("master-1") == "inactive\n")
+      #expect(try k3sStateAfterRecordCheck("master-1") == "inactive\n")
     }
   }
 }

@@ -41,7 +41,7 @@ extension EndToEndTests {
 
     private func file(_ name: String) -> URL { workingCopy.folder.appending(path: name) }
 
-    private func instances() throws -> String {
+    private func instanceStates() throws -> String {
       try site.aws(
         "ec2", "describe-instances", "--filters", "Name=instance-state-name,Values=running,stopped",
         "--query", "Reservations[].Instances[].State.Name", "--output", "text")
@@ -75,7 +75,7 @@ extension EndToEndTests {
       killed.signal(SIGKILL)
       _ = killed.finish()
       try FileManager.default.removeItem(at: file("hold"))
-      #expect(try instances() == "stopped\tstopped")
+      #expect(try instanceStates() == "stopped\tstopped")
       #expect(try site.dnsRecord == "10.77.0.24")
       #expect(try pausedState(on: "master-1") == "0 true")
       let applied = try site.start(helixInfra, ["apply", "--auto-approve"]).finish()
@@ -83,7 +83,7 @@ extension EndToEndTests {
 
       try site.failover("back", "--auto-approve", "pilot-light")
       #expect(try site.takeCheckOutput() == "before\nduring\n")
-      #expect(try instances() == "" && site.dnsRecord == "203.0.113.7")
+      #expect(try instanceStates() == "" && site.dnsRecord == "203.0.113.7")
       #expect(try pausedState(on: "master-1") == "1 false")
       site.expectNoDeniedRequest()
     }
@@ -107,7 +107,7 @@ extension EndToEndTests {
       // The file `fail` still exists, so this failback succeeds only if it skips the volume restore.
       try site.failover("back", "--auto-approve", "pilot-light")
       #expect(try site.takeCheckOutput() == "before\n")
-      #expect(try instances() == "")
+      #expect(try instanceStates() == "")
       site.expectNoDeniedRequest()
     }
   }

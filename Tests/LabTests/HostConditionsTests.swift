@@ -7,9 +7,9 @@ extension EndToEndTests {
   @Suite("hosts that differ from minimal Debian", .long)
   struct HostConditionsTests {
     private static let playbook = "playbooks/tasks.yaml"
-    private static let update = "playbooks/rollout-update.yaml"
-    private static let k3s = "playbooks/k3s.yaml"
-    private static let copy = "{ copy: { dest: /etc/greeting, content: hello } }"
+    private static let osUpdatePlaybook = "playbooks/rollout-update.yaml"
+    private static let k3sPlaybook = "playbooks/k3s.yaml"
+    private static let copyTask = "{ copy: { dest: /etc/greeting, content: hello } }"
     private let lab: Lab
     private let workingCopy: WorkingCopy
 
@@ -30,7 +30,7 @@ extension EndToEndTests {
       let result = try workingCopy.helix(
         "exec", "--become", "worker-1", "--", #"id -un; printf '%s\n' 'a\\b'"#)
       #expect(result.output.contains("root\n") && result.output.contains(#"a\\b"#), "\(result.all)")
-      try writeTasks(Self.copy)
+      try writeTasks(Self.copyTask)
       try workingCopy.apply(Self.playbook)
       #expect(try lab.shell("worker-1", "cat /etc/greeting").output == "hello")
     }
@@ -61,7 +61,7 @@ extension EndToEndTests {
     func missingPackageLists() throws {
       try installHosts()
       for host in workingCopy.hosts { try prepare(host, "rm -rf /var/lib/apt/lists/*") }
-      let planned = try workingCopy.helix("plan", "-v", Self.update)
+      let planned = try workingCopy.helix("plan", "-v", Self.osUpdatePlaybook)
       #expect(planned.mentions("refresh the package lists on worker-1"), "\(planned.all)")
       #expect(!planned.mentions("os-update up to date"), "\(planned.all)")
     }
@@ -93,7 +93,7 @@ extension EndToEndTests {
       try lab.applyProfile("proxy-server", to: "master-1")
       try lab.applyProfile("behind-proxy", to: "worker-1", proxy: "http://10.77.0.11:8888")
       try prepare("worker-1", "touch -d '2 days ago' /var/lib/apt/lists")
-      let applied = try workingCopy.helix("apply", "--auto-approve", Self.update)
+      let applied = try workingCopy.helix("apply", "--auto-approve", Self.osUpdatePlaybook)
       let lists = try lab.shell("worker-1", "ls /var/lib/apt/lists").output
       #expect(lists.contains("packages.test"), "\(applied.all)")
     }
@@ -129,7 +129,7 @@ extension EndToEndTests {
       try installHosts()
       try lab.applyProfile("sudo-rs", to: "worker-1", password: "right")
       try setPassword("right")
-      try writeTasks("\(Self.copy), { service: { name: systemd-journald, state: restarted } }")
+      try writeTasks("\(Self.copyTask), { service: { name: systemd-journald, state: restarted } }")
       try workingCopy.apply(Self.playbook)
       let planned = try workingCopy.helix("plan", "--detailed-exitcode", Self.playbook)
       #expect(planned.status == 0, "\(planned.all)")
@@ -158,12 +158,12 @@ extension EndToEndTests {
     }
 
     @Test("plan reports a firewall that blocks the API")
-    func firewall() throws {
+    func reportsBlockingFirewall() throws {
       try installHosts()
       // Disable the firewall afterwards. Its rules belong to the node's network namespace and survive a reinstallation.
       defer { _ = try? lab.shell("master-1", "ufw disable") }
       try prepare("master-1", "apt-get install --yes ufw; ufw allow 22/tcp; ufw --force enable")
-      let planned = try workingCopy.helix("plan", Self.k3s)
+      let planned = try workingCopy.helix("plan", Self.k3sPlaybook)
       #expect(planned.mentions("ufw on master-1 blocks 6443/tcp"), "\(planned.all)")
     }
 
@@ -173,7 +173,7 @@ extension EndToEndTests {
       try prepare(
         "worker-1",
         "mkdir /var/lib/rancher; mount --bind -o noexec /var/lib/rancher /var/lib/rancher")
-      let planned = try workingCopy.helix("plan", Self.k3s)
+      let planned = try workingCopy.helix("plan", Self.k3sPlaybook)
       #expect(planned.status == 4 && planned.mentions("mounted noexec"), "\(planned.all)")
     }
 
@@ -187,7 +187,7 @@ extension EndToEndTests {
         mount -t tmpfs -o size=4k,mode=700 tmpfs /var/lib/helix-infra
         head -c "$(getconf PAGESIZE)" /dev/zero >/var/lib/helix-infra/filler
         """)
-      try writeTasks(Self.copy)
+      try writeTasks(Self.copyTask)
       let applied = try workingCopy.apply(Self.playbook, expecting: 4)
       #expect(applied.mentions("a disk on master-1 is full"), "\(applied.all)")
     }

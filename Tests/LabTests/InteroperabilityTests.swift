@@ -13,7 +13,7 @@ extension EndToEndTests {
     }
 
     @Test("the tasks of the released example call helix-infra")
-    func task() throws {
+    func runsExampleTasks() throws {
       let plan = try workingCopy.runInLab("task", ["plan", "HELIX=\(helixInfra)"])
       #expect(plan.status == 0, "\(plan.all)")
       #expect(plan.output.hasSuffix("No changes. 3 hosts match.\n"), "\(plan.all)")
@@ -23,7 +23,7 @@ extension EndToEndTests {
     }
 
     @Test("Ansible reports no changes after helix-infra applied the same playbook")
-    func ansible() throws {
+    func ansibleReportsNoChanges() throws {
       // Use the example's inventory, because it lists the packages that other tests omit.
       let hosts = try String(
         contentsOf: releasedExample.appending(path: "inventory/hosts.yaml"), encoding: .utf8)
@@ -46,7 +46,7 @@ extension EndToEndTests {
     }
 
     @Test("the JSON plan and events match their schemas")
-    func schemas() throws {
+    func jsonMatchesSchemas() throws {
       _ = try workingCopy.lab.shell("worker-1", "hostnamectl set-hostname elsewhere")
       let plan = try workingCopy.helix("plan", "--json")
       try workingCopy.write(plan.output, to: "plan.json")

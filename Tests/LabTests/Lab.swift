@@ -16,7 +16,7 @@ final class Lab {
   ///
   /// For the k3s stand-in, only the suffix differs, because conda-forge has only one patch version of Kubernetes 1.29.
   static let patchRelease = isOfficialK3s ? "v1.29.5+k3s1" : "v1.29.4+k3s2"
-  static let nextMinor = "v1.30.3+k3s1"
+  static let nextMinorRelease = "v1.30.3+k3s1"
   /// The newest k3s version whose components are available on conda-forge.
   static let newestRelease = "v1.34.3+k3s1"
   /// The token of all test clusters; the value is unique, so that tests can search for leaks.
@@ -25,7 +25,7 @@ final class Lab {
   /// The number of labs, which matches the parallelism of scripts/test.
   ///
   /// More labs would overload a two-core machine.
-  private static let count = 3
+  private static let labCount = 3
 
   /// The reason why this machine cannot run a lab, or nil if it can.
   static let unavailableReason: String? = {
@@ -60,7 +60,7 @@ final class Lab {
   deinit { close(lock) }
 
   /// Waits for a free lab and locks it, creating its machines if necessary.
-  static func acquire() throws -> Lab { try acquire(from: 1...count, suite: "trixie") }
+  static func acquire() throws -> Lab { try acquire(from: 1...labCount, suite: "trixie") }
 
   /// Acquires the only lab whose hosts run Debian 12.
   static func acquireDebian12() throws -> Lab { try acquire(from: 9...9, suite: "bookworm") }

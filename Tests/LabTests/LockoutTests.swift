@@ -31,7 +31,7 @@ extension EndToEndTests {
     }
 
     @Test("rolls back an SSH lockout on the first host and leaves the second host unchanged")
-    func lockedOut() throws {
+    func rollsBackFirstHost() throws {
       // A minimal substitute for ifupdown that sets the address from a file.
       let networking = """
         [Service]

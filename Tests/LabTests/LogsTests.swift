@@ -12,7 +12,7 @@ extension EndToEndTests {
     /// A script that installs a fake k3s.
     ///
     /// The fake crashes once. After restarting, it logs 300 lines, and then logs each line appended to /run/say.
-    private static let service = #"""
+    private static let installFakeK3sScript = #"""
       cat >/usr/local/bin/k3s <<'END'
       #!/bin/sh
       if [ -e /run/say ]; then seq 300; exec tail -f /run/say; fi
@@ -34,11 +34,11 @@ extension EndToEndTests {
     }
 
     @Test("shows, merges and follows the journals of a server and an agent")
-    func logs() throws {
+    func showsAndFollowsJournals() throws {
       let bare = try workingCopy.helix("logs", "master-1")
       #expect(bare.status == 0 && bare.errors.contains("| k3s is not installed"), "\(bare.all)")
-      try shell("master-1", "unit=k3s role=server\n\(Self.service)")
-      try shell("worker-1", "unit=k3s-node role=agent\n\(Self.service)")
+      try shell("master-1", "unit=k3s role=server\n\(Self.installFakeK3sScript)")
+      try shell("worker-1", "unit=k3s-node role=agent\n\(Self.installFakeK3sScript)")
       try shell("worker-1", "ln -sf /usr/share/zoneinfo/Asia/Tokyo /etc/localtime")
 
       try expectCrashInLogs()

@@ -5,7 +5,7 @@ import Testing
 extension EndToEndTests {
   @Suite("a new project", .long)
   struct NewProjectTests {
-    private static let otherCluster = """
+    private static let otherClusterKubeconfig = """
       apiVersion: v1
       kind: Config
       current-context: other
@@ -125,7 +125,7 @@ extension EndToEndTests {
         }
       }
       try #require(hasLeader)
-      try scratch.write(Self.otherCluster, to: "home/.kube/config")
+      try scratch.write(Self.otherClusterKubeconfig, to: "home/.kube/config")
       #expect(try runChecked([helixInfra, "kubeconfig", "--merge"] + sshOptions) == "")
       try expectNodes("--context", "home")
       #expect(try runChecked(["kubectl", "config", "current-context"]) == "other\n")

@@ -7,7 +7,7 @@ extension EndToEndTests {
   @Suite("Kubernetes objects")
   struct ObjectsTests {
     private static let playbook = "playbooks/objects.yaml"
-    private static let shop = """
+    private static let shopManifests = """
       apiVersion: example.org/v1
       kind: Lamp
       metadata: { name: hall, namespace: shop }
@@ -45,7 +45,7 @@ extension EndToEndTests {
                 properties:
                   spec: { type: object, properties: { colour: { type: string } } }
       """
-    private static let settings = """
+    private static let settingsManifest = """
       apiVersion: v1
       kind: ConfigMap
       metadata: { name: settings, namespace: shop }
@@ -69,8 +69,8 @@ extension EndToEndTests {
           roles: [helix.infra.manifests]
 
         """, to: Self.playbook)
-      try workingCopy.write(Self.shop, to: "manifests/shop.yaml")
-      try workingCopy.write(Self.settings, to: "manifests/settings.yaml")
+      try workingCopy.write(Self.shopManifests, to: "manifests/shop.yaml")
+      try workingCopy.write(Self.settingsManifest, to: "manifests/settings.yaml")
     }
 
     @Test(
@@ -96,7 +96,7 @@ extension EndToEndTests {
         try kubectlOutput("-n shop get configmap settings -o jsonpath={.data.greeting}") == "hello")
 
       try workingCopy.write(
-        Self.settings.replacingOccurrences(of: ", tone: kind", with: ""),
+        Self.settingsManifest.replacingOccurrences(of: ", tone: kind", with: ""),
         to: "manifests/settings.yaml")
       try workingCopy.apply(Self.playbook)
       #expect(try kubectlOutput("-n shop get configmap settings -o jsonpath={.data.tone}") == "")
@@ -118,9 +118,9 @@ extension EndToEndTests {
     @Test(
       "reports a conflict with another field manager, and overwrites the field only when forced",
       .long)
-    func conflict() throws {
+    func reportsFieldConflict() throws {
       try workingCopy.apply(Self.playbook)
-      let other = Self.settings.replacingOccurrences(of: "hello", with: "good day")
+      let other = Self.settingsManifest.replacingOccurrences(of: "hello", with: "good day")
       try kubectl("apply --server-side --force-conflicts --field-manager=gardener -f -", other)
       let refused = try workingCopy.helix("apply", "--auto-approve", Self.playbook)
       #expect(refused.status == 3, "\(refused.all)")
@@ -130,7 +130,7 @@ extension EndToEndTests {
         try kubectlOutput("-n shop get configmap settings -o jsonpath={.data.greeting}")
           == "good day")
       try workingCopy.write(
-        Self.settings.replacingOccurrences(
+        Self.settingsManifest.replacingOccurrences(
           of: "namespace: shop }",
           with: #"namespace: shop, annotations: { helix.infra/force-conflicts: "true" } }"#),
         to: "manifests/settings.yaml")

@@ -18,22 +18,22 @@ extension EndToEndTests {
     func deadServers() throws {
       try workingCopy.writeInventory(servers: 3, agents: 1)
       try workingCopy.newCluster()
-      try deadServer()
-      try lostQuorum()
+      try recoverFromDeadServer()
+      try recoverFromLostQuorum()
     }
 
     @Test("the suggested commands work for a crash loop, a full disk and a blocking firewall")
     func brokenHosts() throws {
       try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.newCluster()
-      try crashLoop()
-      try fullDisk()
-      try firewall()
+      try diagnoseCrashLoop()
+      try diagnoseFullDisk()
+      try recoverFromFirewallBlock()
     }
 
     // MARK: - Drills
 
-    private func deadServer() throws {
+    private func recoverFromDeadServer() throws {
       try workingCopy.powerOff("master-3")
       let command = try suggestedCommand(for: "no etcd member can restart", reportedBy: "status")
       try #require(command == "helix-infra apply --lost master-3")
@@ -43,7 +43,7 @@ extension EndToEndTests {
     }
 
     /// Powers off one of the two remaining etcd members, and recovers from the lost quorum.
-    private func lostQuorum() throws {
+    private func recoverFromLostQuorum() throws {
       try prepare("master-1", "k3s kubectl create configmap kept")
       try lab.control("kill", "master-2")
       let command = try suggestedCommand(for: "error: etcd has lost quorum", reportedBy: "status")
@@ -56,7 +56,7 @@ extension EndToEndTests {
       try prepare("master-1", "k3s kubectl get configmap kept")
     }
 
-    private func crashLoop() throws {
+    private func diagnoseCrashLoop() throws {
       let directory = "/etc/rancher/k3s/config.yaml.d"
       let restart = "systemctl --no-block restart k3s-agent"
       try prepare(
@@ -76,7 +76,7 @@ extension EndToEndTests {
     /// Fills a small file system by writing to a local volume, and runs the suggested command.
     ///
     /// The k3s directories do not fit on that file system, so they are bind-mounted.
-    private func fullDisk() throws {
+    private func diagnoseFullDisk() throws {
       let volume = "/var/lib/rancher/k3s/storage/pvc-drill"
       try prepare(
         "worker-1",
@@ -99,7 +99,7 @@ extension EndToEndTests {
       #expect(sizes.contains(volume), "\(sizes)")
     }
 
-    private func firewall() throws {
+    private func recoverFromFirewallBlock() throws {
       // Disable the firewall afterwards. Its rules belong to the node's network namespace and survive a reinstallation.
       defer { _ = try? lab.shell("master-1", "ufw disable") }
       // Block all nodes. Allow only 10.77.0.1, the address of both the workstation and the load balancer.

@@ -19,9 +19,9 @@ extension EndToEndTests {
       try workingCopy.writeInventory(servers: 1, agents: 0)
       try workingCopy.setUpgradeSection("  strategy: ssh")
       let applications = try Applications(formingClusterOf: workingCopy)
-      try workingCopy.setRelease(Lab.nextMinor)
+      try workingCopy.setRelease(Lab.nextMinorRelease)
       try applications.expectToSurvive { try workingCopy.apply() }
-      try workingCopy.expectAllNodesRun(Lab.nextMinor)
+      try workingCopy.expectAllNodesRun(Lab.nextMinorRelease)
     }
 
     @Test("stops an SSH upgrade if an image cannot be pulled", .injectsFault)

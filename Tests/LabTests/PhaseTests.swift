@@ -29,7 +29,7 @@ extension EndToEndTests {
       """
     }
 
-    private static let flux = """
+    private static let fluxManifests = """
       apiVersion: v1
       kind: Namespace
       metadata: { name: flux-system }
@@ -49,7 +49,7 @@ extension EndToEndTests {
             schema:
               openAPIV3Schema: { type: object, x-kubernetes-preserve-unknown-fields: true }
       """
-    private static let apps = """
+    private static let appsManifest = """
       apiVersion: kustomize.toolkit.fluxcd.io/v1
       kind: Kustomization
       metadata: { name: apps, namespace: flux-system }
@@ -87,8 +87,8 @@ extension EndToEndTests {
         """, to: Self.playbook)
       try workingCopy.write(
         Self.chart("cilium", "bootstrap: true"), to: "platform/network/a.yaml")
-      try workingCopy.write(Self.flux, to: "platform/flux/flux.yaml")
-      try workingCopy.write(Self.apps, to: "platform/apps/apps.yaml")
+      try workingCopy.write(Self.fluxManifests, to: "platform/flux/flux.yaml")
+      try workingCopy.write(Self.appsManifest, to: "platform/apps/apps.yaml")
     }
 
     @Test(

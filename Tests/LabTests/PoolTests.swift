@@ -130,7 +130,7 @@ final class LabLinode {
 
   private let lab: Lab
   private let state: URL
-  private var running: RunningProcess?
+  private var serverProcess: RunningProcess?
 
   init(_ lab: Lab) throws {
     self.lab = lab
@@ -151,15 +151,15 @@ final class LabLinode {
         "\(Self.port)", "--machines",
         repository.appending(path: "Tests/Lab/programs/cloud-machine").path,
       ]
-    running = try RunningProcess(Lab.script, lab.runArguments("/usr/bin/env", arguments))
+    serverProcess = try RunningProcess(Lab.script, lab.runArguments("/usr/bin/env", arguments))
     let state = state.path
     #expect(pollBlocking { FileManager.default.fileExists(atPath: state) })
   }
 
   /// Kills the API server and restarts it with its saved state.
   func restart() throws {
-    running?.signal(SIGKILL)
-    _ = running?.finish()
+    serverProcess?.signal(SIGKILL)
+    _ = serverProcess?.finish()
     try start()
   }
 
@@ -206,7 +206,7 @@ final class LabLinode {
     // Wait for pending deletions, which would otherwise power off a node during the next test.
     let known = Set(machines.map(\.id))
     _ = pollBlocking { known.isSuperset(of: instanceIDsByNode.values) }
-    running?.signal(SIGKILL)
-    _ = running?.finish()
+    serverProcess?.signal(SIGKILL)
+    _ = serverProcess?.finish()
   }
 }

@@ -156,7 +156,7 @@ extension EndToEndTests {
     @Test(
       "a plan opens at most two SSH sessions per host", .long
     )
-    func roundTrips() throws {
+    func limitsSSHSessions() throws {
       try workingCopy.reuseOrCreateCluster()
       let count = "journalctl -u ssh -o cat | grep -c '^Starting session' || true"
       _ = try lab.shell(

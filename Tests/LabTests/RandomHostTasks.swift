@@ -27,14 +27,14 @@ struct RandomHostTasks {
   /// A command that resets the kernel parameters.
   ///
   /// Reinstalling a node does not reset them, because its network namespace is preserved.
-  static var reset: String {
+  static var resetScript: String {
     parameters.map { "echo '\($0.initial)' >/proc/sys/net/ipv4/\($0.name)" }
       .joined(separator: "\n")
   }
 
   private var random: SeededGenerator
-  private var definitions = ["set -e", reset, "cd /usr/lib/systemd/system"]
-  private var states: [String] = []
+  private var unitDefinitionCommands = ["set -e", resetScript, "cd /usr/lib/systemd/system"]
+  private var unitStateCommands: [String] = []
   private var tasks: [String] = []
 
   init(seed: UInt64, unitsOfEachType: Int) {
@@ -52,7 +52,10 @@ struct RandomHostTasks {
   }
 
   /// The script that gives a host its initial state.
-  var setup: String { (definitions + ["systemctl daemon-reload"] + states).joined(separator: "\n") }
+  var setup: String {
+    (unitDefinitionCommands + ["systemctl daemon-reload"] + unitStateCommands).joined(
+      separator: "\n")
+  }
 
   var playbook: String {
     "- hosts: all\n  become: true\n  gather_facts: false\n  tasks:\n"
@@ -69,28 +72,30 @@ struct RandomHostTasks {
     case .static: text = service
     case .indirect:
       text = service + #"[Install]\nAlso=%N.timer\n"#
-      definitions.append(
+      unitDefinitionCommands.append(
         #"printf %b '[Timer]\nOnCalendar=2099-01-01\n\#(install)' >\#(name).timer"#)
     case .alias:
       used = "\(name)-alias"
-      definitions.append("ln -s \(file) \(used).service")
+      unitDefinitionCommands.append("ln -s \(file) \(used).service")
     case .instance: (file, used) = ("\(name)@.service", "\(name)@a")
     case .linked:
       (file, text) = ("/opt/\(file)", pick([service, text]))
-      states.append("systemctl -q link \(file)")
+      unitStateCommands.append("systemctl -q link \(file)")
     case .oneshot: text = #"[Service]\nType=oneshot\nExecStart=/bin/touch /srv/%N\n"# + install
     case .enabledAtRuntime:
       text = pick([service, text])
-      states.append("systemctl -q add-wants --runtime multi-user.target \(name)")
+      unitStateCommands.append("systemctl -q add-wants --runtime multi-user.target \(name)")
     }
-    definitions.append("printf %b '\(text)' >\(file)")
+    unitDefinitionCommands.append("printf %b '\(text)' >\(file)")
     let real = unit == .alias ? name : used
     if text.contains("[Install]"), pick([true, false]) {
-      states.append("systemctl -q enable \(real)")
+      unitStateCommands.append("systemctl -q enable \(real)")
     }
-    if unit != .oneshot, pick([true, false]) { states.append("systemctl start \(real)") }
-    if unit == .masked { states.append("systemctl -q mask \(name)") }
-    if unit == .maskedAtRuntime { states.append("systemctl -q mask --runtime \(name)") }
+    if unit != .oneshot, pick([true, false]) {
+      unitStateCommands.append("systemctl start \(real)")
+    }
+    if unit == .masked { unitStateCommands.append("systemctl -q mask \(name)") }
+    if unit == .maskedAtRuntime { unitStateCommands.append("systemctl -q mask --runtime \(name)") }
     return used + pick(["", ".service"])
   }
 

@@ -8,7 +8,7 @@ extension EndToEndTests {
     @Test(
       "stops the rollout when a hook fails, and runs pending hooks after a killed run"
     )
-    func hooks() throws {
+    func runsHooksDuringRollout() throws {
       let workingCopy = try WorkingCopy(Lab.acquire())
       try workingCopy.writeInventory(servers: 1, agents: 3)
       try workingCopy.formCluster()

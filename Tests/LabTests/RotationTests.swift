@@ -21,7 +21,7 @@ extension EndToEndTests {
       "rotates the Secrets encryption key despite a crash in each stage, and keeps all Secrets readable",
       .injectsFault
     )
-    func secretsKey() throws {
+    func rotatesEncryptionKey() throws {
       let (workingCopy, writer) = try makeClusterWithWriter()
       let stages = ["prepare", "rotate", "reencrypt_finished"]
       // Each stage crashes k3s once, on whichever server starts the stage.
@@ -57,7 +57,7 @@ extension EndToEndTests {
     }
 
     @Test("rotates the CAs and certificates despite killed runs and a server power failure")
-    func certificateAuthorities() throws {
+    func rotatesCertificateAuthorities() throws {
       let (workingCopy, writer) = try makeClusterWithWriter()
       let lab = workingCopy.lab
       let first = try workingCopy.caChecksum(on: "master-1")

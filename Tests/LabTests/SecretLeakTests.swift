@@ -8,7 +8,7 @@ extension EndToEndTests {
     /// The strings that indicate a leak: the Linode token and the canary prefix.
     ///
     /// The prefix is included as plain text and in all three base64 alignments.
-    private static let needles: [String] = {
+    private static let searchStrings: [String] = {
       let canary = Array("canary0f".utf8)
       return ["canary0f", FakeLinode.token]
         + (0..<3).map { before in
@@ -110,7 +110,7 @@ extension EndToEndTests {
           "apply", "--auto-approve", "playbooks/site.yaml", "playbooks/canary.yaml")
       }
 
-      let watch = ProcessWatch(for: Self.needles)
+      let watch = ProcessWatch(for: Self.searchStrings)
       let results = [
         try runWithTypedPassword("plan", "-v", "--out", "next.plan"),
         try runWithTypedPassword("plan", "--json"),
@@ -125,7 +125,7 @@ extension EndToEndTests {
       #expect(watch.scanCount > 3)
       #expect(!watch.matches.isEmpty, "the process watch missed the typed password")
       #expect(watch.matches.allSatisfy { $0.contains("pty.fork") }, "\(watch.matches)")
-      for needle in Self.needles {
+      for needle in Self.searchStrings {
         for result in results { #expect(!result.all.contains(needle), "\(result.all)") }
         let grep = try run(
           "/bin/grep",

@@ -15,7 +15,7 @@ extension EndToEndTests {
     }
 
     @Test("reports a healthy cluster in both text and JSON")
-    func healthy() throws {
+    func reportsHealthyCluster() throws {
       let text = try workingCopy.helix("status")
       #expect(text.status == 0, "\(text.all)")
       #expect(text.output.hasPrefix("helix: healthy"), "\(text.all)")
@@ -39,7 +39,7 @@ extension EndToEndTests {
     }
 
     @Test("reports that no server can safely restart while one server is powered off")
-    func serverIsOff() throws {
+    func reportsPoweredOffServer() throws {
       try workingCopy.powerOff("master-3")
       let text = try workingCopy.helix("status")
       try lab.control("start", "master-3")

@@ -6,7 +6,7 @@ extension EndToEndTests {
   @Suite("support-bundle", .long)
   struct SupportBundleTests {
     /// The prefix of all canary secrets, as plain text and in all three base64 alignments.
-    private static let needles: [String] = {
+    private static let searchStrings: [String] = {
       let canary = Array("canary0f".utf8)
       return ["canary0f"]
         + (0..<3).map { before in
@@ -144,7 +144,7 @@ extension EndToEndTests {
         "\(result.all)\(files["missing.txt"] ?? "")")
       for (path, text) in files.merging(["output": result.all], uniquingKeysWith: +) {
         let leaks = text.split(separator: "\n").filter { line in
-          Self.needles.contains { line.contains($0) }
+          Self.searchStrings.contains { line.contains($0) }
         }
         #expect(leaks.isEmpty, "\(path): \(leaks)")
       }

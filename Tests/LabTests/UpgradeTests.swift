@@ -34,9 +34,9 @@ extension EndToEndTests {
     }
 
     @Test("an SSH upgrade drains each node, loses no write, and keeps the applications working")
-    func overSSH() throws {
+    func upgradesOverSSH() throws {
       try workingCopy.writeInventory(servers: 3, agents: 2)
-      let plans = Self.plans.replacing("{ timeout: 60s }", with: Applications.drain)
+      let plans = Self.plans.replacing("{ timeout: 60s }", with: Applications.drainSettings)
       try workingCopy.setUpgradeSection("  strategy: ssh\n\(plans)")
       let applications = try Applications(formingClusterOf: workingCopy)
       let app = try WebApp(workingCopy)
@@ -47,7 +47,7 @@ extension EndToEndTests {
     @Test(
       "resumes an SSH upgrade after a dropped connection at every step",
       .long)
-    func interrupted() throws {
+    func resumesAfterDroppedConnections() throws {
       try freshCluster(agents: 2)
       try upgrade(with: applyWhileConnectionsAreCut)
       try workingCopy.expectEmptyPlan()
@@ -84,11 +84,11 @@ extension EndToEndTests {
     private func upgrade(with apply: () throws -> Void) throws {
       try enableAirgapImages()
       let writer = try APIWriter(workingCopy)
-      try workingCopy.setRelease(Lab.nextMinor)
+      try workingCopy.setRelease(Lab.nextMinorRelease)
       try apply()
       try workingCopy.expectAllNodesReady()
-      try workingCopy.expectAllNodesRun(Lab.nextMinor)
-      try expectImages(of: Lab.nextMinor)
+      try workingCopy.expectAllNodesRun(Lab.nextMinorRelease)
+      try expectImages(of: Lab.nextMinorRelease)
       try writer.expectNoLostWrites()
     }
 
@@ -153,7 +153,7 @@ extension EndToEndTests {
     @Test(
       "rolls back a node that fails after its upgrade, and stops the rollout",
       .long, .injectsFault)
-    func rolledBack() throws {
+    func rollsBackFailedNode() throws {
       try freshCluster(agents: 1)
       try workingCopy.setRelease(Lab.patchRelease)
       let fault = "/run/k3s-stand-in/faults/broken-\(Lab.patchRelease)"
@@ -189,14 +189,14 @@ extension EndToEndTests {
       try enableAirgapImages()
       try workingCopy.formCluster()
       try expectImages(of: Lab.release)
-      let releases = [Lab.nextMinor, "v1.31.4+k3s1"]
+      let releases = [Lab.nextMinorRelease, "v1.31.4+k3s1"]
       for release in releases { try workingCopy.setRelease(release) }
       let writer = try APIWriter(workingCopy)
       let refused = try workingCopy.helix("apply", "--auto-approve")
       #expect(refused.status == 4, "\(refused.all)")
       try workingCopy.expectAllNodesRun(Lab.release)
       try workingCopy.setUpgradeSection(
-        "  strategy: ssh\n  through: [\(Lab.nextMinor)]\n\(Self.plans)")
+        "  strategy: ssh\n  through: [\(Lab.nextMinorRelease)]\n\(Self.plans)")
       for step in [
         "cluster/snapshot#save", "master-1/k3s-drain#drain", "master-2/k3s-service#restart",
         "worker-1/k3s-drain#drain",
@@ -213,7 +213,7 @@ extension EndToEndTests {
       try workingCopy.expectEmptyPlan()
       try writer.expectNoLostWrites()
       try workingCopy.setUpgradeSection("  strategy: ssh\n\(Self.plans)")
-      try workingCopy.setRelease(Lab.nextMinor)
+      try workingCopy.setRelease(Lab.nextMinorRelease)
       let down = try workingCopy.helix("apply", "--auto-approve")
       #expect(down.status == 4, "\(down.all)")
     }

@@ -6,7 +6,7 @@ extension EndToEndTests {
   @Suite("API readiness check of the virtual IP", .long)
   struct VirtualIPReadinessTests {
     private static let address = "10.77.0.100"
-    private static let declaration = "endpoint: { address: \(address) } "
+    private static let endpointSetting = "endpoint: { address: \(address) } "
     private static let servers = ["master-1", "master-2", "master-3"]
     private let lab: Lab
     private let workingCopy: WorkingCopy
@@ -16,7 +16,7 @@ extension EndToEndTests {
       workingCopy = try WorkingCopy(lab)
       try workingCopy.writeInventory(servers: 3, agents: 1)
       try workingCopy.editClusterFile {
-        $0 = $0.replacing("endpoint: 10.77.0.10 ", with: Self.declaration)
+        $0 = $0.replacing("endpoint: 10.77.0.10 ", with: Self.endpointSetting)
       }
       try workingCopy.formCluster()
       for server in Self.servers { try runChecked(server, "apt-get install -y nftables") }
@@ -24,37 +24,37 @@ extension EndToEndTests {
 
     @Test("moves the virtual IP only to a ready server, and removes an unused virtual IP")
     func followsReadyServer() throws {
-      try #require(try pollBlocking { try holders().count == 1 }, "\(logs())")
+      try #require(try pollBlocking { try virtualIPHolders().count == 1 }, "\(logs())")
       try workingCopy.expectEmptyPlan()
-      try movesWithoutEtcd(isLeader: false)
-      try movesWithoutEtcd(isLeader: true)
-      try staysDuringElections()
-      try staysWithoutQuorum()
+      try expectMoveAfterEtcdLoss(isLeader: false)
+      try expectMoveAfterEtcdLoss(isLeader: true)
+      try expectNoMoveDuringElections()
+      try expectHolderWithoutQuorum()
       try expectStatusProbesAPI()
       try expectRemovalWhenUnused()
     }
 
-    private func movesWithoutEtcd(isLeader: Bool) throws {
-      let first = try holder()
+    private func expectMoveAfterEtcdLoss(isLeader: Bool) throws {
+      let first = try virtualIPHolder()
       try makeLeader(try #require(Self.servers.first { ($0 == first) == isLeader }))
-      try withoutEtcd([first]) {
+      try withEtcdTrafficBlocked([first]) {
         let start = ContinuousClock.now
-        let hasMoved = try pollBlocking { try holders().contains { $0 != first } }
+        let hasMoved = try pollBlocking { try virtualIPHolders().contains { $0 != first } }
         let role = isLeader ? "the leader" : "a follower"
         print("the virtual IP moved \(ContinuousClock.now - start) after \(role) lost etcd")
         try #require(hasMoved, "\(logs())")
       }
-      let second = try holder()
+      let second = try virtualIPHolder()
       #expect(second != first, "the virtual IP failed back: \(logs())")
     }
 
-    private func staysDuringElections() throws {
-      let before = try holder()
+    private func expectNoMoveDuringElections() throws {
+      let before = try virtualIPHolder()
       let leader = try #require(Self.servers.first { $0 != before })
       for server in [before, leader] { try makeLeader(server) }
       let process = "systemctl show -p MainPID k3s"
       let pid = try lab.shell(before, process).output
-      try withoutEtcd([leader]) {
+      try withEtcdTrafficBlocked([leader]) {
         let others = Self.servers.filter { $0 != leader }
         try #require(
           try pollBlocking {
@@ -64,15 +64,15 @@ extension EndToEndTests {
       // Allow the virtual IP to move if k3s exited. A long election can make its controllers lose their leases, which
       // terminates k3s.
       let hasExited = try lab.shell(before, process).output != pid
-      #expect(try holders() == [before] || hasExited, "\(logs())")
+      #expect(try virtualIPHolders() == [before] || hasExited, "\(logs())")
     }
 
-    private func staysWithoutQuorum() throws {
-      try withoutEtcd(Self.servers) {
+    private func expectHolderWithoutQuorum() throws {
+      try withEtcdTrafficBlocked(Self.servers) {
         try #require(try pollBlocking { try !Self.servers.contains(where: isReady) })
         // Wait long enough for two failed checks, which would release the address.
         Thread.sleep(forTimeInterval: 12)
-        #expect(try pollBlocking { try holders().count == 1 }, "\(logs())")
+        #expect(try pollBlocking { try virtualIPHolders().count == 1 }, "\(logs())")
       }
     }
 
@@ -81,22 +81,23 @@ extension EndToEndTests {
     /// The test forces the keepalived check to pass, so the virtual IP stays on the broken server. A load balancer
     /// might behave the same way.
     private func expectStatusProbesAPI() throws {
-      let server = try holder()
+      let server = try virtualIPHolder()
       let healthy = try workingCopy.helix("status")
       #expect(healthy.output.contains("\(Self.address) reachable"), "\(healthy.all)")
       try makeLeader(try #require(Self.servers.first { $0 != server }))
       try runChecked(server, "sed -i '1a exit 0' /etc/keepalived/k3s-api")
-      try withoutEtcd([server]) {
+      try withEtcdTrafficBlocked([server]) {
         let status = try workingCopy.helix("status")
         #expect(status.output.contains("\(Self.address) unreachable"), "\(status.all)")
       }
       try workingCopy.apply()
-      #expect(try holders() == [server], "updating the check moved the virtual IP: \(logs())")
+      #expect(
+        try virtualIPHolders() == [server], "updating the check moved the virtual IP: \(logs())")
     }
 
     private func expectRemovalWhenUnused() throws {
       try workingCopy.editClusterFile {
-        $0 = $0.replacing(Self.declaration, with: "endpoint: \(Self.address) ")
+        $0 = $0.replacing(Self.endpointSetting, with: "endpoint: \(Self.address) ")
       }
       let kept = try workingCopy.helix("plan", "--detailed-exitcode")
       #expect(kept.status == 0 && kept.all.contains("keepalived still provides"), "\(kept.all)")
@@ -114,7 +115,7 @@ extension EndToEndTests {
         }
       )
       let removal = try workingCopy.helix("apply", "--auto-approve")
-      #expect(try removal.status == 0 && holders().isEmpty, "\(removal.all)")
+      #expect(try removal.status == 0 && virtualIPHolders().isEmpty, "\(removal.all)")
       for server in Self.servers {
         try runChecked(
           server, "! systemctl is-enabled keepalived && [ ! -e /etc/keepalived/k3s-api ]")
@@ -123,7 +124,7 @@ extension EndToEndTests {
     }
 
     /// Runs `body` with etcd peer traffic blocked on `servers`, then waits until all servers are ready again.
-    private func withoutEtcd(_ servers: [String], _ body: () throws -> Void) throws {
+    private func withEtcdTrafficBlocked(_ servers: [String], _ body: () throws -> Void) throws {
       do {
         // Always delete the firewall rules, because they would survive a reinstallation of the node.
         defer { for server in servers { _ = try? lab.shell(server, "nft delete table inet cut") } }
@@ -173,14 +174,14 @@ extension EndToEndTests {
       ).status == 0
     }
 
-    private func holders() throws -> [String] {
+    private func virtualIPHolders() throws -> [String] {
       try Self.servers.filter {
         try lab.shell($0, "ip -o address show to \(Self.address)").output.contains(Self.address)
       }
     }
 
-    private func holder() throws -> String {
-      let found = try holders()
+    private func virtualIPHolder() throws -> String {
+      let found = try virtualIPHolders()
       try #require(found.count == 1, "\(found): \(logs())")
       return found[0]
     }

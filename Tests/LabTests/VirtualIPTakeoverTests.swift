@@ -21,7 +21,7 @@ extension EndToEndTests {
     }
 
     /// Returns the servers that currently hold the virtual IP.
-    private func holders() throws -> [String] {
+    private func virtualIPHolders() throws -> [String] {
       try (1...3).map { "master-\($0)" }.filter {
         try lab.shell($0, "ip -o address show to \(Self.address)").output.contains(Self.address)
       }
@@ -38,12 +38,12 @@ extension EndToEndTests {
     func movesOnFailure() throws {
       #expect(try pollBlocking { try isAPIReachable() }, "no server holds the virtual IP")
       try workingCopy.expectEmptyPlan()
-      let first = try #require(try holders().first)
+      let first = try #require(try virtualIPHolders().first)
       _ = try lab.shell(first, "systemctl stop k3s")
       #expect(
-        try pollBlocking { try isAPIReachable() && !holders().contains(first) },
+        try pollBlocking { try isAPIReachable() && !virtualIPHolders().contains(first) },
         "\(first) did not release the virtual IP")
-      let second = try holders()
+      let second = try virtualIPHolders()
       #expect(second.count == 1)
       _ = try lab.shell(first, "systemctl start k3s")
       #expect(
@@ -52,11 +52,11 @@ extension EndToEndTests {
         })
       // The virtual IP does not fail back.
       Thread.sleep(forTimeInterval: 5)
-      #expect(try holders() == second)
+      #expect(try virtualIPHolders() == second)
       try lab.control("kill", try #require(second.first))
       #expect(try pollBlocking { try isAPIReachable() }, "no other server claimed the virtual IP")
       try workingCopy.powerOn(try #require(second.first))
-      #expect(try holders().count == 1)
+      #expect(try virtualIPHolders().count == 1)
     }
   }
 }

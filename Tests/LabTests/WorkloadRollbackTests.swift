@@ -10,7 +10,7 @@ extension EndToEndTests {
     private let workingCopy: WorkingCopy
 
     /// An eviction threshold that always triggers, because no disk in use has this much free space.
-    private static let eviction = "eviction-hard=nodefs.available<99.9%"
+    private static let evictionThreshold = "eviction-hard=nodefs.available<99.9%"
 
     init() throws {
       lab = try Lab.acquire()
@@ -23,7 +23,8 @@ extension EndToEndTests {
       try workingCopy.newCluster()
       try deploy("web", on: "worker-1")
       try workingCopy.set(
-        "kubelet-arg: [\"\(Self.eviction)\"]", of: "agent", in: try workingCopy.clusterText())
+        "kubelet-arg: [\"\(Self.evictionThreshold)\"]", of: "agent",
+        in: try workingCopy.clusterText())
       try expectRollback(of: "worker-1", quoting: /DiskPressure|kubelet evicted/)
     }
 
@@ -35,7 +36,8 @@ extension EndToEndTests {
       let cluster = try workingCopy.clusterText()
       let writer = try APIWriter(workingCopy)
       try workingCopy.editClusterFile {
-        $0 = cluster.replacing("threshold=50\n", with: "threshold=50\n      - \(Self.eviction)\n")
+        $0 = cluster.replacing(
+          "threshold=50\n", with: "threshold=50\n      - \(Self.evictionThreshold)\n")
       }
       try expectRollback(of: "master-1", quoting: /DiskPressure|kubelet evicted/)
       try workingCopy.editClusterFile {

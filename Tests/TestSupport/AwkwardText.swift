@@ -6,10 +6,10 @@ import Foundation
 package struct SeededGenerator: RandomNumberGenerator, Sendable {
   private var state: UInt64
 
-  private static let shift =
+  private static let seedOffset =
     ProcessInfo.processInfo.environment["HELIX_SEED"].flatMap { UInt64($0) } ?? 0
 
-  package init(seed: UInt64) { state = seed &+ Self.shift &* 0x1_0000_0001 }
+  package init(seed: UInt64) { state = seed &+ Self.seedOffset &* 0x1_0000_0001 }
 
   package mutating func next() -> UInt64 {
     state &+= 0x9e37_79b9_7f4a_7c15

@@ -11,14 +11,14 @@ package final class FakeLinode {
   package let state: URL
   package private(set) var address = ""
   private var process = Process()
-  private let isChecking: Bool
+  private let validatesRequests: Bool
 
   /// Starts the server with a new account, which already has a firewall for the cluster `helix`.
   ///
   /// If `checking` is true, each request is validated against the schema in `PublicData.linode`. Loading the schema
   /// takes several seconds.
   package init(checking: Bool = false) throws {
-    isChecking = checking
+    validatesRequests = checking
     state = FileManager.default.temporaryDirectory
       .appending(path: "helix-linode-\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: state, withIntermediateDirectories: true)
@@ -32,7 +32,7 @@ package final class FakeLinode {
     process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
     process.arguments =
       ["python3", Self.folder.appending(path: "fake-linode").path, state.path]
-      + (isChecking ? ["--openapi", PublicData.linode.directory.path] : [])
+      + (validatesRequests ? ["--openapi", PublicData.linode.directory.path] : [])
     let output = Pipe()
     process.standardOutput = output
     try process.run()

@@ -6,7 +6,7 @@ import Foundation
 package final class Moto {
   private let endpoint: String
   private let folder: ScratchFolder
-  private let running: RunningProcess
+  private let serverProcess: RunningProcess
 
   /// Starts the server.
   ///
@@ -21,7 +21,7 @@ package final class Moto {
     folder = try ScratchFolder()
     let program = repository.appending(path: "Tests/Doubles/AWS/moto").path
     let running = try start(program, [folder.path] + address)
-    self.running = running
+    self.serverProcess = running
     let file = folder.file("endpoint")
     let isUp = { FileManager.default.fileExists(atPath: file) }
     guard pollBlocking(until: { isUp() || !running.isRunning }), isUp() else {
@@ -32,8 +32,8 @@ package final class Moto {
   }
 
   deinit {
-    running.signal(SIGTERM)
-    _ = running.finish()
+    serverProcess.signal(SIGTERM)
+    _ = serverProcess.finish()
   }
 
   /// The environment variables that point a program to moto and the aws CLI.

@@ -8,7 +8,7 @@ package final class ProcessWatch: @unchecked Sendable {
   package private(set) var matches: [String] = []
   package private(set) var scanCount = 0
   private let stopSignal = NSLock()
-  private let done = DispatchSemaphore(value: 0)
+  private let threadExited = DispatchSemaphore(value: 0)
 
   package init(for canaries: [String]) {
     stopSignal.lock()
@@ -18,13 +18,13 @@ package final class ProcessWatch: @unchecked Sendable {
         self.scanCount += 1
         Thread.sleep(forTimeInterval: 0.05)
       }
-      self.done.signal()
+      self.threadExited.signal()
     }.start()
   }
 
   package func end() {
     stopSignal.unlock()
-    done.wait()
+    threadExited.wait()
   }
 
   /// Scans all processes once.

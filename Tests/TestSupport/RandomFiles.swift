@@ -27,21 +27,21 @@ package struct RandomFiles {
   /// The native engine cannot run tasks that set different modes on the same path.
   private var pathsWithMode: Set<String> = []
   private var tasks: [String] = []
-  private var commands: [String]
+  private var setupCommands: [String]
 
   package init(seed: UInt64, count: Int, root: String) {
     self.root = root
     random = SeededGenerator(seed: seed)
     texts = awkwardTexts(count, seed: seed, without: ["\u{85}", "\u{2028}", "\u{FEFF}"])
     folders = [root, "\(root)/shared"]
-    commands = [
+    setupCommands = [
       "umask 022", "mkdir -p \(root)/shared", "cd \(root)", "chgrp 33 shared", "chmod 2775 shared",
     ]
     while tasks.count < count { if let task = task() { tasks.append(task) } }
   }
 
   /// A script that creates the initial files and directories for the playbook.
-  package var setup: String { commands.joined(separator: " &&\n") + "\n" }
+  package var setup: String { setupCommands.joined(separator: " &&\n") + "\n" }
 
   package var playbook: String {
     "- hosts: all\n  gather_facts: false\n  tasks:\n"
@@ -59,7 +59,8 @@ package struct RandomFiles {
       let path = newPath()
       files.append(path)
       let content = chance(4) ? pick(Self.contents) : quoted(texts[tasks.count % texts.count])
-      return "copy: { dest: \(quoted(path)), content: \(content)\(force())\(attributes(of: path)) }"
+      return
+        "copy: { dest: \(quoted(path)), content: \(content)\(randomForceOption())\(attributes(of: path)) }"
     case 5:
       let path = newPath()
       let up = String(
@@ -89,14 +90,14 @@ package struct RandomFiles {
         "copy: { src: one.conf", "copy: { src: one.conf", "template: { src: plain",
         "template: { src: sum", "template: { src: none",
       ])
-      return "\(call), dest: \(quoted(path))\(force())\(attributes(of: path)) }"
+      return "\(call), dest: \(quoted(path))\(randomForceOption())\(attributes(of: path)) }"
     }
   }
 
   /// Returns a path that `setup` creates: a file, a directory, or a symlink to either.
   private mutating func existingPath() -> String {
     let name = "old-\(tasks.count)"
-    commands.append(
+    setupCommands.append(
       pick([
         "echo one >\(name) && chmod 6755 \(name)", "echo two >\(name) && chown 5:33 \(name)",
         "mkdir -m 2755 \(name)", "mkdir \(name).d && ln -s \(name).d \(name)",
@@ -105,17 +106,17 @@ package struct RandomFiles {
     return "\(root)/\(name)"
   }
 
-  private mutating func force() -> String {
+  private mutating func randomForceOption() -> String {
     chance(6) ? ", force: \(pick(["false", "\"No \""]))" : ""
   }
 
   /// Returns an unused path in an existing directory.
   private mutating func newPath() -> String {
     let path = "\(pick(folders))/\(pick(Self.names))"
-    return used.insert(path).inserted ? path : "\(path) \(tasks.count)"
+    return usedPaths.insert(path).inserted ? path : "\(path) \(tasks.count)"
   }
 
-  private var used: Set<String> = []
+  private var usedPaths: Set<String> = []
 
   private mutating func attributes(of path: String) -> String {
     let mode = chance(2) ? ", mode: \(pick(Self.modes))" : ""

@@ -4,12 +4,12 @@ package struct YAMLGenerator {
   private var text = ""
   private var anchors: [String] = []
   private var keyNumber = 0
-  private let step: Int
+  private let indentWidth: Int
   private let allowsAnchors: Bool
 
   init(seed: UInt64, anchors: Bool = true) {
     random = SeededGenerator(seed: seed)
-    step = [2, 4, 3][Int(seed % 3)]
+    indentWidth = [2, 4, 3][Int(seed % 3)]
     allowsAnchors = anchors
   }
 
@@ -92,11 +92,11 @@ package struct YAMLGenerator {
     if depth < 4, chance(4) {
       text += chance(6) ? " # inside\n" : "\n"
       if !isItem, chance(2) {
-        return list(indent: chance(2) ? indent : indent + step, depth: depth + 1)
+        return list(indent: chance(2) ? indent : indent + indentWidth, depth: depth + 1)
       }
-      return map(indent: indent + step, depth: depth + 1)
+      return map(indent: indent + indentWidth, depth: depth + 1)
     }
-    if allowsAnchors, !anchors.isEmpty, chance(9) { return end(" *" + pick(anchors)) }
+    if allowsAnchors, !anchors.isEmpty, chance(9) { return finishLine(" *" + pick(anchors)) }
     var properties = ""
     if allowsAnchors, chance(9) {
       let name = "n\(keyNumber)x\(anchors.count)"
@@ -105,10 +105,10 @@ package struct YAMLGenerator {
     }
     if chance(14) { properties += " !!str" }
     if chance(5) { return block(indent: indent, properties) }
-    end(properties + " " + (chance(6) ? flow(depth: 0) : scalar(indent: indent)))
+    finishLine(properties + " " + (chance(6) ? flow(depth: 0) : scalar(indent: indent)))
   }
 
-  private mutating func end(_ written: String) {
+  private mutating func finishLine(_ written: String) {
     text += written
     if chance(6) {
       text += pick([" # why", "  #x", "\t# tab"])
@@ -119,7 +119,7 @@ package struct YAMLGenerator {
   }
 
   private mutating func scalar(indent: Int) -> String {
-    let inner = "\n" + pad(indent + 1 + step)
+    let inner = "\n" + pad(indent + 1 + indentWidth)
     return pick([
       "plain", "two words", "1", "-7", "0x1F", "1.5", "1e3", "true", "no", "~", "null",
       "2001-01-02", "12:30:45", "http://a/b?c=d#e", "a#b", "x:y", "\"\"", "''", "'it''s'",
@@ -143,7 +143,7 @@ package struct YAMLGenerator {
     let sign = pick(["", "", "-", "+"])
     let style = pick(["|", ">"])
     let explicit = chance(4)
-    let deep = explicit ? step : Int.random(in: 1...4, using: &random)
+    let deep = explicit ? indentWidth : Int.random(in: 1...4, using: &random)
     let header = style + (explicit ? "\(deep)" : "") + sign
     text += properties + " " + header + (chance(8) ? " # head" : "") + "\n"
     if chance(8) { text += "\n" }

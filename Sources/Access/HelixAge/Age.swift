@@ -41,7 +41,7 @@ extension AgeIdentity {
 /// Prompts for a passphrase, and returns nil if the user enters nothing.
 ///
 /// The prompt includes `purpose`.
-package typealias AgePassphrase = @Sendable (_ purpose: String) -> SecretValue?
+package typealias AgePassphrasePrompt = @Sendable (_ purpose: String) -> SecretValue?
 
 /// An encryption or decryption error, classified as in the age test vectors.
 ///

@@ -86,7 +86,7 @@ extension AgeFile {
       throw AgeProblem.header("the file is truncated before the payload")
     }
     let payload = Payload(key, nonce: nonce)
-    let pipeline = Pipeline(content, chunkSize: Payload.sealedSize, size: size) { piece in
+    let pipeline = Pipeline(content, chunkSize: Payload.encryptedChunkSize, size: size) { piece in
       try piece.withUnsafeMutableBytes {
         try sink(UnsafeRawBufferPointer($0))
         AgeSecret.wipe($0)
@@ -129,7 +129,7 @@ extension AgeFile {
     var outcome = Pipeline.Outcome()
     var (start, number) = (0, batch.number)
     repeat {
-      let count = min(Payload.sealedSize, batch.count - start)
+      let count = min(Payload.encryptedChunkSize, batch.count - start)
       let chunk = EncryptedChunk(
         memory: UnsafeMutableRawBufferPointer(
           rebasing: batch.memory[start..<start + Payload.noncePrefixSize + count]),
@@ -147,9 +147,11 @@ extension AgeFile {
   private struct EncryptedChunk {
     let memory: UnsafeMutableRawBufferPointer
     let number: UInt64
-    let ending: Pipeline.Ending
+    let ending: Pipeline.InputState
 
-    private var isFull: Bool { memory.count == Payload.noncePrefixSize + Payload.sealedSize }
+    private var isFull: Bool {
+      memory.count == Payload.noncePrefixSize + Payload.encryptedChunkSize
+    }
 
     /// Decrypts the chunk and returns the plaintext, which is nil if authentication fails.
     ///

@@ -18,20 +18,20 @@ package struct AgeFileKey: Sendable {
   }
 
   func headerMAC(over header: [UInt8]) -> [UInt8] {
-    let key = derived(salt: [], info: "header")
+    let key = derivedKey(salt: [], info: "header")
     return Array(HMAC<SHA256>.authenticationCode(for: header, using: key))
   }
 
   /// Verifies the header's MAC in constant time.
   func isValidMAC(_ code: [UInt8], over header: [UInt8]) -> Bool {
-    let key = derived(salt: [], info: "header")
+    let key = derivedKey(salt: [], info: "header")
     return HMAC<SHA256>.isValidAuthenticationCode(code, authenticating: header, using: key)
   }
 
   /// Derives the payload key from the file key and the nonce.
-  func payloadKey(nonce: [UInt8]) -> SymmetricKey { derived(salt: nonce, info: "payload") }
+  func payloadKey(nonce: [UInt8]) -> SymmetricKey { derivedKey(salt: nonce, info: "payload") }
 
-  private func derived(salt: [UInt8], info: String) -> SymmetricKey {
+  private func derivedKey(salt: [UInt8], info: String) -> SymmetricKey {
     HKDF<SHA256>.deriveKey(
       inputKeyMaterial: secret.withBytes { SymmetricKey(data: $0) }, salt: salt,
       info: Array(info.utf8), outputByteCount: 32)

@@ -12,7 +12,7 @@ struct ArtifactCache: Sendable {
   func file(_ sum: String) -> String { "\(folder)/sha256/\(sum)" }
 
   /// Returns the path of a partial download.
-  func part(_ sum: String) -> String { file(sum) + ".part" }
+  func partialPath(_ sum: String) -> String { file(sum) + ".part" }
 
   /// Returns the path of the lock that prevents concurrent downloads of a file.
   func lock(_ sum: String) -> String { "\(folder)/locks/\(sum)" }
@@ -38,7 +38,7 @@ struct ArtifactCache: Sendable {
   /// Returns the path of a cached file if its checksum matches.
   ///
   /// Deletes the file if it is corrupt.
-  func verified(_ sum: String) async -> String? {
+  func verifiedPath(_ sum: String) async -> String? {
     let path = file(sum)
     guard let found = await blocking({ fileDigest(path) }) else { return nil }
     if found == sum { return path }

@@ -5,7 +5,7 @@ internal import HelixSystem
 /// A release's list of checksums, as `sha256sum` writes it.
 struct ChecksumList: Sendable, Equatable {
   /// A syntax error in a checksum list.
-  struct Malformed: Error, Equatable {
+  struct ParseError: Error, Equatable {
     /// The line number, starting at 1.
     let line: Int
   }
@@ -15,16 +15,16 @@ struct ChecksumList: Sendable, Equatable {
   /// Parses a checksum list.
   ///
   /// Throws if any line is invalid, because the download may have been truncated.
-  init(_ text: String) throws(Malformed) {
+  init(_ text: String) throws(ParseError) {
     var lines = text.split(separator: "\n", omittingEmptySubsequences: false)
     // Require a final newline. Without it, the last file name may be truncated.
     guard let last = lines.popLast(), last.isEmpty, !lines.isEmpty else {
-      throw Malformed(line: max(lines.count, 1))
+      throw ParseError(line: max(lines.count, 1))
     }
     var sums: [String: String] = [:]
     for (index, line) in lines.enumerated() {
       guard let (name, sum) = Self.entry(line), sums[name] == nil || sums[name] == sum else {
-        throw Malformed(line: index + 1)
+        throw ParseError(line: index + 1)
       }
       sums[name] = sum
     }

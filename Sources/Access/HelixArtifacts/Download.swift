@@ -30,16 +30,16 @@ struct Download: Sendable {
   ///
   /// If several processes need the same file, only the lock holder downloads it. The rest use the cached copy.
   func run() async throws -> String {
-    let (file, part, lock) = (cache.file(sum), cache.part(sum), cache.lock(sum))
+    let (file, part, lock) = (cache.file(sum), cache.partialPath(sum), cache.lock(sum))
     for path in [file, lock] { try cache.createParentFolder(for: path) }
     do {
       let fetched = try await FileLock.withLock(lock, mode: 0o644, within: Self.lockTimeout) { _ in
-        if let ready = await cache.verified(sum) { return ready }
+        if let ready = await cache.verifiedPath(sum) { return ready }
         try await downloadAndVerify(to: part)
         try await cache.publish(part, as: file)
         return file
       }
-      guard let fetched else { throw Problem.locked(lock, for: Self.lockTimeout) }
+      guard let fetched else { throw Problem.lockTimedOut(lock, for: Self.lockTimeout) }
       return fetched
     } catch let error as SystemError {
       throw Problem.cannotWrite(lock, code: error.code)
@@ -59,7 +59,7 @@ struct Download: Sendable {
     }
     guard found == sum else {
       unlink(part)
-      throw Problem.wrongFile(artifact, from: source, expected: sum, got: found, list: list)
+      throw Problem.checksumMismatch(artifact, from: source, expected: sum, got: found, list: list)
     }
   }
 
@@ -78,13 +78,13 @@ struct Download: Sendable {
       } catch TransferFailure.staleRange where restarts < Self.maximumRestarts {
         unlink(part)
         restarts += 1
-      } catch TransferFailure.broken
+      } catch TransferFailure.connectionFailed
         where size(of: part) > before && restarts < Self.maximumRestarts
       {
         wasResumed = true
         restarts += 1
       } catch let failure as TransferFailure {
-        throw Problem.transfer(failure, of: artifact.file, from: source, into: part)
+        throw Problem.transferFailed(failure, of: artifact.file, from: source, into: part)
       }
     }
   }

@@ -16,21 +16,23 @@ struct HTTPGet {
   let idleTimeout: Int
 
   /// The status and the `Content-Range` of the final response.
-  struct Head {
+  struct ResponseHead {
     var status = 0
     var range = ""
   }
 
   /// The state that the C callbacks share with `run`.
   private final class Receiver {
-    var head = Head()
+    var head = ResponseHead()
     var lastActivity = ContinuousClock.now
     /// The body bytes that `run` has not yet passed to its `receive` callback.
     var body: [UInt8] = []
 
     func take(header line: String) {
       let words = line.split(whereSeparator: \.isWhitespace)
-      if line.hasPrefix("HTTP/"), words.count > 1 { head = Head(status: Int(words[1]) ?? 0) }
+      if line.hasPrefix("HTTP/"), words.count > 1 {
+        head = ResponseHead(status: Int(words[1]) ?? 0)
+      }
       let name = "content-range:"
       if line.lowercased().hasPrefix(name) {
         head.range = line.dropFirst(name.count).trimmingCharacters(in: .whitespacesAndNewlines)
@@ -45,7 +47,7 @@ struct HTTPGet {
   /// If the response is complete, `receive` is called at least once.
   ///
   /// - Throws: a `TransferFailure`, `CancellationError`, or the error of `receive`.
-  func run(isCancelled: () -> Bool, receive: (Head, [UInt8]) throws -> Void) throws {
+  func run(isCancelled: () -> Bool, receive: (ResponseHead, [UInt8]) throws -> Void) throws {
     guard Self.isInitialized, let multi = curl_multi_init(), let handle = curl_easy_init() else {
       throw Self.connectionFailure(CURLE_FAILED_INIT)
     }
@@ -112,7 +114,7 @@ struct HTTPGet {
     }
   }
 
-  private func failure(_ result: CURLcode, _ head: Head) -> TransferFailure {
+  private func failure(_ result: CURLcode, _ head: ResponseHead) -> TransferFailure {
     if result == CURLE_SSL_CACERT_BADFILE, let caFile { return .badCAFile(caFile) }
     let isRefusedRedirect = [CURLE_UNSUPPORTED_PROTOCOL, CURLE_TOO_MANY_REDIRECTS].contains(result)
     // The status may also come from a proxy's response to CONNECT.
@@ -131,7 +133,7 @@ struct HTTPGet {
       default: .unknown
       }
     let text = String(cString: curl_easy_strerror(result))
-    return .broken(URLError(code, userInfo: [NSLocalizedDescriptionKey: text]))
+    return .connectionFailed(URLError(code, userInfo: [NSLocalizedDescriptionKey: text]))
   }
 }
 

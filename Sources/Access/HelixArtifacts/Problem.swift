@@ -12,7 +12,7 @@ enum Problem {
     )
   }
 
-  static func locked(_ path: String, for limit: Duration) -> Diagnostic {
+  static func lockTimedOut(_ path: String, for limit: Duration) -> Diagnostic {
     Diagnostic(
       "timed out after \(limit.components.seconds) s waiting for another run to download"
         + " the same file",
@@ -20,7 +20,7 @@ enum Problem {
       remedy: "wait for that run or stop it, then run the command again")
   }
 
-  static func wrongFile(
+  static func checksumMismatch(
     _ artifact: ArtifactReference, from source: RemoteFile, expected: String, got: String?,
     list: String
   ) -> Diagnostic {
@@ -50,7 +50,7 @@ enum Problem {
     )
   }
 
-  static func missing(_ path: String, release: String) -> Diagnostic {
+  static func missingFile(_ path: String, release: String) -> Diagnostic {
     Diagnostic(
       "\(path) does not exist",
       reason: "the artifacts directory must have the layout <release>/<file>",
@@ -58,14 +58,14 @@ enum Problem {
         + " that directory")
   }
 
-  static func wrongFolderFile(_ path: String, expected: String, got: String) -> Diagnostic {
+  static func localChecksumMismatch(_ path: String, expected: String, got: String) -> Diagnostic {
     Diagnostic(
       "checksum mismatch for \(path)",
       reason: "expected sha256 \(expected), got \(got)",
       remedy: "copy the file and its checksum list from the same release again")
   }
 
-  static func wrongName(_ name: String) -> Diagnostic {
+  static func invalidName(_ name: String) -> Diagnostic {
     Diagnostic(
       "invalid release or file name \"\(name)\"",
       reason:
@@ -76,7 +76,7 @@ enum Problem {
 
 extension Problem {
   /// The message for a failed request.
-  static func transfer(
+  static func transferFailed(
     _ failure: TransferFailure, of file: String, from source: RemoteFile, into path: String
   ) -> Diagnostic {
     switch failure {
@@ -84,8 +84,8 @@ extension Problem {
     case .staleRange:
       Diagnostic(
         "\(source.shown) returned a different range than requested",
-        remedy: "use another mirror, or \(airgap)")
-    case .broken(let error): connectionError(error, file, source)
+        remedy: "use another mirror, or \(airgapRemedy)")
+    case .connectionFailed(let error): connectionError(error, file, source)
     case .badCAFile(let file):
       Diagnostic(
         "cannot read CA certificates from \(file.path)",
@@ -99,7 +99,7 @@ extension Problem {
     }
   }
 
-  private static let airgap =
+  private static let airgapRemedy =
     "download the file elsewhere and set artifacts: { folder: DIR } in cluster.yaml"
 
   private static func httpError(_ code: Int, _ file: String, _ source: RemoteFile) -> Diagnostic {
@@ -108,19 +108,19 @@ extension Problem {
     case 404, 410:
       Diagnostic(
         "\(source.shown) does not exist", reason: "the server returned HTTP \(code)",
-        remedy: "check the version and the mirror URL; or \(airgap)")
+        remedy: "check the version and the mirror URL; or \(airgapRemedy)")
     case 401, 403, 407:
       Diagnostic(
         summary, reason: "the server requires authentication, or a proxy denies access",
-        remedy: "check the mirror URL and HTTPS_PROXY; or \(airgap)")
+        remedy: "check the mirror URL and HTTPS_PROXY; or \(airgapRemedy)")
     case 300..<400:
       Diagnostic(
         summary, reason: "the server redirects to an unencrypted URL, or in a loop",
-        remedy: "use a mirror that serves the file directly; or \(airgap)")
+        remedy: "use a mirror that serves the file directly; or \(airgapRemedy)")
     default:
       Diagnostic(
         summary, reason: "the mirror could not serve the request",
-        remedy: "retry later, use another mirror, or \(airgap)")
+        remedy: "retry later, use another mirror, or \(airgapRemedy)")
     }
   }
 
@@ -151,6 +151,6 @@ extension Problem {
         )
       }
     return Diagnostic(
-      "cannot download \(source.shown)", reason: reason, remedy: "\(remedy); or \(airgap)")
+      "cannot download \(source.shown)", reason: reason, remedy: "\(remedy); or \(airgapRemedy)")
   }
 }

@@ -15,8 +15,8 @@ package struct ReleaseArtifactStore: ArtifactStore {
   private let cache: ArtifactCache
   private let idleTimeout: Int
   private let caFile: CAFile?
-  private let sums = SharedWork<String>()
-  private let files = SharedWork<String>()
+  private let checksumTasks = SharedWork<String>()
+  private let fileTasks = SharedWork<String>()
 
   /// - Parameters:
   ///   - origin: The source of release files.
@@ -53,10 +53,10 @@ package struct ReleaseArtifactStore: ArtifactStore {
 
   package func checksum(of artifact: ArtifactReference) async throws -> String {
     try checkNames(artifact)
-    return try await sums.value(key(artifact)) {
+    return try await checksumTasks.value(key(artifact)) {
       switch origin {
-      case .mirror(let mirror): try await mirroredSum(artifact, mirror)
-      case .folder(let folder): try folderSum(artifact, folder)
+      case .mirror(let mirror): try await checksumFromMirror(artifact, mirror)
+      case .folder(let folder): try checksumFromFolder(artifact, folder)
       }
     }
   }
@@ -69,10 +69,10 @@ package struct ReleaseArtifactStore: ArtifactStore {
         artifact: artifact, source: try mirror.address(of: artifact.file, in: artifact.release),
         sum: sum, cache: cache, caFile: caFile, idleTimeout: idleTimeout,
         list: listPath(artifact, mirror))
-      return try await files.value(sum) { try await download.run() }
+      return try await fileTasks.value(sum) { try await download.run() }
     case .folder(let folder):
-      return try await files.value(key(artifact)) {
-        try await folderFile(artifact, folder, sum: sum)
+      return try await fileTasks.value(key(artifact)) {
+        try await verifiedLocalFile(artifact, folder, sum: sum)
       }
     }
   }
@@ -86,7 +86,7 @@ package struct ReleaseArtifactStore: ArtifactStore {
     for name in [artifact.release, artifact.file, artifact.checksums] {
       guard !name.isEmpty, !name.hasPrefix("."),
         !name.utf8.contains(where: { $0 == 0x2F || $0 < 0x20 })
-      else { throw Problem.wrongName(name) }
+      else { throw Problem.invalidName(name) }
     }
   }
 }
@@ -95,13 +95,13 @@ package struct ReleaseArtifactStore: ArtifactStore {
 
 extension ReleaseArtifactStore {
   private func listPath(_ artifact: ArtifactReference, _ mirror: ReleaseMirror) -> String {
-    cache.list(artifact.checksums, release: artifact.release, mirror: mirror.shown)
+    cache.list(artifact.checksums, release: artifact.release, mirror: mirror.displayURL)
   }
 
   /// Returns an artifact's checksum from the cached checksum list.
   ///
   /// If the cached list is invalid or lacks the artifact, downloads the list from the mirror.
-  private func mirroredSum(
+  private func checksumFromMirror(
     _ artifact: ArtifactReference, _ mirror: ReleaseMirror
   ) async throws -> String {
     let path = listPath(artifact, mirror)
@@ -111,11 +111,11 @@ extension ReleaseArtifactStore {
       return sum
     }
     let source = try mirror.address(of: artifact.checksums, in: artifact.release)
-    return try await freshSum(artifact, source, keptAs: path)
+    return try await downloadChecksum(artifact, source, keptAs: path)
   }
 
   /// Downloads the checksum list, caches it if it is valid, and returns the artifact's checksum.
-  private func freshSum(
+  private func downloadChecksum(
     _ artifact: ArtifactReference, _ source: RemoteFile, keptAs path: String
   ) async throws -> String {
     // Concurrent runs each write their own temporary file, and the last rename wins.
@@ -126,7 +126,7 @@ extension ReleaseArtifactStore {
       _ = try await Transfer.fetch(
         source.url, into: draft, caFile: caFile, idleTimeout: idleTimeout, limit: 1 << 20)
     } catch let failure as TransferFailure {
-      throw Problem.transfer(failure, of: artifact.checksums, from: source, into: draft)
+      throw Problem.transferFailed(failure, of: artifact.checksums, from: source, into: draft)
     }
     let list = try readList(draft, shown: source.shown)
     try await cache.publish(draft, as: path)
@@ -155,34 +155,34 @@ extension ReleaseArtifactStore {
 // MARK: - Local directory
 
 extension ReleaseArtifactStore {
-  private func folderSum(
+  private func checksumFromFolder(
     _ artifact: ArtifactReference, _ folder: String
   ) throws(Diagnostic) -> String {
-    let path = try existing(artifact.checksums, of: artifact, in: folder)
+    let path = try existingPath(artifact.checksums, of: artifact, in: folder)
     return try sum(of: artifact, in: readList(path, shown: path), shown: path)
   }
 
   /// Verifies a file in the artifacts directory and returns its path, without copying it.
-  private func folderFile(
+  private func verifiedLocalFile(
     _ artifact: ArtifactReference, _ folder: String, sum: String
   ) async throws -> String {
-    let path = try existing(artifact.file, of: artifact, in: folder)
+    let path = try existingPath(artifact.file, of: artifact, in: folder)
     guard let found = await blocking({ fileDigest(path) }) else {
       throw Diagnostic(
         "cannot read \(path)", remedy: "check its permissions: ls -l \(shellQuoted(path))")
     }
     guard found == sum else {
-      throw Problem.wrongFolderFile(path, expected: sum, got: found)
+      throw Problem.localChecksumMismatch(path, expected: sum, got: found)
     }
     return path
   }
 
-  private func existing(
+  private func existingPath(
     _ name: String, of artifact: ArtifactReference, in folder: String
   ) throws(Diagnostic) -> String {
     let path = "\(folder)/\(artifact.release)/\(name)"
     guard FileManager.default.fileExists(atPath: path) else {
-      throw Problem.missing(path, release: artifact.release)
+      throw Problem.missingFile(path, release: artifact.release)
     }
     return path
   }
@@ -195,7 +195,7 @@ extension ReleaseArtifactStore {
 actor SharedWork<Value: Sendable> {
   private struct Entry {
     let task: Task<Value, any Error>
-    var waiting: Int
+    var waiterCount: Int
   }
 
   private var entries: [String: Entry] = [:]
@@ -204,14 +204,14 @@ actor SharedWork<Value: Sendable> {
   func value(
     _ key: String, _ work: @escaping @Sendable () async throws -> Value
   ) async throws -> Value {
-    let task = join(key, work)
+    let task = addWaiter(key, work)
     do {
       let value = try await withTaskCancellationHandler {
         try await task.value
       } onCancel: {
-        Task { await self.leave(key, task) }
+        Task { await self.removeWaiter(key, task) }
       }
-      entries[key]?.waiting = 0
+      entries[key]?.waiterCount = 0
       return value
     } catch {
       if entries[key]?.task == task { entries[key] = nil }
@@ -219,20 +219,20 @@ actor SharedWork<Value: Sendable> {
     }
   }
 
-  private func join(
+  private func addWaiter(
     _ key: String, _ work: @escaping @Sendable () async throws -> Value
   ) -> Task<Value, any Error> {
-    var entry = entries[key] ?? Entry(task: Task { try await work() }, waiting: 0)
-    entry.waiting += 1
+    var entry = entries[key] ?? Entry(task: Task { try await work() }, waiterCount: 0)
+    entry.waiterCount += 1
     entries[key] = entry
     return entry.task
   }
 
-  private func leave(_ key: String, _ task: Task<Value, any Error>) {
+  private func removeWaiter(_ key: String, _ task: Task<Value, any Error>) {
     guard var entry = entries[key], entry.task == task else { return }
-    entry.waiting -= 1
+    entry.waiterCount -= 1
     entries[key] = entry
-    guard entry.waiting == 0 else { return }
+    guard entry.waiterCount == 0 else { return }
     // Remove the entry, so that later callers do not join the cancelled task.
     entries[key] = nil
     task.cancel()

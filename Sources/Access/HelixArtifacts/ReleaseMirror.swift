@@ -12,7 +12,7 @@ struct RemoteFile: Sendable {
 struct ReleaseMirror: Sendable {
   private let base: String
   /// The base URL without credentials, for display.
-  let shown: String
+  let displayURL: String
 
   init(_ text: String) throws(Diagnostic) {
     var trimmed = Substring(text)
@@ -24,14 +24,14 @@ struct ReleaseMirror: Sendable {
     base = String(trimmed)
     parts.user = nil
     parts.password = nil
-    shown = parts.string ?? "the mirror"
+    displayURL = parts.string ?? "the mirror"
   }
 
   /// Returns the URL of a release file, in the layout of GitHub release downloads.
   func address(of file: String, in release: String) throws(Diagnostic) -> RemoteFile {
     let path = "/\(percentEncoded(release))/\(percentEncoded(file))"
-    guard let url = URL(string: base + path) else { throw Self.invalidURL(shown) }
-    return RemoteFile(url: url, shown: shown + path)
+    guard let url = URL(string: base + path) else { throw Self.invalidURL(displayURL) }
+    return RemoteFile(url: url, shown: displayURL + path)
   }
 
   private static func invalidURL(_ text: String) -> Diagnostic {
@@ -41,10 +41,11 @@ struct ReleaseMirror: Sendable {
       "invalid mirror URL \(shown)",
       reason: "files are downloaded from <URL>/<release>/<file> over HTTP or HTTPS",
       remedy:
-        "use a URL without a query string, for example \(example), or set artifacts.folder instead")
+        "use a URL without a query string, for example \(exampleURL), or set artifacts.folder instead"
+    )
   }
 
-  private static let example = "https://github.com/k3s-io/k3s/releases/download"
+  private static let exampleURL = "https://github.com/k3s-io/k3s/releases/download"
 }
 
 /// Percent-encodes one URL path segment.

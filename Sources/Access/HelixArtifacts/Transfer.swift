@@ -10,7 +10,7 @@ enum TransferFailure: Error {
   /// The server cannot resume the download from the end of the partial file.
   case staleRange
   /// The connection failed or was interrupted.
-  case broken(URLError)
+  case connectionFailed(URLError)
   case badCAFile(CAFile)
   case cannotWrite(Int32)
   case tooLarge(limit: Int)
@@ -24,7 +24,7 @@ struct Transfer {
   private let limit: Int
   private var size: Int
   /// The size of the whole file, if the server has reported it.
-  private var total: Int?
+  private var totalSize: Int?
   private var hasAcceptedResponse = false
 
   private init(descriptor: Int32, start: Int, piece: Int?, limit: Int) {
@@ -73,11 +73,13 @@ struct Transfer {
   ///
   /// If the total size is unknown, the file is complete once the server returns fewer bytes than requested.
   private var isComplete: Bool {
-    if let total { return size >= total }
+    if let totalSize { return size >= totalSize }
     return piece.map { size - start < $0 } ?? true
   }
 
-  private mutating func store(_ bytes: [UInt8], of head: HTTPGet.Head) throws(TransferFailure) {
+  private mutating func store(_ bytes: [UInt8], of head: HTTPGet.ResponseHead)
+    throws(TransferFailure)
+  {
     if !hasAcceptedResponse { try accept(head) }
     hasAcceptedResponse = true
     size += bytes.count
@@ -90,18 +92,18 @@ struct Transfer {
   }
 
   /// Validates the response status and range, and determines the offset at which to write the body.
-  private mutating func accept(_ head: HTTPGet.Head) throws(TransferFailure) {
+  private mutating func accept(_ head: HTTPGet.ResponseHead) throws(TransferFailure) {
     switch head.status {
     case 206:
       // The range has the form `bytes 0-99/1234`; the total may be `*`.
       guard piece != nil, head.range.hasPrefix("bytes \(start)-") else { throw .staleRange }
-      total = head.range.split(separator: "/").last.flatMap { Int($0) }
+      totalSize = head.range.split(separator: "/").last.flatMap { Int($0) }
     case 200:
       // A server without range support sends the whole file, so discard the partial download.
       guard ftruncate(descriptor, 0) == 0, lseek(descriptor, 0, SEEK_SET) == 0 else {
         throw .cannotWrite(errno)
       }
-      (size, total) = (0, 0)
+      (size, totalSize) = (0, 0)
     case 416 where start > 0: throw .staleRange
     case let code: throw .status(code)
     }

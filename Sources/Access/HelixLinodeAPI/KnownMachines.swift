@@ -10,13 +10,13 @@ struct KnownMachines: Sendable {
   /// The desired pool sizes that are stored in the cluster.
   var sizes: [String: Int]
   /// Machines that are being deleted, though Linode may still list them.
-  private(set) var leaving: Set<Int>
+  private(set) var leavingIDs: Set<Int>
   /// The nodes of all pools.
   private let nodes: [PoolNode]
   /// The nodes that have no machine in Linode's instance list.
   ///
   /// Such a machine was deleted manually or belongs to another account.
-  private(set) var lost: [PoolNode]
+  private(set) var orphanedNodes: [PoolNode]
 
   struct PoolNode: Sendable {
     let name: String
@@ -39,13 +39,13 @@ struct KnownMachines: Sendable {
     self.machines = machines
     self.takenNames = takenNames
     self.sizes = sizes
-    self.leaving = leaving.intersection(machines.map(\.id))
+    self.leavingIDs = leaving.intersection(machines.map(\.id))
     self.nodes = nodes
-    lost = nodes.filter { !listed.contains($0.id) }
+    orphanedNodes = nodes.filter { !listed.contains($0.id) }
   }
 
   func isLeaving(_ machine: LinodeMachine) -> Bool {
-    machine.isLeaving || leaving.contains(machine.id)
+    machine.isLeaving || leavingIDs.contains(machine.id)
   }
 
   func members(of pool: String) -> [LinodeMachine] {
@@ -61,26 +61,26 @@ struct KnownMachines: Sendable {
 
   /// Returns a pool's current size, counting both machines and orphaned nodes.
   func count(of pool: String) -> Int {
-    members(of: pool).count + lost.count { $0.pool == pool }
+    members(of: pool).count + orphanedNodes.count { $0.pool == pool }
   }
 
   /// Returns a pool's target size.
   ///
   /// The target is at least the current size, so that cluster-autoscaler sees every machine.
-  func target(_ pool: PoolConfiguration.Pool) -> Int {
+  func targetSize(_ pool: PoolConfiguration.Pool) -> Int {
     let name = pool.template.pool
     return max(min(sizes[name] ?? 0, pool.maximum), count(of: name))
   }
 
   /// Returns the names of the machines that still have to be created.
-  func pending(_ pool: PoolConfiguration.Pool) -> [String] {
+  func pendingNames(_ pool: PoolConfiguration.Pool) -> [String] {
     let name = pool.template.pool
     return MachineTemplate.names(
-      target(pool) - count(of: name), pool: name,
+      targetSize(pool) - count(of: name), pool: name,
       taken: takenNames.union(machines.map(\.name)))
   }
 
-  mutating func remove(lost id: String) { lost.removeAll { $0.id == id } }
+  mutating func remove(lost id: String) { orphanedNodes.removeAll { $0.id == id } }
 
   mutating func add(_ machine: LinodeMachine) {
     machines.removeAll { $0.id == machine.id }
@@ -88,7 +88,7 @@ struct KnownMachines: Sendable {
   }
 
   mutating func setLeaving(_ machine: LinodeMachine, _ isLeaving: Bool) {
-    if isLeaving { leaving.insert(machine.id) } else { leaving.remove(machine.id) }
+    if isLeaving { leavingIDs.insert(machine.id) } else { leavingIDs.remove(machine.id) }
   }
 }
 
@@ -96,8 +96,8 @@ struct KnownMachines: Sendable {
 struct AbsenceTracker<ID: Hashable> {
   /// The grace period after which a missing item is overdue.
   let limit: Duration
-  private var since: [ID: ContinuousClock.Instant] = [:]
-  private var lastReading = ContinuousClock.now
+  private var missingSince: [ID: ContinuousClock.Instant] = [:]
+  private var lastUpdateTime = ContinuousClock.now
 
   init(limit: Duration) {
     self.limit = limit
@@ -106,13 +106,13 @@ struct AbsenceTracker<ID: Hashable> {
   /// Records the currently missing items and returns the overdue items.
   ///
   /// An item is overdue once it has been missing for `limit` and in at least two consecutive calls.
-  mutating func overdue(_ missing: [ID]) -> [ID] {
+  mutating func overdueItems(_ missing: [ID]) -> [ID] {
     let now = ContinuousClock.now
     // Restart the timers if the previous call was long ago. The items may have been present in the meantime.
-    if now - lastReading > .seconds(120) { since = [:] }
-    lastReading = now
-    let before = since
-    since = Dictionary(missing.map { ($0, before[$0] ?? now) }) { first, _ in first }
+    if now - lastUpdateTime > .seconds(120) { missingSince = [:] }
+    lastUpdateTime = now
+    let before = missingSince
+    missingSince = Dictionary(missing.map { ($0, before[$0] ?? now) }) { first, _ in first }
     return missing.filter { id in before[id].map { now - $0 >= limit } ?? false }
   }
 }
@@ -136,7 +136,7 @@ struct PoolCounts {
       Metric(
         name: "helix_pool_target_size", help: "Desired number of instances in the pool.",
         kind: .gauge,
-        values: values { known?.target($0) ?? 0 }),
+        values: values { known?.targetSize($0) ?? 0 }),
       Metric(
         name: "helix_pool_created_total", help: "Total number of instances created.",
         kind: .counter,

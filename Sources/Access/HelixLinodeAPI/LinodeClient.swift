@@ -70,7 +70,7 @@ extension LinodeClient {
       do {
         let request = LinodeRequest(
           method: "POST", path: "linode/instances", body: try JSONEncoder().encode(body))
-        return try JSONDecoder().decode(Created.self, from: try await http.send(request)).id
+        return try JSONDecoder().decode(CreateResponse.self, from: try await http.send(request)).id
       } catch let refusal as LinodeAPIError {
         // Retry with a Linode interface if the legacy interface is rejected. This happens when the account sets
         // `interfaces_for_new_linodes` to `linode_only` (OpenAPI, post-linode-instance). A pool's token lacks the scope
@@ -82,7 +82,9 @@ extension LinodeClient {
         if refusal.hadNoEffect, !refusal.isLabelTaken { throw refusal.diagnostic }
         // Do not reuse a machine that is being deleted. It keeps its label until the deletion completes.
         if let existing = try await instance(named: name), existing.status != "deleting" {
-          guard Tags(existing.tags).isSame(as: body.tags) else { throw labelInUse(name) }
+          guard Tags(existing.tags).hasSameClusterAndPool(as: body.tags) else {
+            throw labelInUse(name)
+          }
           return existing.id
         }
         attempt += 1
@@ -235,7 +237,7 @@ extension LinodeClient {
 private func quoted(_ text: String) -> String { JSONText.write(.text(text)) }
 
 /// The response to a create request.
-private struct Created: Decodable { let id: Int }
+private struct CreateResponse: Decodable { let id: Int }
 
 /// One page of a list.
 private struct Page<Element: Decodable>: Decodable {
@@ -280,7 +282,7 @@ extension LinodeClient {
 }
 
 /// A cache of Linode instance types.
-actor MachineTypes {
+actor MachineTypeCache {
   private let client: LinodeClient
   private var types: [String: LinodeType] = [:]
 

@@ -11,7 +11,7 @@ struct LinodeHTTP: Sendable {
   ///
   /// If there is no response, `attemptsWithoutResponse` applies instead. Both limits are low enough for
   /// cluster-autoscaler to receive the actual error within its 30 s timeout.
-  private static let attempts = 4
+  private static let maximumAttempts = 4
   private static let attemptsWithoutResponse = 2
   /// The maximum total retry delay of one request, in seconds.
   ///
@@ -66,7 +66,7 @@ struct LinodeHTTP: Sendable {
         continue
       }
       if (200..<300).contains(response.statusCode) { return data }
-      let refusal = Self.refusal(of: request, response, data)
+      let refusal = Self.apiError(of: request, response, data)
       guard let pause = Self.retryDelay(after: refusal, response, attempt),
         waited + pause < Self.maximumTotalDelay
       else { throw refusal }
@@ -106,7 +106,7 @@ struct LinodeHTTP: Sendable {
     }
   }
 
-  private static func refusal(
+  private static func apiError(
     of request: LinodeRequest, _ response: HTTPURLResponse, _ data: Data
   ) -> LinodeAPIError {
     struct Errors: Decodable { let errors: [LinodeAPIError.Reason] }
@@ -133,7 +133,7 @@ struct LinodeHTTP: Sendable {
     case 408, 500, 502, 503, 504,
       // Linode's proxy returns 400 with an HTML body while the API is down.
       400 where refusal.reasons.isEmpty:
-      return refusal.request.isIdempotent && attempt < attempts ? backoff(attempt) : nil
+      return refusal.request.isIdempotent && attempt < maximumAttempts ? backoff(attempt) : nil
     default: return nil
     }
   }

@@ -45,7 +45,7 @@ struct Tags {
   var pool: String? { value("helix-pool:") }
   var template: String? { value("helix-template:") }
 
-  func isSame(as other: [String]) -> Bool {
+  func hasSameClusterAndPool(as other: [String]) -> Bool {
     let other = Tags(other)
     return caHash == other.caHash && pool == other.pool
   }

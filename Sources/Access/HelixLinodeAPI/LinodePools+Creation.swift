@@ -8,10 +8,10 @@ extension LinodePools {
   func create(for pool: PoolConfiguration.Pool) {
     let name = pool.template.pool
     failures = failures.filter { ContinuousClock.now - $0.value.time < Self.retryDelay }
-    guard creating[name] == nil, next(of: pool) != nil else { return }
-    creating[name] = Task {
+    guard creationTasks[name] == nil, nextMachineName(of: pool) != nil else { return }
+    creationTasks[name] = Task {
       await createPending(of: pool)
-      creating[name] = nil
+      creationTasks[name] = nil
     }
   }
 
@@ -22,7 +22,7 @@ extension LinodePools {
   /// does not need the Kubernetes API.
   var isPaused: Bool {
     do throws(SystemError) {
-      return try LocalFile.read(movedMarker)?.isEmpty == false
+      return try LocalFile.read(movedMarkerPath)?.isEmpty == false
     } catch {
       return true
     }
@@ -32,9 +32,9 @@ extension LinodePools {
   ///
   /// Also returns nil while any node's machine is missing from Linode's list. The token may belong to another account,
   /// in which case every machine would be created and billed a second time.
-  private func next(of pool: PoolConfiguration.Pool) -> String? {
-    guard let known, known.lost.isEmpty, !isPaused else { return nil }
-    return known.pending(pool).first { failures[$0] == nil }
+  private func nextMachineName(of pool: PoolConfiguration.Pool) -> String? {
+    guard let knownMachines, knownMachines.orphanedNodes.isEmpty, !isPaused else { return nil }
+    return knownMachines.pendingNames(pool).first { failures[$0] == nil }
   }
 
   private func createPending(of pool: PoolConfiguration.Pool) async {
@@ -42,7 +42,7 @@ extension LinodePools {
     do throws(NodeGroupError) {
       let userData = try await userData(of: name)
       // Recompute the next name each time, because the desired size may change during the loop.
-      while let machine = next(of: pool) { await create(machine, userData, in: pool) }
+      while let machine = nextMachineName(of: pool) { await create(machine, userData, in: pool) }
     } catch {
       log("failed to create instances in pool \(name): \(error.message)")
     }
@@ -62,16 +62,16 @@ extension LinodePools {
     do {
       let id = try await client.create(
         machine, from: pool.template, cluster: caHash, userData: userData)
-      known?.add(
+      knownMachines?.add(
         LinodeMachine(
           id: id, name: machine, pool: name, cluster: LinodeMachine.caHashPrefix(caHash),
           template: pool.template.digest, status: "provisioning", created: 0))
       counts.created[name, default: 0] += 1
       log("created \(machine)")
     } catch {
-      let why = unavailable(error).message
+      let why = unavailableError(error).message
       counts.failed[name, default: 0] += 1
-      failures[machine] = Failure(
+      failures[machine] = CreationFailure(
         instance: .init(code: "linode", message: why), time: ContinuousClock.now)
       log("failed to create \(machine): \(why)")
     }

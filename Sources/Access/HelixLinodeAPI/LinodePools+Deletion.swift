@@ -34,7 +34,7 @@ extension LinodePools {
   ) async throws(NodeGroupError) -> [Member] {
     let listed = try await cluster.nodes()
     let known = try machines()
-    let pending = known.pending(pool)
+    let pending = known.pendingNames(pool)
     var leaving: [Member] = []
     var cancelled: [String] = []
     for node in nodes {
@@ -47,11 +47,11 @@ extension LinodePools {
     let machines = leaving.compactMap(\.machine)
     let lost = leaving.compactMap(\.lost)
     let counted = machines.count { !known.isLeaving($0) } + lost.count
-    let size = max(0, known.target(pool) - counted - cancelled.count)
+    let size = max(0, known.targetSize(pool) - counted - cancelled.count)
     // Save the size before marking the machines. Otherwise they would count as missing and be recreated.
     try await saveSize(size, of: pool)
     for machine in machines { setLeaving(machine, true) }
-    for id in lost { self.known?.remove(lost: id) }
+    for id in lost { self.knownMachines?.remove(lost: id) }
     // Clear the failures of cancelled machines, so that a later request can retry their creation.
     for machine in cancelled { failures[machine] = nil }
     return leaving
@@ -69,13 +69,13 @@ extension LinodePools {
       || machine.map { reference.isUnregistered($0.providerID) } ?? false
     if machine == nil, let node, node.isReady, isNamed {
       let lost = KnownMachines.PoolNode(name: node.name, id: reference.providerID, pool: pool)
-      throw Self.unlistedNode(lost)
+      throw Self.unlistedNodeError(lost)
     }
     guard isNamed, machine.map({ $0.pool == pool }) ?? true else {
       throw NodeGroupError(
         .refused, "node \(reference.name) (\(reference.providerID)) is not in pool \(pool)")
     }
-    let isLost = machine == nil && known.lost.contains { $0.id == reference.providerID }
+    let isLost = machine == nil && known.orphanedNodes.contains { $0.id == reference.providerID }
     return Member(
       machine: machine, node: node?.name, lost: isLost ? reference.providerID : nil)
   }
@@ -86,7 +86,7 @@ extension LinodePools {
         try await client.deleteMachine(machine.id)
       } catch {
         setLeaving(machine, false)
-        throw unavailable(error)
+        throw unavailableError(error)
       }
       deletedIDs.insert(machine.providerID)
       counts.deleted[machine.pool, default: 0] += 1
@@ -114,16 +114,16 @@ extension LinodePools {
   }
 
   private func setLeaving(_ machine: LinodeMachine, _ isLeaving: Bool) {
-    if isLeaving { deleting.insert(machine.id) } else { deleting.remove(machine.id) }
-    known?.setLeaving(machine, isLeaving)
+    if isLeaving { deletingIDs.insert(machine.id) } else { deletingIDs.remove(machine.id) }
+    knownMachines?.setLeaving(machine, isLeaving)
   }
 
   /// Deletes machines that did not join the cluster in time, so that their pools create replacements.
   func replaceUnjoinedMachines(_ nodes: Set<String>) async {
-    let unjoined = (known?.machines ?? []).filter { machine in
-      known?.isLeaving(machine) == false && !nodes.contains(machine.providerID)
+    let unjoined = (knownMachines?.machines ?? []).filter { machine in
+      knownMachines?.isLeaving(machine) == false && !nodes.contains(machine.providerID)
     }
-    let overdue = withoutNode.overdue(unjoined.map(\.id))
+    let overdue = machinesWithoutNode.overdueItems(unjoined.map(\.id))
     for machine in unjoined where overdue.contains(machine.id) {
       guard Self.isActiveSite, let nodes = try? await cluster.nodes(),
         !nodes.contains(where: { $0.linodeID == machine.providerID })
@@ -141,12 +141,12 @@ extension LinodePools {
   }
 
   /// Deletes each NotReady node once its machine has been missing for the grace period.
-  func deleteNodes(_ nodes: [PoolCluster.Node], of machines: Set<String>) async {
+  func deleteOrphanedNodes(_ nodes: [PoolCluster.Node], of machines: Set<String>) async {
     let lost = nodes.filter { node in
       guard node.pool != nil, !node.isReady, let id = node.linodeID else { return false }
       return !machines.contains(id)
     }
-    for name in withoutMachine.overdue(lost.map(\.name)) {
+    for name in nodesWithoutMachine.overdueItems(lost.map(\.name)) {
       do throws(NodeGroupError) {
         try await cluster.deleteNode(name)
         log("deleted node \(name), whose instance no longer exists")

@@ -22,9 +22,10 @@ extension LinodePools {
   public func group(of node: NodeReference) async -> NodeGroup? {
     try? await waitForFirstRead()
     let name =
-      known?.pool(of: node.providerID)
+      knownMachines?.pool(of: node.providerID)
       ?? configuration.pools.first { pool in
-        known?.pending(pool).contains { Self.pendingID($0) == node.providerID } ?? false
+        knownMachines?.pendingNames(pool).contains { Self.pendingID($0) == node.providerID }
+          ?? false
       }?.template.pool
     return configuration.pools.first { $0.template.pool == name }?.group
   }
@@ -40,8 +41,10 @@ extension LinodePools {
           ? .deleting : machine.status == "running" ? .running : .creating)
     }
     return existing
-      + known.lost.filter { $0.pool == group }.map { GroupInstance(id: $0.id, state: .running) }
-      + known.pending(pool).map { name in
+      + known.orphanedNodes.filter { $0.pool == group }.map {
+        GroupInstance(id: $0.id, state: .running)
+      }
+      + known.pendingNames(pool).map { name in
         GroupInstance(
           id: Self.pendingID(name), state: .creating, failure: failures[name]?.instance)
       }
@@ -51,7 +54,7 @@ extension LinodePools {
   public func targetSize(of group: String) async throws(NodeGroupError) -> Int {
     let pool = try pool(group)
     try await waitForFirstRead()
-    return try machines().target(pool)
+    return try machines().targetSize(pool)
   }
 
   /// Increases a group's target size and creates the machines in the background.
@@ -63,8 +66,8 @@ extension LinodePools {
     }
     try await waitForFirstRead()
     try await serialized { (pools) throws(NodeGroupError) in
-      if let node = try pools.machines().lost.first { throw Self.unlistedNode(node) }
-      let size = try pools.machines().target(pool) + count
+      if let node = try pools.machines().orphanedNodes.first { throw Self.unlistedNodeError(node) }
+      let size = try pools.machines().targetSize(pool) + count
       guard count > 0, size <= pool.maximum else {
         throw NodeGroupError(
           .refused,
@@ -81,7 +84,7 @@ extension LinodePools {
     try await waitForFirstRead()
     try await serialized { (pools) throws(NodeGroupError) in
       let known = try pools.machines()
-      let size = known.target(pool) - count
+      let size = known.targetSize(pool) - count
       guard count > 0, size >= known.count(of: group) else {
         throw NodeGroupError(
           .refused,
@@ -95,9 +98,9 @@ extension LinodePools {
   public func template(of group: String) async throws(NodeGroupError) -> NodeTemplate {
     let pool = try pool(group)
     do {
-      return pool.node(try await types.type(of: pool.template))
+      return pool.nodeTemplate(try await types.type(of: pool.template))
     } catch {
-      throw unavailable(error)
+      throw unavailableError(error)
     }
   }
 
@@ -111,5 +114,5 @@ extension LinodePools {
   }
 
   /// Returns the metrics, in output order.
-  public func metrics() -> [Metric] { counts.metrics(of: configuration.pools, known) }
+  public func metrics() -> [Metric] { counts.metrics(of: configuration.pools, knownMachines) }
 }

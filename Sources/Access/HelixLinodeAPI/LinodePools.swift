@@ -13,7 +13,7 @@ public actor LinodePools {
   /// The delay before a failed creation is retried.
   static let retryDelay: Duration = .seconds(600)
 
-  struct Failure {
+  struct CreationFailure {
     let instance: GroupInstance.Failure
     let time: ContinuousClock.Instant
   }
@@ -22,35 +22,35 @@ public actor LinodePools {
   /// The path of the marker file that indicates another site is active.
   ///
   /// The file is written by a failover or by the server's site check.
-  let movedMarker: String
+  let movedMarkerPath: String
   let configuration: PoolConfiguration
   let caHash: String
   let client: LinodeClient
-  let types: MachineTypes
+  let types: MachineTypeCache
   let cluster: PoolCluster
   let log: @Sendable (String) -> Void
 
   /// The cached machines, or nil until both Linode and the cluster have responded.
-  var known: KnownMachines?
+  var knownMachines: KnownMachines?
   /// The most recent task started by `serialized`, which the next task waits for.
-  private var latest: Task<Void, Never>?
-  var failures: [String: Failure] = [:]
+  private var lastSerializedTask: Task<Void, Never>?
+  var failures: [String: CreationFailure] = [:]
   /// Tracks the names of NotReady pool nodes that have no machine.
   ///
   /// These nodes are deleted after a grace period.
-  var withoutMachine: AbsenceTracker<String>
+  var nodesWithoutMachine: AbsenceTracker<String>
   /// Tracks the IDs of machines that have not joined the cluster.
   ///
   /// cluster-autoscaler does not replace these machines if their pool is at its minimum size.
-  var withoutNode: AbsenceTracker<Int>
+  var machinesWithoutNode: AbsenceTracker<Int>
   /// The provider IDs of machines deleted by this process.
   ///
   /// Their nodes may still exist.
   var deletedIDs: Set<String> = []
   /// The machines that this process is deleting.
-  var deleting: Set<Int> = []
+  var deletingIDs: Set<Int> = []
   /// The running creation task of each pool.
-  var creating: [String: Task<Void, Never>] = [:]
+  var creationTasks: [String: Task<Void, Never>] = [:]
   var counts = PoolCounts()
 
   /// Loads the configuration of the pools.
@@ -73,9 +73,9 @@ public actor LinodePools {
     log: @escaping @Sendable (String) -> Void
   ) throws(NodeGroupError) {
     self.directory = directory
-    self.movedMarker = movedMarker
-    withoutMachine = AbsenceTracker(limit: grace)
-    withoutNode = AbsenceTracker(limit: joinLimit)
+    self.movedMarkerPath = movedMarker
+    nodesWithoutMachine = AbsenceTracker(limit: grace)
+    machinesWithoutNode = AbsenceTracker(limit: joinLimit)
     self.log = log
     cluster = PoolCluster(environment: environment)
     configuration = try PoolConfiguration.read(from: directory)
@@ -87,7 +87,7 @@ public actor LinodePools {
     } catch {
       throw NodeGroupError(.unavailable, error.summary)
     }
-    types = MachineTypes(client)
+    types = MachineTypeCache(client)
   }
 }
 
@@ -103,17 +103,17 @@ extension LinodePools {
   ///
   /// This is needed at startup, because cluster-autoscaler 1.29 exits if a node has no group.
   func waitForFirstRead() async throws(NodeGroupError) {
-    guard known == nil else { return }
+    guard knownMachines == nil else { return }
     try await serialized { (pools) throws(NodeGroupError) in
-      if pools.known == nil { try await pools.read() }
+      if pools.knownMachines == nil { try await pools.read() }
     }
   }
 
   func machines() throws(NodeGroupError) -> KnownMachines {
-    guard let known else {
+    guard let knownMachines else {
       throw NodeGroupError(.unavailable, "the instance list has not been loaded yet")
     }
-    return known
+    return knownMachines
   }
 
   /// Runs `work` after all earlier calls have finished.
@@ -122,7 +122,7 @@ extension LinodePools {
   func serialized<Value: Sendable>(
     _ work: @escaping @Sendable (isolated LinodePools) async throws(NodeGroupError) -> Value
   ) async throws(NodeGroupError) -> Value {
-    let before = latest
+    let before = lastSerializedTask
     let task = Task { () async -> Result<Value, NodeGroupError> in
       await before?.value
       do throws(NodeGroupError) {
@@ -131,7 +131,7 @@ extension LinodePools {
         return .failure(error)
       }
     }
-    latest = Task { _ = await task.value }
+    lastSerializedTask = Task { _ = await task.value }
     return try await task.value.get()
   }
 
@@ -146,7 +146,7 @@ extension LinodePools {
       found = try await client.machines(
         cluster: first.template.cluster, pools: pools.map(\.template.pool))
     } catch {
-      throw unavailable(error)
+      throw unavailableError(error)
     }
     let sizes = try await cluster.sizes()
     let mark = LinodeMachine.caHashPrefix(caHash)
@@ -155,14 +155,14 @@ extension LinodePools {
     let others = found.others + found.machines.filter { $0.cluster != mark }.map(\.name)
     // The machines that helix-infra is draining before it deletes them.
     let drained = nodes.filter(\.isBeingRemoved).compactMap(\.providerID)
-    known = KnownMachines(
+    knownMachines = KnownMachines(
       machines: ours, takenNames: Set(others + nodes.map(\.name)), sizes: sizes,
-      leaving: deleting.union(ours.filter { drained.contains($0.providerID) }.map(\.id)),
+      leaving: deletingIDs.union(ours.filter { drained.contains($0.providerID) }.map(\.id)),
       nodes: nodes.compactMap { node in
         guard let pool = node.pool, let id = node.linodeID else { return nil }
         return KnownMachines.PoolNode(name: node.name, id: id, pool: pool)
       }, listed: Set(found.machines.map(\.providerID)).union(deletedIDs).union(drained))
-    await deleteNodes(nodes, of: Set(found.machines.map(\.providerID)))
+    await deleteOrphanedNodes(nodes, of: Set(found.machines.map(\.providerID)))
     await replaceUnjoinedMachines(Set(nodes.compactMap(\.linodeID)))
   }
 
@@ -174,16 +174,16 @@ extension LinodePools {
   ) async throws(NodeGroupError) {
     let name = pool.template.pool
     try await cluster.setSize(of: name, to: size)
-    known?.sizes[name] = size
+    knownMachines?.sizes[name] = size
   }
 
-  func unavailable(_ error: any Error) -> NodeGroupError {
+  func unavailableError(_ error: any Error) -> NodeGroupError {
     let why = error as? Diagnostic ?? Diagnostic("\(error)")
     return NodeGroupError(
       .unavailable, [why.summary, why.reason].compactMap(\.self).joined(separator: ": "))
   }
 
-  static func unlistedNode(_ node: KnownMachines.PoolNode) -> NodeGroupError {
+  static func unlistedNodeError(_ node: KnownMachines.PoolNode) -> NodeGroupError {
     NodeGroupError(
       .unavailable,
       "scaling is paused because Linode lists no instance for node \(node.name): the"

@@ -22,7 +22,7 @@ struct PoolCluster: Sendable {
     var linodeID: String? { providerID.flatMap { $0.hasPrefix("linode://") ? $0 : nil } }
   }
 
-  private static let priorities = "cluster-autoscaler-priority-expander"
+  private static let priorityConfigMapName = "cluster-autoscaler-priority-expander"
 
   /// Returns the desired pool sizes, which helix-infra and all servers share.
   func sizes() async throws(NodeGroupError) -> [String: Int] {
@@ -40,12 +40,12 @@ struct PoolCluster: Sendable {
   /// Pools cannot scale up without this ConfigMap.
   func savePriorities(_ text: String) async throws(NodeGroupError) {
     let saved = try await get(
-      DataObject<String>.self, "-n", "kube-system", "configmap", Self.priorities)
+      DataObject<String>.self, "-n", "kube-system", "configmap", Self.priorityConfigMapName)
     guard saved?.data?["priorities"] != text else { return }
     let object = """
       {
         "apiVersion": "v1", "kind": "ConfigMap",
-        "metadata": { "name": "\(Self.priorities)", "namespace": "kube-system" },
+        "metadata": { "name": "\(Self.priorityConfigMapName)", "namespace": "kube-system" },
         "data": { "priorities": \(JSONText.write(.text(text))) }
       }
       """
@@ -199,7 +199,7 @@ extension PoolCluster {
     if let existing = try await certificate() { return existing }
     do throws(NodeGroupError) {
       // Pass the Secret on stdin, because every user on the host can read process arguments.
-      _ = try await kubectl("create", "-f", "-", input: Array(new.secret.utf8))
+      _ = try await kubectl("create", "-f", "-", input: Array(new.secretManifest.utf8))
       return new
     } catch {
       // Another server may have created the Secret first.
@@ -224,7 +224,7 @@ extension PoolCluster {
 
 extension TLSKeyPair {
   /// The Secret as JSON.
-  fileprivate var secret: String {
+  fileprivate var secretManifest: String {
     """
     {
       "apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/tls",

@@ -56,7 +56,7 @@ extension PoolConfiguration.Pool {
   ///
   /// The memory estimate subtracts only the kernel's share, because the k3s kubelet reserves no memory (k3s
   /// pkg/daemons/agent, `eviction-hard`).
-  func node(_ type: LinodeType) -> NodeTemplate {
+  func nodeTemplate(_ type: LinodeType) -> NodeTemplate {
     let name = "\(template.pool)-template"
     let memory = type.memory * 94 / 100
     let quantities = [

@@ -4,7 +4,7 @@ extension SSHShellProvider {
   /// Returns whether a diagnostic reports an untrusted key from a host or its jump host.
   ///
   /// Retrying does not fix such an error. The check matches the text of the messages below, which both transports use.
-  package static func isAboutHostKey(_ diagnostic: Diagnostic) -> Bool {
+  package static func isHostKeyError(_ diagnostic: Diagnostic) -> Bool {
     diagnostic.summary.contains("the host key ")
   }
 }
@@ -13,29 +13,32 @@ extension HostKeyProblem {
   /// Returns the user-facing message.
   func message(_ settings: SSHSettings) -> SSHError.Message {
     switch self {
-    case .unknown(let key, let name, let file): Self.unknownMessage(key.label, name, file)
-    case .changed(let key, let name, let known): Self.changedMessage(key.label, name, known)
-    case .revoked(let key, let place): Self.revokedMessage(key.label, at: "\(place)")
+    case .unknown(let key, let name, let file): Self.unknownKeyMessage(key.label, name, file)
+    case .changed(let key, let name, let known): Self.changedKeyMessage(key.label, name, known)
+    case .revoked(let key, let place): Self.revokedKeyMessage(key.label, at: "\(place)")
     case .onlyAuthority(let name, let place):
       .init(
         summary: "the host key of \(name) is only known through a certificate authority",
-        reason: "\(place) is a @cert-authority line, and \(SigningKey.library) cannot verify host"
+        reason:
+          "\(place) is a @cert-authority line, and \(SigningKey.libraryVersion) cannot verify host"
           + " certificates",
         remedy: "remove transport: libssh2 to use the OpenSSH client, or add the host's public key"
           + " to known_hosts")
     case .onlyUnsupported(let name, let known):
       .init(
         summary: "the known host key of \(name) cannot be verified",
-        reason: "\(SigningKey.library) can only verify ed25519 and ecdsa keys, but known_hosts has"
+        reason:
+          "\(SigningKey.libraryVersion) can only verify ed25519 and ecdsa keys, but known_hosts has"
           + " \(Self.list(known))",
         remedy: "remove transport: libssh2 to use the OpenSSH client, or add the host's"
           + " ed25519 key to known_hosts, after verifying its fingerprint with ssh-keygen -lf on"
           + " the host")
-    case .notPinned(let key, let name, let pinned): Self.pinnedMessage(key.label, name, pinned)
+    case .notPinned(let key, let name, let pinned): Self.pinMismatchMessage(key.label, name, pinned)
     case .pinUnsupported(let pinned, let name):
       .init(
         summary: "the pinned host key of \(name) cannot be verified",
-        reason: "\(SigningKey.library) can only verify ed25519 and ecdsa keys, but host_key is"
+        reason:
+          "\(SigningKey.libraryVersion) can only verify ed25519 and ecdsa keys, but host_key is"
           + " \(pinned.typeName) \(pinned.fingerprint)",
         remedy: "remove transport: libssh2 to use the OpenSSH client, or set host_key to the"
           + " host's ed25519 key")
@@ -51,7 +54,9 @@ extension HostKeyProblem {
   }
 
   /// Returns the message for a key that is not in known_hosts.
-  static func unknownMessage(_ shown: String, _ name: String, _ file: String?) -> SSHError.Message {
+  static func unknownKeyMessage(_ shown: String, _ name: String, _ file: String?)
+    -> SSHError.Message
+  {
     .init(
       summary: "the host key of \(name) is unknown",
       reason: "the host presented \(shown), which is not in \(file ?? "any known_hosts file")",
@@ -59,18 +64,20 @@ extension HostKeyProblem {
   }
 
   /// Returns the message for a key that does not match known_hosts.
-  static func changedMessage(
+  static func changedKeyMessage(
     _ shown: String, _ name: String, _ known: [KnownHosts.KnownKey]
   ) -> SSHError.Message {
     .init(
       summary: "the host key of \(name) has changed",
       reason: "the host presented \(shown), but known_hosts has \(list(known));"
         + " another machine may be impersonating it",
-      remedy: "if the host was reinstalled, remove the old key with: \(removal(name, known))")
+      remedy: "if the host was reinstalled, remove the old key with: \(removalCommand(name, known))"
+    )
   }
 
   /// Returns the message for a key that does not match the key pinned in the inventory.
-  static func pinnedMessage(_ shown: String, _ name: String, _ pinned: HostKey) -> SSHError.Message
+  static func pinMismatchMessage(_ shown: String, _ name: String, _ pinned: HostKey)
+    -> SSHError.Message
   {
     .init(
       summary: "the host key of \(name) does not match the inventory",
@@ -80,7 +87,7 @@ extension HostKeyProblem {
         + " then update host_key in the inventory")
   }
 
-  static func revokedMessage(_ shown: String, at place: String) -> SSHError.Message {
+  static func revokedKeyMessage(_ shown: String, at place: String) -> SSHError.Message {
     .init(
       summary: "the host key is revoked", reason: "\(place) marks \(shown) as @revoked",
       remedy: "generate a new host key")
@@ -90,7 +97,7 @@ extension HostKeyProblem {
     known.map { "\($0.key.typeName) \($0.key.fingerprint) (\($0.place))" }.joined(separator: ", ")
   }
 
-  private static func removal(_ name: String, _ known: [KnownHosts.KnownKey]) -> String {
+  private static func removalCommand(_ name: String, _ known: [KnownHosts.KnownKey]) -> String {
     let files = Set(known.map(\.place.file)).sorted()
     return files.map { "ssh-keygen -R '\(name)' -f \(shellQuoted($0))" }.joined(separator: " && ")
   }
@@ -107,11 +114,11 @@ extension HostKeyProblem {
     switch self {
     case .onlyAuthority(let name, let place):
       "\(name) is known only through the @cert-authority line at \(place), and"
-        + " \(SigningKey.library) cannot verify host certificates"
+        + " \(SigningKey.libraryVersion) cannot verify host certificates"
     case .onlyUnsupported(let name, let known):
-      "\(SigningKey.library) cannot verify the known host key of \(name): \(Self.list(known))"
+      "\(SigningKey.libraryVersion) cannot verify the known host key of \(name): \(Self.list(known))"
     case .pinUnsupported(let pinned, let name):
-      "\(SigningKey.library) cannot verify the pinned host key of \(name): \(pinned.typeName)"
+      "\(SigningKey.libraryVersion) cannot verify the pinned host key of \(name): \(pinned.typeName)"
         + " \(pinned.fingerprint)"
     default: nil
     }

@@ -92,25 +92,26 @@ extension LoginAttempts {
     if let disconnectMessage { reasons.append("disconnected: \(disconnectMessage)") }
     return .init(
       summary: "\(settings.target) refused the login",
-      reason: (reasons + rest).joined(separator: "; "), remedy: remedy(settings))
+      reason: (reasons + additionalDetails).joined(separator: "; "), remedy: remedy(settings))
   }
 
   /// Returns the message for a login that had no key or password to try.
   func noKeysMessage(_ settings: SSHSettings) -> SSHError.Message {
     .init(
       summary: "no usable SSH key for \(settings.target)",
-      reason: (["no authentication method could be tried"] + rest).joined(separator: "; "),
+      reason: (["no authentication method could be tried"] + additionalDetails).joined(
+        separator: "; "),
       remedy: "set ansible_ssh_private_key_file, or add a key to ssh-agent with ssh-add"
-        + (takesPassword && settings.password == nil
+        + (serverAllowsPassword && settings.password == nil
           ? "; or provide the password with --ask-pass or ansible_password" : ""))
   }
 
-  private var rest: [String] {
+  private var additionalDetails: [String] {
     (allowedMethods.isEmpty ? [] : ["allowed methods: \(allowedMethods.joined(separator: ", "))"])
       + (skipped.isEmpty ? [] : ["skipped: \(skipped.joined(separator: "; "))"])
   }
 
-  private var takesPassword: Bool {
+  private var serverAllowsPassword: Bool {
     allowedMethods.contains(LoginMethod.password.rawValue)
       || allowedMethods.contains(LoginMethod.keyboardInteractive.rawValue)
   }
@@ -120,14 +121,14 @@ extension LoginAttempts {
       return "select the correct key with ansible_ssh_private_key_file and -o IdentitiesOnly=yes"
     }
     guard accepted.isEmpty else {
-      return takesPassword && settings.password == nil
+      return serverAllowsPassword && settings.password == nil
         ? "provide the password with --ask-pass or ansible_password"
         : "check AuthenticationMethods in the host's sshd_config"
     }
     let authorize =
       "add the public key to ~\(settings.user)/.ssh/authorized_keys on the host, or correct"
       + " ansible_user"
-    guard takesPassword else { return authorize }
+    guard serverAllowsPassword else { return authorize }
     return settings.password == nil
       ? "\(authorize); or provide the password with --ask-pass or ansible_password"
       : "correct the password or ansible_user"

@@ -203,7 +203,8 @@ extension SSHError {
     default: remedy = "check whether the host went down or sshd was restarted, then try again"
     }
     return Message(
-      summary: "\(settings.target) closed the connection \(stage.moment)", reason: reason,
+      summary: "\(settings.target) closed the connection \(stage.timingDescription)",
+      reason: reason,
       remedy: remedy)
   }
 
@@ -237,7 +238,7 @@ extension SSHError.Stage {
     }
   }
 
-  fileprivate var moment: String {
+  fileprivate var timingDescription: String {
     switch self {
     case .resolve, .dial, .greet: "before sending its SSH banner"
     case .exchangeKeys: "during the key exchange"

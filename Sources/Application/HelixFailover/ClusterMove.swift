@@ -21,7 +21,7 @@ package protocol ClusterSites {
   func verify(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws
   func saveLastSnapshot(at site: SiteName) async throws -> ClusterRecord.Snapshot
   /// Copies a snapshot to a directory that k3s does not prune.
-  func keep(_ snapshot: ClusterRecord.Snapshot) async throws -> ClusterRecord.Snapshot
+  func preserveSnapshot(_ snapshot: ClusterRecord.Snapshot) async throws -> ClusterRecord.Snapshot
   /// Stops the cluster on the site's reachable hosts, and keeps its data.
   func stop(_ site: SiteName, movedTo destination: SiteName) async throws
   /// Replaces the site's data with a snapshot, without starting k3s.
@@ -36,7 +36,7 @@ package protocol ClusterSites {
   /// Returns whether the site is marked as awaiting the restore of its volumes.
   func awaitsRestore(at site: SiteName) async throws -> Bool
   /// Marks a site as awaiting a volume restore, without replacing its etcd data.
-  func markOwnData(at site: SiteName) async throws
+  func markVolumeRestorePending(at site: SiteName) async throws
   /// Backs up all volumes included in the move, and returns the backup's name.
   func backUpVolumes(at site: SiteName) async throws -> String
   /// Pauses everything that could use, recreate or back up an empty volume.
@@ -64,11 +64,11 @@ package protocol ClusterSites {
 /// Moves a cluster to a site, or resumes an interrupted move; `run(to:from:)` lists the phases in order.
 package struct ClusterMove<Sites: ClusterSites> {
   private let sites: Sites
-  private let held: HeldRecord
+  private let heldRecord: HeldRecord
 
   package init(_ sites: Sites, _ held: HeldRecord) {
     self.sites = sites
-    self.held = held
+    self.heldRecord = held
   }
 
   /// Runs the phases of a failover or failback.
@@ -86,25 +86,25 @@ package struct ClusterMove<Sites: ClusterSites> {
   package func run(
     to destination: SiteName, from origin: ClusterRecord.Origin, backup: String? = nil
   ) async throws {
-    if let backup, await held.record.restore != nil {
-      try await held.change { $0.restore?.backup = backup }
+    if let backup, await heldRecord.record.restore != nil {
+      try await heldRecord.change { $0.restore?.backup = backup }
     }
-    let record = await held.record
+    let record = await heldRecord.record
     // Terminate machines left over from a drill. They cannot be reused, because their data has diverged from the
     // snapshot.
     if let copy = record.drill, copy == destination {
       try await sites.terminateMachines(of: copy)
-      try await held.change { $0.drill = nil }
+      try await heldRecord.change { $0.drill = nil }
     }
     switch origin {
     case .neverLeft:
       // This case changes no hosts, so it works even if a server is down.
       try await requireRestoredVolumes(after: record)
       try await sites.resumeWorkloads(at: destination)
-      return try await settle(at: destination)
+      return try await finishMove(at: destination)
     case .ownData:
       try await sites.prepare(destination)
-      try await returnToOwnData(at: destination)
+      try await activateWithExistingData(at: destination)
     case .lastSnapshot:
       try await requireRestoredVolumes(after: record)
       try await sites.prepare(destination)
@@ -130,14 +130,14 @@ package struct ClusterMove<Sites: ClusterSites> {
     // Move autoscaling only after the restore. Until then, a pool machine may hold the only copy of a volume. Restored
     // volumes must also not be placed on pool machines.
     try await sites.moveAutoscaling(to: destination)
-    try await settle(at: destination)
+    try await finishMove(at: destination)
   }
 
-  private func returnToOwnData(at destination: SiteName) async throws {
-    let record = await held.record
+  private func activateWithExistingData(at destination: SiteName) async throws {
+    let record = await heldRecord.record
     if record.place != destination {
       // Stop the active site even if it is down, because a server there may be about to start with restored data.
-      try await held.change { $0.stage = .moving }
+      try await heldRecord.change { $0.stage = .moving }
       try await sites.stop(record.place, movedTo: destination)
     }
     // Keep the earlier site as the fallback, because the cluster may never have started at the active site.
@@ -153,9 +153,11 @@ package struct ClusterMove<Sites: ClusterSites> {
   /// This can happen after a record repair. In that case, the function adds the restore to the record and throws,
   /// because the operator has not approved a restore.
   private func requireRestoredVolumes(after earlier: ClusterRecord) async throws {
-    let record = await held.record
+    let record = await heldRecord.record
     guard !record.isRestorePending, try await sites.awaitsRestore(at: record.place) else { return }
-    try await held.change { $0.restore = ClusterRecord.Restore(backup: earlier.restore?.backup) }
+    try await heldRecord.change {
+      $0.restore = ClusterRecord.Restore(backup: earlier.restore?.backup)
+    }
     throw Diagnostic(
       "the volumes at site \(record.place) have not been restored",
       reason: "an earlier move was interrupted there; the cluster record now lists that restore",
@@ -171,28 +173,28 @@ package struct ClusterMove<Sites: ClusterSites> {
 
   private func startCluster(at destination: SiteName) async throws {
     try await sites.start(destination)
-    if await held.record.former != nil { try await held.change { $0.former = nil } }
-    if await held.record.isRestorePending { try await sites.pauseWorkloads(at: destination) }
+    if await heldRecord.record.former != nil { try await heldRecord.change { $0.former = nil } }
+    if await heldRecord.record.isRestorePending { try await sites.pauseWorkloads(at: destination) }
     try await sites.join(destination)
   }
 
   private func restorePendingVolumes(at destination: SiteName) async throws {
-    guard let restore = await held.record.restore else { return }
+    guard let restore = await heldRecord.record.restore else { return }
     let backup = try await sites.selectBackup(at: destination, recorded: restore.backup)
-    if backup != restore.backup { try await held.change { $0.restore?.backup = backup } }
+    if backup != restore.backup { try await heldRecord.change { $0.restore?.backup = backup } }
     try await sites.restoreVolumes(from: backup, at: destination)
     // Clear the pending restore before any workload resumes. Otherwise, the next run could replace volumes that contain
     // new data.
-    try await held.change {
+    try await heldRecord.change {
       $0.restore = nil
       $0.former = nil
     }
   }
 
-  private func settle(at destination: SiteName) async throws {
+  private func finishMove(at destination: SiteName) async throws {
     try await sites.switchTraffic(to: destination)
     try await sites.terminateMachines(except: destination)
-    try await held.change {
+    try await heldRecord.change {
       $0.destination = nil
       $0.target = nil
       $0.isPlanned = nil
@@ -208,9 +210,9 @@ package struct ClusterMove<Sites: ClusterSites> {
     _ destination: SiteName, from former: SiteName?,
     _ edit: @Sendable (inout ClusterRecord.Restore?) -> Void
   ) async throws {
-    let record = await held.record
+    let record = await heldRecord.record
     guard record.place != destination || record.stage != .serving else { return }
-    try await held.change {
+    try await heldRecord.change {
       $0.place = destination
       $0.stage = .serving
       $0.former = former
@@ -224,10 +226,10 @@ package struct ClusterMove<Sites: ClusterSites> {
   private func transferData(
     to destination: SiteName, _ snapshot: ClusterRecord.Snapshot?, _ backup: String?
   ) async throws {
-    let record = await held.record
+    let record = await heldRecord.record
     let former = record.place
     var kept: ClusterRecord.Snapshot?
-    if let snapshot { kept = try await sites.keep(snapshot) }
+    if let snapshot { kept = try await sites.preserveSnapshot(snapshot) }
     // Verify the backup or snapshot while the move can still be aborted. Servers stop k3s as soon as they read the next
     // record update.
     var backup = backup
@@ -239,7 +241,7 @@ package struct ClusterMove<Sites: ClusterSites> {
     let source = record.isRestorePending ? record.restore?.source : former
     let restore =
       sites.restoresVolumes ? ClusterRecord.Restore(backup: backup, source: source) : nil
-    try await held.change { [kept] in
+    try await heldRecord.change { [kept] in
       $0.stage = .moving
       // EKS does not restore the snapshot. It is recorded for the failback, in case the primary site loses its data.
       $0.snapshot = kept ?? $0.snapshot
@@ -250,7 +252,7 @@ package struct ClusterMove<Sites: ClusterSites> {
       if let kept {
         try await sites.restore(kept, at: destination)
       } else {
-        try await sites.markOwnData(at: destination)
+        try await sites.markVolumeRestorePending(at: destination)
       }
     }
     try await recordActiveSite(destination, from: former == destination ? nil : former) { restore in
@@ -260,7 +262,7 @@ package struct ClusterMove<Sites: ClusterSites> {
 
   /// Stops sites that are running but are not the active site.
   package func fence(_ names: [SiteName]) async throws {
-    let active = await held.record.place
+    let active = await heldRecord.record.place
     for site in names { try await sites.stop(site, movedTo: active) }
   }
 
@@ -273,31 +275,31 @@ package struct ClusterMove<Sites: ClusterSites> {
     // If the primary site awaits a volume restore, record a move to that site. Volumes are restored only as part of a
     // move.
     let home = SiteName.home
-    if await held.record.place == home, try await sites.awaitsRestore(at: home) {
-      try await held.change {
+    if await heldRecord.record.place == home, try await sites.awaitsRestore(at: home) {
+      try await heldRecord.change {
         $0.restore = ClusterRecord.Restore()
         $0.destination = home
         $0.target = target
       }
     }
-    try await held.change { $0.run = nil }
+    try await heldRecord.change { $0.run = nil }
   }
 
   /// Runs a drill while the production cluster keeps running.
   ///
   /// The drill's machines are terminated even if the drill fails.
   package func drill(_ snapshot: ClusterRecord.Snapshot, at target: SiteName) async throws {
-    let active = await held.record.place
+    let active = await heldRecord.record.place
     do {
       try await sites.drill(snapshot, at: target)
     } catch {
       try await sites.terminateMachines(except: active)
-      try await held.change { $0.drill = nil }
+      try await heldRecord.change { $0.drill = nil }
       throw error
     }
     try await sites.terminateMachines(except: active)
-    let started = held.acquired
-    try await held.change {
+    let started = heldRecord.acquisitionTime
+    try await heldRecord.change {
       $0.passedDrills = ($0.passedDrills ?? [:]).merging([target: started]) { $1 }
       $0.drill = nil
       $0.run = nil

@@ -19,19 +19,19 @@ extension Failover {
     var record: ClusterRecord?
     var objects: ClusterObjects?
     if let file = try ClusterRecordFile(home.inventory, home.secrets) {
-      try file.refuseOlderCLI()
+      try file.requireSupportedCLI()
       let survey = try await SiteSurvey(home, file)
       switch survey.record {
       case .success(let found):
         record = found
-        problems += survey.straySites(by: found).map(found.stray)
+        problems += survey.straySites(by: found).map(found.inactiveSiteRunningError)
         objects = try? await survey.objects(at: found.place, home)
       case .failure(let problem): problems.append(problem)
       }
     } else if let target = targets.first(where: \.target.isSite),
       home.inventory.aws?.version == 1
     {
-      problems.append(Failover.noVersion(target))
+      problems.append(Failover.versionRequiredError(target))
     }
     if let record { ui.show(.activeSite(record)) }
     let shared = problems
@@ -41,7 +41,7 @@ extension Failover {
       if target.target.isSite {
         let obstacle =
           volumes?.obstacle
-          ?? objects?.obstacleToNamespaces(of: target.target, in: volumes?.backup?.name)
+          ?? objects?.namespaceRestoreProblem(of: target.target, in: volumes?.backup?.name)
         status.problems += shared + [obstacle].compactMap(\.self) + (volumes?.warnings ?? [])
       }
       let lastDrill = record?.passedDrills?[target.name] ?? status.lastServiceDrill

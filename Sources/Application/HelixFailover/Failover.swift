@@ -27,7 +27,7 @@ package struct Failover: TargetFailover {
     }
     let target = try FailoverTarget(name, in: home.inventory)
     if target.target.platform == .ecs { return try ServiceFailover(home, target, choices, ui) }
-    guard target.target.isSite else { throw Diagnostics(target.notASite) }
+    guard target.target.isSite else { throw Diagnostics(target.restoreNotConfiguredError) }
     return try Failover(home, target, choices, ui)
   }
 
@@ -38,15 +38,15 @@ package struct Failover: TargetFailover {
     self.target = target
     snapshots = try SiteSnapshots(home)
     guard let file = try ClusterRecordFile(home.inventory, home.secrets) else {
-      throw Diagnostics(Self.noVersion(target))
+      throw Diagnostics(Self.versionRequiredError(target))
     }
     self.file = file
     self.choices = choices
     self.ui = ui
-    try file.refuseOlderCLI()
+    try file.requireSupportedCLI()
   }
 
-  static func noVersion(_ target: FailoverTarget) -> Diagnostic {
+  static func versionRequiredError(_ target: FailoverTarget) -> Diagnostic {
     Diagnostic(
       "failover requires \"version: 2\" in aws.yaml",
       reason:
@@ -130,11 +130,11 @@ package struct Failover: TargetFailover {
   private func drill(_ recorder: CommandRecorder) async throws {
     let situation = try await repairedSituation(recorder).situation
     guard situation.record.allowsDrill else {
-      throw Failure(.refused, inUseRefusal(situation.record))
+      throw Failure(.refused, drillNotAllowedError(situation.record))
     }
-    let named = try choices.snapshot.map { try snapshots.named($0, of: [.home]) }
+    let named = try choices.snapshot.map { try snapshots.findSnapshot($0, of: [.home]) }
     guard let snapshot = named ?? situation.newest else {
-      throw noSnapshot(situation.record.place)
+      throw noSnapshotError(situation.record.place)
     }
     try snapshots.requireUsable(snapshot)
     try requireManifests()
@@ -145,10 +145,10 @@ package struct Failover: TargetFailover {
       target, at: home, situation.record, now: Int(Date().timeIntervalSince1970))
     ui.report(status.problems)
     guard target.target.restore != nil || choices.backup == nil else {
-      throw Failure(.refused, unusedBackup)
+      throw Failure(.refused, unusedBackupOptionError)
     }
     let coverage = try await coverage(
-      target.target.restore == nil ? .left : .backup(choices.backup), situation)
+      target.target.restore == nil ? .leftBehind : .backup(choices.backup), situation)
     ui.show(.drillSnapshot(snapshot))
     ui.show(.volumes(coverage))
     ui.report(coverage?.warnings ?? [])
@@ -194,7 +194,7 @@ package struct Failover: TargetFailover {
   ) async throws -> ClusterRecordFile {
     let conditions = try await file.probeConditionalWrites()
     var reasons = [
-      repair?.confirmationReason, conditions == .enforced ? nil : file.unenforcedConditions,
+      repair?.confirmationReason, conditions == .enforced ? nil : file.unenforcedConditionsWarning,
     ]
     .compactMap(\.self)
     guard reasons.isEmpty || ui.canAsk else {
@@ -227,7 +227,7 @@ package struct Failover: TargetFailover {
   ) async throws -> FailoverNotice.Phases {
     if let run = stored.record.run, !run.hasExited {
       ui.show(.recordHeld(by: run))
-      if settings.autoApprove, !choices.takeOver { throw Failure(.locked, heldRefusal(by: run)) }
+      if settings.autoApprove, !choices.takeOver { throw Failure(.locked, lockHeldError(by: run)) }
     }
     let store = try await approve(question, repair)
     let started = ContinuousClock.now
@@ -242,7 +242,7 @@ package struct Failover: TargetFailover {
       guard let failure = Failure(classifying: error) else { throw error }
       // Report the phase's errors now, so that the last line of output summarizes the whole command.
       ui.report(failure.diagnostics)
-      if let command = await held.record.nextCommand {
+      if let command = await held.record.resumeCommand {
         ui.show(.moveStopped(resume: command))
       } else if isDrill {
         ui.show(

@@ -25,7 +25,7 @@ package enum RedactedNodeConfig {
 
   private static func description(of unit: InstalledUnit) -> RedactedText? {
     guard !unit.arguments.isEmpty else { return nil }
-    let variables = Set(unit.variables).union(unit.settingVariables.keys).sorted().map {
+    let variables = Set(unit.variableNames).union(unit.settingVariables.keys).sorted().map {
       "\($0)=\(unit.settingVariables[$0] ?? RedactedText.placeholder)\n"
     }
     return RedactedText("ExecStart=\(unit.redactedCommand)\n" + variables.joined())

@@ -13,7 +13,7 @@ package struct SupportBundle {
   /// These credentials are redacted from all files in the bundle.
   var credentials: [HostName: [SecretValue]] = [:]
   /// The hosts and files that could not be collected.
-  package private(set) var missing: [(part: String, reason: Diagnostic)] = []
+  package private(set) var missingParts: [(part: String, reason: Diagnostic)] = []
 
   /// Returns the archive path of a host's file, escaping `%` and `/` in the host name.
   static func file(_ directory: String, _ host: HostName, _ suffix: String) -> String {
@@ -22,11 +22,11 @@ package struct SupportBundle {
   }
 
   /// Collects a part, or records why it is missing.
-  mutating func attempt(_ part: String, _ collect: (inout SupportBundle) throws -> Void) {
+  mutating func collectPart(_ part: String, _ collect: (inout SupportBundle) throws -> Void) {
     do {
       try collect(&self)
     } catch {
-      missing.append((part, error as? Diagnostic ?? Diagnostic("\(error)")))
+      missingParts.append((part, error as? Diagnostic ?? Diagnostic("\(error)")))
     }
   }
 
@@ -35,7 +35,7 @@ package struct SupportBundle {
   }
 
   package mutating func addLastRun() {
-    attempt("last-run.jsonl") { bundle in
+    collectPart("last-run.jsonl") { bundle in
       guard let path = RunHistory.list().last?.path, let bytes = try LocalFile.read(path) else {
         throw Diagnostic("\(StateFolder.path)/runs has no run record")
       }
@@ -57,8 +57,8 @@ package struct SupportBundle {
     var files = files
     files["version.txt"] = "helix-infra \(renderer.version)\n"
     let gaps =
-      missing.map { (title: $0.part, reason: $0.reason) }
-      + secrets.unreadable.map { (title: "a secret may not be redacted", reason: $0) }
+      missingParts.map { (title: $0.part, reason: $0.reason) }
+      + secrets.readErrors.map { (title: "a secret may not be redacted", reason: $0) }
     files["missing.txt"] = gaps.map { "# \($0.title)\n\(renderer.text(of: $0.reason))\n" }
       .joined(separator: "\n")
     return files.sorted { $0.key < $1.key }.map { path, text in

@@ -14,15 +14,15 @@ import HelixStatus
 package struct SupportCollector {
   package typealias Requests = [HostName: [FactRequest]]
   /// Gathers facts; the second argument returns any follow-up requests.
-  package typealias Read = (Requests, (Observation) -> Requests) async throws -> Observation
+  package typealias GatherFacts = (Requests, (Observation) -> Requests) async throws -> Observation
 
-  private static let journalEntries = 2000
-  private static let journalPages = 4
+  private static let journalEntryLimit = 2000
+  private static let journalPageLimit = 4
 
   /// The servers, and the selected agents.
   package let hosts: [HostName]
   private let servers: [HostName]
-  private let status: StatusQuery
+  private let statusQuery: StatusQuery
   private let cluster: K3sCluster
   private let renderer: any SupportBundleRenderer
 
@@ -36,10 +36,10 @@ package struct SupportCollector {
     self.cluster = try K3sCluster(cluster, inventory: inventory, managed: [])
     servers = cluster.k3s.servers
     hosts = cluster.k3s.servers + cluster.k3s.agents.filter(selection.names.contains)
-    status = try StatusQuery(cluster, inventory: inventory, shown: hosts)
+    statusQuery = try StatusQuery(cluster, inventory: inventory, shown: hosts)
   }
 
-  package func collect(_ read: Read) async throws -> SupportBundle {
+  package func collect(_ read: GatherFacts) async throws -> SupportBundle {
     var bundle = SupportBundle()
     let first = try await read(
       requests(to: hosts) { host in
@@ -55,14 +55,14 @@ package struct SupportCollector {
         first.unreachableReason(of: host)
         ?? first.answer(SupportFacts.credentials.request.id, on: host)?.failure
       // Skip a host if its credentials are unreadable. They are needed to redact its configuration and journal.
-      bundle.attempt(host.rawValue) { bundle in
+      bundle.collectPart(host.rawValue) { bundle in
         bundle.credentials[host] = try SupportFacts.credentials.value(in: first, of: host)
         readable.append(host)
       }
     }
     for host in readable {
       let file = SupportBundle.file("config", host, "txt")
-      bundle.attempt(file) {
+      bundle.collectPart(file) {
         $0.files[file] = try RedactedNodeConfig.text(of: host, role(of: host), in: first)
       }
     }
@@ -73,30 +73,30 @@ package struct SupportCollector {
   }
 
   private func addStatus(
-    to bundle: inout SupportBundle, unreachable: [HostName: Diagnostic], _ read: Read
+    to bundle: inout SupportBundle, unreachable: [HostName: Diagnostic], _ read: GatherFacts
   ) async throws {
     var observation = try await read(
-      status.requiredFacts.filter { unreachable[$0.key] == nil }, status.followUp)
+      statusQuery.requiredFacts.filter { unreachable[$0.key] == nil }, statusQuery.followUp)
     for (host, reason) in unreachable { observation.hosts[host] = .unreachable(reason) }
-    let report = status.report(
+    let report = statusQuery.report(
       observation, now: Int(Date().timeIntervalSince1970), hasEnded: \.hasExited)
     bundle.files["status.txt"] = renderer.text(of: report)
     try bundle.add(json: report, as: "status.json")
   }
 
   private func addJournals(
-    of hosts: [HostName], to bundle: inout SupportBundle, _ read: Read
+    of hosts: [HostName], to bundle: inout SupportBundle, _ read: GatherFacts
   ) async throws {
     let id = FactID("k3s-journal")
     var queries = Dictionary(
-      uniqueKeysWithValues: hosts.map { ($0, JournalQuery(lines: Self.journalEntries)) })
-    for number in 1...Self.journalPages where !queries.isEmpty {
+      uniqueKeysWithValues: hosts.map { ($0, JournalQuery(lines: Self.journalEntryLimit)) })
+    for number in 1...Self.journalPageLimit where !queries.isEmpty {
       let pages = try await read(
         queries.mapValues { [FactRequest(id: id, command: $0.script)] }, { _ in [:] })
       for host in hosts {
         guard let query = queries.removeValue(forKey: host) else { continue }
         let file = SupportBundle.file("journals", host, "log")
-        bundle.attempt(file) { bundle in
+        bundle.collectPart(file) { bundle in
           guard let answer = pages.answer(id, on: host), answer.status == 0 else {
             throw pages.unreachableReason(of: host) ?? Diagnostic("cannot read the journal")
           }
@@ -105,10 +105,10 @@ package struct SupportCollector {
           bundle.files[file, default: ""] +=
             page.entries.flatMap { renderer.lines(of: $0) }.map { $0 + "\n" }.joined()
           guard page.hasMore else { return }
-          guard number < Self.journalPages else {
+          guard number < Self.journalPageLimit else {
             throw Diagnostic("the newest entries exceed the size limit")
           }
-          queries[host] = query.continued(after: page)
+          queries[host] = query.nextQuery(after: page)
         }
       }
     }
@@ -116,18 +116,18 @@ package struct SupportCollector {
 
   /// Queries all servers at once, so that their timeouts do not add up.
   private func addClusterData(
-    from servers: [HostName], to bundle: inout SupportBundle, _ read: Read
+    from servers: [HostName], to bundle: inout SupportBundle, _ read: GatherFacts
   ) async throws {
     let answers = try await read(
       requests(to: servers) { _ in [SupportFacts.etcdMembers.request, SupportFacts.events.request]
       }, { _ in [:] })
     for server in servers {
       let file = SupportBundle.file("etcd-members", server, "json")
-      bundle.attempt(file) {
+      bundle.collectPart(file) {
         $0.files[file] = try SupportFacts.etcdMembers.value(in: answers, of: server)
       }
     }
-    bundle.attempt("events.txt") { bundle in
+    bundle.collectPart("events.txt") { bundle in
       let listing = servers.first { answers.value(of: SupportFacts.events, on: $0) != nil }
       guard let server = listing ?? servers.first else {
         throw Diagnostic("no server could be queried")

@@ -32,12 +32,12 @@ package enum SupportFacts {
       \(ScriptLibrary.kubectl)
       if helix_events=$(helix_kubectl_within 30 --request-timeout=15s get events --all-namespaces \\
         --sort-by=.metadata.creationTimestamp -o jsonpath=\(shellQuoted(eventTemplate)) 2>&1)
-      then printf '%s\\n' "$helix_events" | tail -c \(eventBytes)
+      then printf '%s\\n' "$helix_events" | tail -c \(maxEventBytes)
       else printf '%s\\n' "$helix_events" | tail -n 1; exit 1; fi
       """,
     parse: parseEvents, summary: { _ in "read" })
 
-  private static let eventBytes = 2 << 20
+  private static let maxEventBytes = 2 << 20
 
   private static let eventColumns = [
     ("CREATED", "metadata.creationTimestamp"), ("LAST SEEN", "lastTimestamp"), ("COUNT", "count"),
@@ -88,7 +88,7 @@ package enum SupportFacts {
         "the API did not list the events", reason: error.isEmpty ? "kubectl timed out" : error)
     }
     // If the output was truncated, drop the first line. It may start in the middle of a secret.
-    let isTruncated = answer.output.utf8.count >= eventBytes
+    let isTruncated = answer.output.utf8.count >= maxEventBytes
     let rows = isTruncated ? answer.output.drop { $0 != "\n" }.dropFirst() : answer.output[...]
     return eventColumns.map(\.0).joined(separator: "\t") + "\n" + rows
   }

@@ -33,10 +33,10 @@ package struct TarArchive {
   /// Checks that a new file can be created at a path.
   package static func checkDestination(_ path: String) throws(Diagnostic) {
     var status = stat()
-    guard lstat(path, &status) != 0 else { throw unwritable(path, SystemError(code: EEXIST)) }
+    guard lstat(path, &status) != 0 else { throw unwritableError(path, SystemError(code: EEXIST)) }
     let directory = (path as NSString).deletingLastPathComponent
     guard access(directory.isEmpty ? "." : directory, W_OK) == 0 else {
-      throw unwritable(path, .current)
+      throw unwritableError(path, .current)
     }
   }
 
@@ -47,7 +47,7 @@ package struct TarArchive {
     do {
       try LocalFile.create(path, gzipped(bytes + Self.zeros(2 * Self.blockSize)))
     } catch {
-      throw Self.unwritable(path, error)
+      throw Self.unwritableError(path, error)
     }
   }
 
@@ -76,7 +76,7 @@ package struct TarArchive {
 
   private static func zeros(_ count: Int) -> [UInt8] { [UInt8](repeating: 0, count: count) }
 
-  private static func unwritable(_ path: String, _ error: SystemError) -> Diagnostic {
+  private static func unwritableError(_ path: String, _ error: SystemError) -> Diagnostic {
     Diagnostic(
       "cannot create \"\(path)\"", reason: error.reason,
       remedy: "specify a new file in a writable directory with --output")

@@ -11,7 +11,8 @@ struct Console: Sendable {
   let output: Style
   let errors: Style
   private let writeErrors = WriteErrorRecorder()
-  private let inventory = InventoryInFixes(arguments: Array(CommandLine.arguments.dropFirst()))
+  private let inventory = InventoryOptionInserter(
+    arguments: Array(CommandLine.arguments.dropFirst()))
   /// The names of the files that diagnostics may quote.
   ///
   /// If nil, diagnostics may quote any file in which no secret is detected.
@@ -33,7 +34,7 @@ struct Console: Sendable {
 
   /// Writes sanitized text to stdout, after an optional terminal control sequence.
   func writeOutput(_ text: String, after control: String = "") {
-    writeOutput(Data((control + displayed(text, on: STDOUT_FILENO)).utf8))
+    writeOutput(Data((control + displayText(text, on: STDOUT_FILENO)).utf8))
   }
 
   func writeOutput(_ data: Data) {
@@ -49,7 +50,7 @@ struct Console: Sendable {
 
   /// Erases any live progress view and writes the text to stderr.
   func note(_ text: String) {
-    replaceLiveView(with: displayed(text, on: STDERR_FILENO), liveLines: 0)
+    replaceLiveView(with: displayText(text, on: STDERR_FILENO), liveLines: 0)
   }
 
   /// Replaces the live progress view with `lines`, which must fit the terminal width.
@@ -80,7 +81,7 @@ struct Console: Sendable {
     }
   }
 
-  private func displayed(
+  private func displayText(
     _ text: String, on descriptor: Int32,
     wrap: (String, _ width: Int) -> String = FixLayout.wrappingFixes
   ) -> String {
@@ -93,7 +94,7 @@ struct Console: Sendable {
     let files = SourceLines { path in quotableText(path) }
     let text = DiagnosticText(style: errors, source: files.lines)
       .render(diagnostics.filter { !$0.isReported })
-    replaceLiveView(with: displayed(text, on: STDERR_FILENO, wrap: wrappedMessages), liveLines: 0)
+    replaceLiveView(with: displayText(text, on: STDERR_FILENO, wrap: wrappedMessages), liveLines: 0)
   }
 
   private func quotableText(_ path: String) -> String? {

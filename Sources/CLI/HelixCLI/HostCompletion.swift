@@ -14,7 +14,7 @@ enum HostCompletion {
     -> CompletionKind
   {
     .custom { words, _, prefix in
-      let path = InventoryInFixes(arguments: Array(words.dropFirst()))?.path
+      let path = InventoryOptionInserter(arguments: Array(words.dropFirst()))?.path
       let options = try? InventoryOptions.parse(path.map { ["--inventory", $0] } ?? [])
       guard let inventory = try? options?.read(isLocked: true) else { return [] }
       // Omit names with special characters, because Bash expands completion candidates.

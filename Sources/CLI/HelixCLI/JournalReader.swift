@@ -19,12 +19,12 @@ struct JournalReader {
   }
 
   /// The time between two polls.
-  private static let interval = Duration.seconds(1)
+  private static let pollInterval = Duration.seconds(1)
   /// The number of poll intervals to wait before retrying a failed host.
   private static let retryIntervals = 5
 
   private let hosts: [HostName]
-  private let first: JournalQuery
+  private let initialQuery: JournalQuery
   private let clock: any RunClock
   private let read: @Sendable (HostName, JournalQuery) async -> ParallelExec.Answer?
   private let isOutputClosed: () -> Bool
@@ -34,7 +34,7 @@ struct JournalReader {
   /// The query for each host's next page.
   ///
   /// A host has no entry until it has returned its first page.
-  private var queries: [HostName: JournalQuery] = [:]
+  private var nextQueries: [HostName: JournalQuery] = [:]
   private var failures: [HostName: ParallelExec.Answer] = [:]
 
   /// Creates a reader that calls `read` to run each query on a host.
@@ -46,7 +46,7 @@ struct JournalReader {
     isOutputClosed: @escaping () -> Bool, report: @escaping (Event) throws -> Void
   ) {
     self.hosts = hosts
-    self.first = query
+    self.initialQuery = query
     self.clock = clock
     self.read = read
     self.isOutputClosed = isOutputClosed
@@ -77,7 +77,7 @@ struct JournalReader {
   ///
   /// If a host's first query failed, the host is not retried. Repeated failed logins can lock an account.
   mutating func follow() async throws {
-    guard !queries.isEmpty else { return }
+    guard !nextQueries.isEmpty else { return }
     try await withThrowingTaskGroup(of: Wakeup.self) { [clock, read] group in
       defer { group.cancelAll() }
       var reading: Set<HostName> = []
@@ -93,7 +93,7 @@ struct JournalReader {
           // Flush on every tick, so that a slow host delays the output by at most one interval.
           try flush()
           let retries = count.isMultiple(of: Self.retryIntervals)
-          for (host, query) in queries where retries || failures[host] == nil {
+          for (host, query) in nextQueries where retries || failures[host] == nil {
             guard reading.insert(host).inserted else { continue }
             group.addTask { .answered(await read(host, query)) }
           }
@@ -108,7 +108,7 @@ struct JournalReader {
     case ticked(Int)
 
     static func tick(_ count: Int, on clock: any RunClock) async throws -> Wakeup {
-      try await clock.sleep(for: JournalReader.interval)
+      try await clock.sleep(for: JournalReader.pollInterval)
       return .ticked(count)
     }
   }
@@ -116,7 +116,7 @@ struct JournalReader {
   private func readPages(of wanted: Set<HostName>) async -> [ParallelExec.Answer] {
     await withTaskGroup(of: ParallelExec.Answer?.self) { [read] group in
       for host in wanted {
-        let query = queries[host] ?? first
+        let query = nextQueries[host] ?? initialQuery
         group.addTask { await read(host, query) }
       }
       var answers: [HostName: ParallelExec.Answer] = [:]
@@ -134,12 +134,13 @@ struct JournalReader {
       return nil
     }
     if failures.removeValue(forKey: host) != nil { try report(.recovered(host)) }
-    let query = queries[host] ?? first
+    let query = nextQueries[host] ?? initialQuery
     let page = JournalPage(output.output, of: query)
-    if queries[host] == nil, page.entries.isEmpty, first.lines != 0 || !page.isInstalled {
+    if nextQueries[host] == nil, page.entries.isEmpty, initialQuery.lines != 0 || !page.isInstalled
+    {
       try report(.empty(host, isInstalled: page.isInstalled))
     }
-    queries[host] = query.continued(after: page)
+    nextQueries[host] = query.nextQuery(after: page)
     merge.append(page.entries, of: host)
     return page
   }

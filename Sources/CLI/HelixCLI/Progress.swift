@@ -13,7 +13,7 @@ actor Progress: RunProgress {
   private let isLive: Bool
   private var text: RunText
   /// The hosts whose facts are being read.
-  private var queried: [HostName] = []
+  private var hostsBeingQueried: [HostName] = []
   private var state: RunState?
   private var isDrawn = false
   private var lastDrawTime = -1.0
@@ -38,16 +38,16 @@ actor Progress: RunProgress {
   }
 
   func expect(_ plan: Plan, parallelism: Int) {
-    if !isVerbose { text.shorten(plan) }
+    if !isVerbose { text.enableCondensedOutput(plan) }
     if isLive { state = RunState(plan, estimate: RunEstimate(plan, parallelism: parallelism)) }
   }
 
   func report(_ event: Event) {
     switch event {
-    case .hostAsked(let event): queried.append(event.host)
-    case .hostAnswered(let event): queried.removeAll { $0 == event.host }
-    case .hostSilent(let event):
-      queried.removeAll { $0 == event.host }
+    case .factGatheringStarted(let event): hostsBeingQueried.append(event.host)
+    case .factGatheringFinished(let event): hostsBeingQueried.removeAll { $0 == event.host }
+    case .factGatheringFailed(let event):
+      hostsBeingQueried.removeAll { $0 == event.host }
       console.report([event.diagnostic])
     default: state?.apply(event, now: now)
     }
@@ -82,7 +82,7 @@ actor Progress: RunProgress {
 
   /// Returns the lines to print permanently for an event, outside the live view.
   private func permanentLines(for event: Event) -> [String] {
-    if case .hostSilent = event { return [] }
+    if case .factGatheringFailed = event { return [] }
     let lines = text.lines(event)
     guard isLive, !isVerbose else { return lines }
     // Skip progress notes and successful steps, which the live view already shows.
@@ -95,7 +95,7 @@ actor Progress: RunProgress {
   }
 
   private var isRunning: Bool { state.map { [.running, .stopping].contains($0.phase) } ?? false }
-  private var isActive: Bool { isRunning || !queried.isEmpty }
+  private var isActive: Bool { isRunning || !hostsBeingQueried.isEmpty }
 
   private var size: TerminalSize { TerminalSize(of: STDERR_FILENO) ?? .standard }
 
@@ -122,19 +122,23 @@ actor Progress: RunProgress {
     if isRunning, let screen {
       if now - timeLeft.computedAt >= 1 { timeLeft = (screen.state.secondsLeft(now: now), now) }
       lines = screen.lines(now: now, secondsLeft: timeLeft.seconds)
-    } else if !queried.isEmpty {
-      let names = printable(nameRanges(queried.map(\.rawValue), most: 4))
-      let line = "querying \(counted(queried.count, "host")): \(names)"
+    } else if !hostsBeingQueried.isEmpty {
+      let names = printable(nameRanges(hostsBeingQueried.map(\.rawValue), most: 4))
+      let line = "querying \(counted(hostsBeingQueried.count, "host")): \(names)"
       lines = [line.columns < size.width ? line : line.fitted(to: size.width - 1)]
     }
-    if StopSignals.areHandled { console.drawBelowCursor(lines) } else { console.draw(lines) }
+    if StopSignals.areHandlersInstalled {
+      console.drawBelowCursor(lines)
+    } else {
+      console.draw(lines)
+    }
     isDrawn = !lines.isEmpty
     lastDrawTime = now
   }
 }
 
 /// Prints every event as one line of JSON on stdout.
-struct EventLines: EventSink {
+struct JSONLinesEventSink: EventSink {
   private let console: Console
 
   init(_ console: Console) { self.console = console }

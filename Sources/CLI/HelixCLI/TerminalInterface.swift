@@ -10,7 +10,7 @@ struct TerminalInterface: ApplyInterface {
   let console: Console
   let options: ApplyOptions
 
-  var eventStream: (any EventSink)? { options.json ? EventLines(console) : nil }
+  var eventStream: (any EventSink)? { options.json ? JSONLinesEventSink(console) : nil }
 
   func makeProgress() -> any RunProgress { Progress(console, isVerbose: options.detail.verbose) }
 

@@ -9,7 +9,7 @@ package struct DisruptionBudgets: Sendable, Hashable {
     /// The selector as the API returns it.
     var selector: YAMLNode
     /// Whether unready pods can be evicted even when the budget is exhausted.
-    var allowsUnready: Bool
+    var allowsUnreadyEviction: Bool
   }
 
   struct Pod: Sendable, Hashable {
@@ -31,7 +31,7 @@ package struct DisruptionBudgets: Sendable, Hashable {
       let selector = LabelSelector(budget.selector.mapping)
       let covered = nodePods.filter {
         $0.namespace == budget.namespace && selector.selects($0.labels)
-          && ($0.isReady || !budget.allowsUnready)
+          && ($0.isReady || !budget.allowsUnreadyEviction)
       }
       guard !covered.isEmpty else { return nil }
       return ("\(budget.namespace)/\(budget.name)", covered.map(\.name).sorted())
@@ -71,7 +71,7 @@ extension DisruptionBudgets {
         result.budgets.append(
           Budget(
             namespace: cells[1], name: cells[2], selector: try object(cells[3]),
-            allowsUnready: cells.last == "allows-unready"))
+            allowsUnreadyEviction: cells.last == "allows-unready"))
       case ("pod", 7...) where cells[4] == "Running" && !["DaemonSet", "Node"].contains(cells[5]):
         let isTerminating = cells.count > 8 && !cells[8].isEmpty
         if isTerminating { continue }

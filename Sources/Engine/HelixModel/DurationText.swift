@@ -16,7 +16,7 @@ package struct DurationText: Sendable {
       }
     }
 
-    fileprivate var smaller: Unit? { Self.allCases.last { $0.rawValue < rawValue } }
+    fileprivate var nextSmallerUnit: Unit? { Self.allCases.last { $0.rawValue < rawValue } }
   }
 
   private let seconds: Int
@@ -46,7 +46,7 @@ package struct DurationText: Sendable {
   package func twoUnits(upTo largest: Unit) -> String {
     let unit = unit(fitting: 1, upTo: largest)
     let first = Self.text(seconds, in: unit)
-    guard let smaller = unit.smaller, smaller != .seconds else { return first }
+    guard let smaller = unit.nextSmallerUnit, smaller != .seconds else { return first }
     return "\(first) \(Self.text(seconds % unit.rawValue, in: smaller))"
   }
 
@@ -55,7 +55,7 @@ package struct DurationText: Sendable {
     let unit = unit(fitting: 1, upTo: .hours)
     let (count, remainder) = seconds.quotientAndRemainder(dividingBy: unit.rawValue)
     let first = "\(count)\(unit.symbol.prefix(1))"
-    guard let smaller = unit.smaller, remainder >= smaller.rawValue else { return first }
+    guard let smaller = unit.nextSmallerUnit, remainder >= smaller.rawValue else { return first }
     return
       "\(first)\(String(remainder / smaller.rawValue).zeroPadded(to: 2))\(smaller.symbol.prefix(1))"
   }

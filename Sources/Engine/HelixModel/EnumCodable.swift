@@ -48,7 +48,7 @@ extension KeyedEncodingContainer<AnyCodingKey> {
 /// A value that is encoded as its `description`.
 package protocol StringCodable: LosslessStringConvertible, Codable {
   /// The name of the type in decoding errors, such as `an address`.
-  static var noun: String { get }
+  static var displayName: String { get }
 }
 
 extension StringCodable {
@@ -61,7 +61,7 @@ extension StringCodable {
     }
     guard let value: Self = (known?[text] as? Self) ?? Self(text) else {
       throw DecodingError.dataCorruptedError(
-        in: container, debugDescription: "\"\(text)\" is not \(Self.noun)")
+        in: container, debugDescription: "\"\(text)\" is not \(Self.displayName)")
     }
     self = value
   }

@@ -4,7 +4,7 @@ package struct FilledText: Sendable {
   /// The name of the first learned value that is still unknown.
   ///
   /// Unknown values are omitted from `value`.
-  package var missing: LearnedName?
+  package var firstMissingName: LearnedName?
 }
 
 extension SecretStore {
@@ -30,14 +30,14 @@ extension SecretStore {
         }
       case .coded(let inner, let coding):
         let filled = try fill(inner, learned: learned)
-        missing = missing ?? filled.missing
+        missing = missing ?? filled.firstMissingName
         guard let coded = coding.applied(to: filled.value.reveal()) else {
           throw codingError(inner.displayText, coding)
         }
         bytes += coded
       }
     }
-    return FilledText(value: SecretValue(bytes), missing: missing)
+    return FilledText(value: SecretValue(bytes), firstMissingName: missing)
   }
 
   private func bytes(of name: SecretName) throws(Diagnostic) -> [UInt8] {

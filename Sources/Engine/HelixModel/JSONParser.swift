@@ -34,7 +34,7 @@ package struct JSONParser {
     case missingComma = "expected \",\" or the end of the map or list"
     case missingKey = "expected a key in double quotes"
     case missingValue = "expected a value"
-    case openQuotes = "unterminated string"
+    case unterminatedString = "unterminated string"
   }
 
   /// The input, followed by zeros so that looking ahead needs no bounds checks.
@@ -43,7 +43,7 @@ package struct JSONParser {
   private let size: Int
   private let numbers: NumberSyntax
   /// The closing brackets of the open maps and lists.
-  private var open: [UInt8] = []
+  private var expectedClosingBrackets: [UInt8] = []
   private var isFirstMember = false
   private var isAfterKey = false
 
@@ -56,7 +56,7 @@ package struct JSONParser {
   /// Returns the next token, continuing into the next document if the current document is complete.
   package mutating func next() throws(Failure) -> Token {
     skipWhitespace()
-    guard let closing = open.last else { return try value() }
+    guard let closing = expectedClosingBrackets.last else { return try value() }
     if isAfterKey {
       isAfterKey = false
       try skip(UInt8(ascii: ":"), or: .missingColon)
@@ -65,7 +65,7 @@ package struct JSONParser {
     let needsComma = !isFirstMember
     isFirstMember = false
     if text[position] == closing {
-      open.removeLast()
+      expectedClosingBrackets.removeLast()
       return token(.end, endingAt: position + 1)
     }
     if needsComma { try skip(UInt8(ascii: ","), or: .missingComma) }
@@ -83,7 +83,7 @@ package struct JSONParser {
 }
 
 extension JSONParser {
-  private static let words: [(bytes: [UInt8], kind: Token.Kind)] = [
+  private static let keywords: [(bytes: [UInt8], kind: Token.Kind)] = [
     (Array("true".utf8), .true), (Array("false".utf8), .false), (Array("null".utf8), .null),
   ]
 
@@ -92,11 +92,12 @@ extension JSONParser {
     case UInt8(ascii: "{"): return start(.mapStart, closedBy: UInt8(ascii: "}"))
     case UInt8(ascii: "["): return start(.listStart, closedBy: UInt8(ascii: "]"))
     case UInt8(ascii: "\""): return try string()
-    case let byte where numbers == .lenient && Self.isInNumber(byte):
-      return token(.number, endingAt: text[position...].prefix(while: Self.isInNumber).endIndex)
+    case let byte where numbers == .lenient && Self.isNumberCharacter(byte):
+      return token(
+        .number, endingAt: text[position...].prefix(while: Self.isNumberCharacter).endIndex)
     case UInt8(ascii: "-"), UInt8(ascii: "0")...UInt8(ascii: "9"): return try number()
     default:
-      for word in Self.words where text[position...].starts(with: word.bytes) {
+      for word in Self.keywords where text[position...].starts(with: word.bytes) {
         return token(word.kind, endingAt: position + word.bytes.count)
       }
       throw failure(.missingValue)
@@ -104,7 +105,7 @@ extension JSONParser {
   }
 
   private mutating func start(_ kind: Token.Kind, closedBy closing: UInt8) -> Token {
-    open.append(closing)
+    expectedClosingBrackets.append(closing)
     isFirstMember = true
     return token(kind, endingAt: position + 1)
   }
@@ -118,7 +119,7 @@ extension JSONParser {
         }
         index += length
       } else {
-        guard index < size else { throw failure(.openQuotes) }
+        guard index < size else { throw failure(.unterminatedString) }
         guard text[index] >= 0x20 else { throw Failure(problem: .controlCharacter, offset: index) }
         index += 1
       }
@@ -152,7 +153,7 @@ extension JSONParser {
 
   private static func isDigit(_ byte: UInt8) -> Bool { byte >= 0x30 && byte <= 0x39 }
 
-  private static func isInNumber(_ byte: UInt8) -> Bool {
+  private static func isNumberCharacter(_ byte: UInt8) -> Bool {
     isDigit(byte) || "+-.eE".utf8.contains(byte)
   }
 

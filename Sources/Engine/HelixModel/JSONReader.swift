@@ -98,7 +98,7 @@ extension JSONReader {
     case .missingColon: "a colon is missing"
     case .missingComma: "a comma is missing, or the input is truncated"
     case .missingKey: "a key is missing, or the input is truncated"
-    case .openQuotes: "unterminated string"
+    case .unterminatedString: "unterminated string"
     }
   }
 

@@ -6,13 +6,13 @@ package enum JSONString {
     case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"), UInt8(ascii: "b"),
       UInt8(ascii: "f"), UInt8(ascii: "n"), UInt8(ascii: "r"), UInt8(ascii: "t"):
       2
-    case UInt8(ascii: "u"): unit(text, at: index) == nil ? nil : 6
+    case UInt8(ascii: "u"): codeUnit(text, at: index) == nil ? nil : 6
     default: nil
     }
   }
 
   /// Returns the UTF-16 code unit of the `\u` escape at an index.
-  private static func unit(_ text: [UInt8], at index: Int) -> UInt16? {
+  private static func codeUnit(_ text: [UInt8], at index: Int) -> UInt16? {
     guard index + 6 <= text.count, text[index] == UInt8(ascii: "\\"),
       text[index + 1] == UInt8(ascii: "u")
     else { return nil }
@@ -46,8 +46,8 @@ package enum JSONString {
         index += 2
         continue
       }
-      let first = unit(text, at: index) ?? 0xFFFD
-      let second = unit(text, at: index + 6)
+      let first = codeUnit(text, at: index) ?? 0xFFFD
+      let second = codeUnit(text, at: index + 6)
       index += 6
       if UTF16.isLeadSurrogate(first), let second, UTF16.isTrailSurrogate(second) {
         append(0x10000 + (UInt32(first) - 0xD800) << 10 + (UInt32(second) - 0xDC00), &result)

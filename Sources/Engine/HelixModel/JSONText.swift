@@ -17,7 +17,7 @@ package enum JSONText {
     case .integer(let number): text += String(number)
     case .number(let number): text += self.number(number)
     // Separate a timestamp's date and time with "T", as Python does. Unquoted YAML timestamps have `written` set.
-    case .text(let string) where node.written != nil:
+    case .text(let string) where node.sourceText != nil:
       quote(string.replacing(" ", with: "T", maxReplacements: 1), to: &text)
     case .text(let string): quote(string, to: &text)
     case .sensitive(let hidden): quote(hidden.displayText, to: &text)

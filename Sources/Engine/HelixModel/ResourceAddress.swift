@@ -79,7 +79,7 @@ extension ResourceAddress: CustomStringConvertible, Comparable {
 }
 
 extension ResourceAddress: StringCodable {
-  package static let noun = "an address"
+  package static let displayName = "an address"
 
   /// The scope names of providers; when an address is parsed, they take precedence over host names.
   package static let providerNames: Set<String> = ["aws", "linode"]

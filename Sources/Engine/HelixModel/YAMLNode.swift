@@ -8,12 +8,12 @@ package struct YAMLNode: Hashable, Sendable {
   /// - an unquoted scalar that is parsed as a number, Boolean, timestamp or null (`0644`, `1.29`, `yes`);
   /// - an ansible-vault value, where it is the ciphertext;
   /// - text that contains template delimiters but is not a template.
-  package var written: String?
+  package var sourceText: String?
 
   package init(_ value: Value, at location: SourceLocation, written: String? = nil) {
     self.value = value
     self.location = location
-    self.written = written
+    self.sourceText = written
   }
 }
 
@@ -92,7 +92,7 @@ extension YAMLNode {
 
   /// The text of a scalar as its author wrote it: `0644` rather than 420, `1.30` rather than 1.3.
   package var scalarText: String? {
-    if case .sensitive = value { nil } else { written ?? text }
+    if case .sensitive = value { nil } else { sourceText ?? text }
   }
 
   /// The entries of a mapping value.
@@ -114,7 +114,7 @@ package struct Mapping: Sendable {
     package var keyLocation: SourceLocation
     package var value: YAMLNode
     /// The typed value of an unquoted key, if Python parses the key as a number, Boolean or other non-string.
-    package var plainKey: Value?
+    package var nonStringKey: Value?
 
     package init(key: String, keyLocation: SourceLocation, value: YAMLNode) {
       self.key = key

@@ -76,7 +76,7 @@ extension DesiredState {
     for text in globs {
       let glob = Glob(text)
       let found = names.filter { glob.matches($0.1) }.map(\.0)
-      if found.isEmpty { problems.append(noMatch(text, among: names.map(\.1).sorted())) }
+      if found.isEmpty { problems.append(noMatchError(text, among: names.map(\.1).sorted())) }
       wanted.formUnion(found)
     }
     guard problems.isEmpty else { throw Diagnostics(problems) }
@@ -99,7 +99,7 @@ extension DesiredState {
       })
   }
 
-  private func noMatch(_ glob: String, among names: [String]) -> Diagnostic {
+  private func noMatchError(_ glob: String, among names: [String]) -> Diagnostic {
     Diagnostic(
       "no resource matches --target \"\(glob)\"",
       reason: "addresses look like \(names.first ?? "host/type:name")",

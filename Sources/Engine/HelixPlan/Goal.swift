@@ -5,44 +5,44 @@ package struct Goal: Sendable {
   /// The resources that must change to reach the goal; nil means all resources in the plan.
   package var resources: [ResourceAddress]?
   /// The message if all of the goal's changes were applied; nil if there is nothing to report.
-  package var reached: String?
+  package var successMessage: String?
   /// The user's next step after the goal is reached.
-  package var next: String?
+  package var nextAction: String?
   /// The message if some of the goal's changes remain.
-  package var incomplete: String?
-  /// The message that replaces `incomplete` if the run did not attempt the goal.
-  package var notStarted: NotStarted?
+  package var incompleteMessage: String?
+  /// The message that replaces `incompleteMessage` if the run did not attempt the goal.
+  package var notStarted: NotStartedMessage?
   /// Whether the changes of this plan are sufficient to reach the goal.
   package var isAttainable = true
   /// Whether the command counts as failed even if no step fails, because it cannot do what was requested.
   package var isFailure = false
 
   /// The message to show if the run never attempted a step matching `isFirstStep`.
-  package struct NotStarted: Sendable {
-    package let sentence: String
+  package struct NotStartedMessage: Sendable {
+    package let message: String
     package let isFirstStep: @Sendable (StepID) -> Bool
 
     package init(_ sentence: String, before isFirstStep: @escaping @Sendable (StepID) -> Bool) {
-      self.sentence = sentence
+      self.message = sentence
       self.isFirstStep = isFirstStep
     }
   }
 
   package init(
     resources: [ResourceAddress]? = nil, reached: String?, next: String? = nil,
-    incomplete: String?, notStarted: NotStarted? = nil
+    incomplete: String?, notStarted: NotStartedMessage? = nil
   ) {
     self.resources = resources
-    self.reached = reached
-    self.next = next
-    self.incomplete = incomplete
+    self.successMessage = reached
+    self.nextAction = next
+    self.incompleteMessage = incomplete
     self.notStarted = notStarted
   }
 
   /// Returns the goal for a command that has nothing to do.
   ///
   /// The goal counts as reached regardless of the run's other changes.
-  package static func unneeded(_ sentence: String, next: String? = nil) -> Goal {
+  package static func alreadyReached(_ sentence: String, next: String? = nil) -> Goal {
     Goal(resources: [], reached: sentence, next: next, incomplete: nil)
   }
 }

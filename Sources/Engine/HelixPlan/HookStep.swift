@@ -28,17 +28,17 @@ package struct HookStep: Hashable, Sendable, CustomStringConvertible {
   }
 
   /// Returns the ID of a command of a hook; numbers start at 1.
-  package static func command(_ number: Int, of hook: ResourceAddress) -> StepID {
+  package static func commandStepID(_ number: Int, of hook: ResourceAddress) -> StepID {
     StepID(hook, "\(commandPrefix)\(number)")
   }
 
   /// Returns the ID of a `before` hook's first step, which marks the matching `after` hook as pending.
-  package static func mark(of hook: ResourceAddress) -> StepID { StepID(hook, "mark") }
+  package static func markerStepID(of hook: ResourceAddress) -> StepID { StepID(hook, "mark") }
 
   /// Returns the ID of an `after` hook's first step, which waits until the nodes are back in service.
   ///
   /// This step depends on the `before` hook's marker step, unless an earlier run already set the marker.
-  package static func check(of hook: ResourceAddress) -> StepID { StepID(hook, "back") }
+  package static func readinessStepID(of hook: ResourceAddress) -> StepID { StepID(hook, "back") }
 
   /// The name of the hook in messages: `after (master-3)`.
   package var description: String { phase.rawValue + (host.map { " (\($0))" } ?? "") }

@@ -44,12 +44,12 @@ extension Diagnostic {
   /// The summary for a change that is deferred only because of another resource.
   static let deferredSummary = "deferred"
 
-  fileprivate var isConsequence: Bool { summary == Self.deferredSummary }
+  fileprivate var isDeferredByDependency: Bool { summary == Self.deferredSummary }
 }
 
 extension Plan {
   /// The changes to apply, in order.
-  package var pending: [Change] {
+  package var pendingChanges: [Change] {
     changes.filter { $0.action != .none && $0.status == .planned }
   }
 
@@ -62,7 +62,7 @@ extension Plan {
   }
 
   /// The names of the scopes, such as hosts or the cluster, that have pending changes, in order.
-  package var changedScopes: [String] { pending.map(\.address.scope.name).uniqued() }
+  package var changedScopes: [String] { pendingChanges.map(\.address.scope.name).uniqued() }
 
   /// The changes that are deferred to a later run.
   package var deferred: [Change] {
@@ -79,14 +79,14 @@ extension Plan {
       guard case .deferred(let why) = change.status else { continue }
       let host = change.address.scope.name
       if !hosts.contains(host) { hosts.append(host) }
-      if reasons[host] == nil, !why.isConsequence { reasons[host] = why.summary }
+      if reasons[host] == nil, !why.isDeferredByDependency { reasons[host] = why.summary }
     }
     return hosts.map { DeferredScope(host: $0, reason: reasons[$0]) }
   }
 
   /// The number of pending changes per action.
   package var counts: [Action: Int] {
-    pending.reduce(into: [:]) { counts, change in counts[change.action, default: 0] += 1 }
+    pendingChanges.reduce(into: [:]) { counts, change in counts[change.action, default: 0] += 1 }
   }
 
   /// The numbers of deferred and refused changes.

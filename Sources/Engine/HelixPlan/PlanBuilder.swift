@@ -4,7 +4,7 @@ import HelixModel
 struct ResourceComparison {
   let resource: any Resource
   let outcome: ComparisonOutcome
-  let relied: [UsedFact]
+  let usedFacts: [UsedFact]
   /// Whether the resource was discovered on a host rather than declared.
   let isDiscovered: Bool
 
@@ -20,7 +20,8 @@ struct ResourceComparison {
 
   func with(_ change: ResourceChange) -> ResourceComparison {
     ResourceComparison(
-      resource: resource, outcome: .change(change), relied: relied, isDiscovered: isDiscovered)
+      resource: resource, outcome: .change(change), usedFacts: usedFacts, isDiscovered: isDiscovered
+    )
   }
 }
 
@@ -42,11 +43,11 @@ struct PlanBuilder {
   /// For each resource added so far, the steps that must finish before it reaches its desired state.
   private var finalSteps: [ResourceAddress: [StepID]] = [:]
   /// The last steps of detached changes.
-  private var detached: [ResourceAddress: [StepID]] = [:]
+  private var detachedFinalSteps: [ResourceAddress: [StepID]] = [:]
   /// The resource type that triggers each hook.
-  private var hooks: [ResourceAddress: String] = [:]
+  private var hookTriggerTypes: [ResourceAddress: String] = [:]
   /// The resources that will not reach their desired state in this plan, with the cause.
-  private var blocked: [ResourceAddress: Blocker] = [:]
+  private var blockers: [ResourceAddress: Blocker] = [:]
   /// The reason for each blocked change in the current item, computed before the changes are added.
   private var blockingReasons: [ResourceAddress: Diagnostic] = [:]
   /// Whether the plan is applied without interactive approval.
@@ -109,18 +110,19 @@ extension PlanBuilder {
   {
     let address = comparison.address
     guard finalSteps[address] == nil else {
-      problems.append(declaredTwice(comparison.resource))
+      problems.append(duplicateResourceError(comparison.resource))
       return nil
     }
     let waits = prerequisites(of: comparison.resource)
-    var change = Change(address: address, action: .none, reason: "", relied: comparison.relied)
+    var change = Change(
+      address: address, action: .none, reason: "", usedFacts: comparison.usedFacts)
     finalSteps[address] = finalSteps(of: waits)
     switch comparison.outcome {
     case .unchanged(let reason, let warning):
       change.reason = reason
       if let warning, !warnings.contains(warning) { warnings.append(warning) }
       // An unchanged resource with a blocked dependency still blocks its own dependents.
-      blocked[address] = blocker(among: waits)
+      blockers[address] = blocker(among: waits)
     case .change(let proposed):
       change.action = proposed.action
       change.fields = proposed.fields
@@ -129,7 +131,9 @@ extension PlanBuilder {
       change.bundle = proposed.bundle
       let waits =
         waits + requireDeclared(proposed.dependencies.targets(.succeeded), for: comparison.resource)
-      let earlier = proposed.dependencies.targets(.succeededIfChanged).filter { blocked[$0] == nil }
+      let earlier = proposed.dependencies.targets(.succeededIfChanged).filter {
+        blockers[$0] == nil
+      }
       finalSteps[address] = finalSteps(of: waits + earlier)
       addChange(
         proposed, of: comparison.resource, into: &change, waits: waits, afterBarrier: barrier)
@@ -151,7 +155,7 @@ extension PlanBuilder {
       let blocker = Blocker(cause: change.address, diagnostic: refusal)
       block(&change, .refused(refusal), blocker)
     } else if let blocker = blocker(among: waits) {
-      block(&change, .deferred(deferred("it depends on", blocker)), blocker)
+      block(&change, .deferred(deferralDiagnostic("it depends on", blocker)), blocker)
     } else if isUnattended, let reason = proposed.confirmationReason {
       block(&change, .deferred(reason), Blocker(cause: change.address, diagnostic: reason))
     } else if let next = proposed.dependencies.targets(.planned).first(where: {
@@ -161,10 +165,10 @@ extension PlanBuilder {
       let blockingReason = blockingReasons[next]
     {
       let blocker = Blocker(cause: next, diagnostic: blockingReason)
-      block(&change, .deferred(deferred("it requires", blocker)), blocker)
+      block(&change, .deferred(deferralDiagnostic("it requires", blocker)), blocker)
     } else if let blocker = blocker(among: proposed.steps.flatMap(\.after).map(\.address)) {
       // Defer this change too: one of its steps depends on a step that was blocked and omitted from the plan.
-      block(&change, .deferred(deferred("it depends on", blocker)), blocker)
+      block(&change, .deferred(deferralDiagnostic("it depends on", blocker)), blocker)
     } else {
       addSteps(proposed, of: resource, into: &change, requiring: waits, afterBarrier: barrier)
     }
@@ -175,11 +179,11 @@ extension PlanBuilder {
     requiring required: [ResourceAddress], afterBarrier barrier: StepID?
   ) {
     let address = resource.address
-    if case .around(let type) = proposed.hook { hooks[address] = type }
+    if case .around(let type) = proposed.hook { hookTriggerTypes[address] = type }
     let own = Set(proposed.steps.map(\.id))
     let waits =
       (finalSteps[address] ?? [])
-      + proposed.dependencies.targets(.succeededIfDetached).flatMap { detached[$0] ?? [] }
+      + proposed.dependencies.targets(.succeededIfDetached).flatMap { detachedFinalSteps[$0] ?? [] }
     let follows = finalSteps(of: proposed.dependencies.targets(.finished))
     for warning in proposed.warnings + [proposed.confirmationReason].compactMap(\.self)
     where !warnings.contains(warning) { warnings.append(warning) }
@@ -204,7 +208,11 @@ extension PlanBuilder {
     change.steps = proposed.steps.map(\.id)
     let last = change.steps.filter { !awaited.contains($0) }
     if !last.isEmpty {
-      if proposed.isDetached { detached[address] = last } else { finalSteps[address] = last }
+      if proposed.isDetached {
+        detachedFinalSteps[address] = last
+      } else {
+        finalSteps[address] = last
+      }
     }
   }
 }
@@ -215,12 +223,14 @@ extension PlanBuilder {
       changes.filter { $0.action != .none && $0.status == .planned }.map(\.address.kind))
     var pruned: Set<StepID> = []
     for index in changes.indices {
-      guard let type = hooks[changes[index].address], !types.contains(type) else { continue }
+      guard let type = hookTriggerTypes[changes[index].address], !types.contains(type) else {
+        continue
+      }
       pruned.formUnion(changes[index].steps)
       changes[index] = Change(
         address: changes[index].address, action: .none,
         reason: "no planned change triggers this hook",
-        relied: changes[index].relied)
+        usedFacts: changes[index].usedFacts)
     }
     guard !pruned.isEmpty else { return }
     steps.removeAll { pruned.contains($0.id) }
@@ -266,7 +276,7 @@ extension PlanBuilder {
       known = found.count
       for comparison in item where found[comparison.address] == nil {
         for other in comparison.dependencies(.succeeded) + comparison.dependencies(.planned) {
-          guard let why = found[other] ?? blocked[other]?.diagnostic else { continue }
+          guard let why = found[other] ?? blockers[other]?.diagnostic else { continue }
           found[comparison.address] = why
           break
         }
@@ -287,7 +297,7 @@ extension PlanBuilder {
 
   private func blocker(among waits: [ResourceAddress]) -> Blocker? {
     for address in waits {
-      if let blocker = blocked[address] { return blocker }
+      if let blocker = blockers[address] { return blocker }
     }
     return nil
   }
@@ -296,17 +306,17 @@ extension PlanBuilder {
     _ change: inout Change, _ status: ChangeStatus, _ blocker: Blocker
   ) {
     change.status = status
-    blocked[change.address] = blocker
+    blockers[change.address] = blocker
   }
 
-  private func deferred(_ relation: String, _ blocker: Blocker) -> Diagnostic {
+  private func deferralDiagnostic(_ relation: String, _ blocker: Blocker) -> Diagnostic {
     var diagnostic = blocker.diagnostic
     diagnostic.reason = "\(relation) \(blocker.cause): \(diagnostic.summary)"
     diagnostic.summary = Diagnostic.deferredSummary
     return diagnostic
   }
 
-  private func declaredTwice(_ resource: any Resource) -> Diagnostic {
+  private func duplicateResourceError(_ resource: any Resource) -> Diagnostic {
     Diagnostic(
       "\(resource.address) is declared twice",
       reason: "two declarations of the same resource would overwrite each other on every run",

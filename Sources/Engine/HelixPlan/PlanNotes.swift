@@ -6,9 +6,9 @@ package import HelixModel
 package struct PlanNotes: Sendable {
   package var goals: [Goal] = []
   /// The changes triggered only by other changes, such as a hook, or a restart after a file update.
-  package var consequences: Set<ResourceAddress> = []
+  package var triggeredChanges: Set<ResourceAddress> = []
   /// The hosts whose facts could not be read, with the reason.
-  package var unreachable: [HostName: Diagnostic] = [:]
+  package var unreachableHosts: [HostName: Diagnostic] = [:]
 
   package init() {}
 
@@ -20,11 +20,11 @@ package struct PlanNotes: Sendable {
     let address = resource.address
     // Ignore errors here, because the comparison has already reported any unreadable fact.
     if let goal = try? resource.goal(outcome, &facts) { goals.append(goal) }
-    if case .change(let change) = outcome, resource.isConsequence(change, facts) {
-      consequences.insert(address)
+    if case .change(let change) = outcome, resource.isTriggeredChange(change, facts) {
+      triggeredChanges.insert(address)
     }
     if let host = address.host, case .unreachable(let why) = facts.observation.hosts[host] {
-      unreachable[host] = why
+      unreachableHosts[host] = why
     }
   }
 }

@@ -36,7 +36,7 @@ package struct Planner {
       }
       var plan = Plan(
         changes: builder.changes, graph: graph,
-        quorum: builder.steps.contains { $0.spends != nil } ? planner.quorum?.counting : nil,
+        quorum: builder.steps.contains { $0.quorumCost != nil } ? planner.quorum?.counting : nil,
         warnings: warnings + builder.warnings)
       plan.notes = planner.notes
       return plan
@@ -66,7 +66,7 @@ extension Planner {
     var comparisons: [ResourceComparison] = []
     for resource in item.resources {
       comparisons.append(compare(resource, isDiscovered: false))
-      for found in discovered(by: resource) {
+      for found in resourcesDiscovered(by: resource) {
         comparisons.append(compare(found, isDiscovered: true))
       }
     }
@@ -79,7 +79,7 @@ extension Planner {
     if case .change(let change) = outcome { facts.recordPlannedChange(change, of: resource) }
     notes.add(resource, outcome, facts)
     return ResourceComparison(
-      resource: resource, outcome: outcome, relied: facts.takeUsedFacts(),
+      resource: resource, outcome: outcome, usedFacts: facts.takeUsedFacts(),
       isDiscovered: isDiscovered)
   }
 
@@ -90,7 +90,7 @@ extension Planner {
     -> ComparisonOutcome
   {
     guard quorum == nil, case .change(let change) = outcome,
-      let step = change.steps.first(where: { $0.spends != nil })
+      let step = change.steps.first(where: { $0.quorumCost != nil })
     else { return outcome }
     do throws(Diagnostic) {
       quorum = try resource.quorum(&facts)
@@ -108,8 +108,8 @@ extension Planner {
   /// Returns the resources discovered by `resource`.
   ///
   /// Errors are ignored, because the comparison has already reported them.
-  private mutating func discovered(by resource: any Resource) -> [any Resource] {
-    let found = (try? resource.discovered(&facts)) ?? []
+  private mutating func resourcesDiscovered(by resource: any Resource) -> [any Resource] {
+    let found = (try? resource.discoveredResources(&facts)) ?? []
     _ = facts.takeUsedFacts()
     return found
   }

@@ -11,12 +11,12 @@ extension Resource {
   /// Returns a step whose timeout is `timeout` plus the timeouts of its waits, background scripts and reboots.
   package func step(
     _ name: String, _ title: String, on host: HostName, after: [StepID] = [],
-    _ instructions: [Instruction], undo: [Instruction] = [], spends: QuorumCost? = nil,
-    brings: HostName? = nil, timeout: Int = 120
+    _ instructions: [Instruction], undo: [Instruction] = [], quorumCost: QuorumCost? = nil,
+    healthyVoterOnSuccess: HostName? = nil, timeout: Int = 120
   ) -> Step {
     Step(
       StepID(address, name), title: title, on: host, after: after, instructions, undo: undo,
-      spends: spends, brings: brings, timeout: timeout)
+      quorumCost: quorumCost, healthyVoterOnSuccess: healthyVoterOnSuccess, timeout: timeout)
   }
 }
 
@@ -24,8 +24,8 @@ extension Step {
   /// Creates a step whose timeout is `timeout` plus the timeouts of its waits, background scripts and reboots.
   package init(
     _ id: StepID, title: String, on host: HostName, after: [StepID] = [],
-    _ instructions: [Instruction], undo: [Instruction] = [], spends: QuorumCost? = nil,
-    brings: HostName? = nil, timeout: Int = 120
+    _ instructions: [Instruction], undo: [Instruction] = [], quorumCost: QuorumCost? = nil,
+    healthyVoterOnSuccess: HostName? = nil, timeout: Int = 120
   ) {
     let waits = instructions.reduce(0) { sum, instruction in
       switch instruction {
@@ -37,7 +37,8 @@ extension Step {
     }
     self.init(
       id, title: title, host: host, after: after, instructions: instructions, undo: undo,
-      spends: spends, brings: brings, timeout: timeout + waits)
+      quorumCost: quorumCost, healthyVoterOnSuccess: healthyVoterOnSuccess, timeout: timeout + waits
+    )
   }
 }
 

@@ -31,7 +31,7 @@ package protocol Resource: Sendable {
   /// Returns resources found on hosts but not declared in the project.
   ///
   /// Discovered resources follow this resource in the plan. They may read only this resource's `requiredFacts`.
-  func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource]
+  func discoveredResources(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource]
   /// Decides what to do with the resource when its host is unreachable.
   ///
   /// By default, the resource is deferred.
@@ -45,7 +45,7 @@ package protocol Resource: Sendable {
   /// - Throws: a `Diagnostic` when a fact cannot be read; there is then no goal.
   func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal?
   /// Returns whether the change is triggered only by another change, and so does not count as drift.
-  func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool
+  func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool
 }
 
 extension Resource {
@@ -55,14 +55,16 @@ extension Resource {
   package func artifacts(_ facts: inout FactReader) -> [ArtifactReference] { [] }
   package var needsIdentityCheck: Bool { false }
   package func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? { nil }
-  package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] { [] }
+  package func discoveredResources(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
+    []
+  }
   package func outcome(
     whenUnreachable reason: Diagnostic, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome { .deferred(reason) }
   package func goal(
     _ outcome: ComparisonOutcome, _ facts: inout FactReader
   ) throws(Diagnostic) -> Goal? { nil }
-  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { false }
+  package func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool { false }
 }
 
 /// A request for a fact on a specific host.

@@ -61,19 +61,19 @@ extension [ResourceComparison] {
 private struct HostChanges {
   let position: RolloutPosition
   private var changes: [ResourceAddress] = []
-  private var awaited: Set<ResourceAddress> = []
+  private var awaitedChanges: Set<ResourceAddress> = []
   private(set) var confirmationReason: Diagnostic?
   private(set) var mayDefer = false
 
   init(_ position: RolloutPosition) { self.position = position }
 
   /// The host's final changes, which have no dependents on the same host.
-  var last: [ResourceAddress] { changes.filter { !awaited.contains($0) } }
+  var finalChanges: [ResourceAddress] { changes.filter { !awaitedChanges.contains($0) } }
 
   mutating func add(_ comparison: ResourceComparison) {
     changes.append(comparison.address)
     if comparison.change?.steps.contains(where: \.mayDefer) == true { mayDefer = true }
-    awaited.formUnion(comparison.dependencies(.succeeded))
+    awaitedChanges.formUnion(comparison.dependencies(.succeeded))
     confirmationReason = confirmationReason ?? comparison.change?.confirmationReason
   }
 }
@@ -118,7 +118,7 @@ private struct RolloutGroup {
     for canary in canaryIndices where canary < index && !waits.contains(canary) {
       waits.insert(canary, at: 0)
     }
-    return waits.flatMap { hosts[$0].last }
+    return waits.flatMap { hosts[$0].finalChanges }
   }
 
   /// Returns the first confirmation reason among the earlier hosts.

@@ -194,15 +194,15 @@ package enum LocalFile {
 
 /// File metadata that changes when the file is modified or replaced.
 package struct FileStamp: Hashable, Sendable {
-  private let numbers: [Int]
+  private let statFields: [Int]
 
-  package var text: String { numbers.map(String.init).joined(separator: " ") }
+  package var text: String { statFields.map(String.init).joined(separator: " ") }
 
   /// Reads a file's metadata; returns nil if the file does not exist.
   package init?(_ path: String) {
     var status = stat()
     guard stat(path, &status) == 0 else { return nil }
-    numbers = [
+    statFields = [
       Int(status.st_dev), Int(bitPattern: UInt(status.st_ino)), Int(status.st_size),
       status.st_mtim.tv_sec, status.st_mtim.tv_nsec, status.st_ctim.tv_sec,
       status.st_ctim.tv_nsec,

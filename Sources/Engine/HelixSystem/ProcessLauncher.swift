@@ -14,7 +14,7 @@ package struct ProcessLauncher {
   }
 
   /// POSIX_SPAWN_SETSID, which glibc defines only with `_GNU_SOURCE`.
-  private static let ownSession: Int16 = 0x80
+  private static let newSessionFlag: Int16 = 0x80
 
   private let program: String
   private let arguments: [String]
@@ -83,7 +83,7 @@ package struct ProcessLauncher {
     sigfillset(&signals)
     posix_spawnattr_setsigdefault(&attributes, &signals)
     let flags = Int16(POSIX_SPAWN_SETSIGMASK) | Int16(POSIX_SPAWN_SETSIGDEF)
-    posix_spawnattr_setflags(&attributes, hasOwnSession ? flags | Self.ownSession : flags)
+    posix_spawnattr_setflags(&attributes, hasOwnSession ? flags | Self.newSessionFlag : flags)
     return attributes
   }
 }

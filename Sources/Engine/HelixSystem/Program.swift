@@ -99,7 +99,7 @@ private struct Streams: ~Copyable {
   var process: Int32 = 0
   private(set) var childDescriptors: [Int32] = []
   private var input: Int32 = -1
-  private var unsent: ArraySlice<UInt8> = []
+  private var unsentInput: ArraySlice<UInt8> = []
   var output = OutputPipe()
   var errors = OutputPipe()
 
@@ -107,13 +107,13 @@ private struct Streams: ~Copyable {
     do throws(SystemError) {
       switch input {
       case .bytes(let bytes):
-        unsent = bytes[...]
+        unsentInput = bytes[...]
         var ends: [Int32] = [-1, -1]
         let type = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
         guard socketpair(AF_UNIX, type, 0, &ends) == 0 else { throw .current }
         (self.input, childDescriptors) = (ends[0], [ends[1]])
         _ = fcntl(self.input, F_SETFL, O_NONBLOCK)
-        if unsent.isEmpty { closeInput() }
+        if unsentInput.isEmpty { closeInput() }
       case .file(let path):
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { throw .current }
@@ -169,14 +169,14 @@ private struct Streams: ~Copyable {
 
   mutating func write() {
     while input >= 0 {
-      let sent = unsent.withUnsafeBytes {
+      let sent = unsentInput.withUnsafeBytes {
         send(input, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
       }
       if sent < 0, errno == EINTR { continue }
       if sent < 0, errno == EAGAIN { return }
       // If the program has closed its stdin, discard the remaining input.
-      unsent = sent < 0 ? [] : unsent.dropFirst(sent)
-      if unsent.isEmpty { closeInput() }
+      unsentInput = sent < 0 ? [] : unsentInput.dropFirst(sent)
+      if unsentInput.isEmpty { closeInput() }
     }
   }
 

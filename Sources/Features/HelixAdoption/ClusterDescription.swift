@@ -44,7 +44,7 @@ package struct ClusterDescription {
     if let endpoint { lines.append("  endpoint: \(yamlScalar(endpoint))") }
     lines.append("  token: \(Self.text(of: .secret(token)))")
     let sections = [
-      ("config", settings.all), ("server-config", settings.servers),
+      ("config", settings.clusterWideSettings), ("server-config", settings.servers),
       ("agent-config", settings.agents),
     ]
     for (key, section) in sections where !section.values.isEmpty {

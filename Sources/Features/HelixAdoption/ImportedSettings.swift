@@ -4,7 +4,7 @@ import HelixSpec
 
 /// The settings of a running cluster, divided between cluster.yaml and the variables of its hosts.
 struct ImportedSettings {
-  private(set) var all = K3sSettings()
+  private(set) var clusterWideSettings = K3sSettings()
   private(set) var servers = K3sSettings()
   private(set) var agents = K3sSettings()
   /// The host-specific settings of each node that has any.
@@ -34,9 +34,9 @@ struct ImportedSettings {
     let disabled = serverSettings.flatMap { $0["disable"]?.items ?? [] }.uniqued()
     if server["disable"] == nil, !disabled.isEmpty { server["disable"] = .list(disabled) }
     let agent = extractSharedSettings(agentSettings, among: cluster.agents)
-    let both = Self.common([server, agent])
+    let both = Self.commonSettings([server, agent])
     let keys = Set(both.values.keys)
-    all = extractingSecrets(both)
+    clusterWideSettings = extractingSecrets(both)
     servers = extractingSecrets(server.without(keys))
     agents = extractingSecrets(agent.without(keys), suffix: "-agents")
   }
@@ -44,7 +44,7 @@ struct ImportedSettings {
   // MARK: - One node
 
   private mutating func importableSettings(of node: RunningNode) -> K3sSettings {
-    var settings = node.settings.declarable
+    var settings = node.settings.settingsToDeclare
     for (key, value) in settings.values.sorted(by: { $0.key < $1.key }) {
       if K3sFlags[key]?.refusal != nil, value == .text("false") {
         settings[key] = nil
@@ -93,7 +93,8 @@ struct ImportedSettings {
   private mutating func correctKubeconfigMode(in settings: inout K3sSettings, of node: RunningNode)
   {
     let key = "write-kubeconfig-mode"
-    guard let decimal = settings[key]?.plain, let octal = K3sFlags.mode(convertedTo: decimal) else {
+    guard let decimal = settings[key]?.joinedText, let octal = K3sFlags.mode(convertedTo: decimal)
+    else {
       return
     }
     settings[key] = .text(octal)
@@ -123,7 +124,7 @@ struct ImportedSettings {
     for key in K3sFlags.names(where: { $0.sharing == .required }) {
       let values = servers.compactMap { $0[key] }
       guard let first = values.first else { continue }
-      let differ = Set(servers.map { $0.comparable(key) }).count > 1
+      let differ = Set(servers.map { $0.canonicalValues(key) }).count > 1
       if differ, Set(servers.map { SharedSetting.comparableValue($0[key], of: key) }).count == 1 {
         if key == "disable" { keepDisabledComponents(of: &servers) }
         continue
@@ -161,7 +162,7 @@ struct ImportedSettings {
   private mutating func extractSharedSettings(_ settings: [K3sSettings], among nodes: [RunningNode])
     -> K3sSettings
   {
-    let shared = Self.common(settings).without(nodes.count > 1 ? [] : Self.machineKeys)
+    let shared = Self.commonSettings(settings).without(nodes.count > 1 ? [] : Self.machineKeys)
     for (node, settings) in zip(nodes, settings) {
       let hostSettings = settings.without(Set(shared.values.keys))
       guard !hostSettings.values.isEmpty else { continue }
@@ -171,11 +172,13 @@ struct ImportedSettings {
     return shared
   }
 
-  private static func common(_ settings: [K3sSettings]) -> K3sSettings {
+  private static func commonSettings(_ settings: [K3sSettings]) -> K3sSettings {
     guard let first = settings.first else { return K3sSettings() }
     return K3sSettings(
       first.values.filter { key, _ in
-        settings.allSatisfy { $0[key] != nil && $0.comparable(key) == first.comparable(key) }
+        settings.allSatisfy {
+          $0[key] != nil && $0.canonicalValues(key) == first.canonicalValues(key)
+        }
       })
   }
 
@@ -187,7 +190,7 @@ struct ImportedSettings {
     for key in K3sFlags.names(where: { $0.secrecy == .always }) {
       guard let value = settings[key] else { continue }
       let name = SecretName(secretPrefix + key + suffix)
-      secrets[name] = SecretValue(value.plain)
+      secrets[name] = SecretValue(value.joinedText)
       settings[key] = K3sConfigValue(words: [.secret(name)], isList: false)
     }
     for (key, value) in settings.values where SettingCredentials.canBeSecret(key) {

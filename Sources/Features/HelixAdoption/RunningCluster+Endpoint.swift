@@ -8,7 +8,7 @@ extension RunningCluster {
     var notes: [Diagnostic] = []
     for (host, port) in nodes.compactMap(\.settings.joinURL).uniqued().map(urlAuthority)
     where !belongsToServer(host) {
-      guard let reason = reasonNotEndpoint(host, port: port) else {
+      guard let reason = endpointRejectionReason(host, port: port) else {
         usable.append(host)
         continue
       }
@@ -22,35 +22,35 @@ extension RunningCluster {
   }
 
   private func belongsToServer(_ host: String) -> Bool {
-    if servers.contains(where: { $0.isNamed(host) }) { return true }
+    if servers.contains(where: { $0.hasNameOrAddress(host) }) { return true }
     // Treat an address in every server's `tls-san` as a virtual IP, even though one server currently holds it.
-    let isVirtual = servers.count > 1 && isInAllTLSSANs(host)
+    let isVirtual = servers.count > 1 && isInEveryServerCertificate(host)
     return !isVirtual && servers.contains { $0.machine.addresses.contains(host) }
   }
 
-  private func isInAllTLSSANs(_ host: String) -> Bool {
+  private func isInEveryServerCertificate(_ host: String) -> Bool {
     servers.allSatisfy { $0.settings.all["tls-san"]?.items.contains(host) == true }
   }
 
-  private func reasonNotEndpoint(_ host: String, port: String?) -> String? {
+  private func endpointRejectionReason(_ host: String, port: String?) -> String? {
     if isLoopback(host) { return "other machines cannot reach a loopback address" }
-    if let agent = agents.first(where: { $0.isNamed(host) }) {
+    if let agent = agents.first(where: { $0.hasNameOrAddress(host) }) {
       return "it is the address of the agent \(agent.host.name)"
     }
     guard isIPAddress(host) || isNodeName(host) else {
       return "an endpoint must be an IP address or a DNS name without underscores or a final dot"
     }
     if port != "6443" { return "an endpoint must use port 6443" }
-    return isInAllTLSSANs(host) ? nil : "it is not in the tls-san of every server"
+    return isInEveryServerCertificate(host) ? nil : "it is not in the tls-san of every server"
   }
 }
 
 extension RunningNode {
   /// Returns whether a lowercase name or address identifies this node.
-  fileprivate func isNamed(_ other: String) -> Bool {
+  fileprivate func hasNameOrAddress(_ other: String) -> Bool {
     let configured = ["node-ip", "node-external-ip"].flatMap { settings.all[$0]?.items ?? [] }
     let names = [host.name.rawValue, host.connection.address, name, machine.hostname]
-    let identifiers = (names + configured + (live?.addresses ?? [])).map { $0.lowercased() }
+    let identifiers = (names + configured + (liveNode?.addresses ?? [])).map { $0.lowercased() }
     // Match HOSTNAME.local but no other domain: k3s.example.org may be a load balancer, not the node named k3s.
     return identifiers.contains(other) || other == "\(machine.hostname.lowercased()).local"
   }

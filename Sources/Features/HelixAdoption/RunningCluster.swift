@@ -17,7 +17,7 @@ package struct RunningCluster {
   let version: K3sVersion
   let token: SecretValue
   /// Diagnostics for the hosts that are not imported as nodes.
-  private let skipped: [Diagnostic]
+  private let skippedHostDiagnostics: [Diagnostic]
 
   var servers: [RunningNode] { nodes.filter { $0.role == .server } }
   var agents: [RunningNode] { nodes.filter { $0.role == .agent } }
@@ -49,7 +49,7 @@ package struct RunningCluster {
       let unreachable = skipped.first { $0.severity == .warning }
       let invalid = inventory.hosts.flatMap(\.connectionProblems).uniqued()
       guard invalid.isEmpty || unreachable != nil else { throw Diagnostics(invalid) }
-      throw Self.noServer(hasAgents: !nodes.isEmpty, unreachable)
+      throw Self.noServerError(hasAgents: !nodes.isEmpty, unreachable)
     }
     skipped += inventory.hosts.compactMap { host in
       host.connectionProblems.first.map {
@@ -66,18 +66,22 @@ package struct RunningCluster {
       nodes[index].matchNodeObject(among: lists.first?.nodes ?? [:], namesInUse: names)
     }
     let isForeign = { (node: RunningNode) in
-      node.role == .agent && node.live == nil && node.state.agentCA != nil
+      node.role == .agent && node.liveNode == nil && node.state.agentCA != nil
         && node.state.agentCA != authority
     }
     skipped += nodes.filter(isForeign).map(Self.foreignAgentWarning)
     nodes.removeAll(where: isForeign)
-    guard let version = nodes.compactMap(\.version).max() else { throw Self.noVersion(first) }
-    guard let token = servers.compactMap(\.files.token).first else { throw Self.noToken(first) }
+    guard let version = nodes.compactMap(\.version).max() else {
+      throw Self.unknownVersionError(first)
+    }
+    guard let token = servers.compactMap(\.files.token).first else {
+      throw Self.missingTokenError(first)
+    }
     self.inventory = inventory
     self.nodes = nodes
     self.version = version
     self.token = token
-    self.skipped = skipped
+    self.skippedHostDiagnostics = skipped
   }
 
   private static func nodes(
@@ -133,11 +137,12 @@ package struct RunningCluster {
 extension RunningCluster {
   /// Diagnostics about skipped hosts, inconsistent nodes, and files and workloads that other tools manage.
   var notes: [Diagnostic] {
-    skipped + nodes.compactMap(\.outdatedProcessWarning) + [mixedVersions].compactMap(\.self)
-      + unmanagedNotes
+    skippedHostDiagnostics + nodes.compactMap(\.outdatedProcessWarning)
+      + [mixedVersionsWarning].compactMap(\.self)
+      + unmanagedResourceNotes
   }
 
-  private var mixedVersions: Diagnostic? {
+  private var mixedVersionsWarning: Diagnostic? {
     let versions = Set(nodes.compactMap(\.version)).sorted()
     guard versions.count > 1 else { return nil }
     return Diagnostic(
@@ -146,7 +151,7 @@ extension RunningCluster {
       severity: .warning)
   }
 
-  private var unmanagedNotes: [Diagnostic] {
+  private var unmanagedResourceNotes: [Diagnostic] {
     let lists = [
       ("these files in server/manifests", servers.flatMap(\.files.manifests)),
       ("these kube-vip and MetalLB DaemonSets", servers.flatMap(\.files.loadBalancers)),
@@ -182,7 +187,7 @@ extension RunningCluster {
 // MARK: - Errors
 
 extension RunningCluster {
-  private static func noServer(hasAgents: Bool, _ unreachable: Diagnostic?) -> Diagnostic {
+  private static func noServerError(hasAgents: Bool, _ unreachable: Diagnostic?) -> Diagnostic {
     let summary = "no k3s server found in the inventory"
     if let unreachable {
       return Diagnostic(
@@ -206,7 +211,7 @@ extension RunningCluster {
       at: other.place)
   }
 
-  private static func noVersion(_ server: RunningNode) -> Diagnostic {
+  private static func unknownVersionError(_ server: RunningNode) -> Diagnostic {
     Diagnostic(
       "cannot detect the k3s version",
       reason: "neither the API nor \(K3sPaths.binary) reports the tag of a k3s release",
@@ -214,7 +219,7 @@ extension RunningCluster {
         + FixCommand.asRoot("\(K3sPaths.binary) --version", on: server.host.name), at: server.place)
   }
 
-  private static func noToken(_ server: RunningNode) -> Diagnostic {
+  private static func missingTokenError(_ server: RunningNode) -> Diagnostic {
     Diagnostic(
       "cannot import the cluster token",
       reason: "server/token is missing or empty; k3s writes it when"

@@ -15,11 +15,11 @@ struct RunningNode {
   private let binary: InstalledBinary?
   /// The Kubernetes node name.
   private(set) var name: String
-  private(set) var live: LiveNode?
+  private(set) var liveNode: LiveNode?
 
   var place: Diagnostic.Place { .host(host.name, address: host.connection.address) }
   /// The running k3s version, which may differ from the binary on disk until the next restart.
-  var version: K3sVersion? { live?.version ?? binary?.version }
+  var version: K3sVersion? { liveNode?.version ?? binary?.version }
 
   /// Returns the role of the running or enabled k3s unit, or nil if there is no such unit.
   static func role(in state: K3sHostState) -> K3sNodeRole? {
@@ -31,16 +31,17 @@ struct RunningNode {
 
   static func requests(_ role: K3sNodeRole, _ state: K3sHostState) -> [FactRequest] {
     [
-      MachineFacts.fact.request, InstalledBinary.fact.request, InstalledConfig.withSecrets.request,
-      InstalledUnit.withSecrets(role).request, NodeFiles.fact(role, state.dataDirectory).request,
+      MachineFacts.fact.request, InstalledBinary.fact.request,
+      InstalledConfig.unredactedFact.request,
+      InstalledUnit.unredactedFact(role).request, NodeFiles.fact(role, state.dataDirectory).request,
     ] + (role == .server ? [NodeList.requestWithSecrets] : [])
   }
 
   init(
     _ host: Host, _ role: K3sNodeRole, _ state: K3sHostState, _ observation: Observation
   ) throws(Diagnostic) {
-    let config = try InstalledConfig.withSecrets.value(in: observation, of: host.name)
-    let unit = try InstalledUnit.withSecrets(role).value(in: observation, of: host.name)
+    let config = try InstalledConfig.unredactedFact.value(in: observation, of: host.name)
+    let unit = try InstalledUnit.unredactedFact(role).value(in: observation, of: host.name)
     guard let settings = EffectiveSettings(config, unit, role) else {
       throw config.parseError(on: host.name, at: .host(host.name, address: host.connection.address))
     }
@@ -64,12 +65,12 @@ struct RunningNode {
         && (key == name || !namesInUse.contains(key))
     }
     if matches.count == 1, let match = matches.first { name = match.key }
-    live = nodes[name]
+    liveNode = nodes[name]
   }
 
   /// The errors for settings that the node needs but cluster.yaml does not support.
   var refusals: [Diagnostic] {
-    settings.declarable.values.sorted { $0.key < $1.key }.compactMap { key, value in
+    settings.settingsToDeclare.values.sorted { $0.key < $1.key }.compactMap { key, value in
       guard settings.reasonIgnored(key) == nil else { return nil }
       if !SettingCredentials.canBeSecret(key),
         value.texts.contains(where: SettingCredentials.hasPassword)
@@ -92,7 +93,7 @@ struct RunningNode {
 
   /// The warning to show if the config files have changed since k3s started.
   var outdatedProcessWarning: Diagnostic? {
-    let keys = settings.differences(from: live?.arguments)
+    let keys = settings.differences(from: liveNode?.arguments)
     guard !keys.isEmpty else { return nil }
     return Diagnostic(
       "k3s on \(host.name) runs with other values than its files set for:"

@@ -92,7 +92,7 @@ struct AnsibleCheck: Sendable {
     }
     // Ansible exits early after a playbook with unreachable hosts.
     guard
-      checkedPlaybooks == command.playbooks.count
+      checkedPlaybooks == command.playbookIndices.count
         || checkedPlaybooks > 0 && !unavailableHosts.isEmpty
     else {
       throw AnsibleFailure(lines: otherLines, status: answer.status, command: command).diagnostic
@@ -123,7 +123,7 @@ struct AnsibleFailure {
     if status == 127 {
       return Diagnostic(
         "ansible-playbook is not installed on this machine",
-        reason: "the play cannot run natively: \(command.reason)",
+        reason: "the play cannot run natively: \(command.delegationReason)",
         remedy:
           "install it, for example: pipx install --include-deps ansible; or: apt install ansible")
     }

@@ -36,7 +36,7 @@ struct AnsibleCommand: Sendable {
   let servers: [HostName]
 
   /// The reason the plays need Ansible: the first unsupported feature and its location.
-  var reason: String {
+  var delegationReason: String {
     guard let diagnostic = plays.first?.reason else { return "" }
     return diagnostic.summary
       + (diagnostic.location.map { ", \($0.file):\($0.line):\($0.column)" } ?? "")
@@ -46,7 +46,7 @@ struct AnsibleCommand: Sendable {
   private var setup: ScriptLibrary {
     let roles = options.builtInRoles.map { $0.name.split(separator: ".").last ?? "" }
     let positions = plays.map { play in
-      "\(playbooks.firstIndex(of: play.source.playbook) ?? 0):\(play.source.number)"
+      "\(playbookIndices.firstIndex(of: play.source.playbook) ?? 0):\(play.source.number)"
         + (play.source.andLater ? "+" : "")
     }
     return ScriptLibrary(
@@ -65,7 +65,7 @@ struct AnsibleCommand: Sendable {
   /// The indices of the playbooks that contain delegated plays.
   ///
   /// Only these playbooks are passed to Ansible, so that it starts faster.
-  var playbooks: [Int] { Set(plays.map(\.source.playbook)).sorted() }
+  var playbookIndices: [Int] { Set(plays.map(\.source.playbook)).sorted() }
 
   private func arguments(without hosts: [HostName] = []) -> [String] {
     // Add the implicit localhost, because "all" excludes it. If the limit contains a comma, Ansible treats colons as
@@ -81,7 +81,7 @@ struct AnsibleCommand: Sendable {
       ("--extra-vars", options.extraVariables),
     ]
     return named.flatMap { name, values in values.flatMap { [name, $0] } }
-      + playbooks.map { options.playbooks[$0] }
+      + playbookIndices.map { options.playbooks[$0] }
   }
 
   private var quotedArguments: String { arguments().map(shellQuoted).joined(separator: " ") }
@@ -127,7 +127,7 @@ extension AnsibleCommand {
 // MARK: - Runs
 
 extension AnsibleCommand {
-  private static func events(isLast: Bool) -> ScriptLibrary {
+  private static func eventsLibrary(isLast: Bool) -> ScriptLibrary {
     ScriptLibrary(
       "ansible-events.sh", PackageResources.ansible_events_sh, ["helix_is_last": isLast])
   }
@@ -138,7 +138,7 @@ extension AnsibleCommand {
       titled: "run ansible-playbook",
       renderScript(
         PackageResources.ansible_start_sh, arguments: arguments(without: hosts),
-        using: [setup, Self.events(isLast: isLast)]))
+        using: [setup, Self.eventsLibrary(isLast: isLast)]))
   }
 
   /// Resumes a paused `ansible-playbook` process, allowing it to stop a server.
@@ -148,6 +148,7 @@ extension AnsibleCommand {
     .run(
       titled: "continue ansible-playbook",
       renderScript(
-        PackageResources.ansible_open_gate_sh, ["gate": gate], using: [events(isLast: isLast)]))
+        PackageResources.ansible_open_gate_sh, ["gate": gate],
+        using: [eventsLibrary(isLast: isLast)]))
   }
 }

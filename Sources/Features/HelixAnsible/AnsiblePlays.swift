@@ -43,7 +43,7 @@ package struct AnsiblePlays: Resource {
   package var syntaxCheck: String { command.syntaxCheck }
 
   /// Returns the diagnostic for a failed syntax check.
-  package func failure(_ output: CommandOutput) -> Diagnostic {
+  package func syntaxCheckDiagnostic(_ output: CommandOutput) -> Diagnostic {
     let lines = output.output.split(separator: "\n").map(String.init)
     return AnsibleFailure(lines: lines, status: output.status, command: command).diagnostic
   }
@@ -63,7 +63,7 @@ package struct AnsiblePlays: Resource {
       usesSQLite = try ClusterState.read(cluster, &facts).usesSQLite
     }
     var change = ResourceChange(
-      .update, reason: "run by ansible-playbook: \(command.reason)",
+      .update, reason: "run by ansible-playbook: \(command.delegationReason)",
       steps: steps(check, without: unavailable, usesSQLite: usesSQLite))
     if !check.gates.isEmpty { change.disruption = "may restart servers, one at a time" }
     return .change(change)
@@ -97,7 +97,7 @@ package struct AnsiblePlays: Resource {
           gate.name, "run \(gate.play) on \(gate.host) with Ansible", on: .ansible,
           after: steps.suffix(1).map(\.id),
           [AnsibleCommand.open(gate.name, isLast: number == gates.count - 1)],
-          spends: .voter(gate.host), brings: gate.host, timeout: Self.timeout))
+          quorumCost: .voter(gate.host), healthyVoterOnSuccess: gate.host, timeout: Self.timeout))
       steps.append(
         step(
           "\(gate.name)-settled",
@@ -113,28 +113,28 @@ package struct AnsiblePlays: Resource {
 
   private static let timeout = 24 * 3600
 
-  private static let restarts = "/run/helix-infra-restarts"
-  private static let pendingRestarts = ScriptLibrary(
+  private static let pendingRestartsPath = "/run/helix-infra-restarts"
+  private static let pendingRestartsLibrary = ScriptLibrary(
     "pending-restarts.sh", PackageResources.pending_restarts_sh)
   /// Records a server's pending restarts before the play runs, so that `noPendingRestart` can ignore them.
   private static let recordPendingRestarts = """
-    \(pendingRestarts)
-    helix_restarts >\(restarts)
+    \(pendingRestartsLibrary)
+    helix_restarts >\(pendingRestartsPath)
     """
   /// Waits for any reboot scheduled by a task, for example with `shutdown -r +1` or `poll: 0`.
   private static let noPendingRestart = Wait(
     "the host is up and no reboot is pending",
     script: """
-      \(pendingRestarts)
-      : >>\(restarts)
-      helix_restarts | grep -vxFf \(restarts) && exit 1
+      \(pendingRestartsLibrary)
+      : >>\(pendingRestartsPath)
+      helix_restarts | grep -vxFf \(pendingRestartsPath) && exit 1
       case $(systemctl is-system-running 2>/dev/null) in
       initializing | starting | stopping) exit 1 ;;
       esac
       """, timeout: 1800, interval: 2)
 
   /// Returns one resource for each task and host in the check's result.
-  package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
+  package func discoveredResources(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
     let check = try facts.read(command.check, on: .ansible)
     var tasks: [ResourceAddress: AnsibleTask] = [:]
     var order: [ResourceAddress] = []

@@ -11,20 +11,22 @@ enum ConnectionGuard {
   private static let timer = RollbackTimer()
 
   /// Prefixes of the files that control access to the host.
-  private static let paths = [
+  private static let protectedPathPrefixes = [
     "/etc/dhcpcd.conf", "/etc/firewalld/", "/etc/hosts.allow", "/etc/hosts.deny", "/etc/iptables/",
     "/etc/netplan/", "/etc/network/", "/etc/NetworkManager/", "/etc/nftables",
     "/etc/ssh/sshd_config", "/etc/sysctl", "/etc/systemd/network/", "/etc/ufw/", "/etc/wireguard/",
   ]
-  private static let services = [
+  private static let protectedServices = [
     "NetworkManager", "dhcpcd", "firewalld", "iptables", "netfilter-persistent", "networking",
     "nftables", "ssh", "sshd", "systemd-networkd", "ufw", "wg-quick@",
   ]
 
-  static func covers(file path: String) -> Bool { paths.contains { path.hasPrefix($0) } }
+  static func covers(file path: String) -> Bool {
+    protectedPathPrefixes.contains { path.hasPrefix($0) }
+  }
 
   static func covers(unit: String) -> Bool {
-    services.contains { name in
+    protectedServices.contains { name in
       unit == "\(name).service" || unit == "\(name).socket"
         || name.hasSuffix("@") && unit.hasPrefix(name)
     }
@@ -37,7 +39,7 @@ enum ConnectionGuard {
   /// Returns the instructions that back up a file if it controls access to the host.
   ///
   /// The backup is kept until a later task has loaded the new content and a new connection has succeeded.
-  static func backingUp(_ path: String) -> [Instruction] {
+  static func backupInstructions(_ path: String) -> [Instruction] {
     guard covers(file: path) else { return [] }
     let copy = backup(of: path).directory
     return [
@@ -89,7 +91,7 @@ enum ConnectionGuard {
     change.rollout = rollout
     if !change.steps.isEmpty {
       if takesEffectImmediately(path) { change.steps[0] = guarding(change.steps[0], writing: path) }
-      change.steps[0].instructions.insert(contentsOf: backingUp(path), at: 0)
+      change.steps[0].instructions.insert(contentsOf: backupInstructions(path), at: 0)
     }
     return .change(change)
   }
@@ -105,7 +107,7 @@ enum ConnectionGuard {
   /// Protects a step that writes a file by adding a rollback timer.
   ///
   /// Each file has its own timer and backup, because files may be written concurrently. The backups made by
-  /// `backingUp` are kept separately, because a later service restart needs them for its rollback.
+  /// `backupInstructions` are kept separately, because a later service restart needs them for its rollback.
   private static func guarding(_ step: Step, writing path: String) -> Step {
     guard let host = step.host else { return step }
     let timer = RollbackTimer(suffix: "-\(shortDigest(path))")

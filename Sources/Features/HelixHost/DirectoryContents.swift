@@ -12,11 +12,11 @@ struct DirectoryContents: Sendable {
     var count: Int
   }
 
-  let all: [Group]
+  let groups: [Group]
   /// The path and state of each symlink target outside the tree.
-  let targets: [(path: String, observed: FileState)]
+  let externalTargets: [(path: String, observed: FileState)]
 
-  var states: [FileState] { all.map(\.observed) + targets.map(\.observed) }
+  var states: [FileState] { groups.map(\.observed) + externalTargets.map(\.observed) }
 
   static func fact(_ path: String) -> Fact<DirectoryContents> {
     Fact(
@@ -29,16 +29,16 @@ struct DirectoryContents: Sendable {
             reason: "find exited with status \(answer.status)")
         }
         return DirectoryContents(
-          all: answer.lines.compactMap(Group.init),
-          targets: FactLines(answer.output).all("target").compactMap(target))
+          groups: answer.lines.compactMap(Group.init),
+          externalTargets: FactLines(answer.output).all("target").compactMap(parseTarget))
       },
       summary: { contents in
-        contents.all.map { "\($0.count) \($0.observed.summary)" }.joined(separator: ", ")
+        contents.groups.map { "\($0.count) \($0.observed.summary)" }.joined(separator: ", ")
       })
   }
 
-  private static func target(_ line: String) -> (path: String, observed: FileState)? {
-    guard let start = line.firstIndex(of: "/"), let observed = state(words(of: line[..<start]))
+  private static func parseTarget(_ line: String) -> (path: String, observed: FileState)? {
+    guard let start = line.firstIndex(of: "/"), let observed = parseState(words(of: line[..<start]))
     else {
       return nil
     }
@@ -48,7 +48,7 @@ struct DirectoryContents: Sendable {
   /// Parses a file type, a mode, the user and group IDs, and the user and group names.
   ///
   /// If a name is missing or contains spaces, the IDs are used as the names.
-  fileprivate static func state(_ words: [String]) -> FileState? {
+  fileprivate static func parseState(_ words: [String]) -> FileState? {
     guard words.count >= 4 else { return nil }
     let type: FileState.FileType =
       switch words[0] {
@@ -69,7 +69,7 @@ extension DirectoryContents.Group {
   fileprivate init?(_ line: Substring) {
     let words = line.split(separator: " ").map(String.init)
     guard let count = words.first.flatMap({ Int($0) }),
-      let observed = DirectoryContents.state(Array(words.dropFirst()))
+      let observed = DirectoryContents.parseState(Array(words.dropFirst()))
     else { return nil }
     self.init(observed: observed, count: count)
   }
@@ -79,8 +79,8 @@ extension FileAttributes {
   /// Counts the entries in a directory tree whose attributes differ from the requested ones.
   ///
   /// A symlink has an owner but no mode.
-  func mismatched(in contents: DirectoryContents) -> Int {
-    contents.all.filter { group in
+  func mismatchCount(in contents: DirectoryContents) -> Int {
+    contents.groups.filter { group in
       differences(from: group.observed).contains {
         group.observed.type != .link || $0.name != "mode"
       }
@@ -89,6 +89,6 @@ extension FileAttributes {
 
   /// Returns the first symlink target outside the tree whose attributes differ from the requested ones.
   func mismatchedTarget(in contents: DirectoryContents) -> String? {
-    contents.targets.first { !differences(from: $0.observed).isEmpty }?.path
+    contents.externalTargets.first { !differences(from: $0.observed).isEmpty }?.path
   }
 }

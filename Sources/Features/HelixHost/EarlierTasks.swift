@@ -8,16 +8,17 @@ extension FactReader {
   /// Returns the last package installation planned so far.
   ///
   /// An installation may add any file, unit or package to the host.
-  func newPackage(on host: HostName) -> ResourceAddress? {
-    changing("package", on: host).last { PackageResource.installs($0.change) }?.resource.address
+  func earlierPackageInstallation(on host: HostName) -> ResourceAddress? {
+    changing("package", on: host).last { PackageResource.installsPackages($0.change) }?.resource
+      .address
   }
 
   /// Returns an earlier package installation that may create the path.
   ///
   /// Returns nil for directories in which packages must not install files (Debian policy 9.1).
-  func newPackage(for path: String, on host: HostName) -> ResourceAddress? {
+  func earlierPackageInstallation(for path: String, on host: HostName) -> ResourceAddress? {
     let excluded = ["/home/", "/media/", "/mnt/", "/root/", "/srv/", "/tmp/", "/usr/local/"]
-    return excluded.contains { path.hasPrefix($0) } ? nil : newPackage(on: host)
+    return excluded.contains { path.hasPrefix($0) } ? nil : earlierPackageInstallation(on: host)
   }
 
   /// Returns an earlier change that creates a symlink at one of the path's parent directories.
@@ -43,7 +44,7 @@ extension FactReader {
   func provider(ofUnit unit: String, on host: HostName) -> ResourceAddress? {
     let name = unit.split(separator: ".").dropLast().joined(separator: ".")
     let template = name.split(separator: "@").first.map { "/\($0)@." } ?? unit
-    return newPackage(on: host)
+    return earlierPackageInstallation(on: host)
       ?? file(on: host) { path in
         path.hasSuffix("/\(unit)") || path.contains(template) || path == "/etc/init.d/\(name)"
       }
@@ -74,5 +75,5 @@ func directories(above path: String) -> [String] {
 
 extension ResourceAddress {
   /// The address without the host name, in the form shown in a host's section of the plan.
-  var onHost: String { name.isEmpty ? kind : "\(kind):\(name)" }
+  var displayNameWithoutHost: String { name.isEmpty ? kind : "\(kind):\(name)" }
 }

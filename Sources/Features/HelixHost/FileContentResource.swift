@@ -35,7 +35,7 @@ package struct FileContentResource: TaskResource, FileTask {
   private var attributes: FileAttributes
   /// Whether an existing file is left unchanged (`force: false`).
   private let keepsExisting: Bool
-  private let validation: String?
+  private let validationCommand: String?
   /// The mode for parent directories that have to be created.
   ///
   /// If this mode is set, the new directories also get the file's owner.
@@ -51,7 +51,7 @@ package struct FileContentResource: TaskResource, FileTask {
     pathInDirectory = Self.path(of: call, inDirectory: path)
     attributes = try FileAttributes(arguments)
     keepsExisting = arguments.bool("force") == false
-    validation = try ValidationCommand.parse(arguments, for: path)
+    validationCommand = try ValidationCommand.parse(arguments, for: path)
     directoryMode = try arguments.permissions("directory_mode")
     user = TaskUser(
       call, .write, path: path, pathInDirectory: pathInDirectory, attributes: attributes)
@@ -130,7 +130,8 @@ package struct FileContentResource: TaskResource, FileTask {
   ) throws(Diagnostic) -> ComparisonOutcome {
     var observed = state
     // An earlier change that may create the file before this task runs.
-    var provider = observed.type == .nothing ? facts.newPackage(for: path, on: host) : nil
+    var provider =
+      observed.type == .nothing ? facts.earlierPackageInstallation(for: path, on: host) : nil
     if let link = facts.newLink(above: path, on: host) { (observed, provider) = (.nothing, link) }
     guard !observed.resolvesToDirectory else { return .refused(typeConflict(observed)) }
     guard !keepsExisting || observed.type == .nothing else {
@@ -144,7 +145,7 @@ package struct FileContentResource: TaskResource, FileTask {
     }
     let contentFields = try contentDifference(from: observed, facts.fingerprints)
     var fields =
-      contentFields + attributes.differences(from: observed, base: newMode)
+      contentFields + attributes.differences(from: observed, base: newFileMode)
       + implicitSecretMode(observed)
     guard !fields.isEmpty else {
       return .unchanged(reason: "content, mode and owner already match")
@@ -182,7 +183,7 @@ package struct FileContentResource: TaskResource, FileTask {
   }
 
   private var title: String {
-    "write \(path)" + (validation.map { " (validated with: \($0))" } ?? "")
+    "write \(path)" + (validationCommand.map { " (validated with: \($0))" } ?? "")
   }
 
   private func reason(_ observed: FileState, _ provider: ResourceAddress?) -> String {
@@ -191,7 +192,7 @@ package struct FileContentResource: TaskResource, FileTask {
     guard let provider, !kept.isEmpty else { return "file does not exist" }
     let words = kept.map(\.rawValue).joined(separator: ", ")
     return
-      "file does not exist; if \(provider.onHost) creates it first, these are preserved: \(words)"
+      "file does not exist; if \(provider.displayNameWithoutHost) creates it first, these are preserved: \(words)"
   }
 
   /// Returns the parts of the file to preserve if the file is created between the plan and the write.
@@ -261,14 +262,14 @@ package struct FileContentResource: TaskResource, FileTask {
   }
 
   /// The default mode of a new file, which is also the base of a symbolic mode.
-  private var newMode: String { content.containsSecret ? Self.secretMode : defaults.fileMode }
+  private var newFileMode: String { content.containsSecret ? Self.secretMode : defaults.fileMode }
 
   private func mode(over observed: FileState, mayExist: Bool) -> String {
     // If an earlier task may create the file, defer evaluating the symbolic mode until the step runs.
     if mayExist, let symbols = attributes.permissions?.symbolicArgument {
-      return "\(newMode) \(symbols)"
+      return "\(newFileMode) \(symbols)"
     }
-    return attributes.mode(of: observed, base: newMode) ?? newMode
+    return attributes.mode(of: observed, base: newFileMode) ?? newFileMode
   }
 
   private func write(over observed: FileState, mayExist: Bool) -> FileWrite {
@@ -278,7 +279,7 @@ package struct FileContentResource: TaskResource, FileTask {
       owner: attributes.owner ?? observed.owner?.name ?? defaults.owner,
       group: attributes.group ?? observed.group?.name ?? defaults.group,
       keeping: observed.type == .nothing ? preservedParts(mayExist: mayExist) : [],
-      validation: validation,
+      validation: validationCommand,
       directoryMode: directoryMode?.with(umask: defaults.umask).chmodArgument,
       umask: defaults.umaskDigits, isEncoded: bytes != nil)
   }

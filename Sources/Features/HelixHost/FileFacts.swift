@@ -112,7 +112,7 @@ extension Fact where Value == FileState {
         guard observed.type == .file, let checksum, checksum(observed) == nil else {
           return observed
         }
-        throw unreadable(path, "sha256sum failed")
+        throw unreadableStateError(path, "sha256sum failed")
       },
       summary: \.summary)
   }
@@ -126,10 +126,10 @@ extension Fact where Value == FileState {
     let body = separator.map { String(output[$0.upperBound...]) }
     let lines = FactLines(String(head))
     guard let type = lines["sort"].flatMap(FileState.FileType.init) else {
-      throw unreadable(path, "the query exited with status \(answer.status)")
+      throw unreadableStateError(path, "the query exited with status \(answer.status)")
     }
     guard type != .nothing else { return .nothing }
-    guard let mode = lines["mode"] else { throw unreadable(path, "stat failed") }
+    guard let mode = lines["mode"] else { throw unreadableStateError(path, "stat failed") }
     return FileState(
       type: type, mode: mode.zeroPadded(to: 4),
       owner: principal(lines["owner"], lines["uid"]),
@@ -150,7 +150,7 @@ extension Fact where Value == FileState {
     !content.unicodeScalars.contains { $0 == "\u{FFFD}" || $0 == "\0" }
   }
 
-  private static func unreadable(_ path: String, _ reason: String) -> Diagnostic {
+  private static func unreadableStateError(_ path: String, _ reason: String) -> Diagnostic {
     Diagnostic("cannot read the state of \(path)", reason: reason)
   }
 }

@@ -12,7 +12,7 @@ package struct FilePermissions: Sendable {
   private struct Clause {
     var users: [Unicode.Scalar]
     /// Whether the clause names no user class, so that the umask applies.
-    var isMasked: Bool
+    var usesUmask: Bool
     var operations: [(sign: Unicode.Scalar, permissions: [Unicode.Scalar])]
   }
 
@@ -25,7 +25,7 @@ package struct FilePermissions: Sendable {
   /// chmod keeps the set-ID bits of directories unless they are cleared explicitly, or the mode has five digits.
   var chmodArgument: String {
     switch form {
-    case .octal(let bits): "0" + Self.digits(bits)
+    case .octal(let bits): "0" + Self.octalDigits(bits)
     case .symbolic(let clauses): clauses.flatMap(chmodClauses).joined(separator: ",")
     }
   }
@@ -85,7 +85,7 @@ package struct FilePermissions: Sendable {
   private func chmodClauses(of clause: Clause) -> [String] {
     clause.operations.flatMap { sign, permissions in
       clause.users.map { user in
-        let masked = clause.isMasked ? umask >> Self.shift(of: user) : 0
+        let masked = clause.usesUmask ? umask >> Self.shift(of: user) : 0
         let bits: [Unicode.Scalar: Int] = ["r": 0o4, "w": 0o2, "x": 0o1]
         let letters = permissions.filter { masked & bits[$0, default: 0] == 0 }
         let word = "\(user)\(sign)\(String(String.UnicodeScalarView(letters)))"
@@ -99,10 +99,10 @@ package struct FilePermissions: Sendable {
   }
 
   private static let allUsers: [Unicode.Scalar] = ["u", "g", "o"]
-  private static let signs: [Unicode.Scalar] = ["+", "-", "="]
+  private static let operators: [Unicode.Scalar] = ["+", "-", "="]
 
   private static func users(of clause: Substring) -> [Unicode.Scalar] {
-    Array(clause.unicodeScalars.prefix { !signs.contains($0) })
+    Array(clause.unicodeScalars.prefix { !operators.contains($0) })
   }
 
   private static func clause(_ text: Substring) -> Clause? {
@@ -110,9 +110,9 @@ package struct FilePermissions: Sendable {
     guard users == ["a"] || users.allSatisfy({ Self.allUsers.contains($0) }) else { return nil }
     var clause = Clause(
       users: users.isEmpty || users == ["a"] ? Self.allUsers : users,
-      isMasked: users.isEmpty, operations: [])
+      usesUmask: users.isEmpty, operations: [])
     for sign in text.unicodeScalars.dropFirst(users.count) {
-      if Self.signs.contains(sign) {
+      if Self.operators.contains(sign) {
         clause.operations.append((sign, []))
       } else {
         guard "rwxXstugo".unicodeScalars.contains(sign) else { return nil }
@@ -125,22 +125,24 @@ package struct FilePermissions: Sendable {
   /// Returns the resulting mode as four octal digits; `mode` is nil for a new file or directory.
   func applied(to mode: String?, isDirectory: Bool) -> String {
     switch form {
-    case .octal(let bits): return Self.digits(bits)
+    case .octal(let bits): return Self.octalDigits(bits)
     case .symbolic(let clauses):
       var bits = mode.flatMap { Int($0, radix: 8) } ?? (isDirectory ? 0o777 : 0o666) & ~umask
       for clause in clauses { bits = applying(clause, to: bits, isDirectory: isDirectory) }
-      return Self.digits(bits)
+      return Self.octalDigits(bits)
     }
   }
 
-  private static func digits(_ bits: Int) -> String { String(bits, radix: 8).zeroPadded(to: 4) }
+  private static func octalDigits(_ bits: Int) -> String {
+    String(bits, radix: 8).zeroPadded(to: 4)
+  }
 
   private func applying(_ clause: Clause, to mode: Int, isDirectory: Bool) -> Int {
     var mode = mode
     for (sign, permissions) in clause.operations {
       for user in clause.users {
         let shift = Self.shift(of: user)
-        let allowed = clause.isMasked ? ~umask : ~0
+        let allowed = clause.usesUmask ? ~umask : ~0
         // The special bit of the class: set-user-ID for `u`, set-group-ID for `g`, and the sticky bit for `o`.
         let special = user == "u" ? 0o4000 : user == "g" ? 0o2000 : 0o1000
         var change = 0

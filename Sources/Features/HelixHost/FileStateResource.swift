@@ -134,7 +134,7 @@ package struct FileStateResource: TaskResource, FileTask {
     var observed = try facts.read(fact, on: host)
     var contents = recurses ? try facts.read(DirectoryContents.fact(path), on: host) : nil
     // An earlier change that may create the path before this task runs.
-    var provider = facts.newPackage(for: path, on: host)
+    var provider = facts.earlierPackageInstallation(for: path, on: host)
     let file = ResourceAddress(host: host, kind: "file", name: path)
     if let link = facts.newLink(above: path, on: host) ?? (facts.changesLink(file) ? file : nil) {
       (observed, contents, provider) = (.nothing, nil, link)
@@ -156,7 +156,7 @@ package struct FileStateResource: TaskResource, FileTask {
     case .present(let mustBeFile):
       // An earlier task may create this path as a missing parent directory.
       let parent = observed.type == .nothing ? facts.change(below: path, on: host) : nil
-      return permissions(
+      return planPermissions(
         of: observed, mustBeFile, attributes,
         facts.changing(file) == nil ? parent ?? provider : file)
     }
@@ -176,11 +176,11 @@ package struct FileStateResource: TaskResource, FileTask {
       type: .directory, mode: observed.mode, owner: observed.owner, group: observed.group)
     var fields =
       (isNew ? [FieldChange("folder", after: path)] : []) + attributes.differences(from: directory)
-    let mismatched = contents.map(attributes.mismatched) ?? 0
+    let mismatched = contents.map(attributes.mismatchCount) ?? 0
     let changesContents = !attributes.isEmpty && (mismatched > 0 || writer != nil)
     if changesContents {
       let before =
-        writer.map { "files created by \($0.onHost)" }
+        writer.map { "files created by \($0.displayNameWithoutHost)" }
         ?? "\(mismatched) with a different mode or owner"
       fields.append(FieldChange("below", before: before, after: "as requested"))
     }
@@ -236,7 +236,7 @@ package struct FileStateResource: TaskResource, FileTask {
     guard observed.type != .nothing || provider != nil else {
       return .unchanged(reason: "already absent")
     }
-    let pendingContent = "if created by \(provider?.onHost ?? "")"
+    let pendingContent = "if created by \(provider?.displayNameWithoutHost ?? "")"
     // File systems mounted at or below the path are not deleted.
     return change(
       .delete,
@@ -265,7 +265,7 @@ package struct FileStateResource: TaskResource, FileTask {
         remedy: "set path to \(path) to remove only the symlink", at: .resource(address)))
   }
 
-  private func permissions(
+  private func planPermissions(
     of observed: FileState, _ mustBeFile: Bool, _ attributes: FileAttributes,
     _ provider: ResourceAddress?
   ) -> ComparisonOutcome {
@@ -286,7 +286,8 @@ package struct FileStateResource: TaskResource, FileTask {
     return change(
       .update, fields: fields,
       reason: observed.type == .nothing
-        ? "path will be created by \(provider?.onHost ?? "")" : "mode or owner differs",
+        ? "path will be created by \(provider?.displayNameWithoutHost ?? "")"
+        : "mode or owner differs",
       step(
         "set", "set mode and owner of \(path)", on: host,
         run: attributes.script(for: path)))

@@ -35,7 +35,7 @@ package struct KernelModuleResource: TaskResource {
 
   private struct ModuleState: Sendable {
     var isLoaded: Bool
-    var isListed: Bool
+    var isLoadedAtBoot: Bool
   }
 
   /// A regular expression for the module name that treats "-" and "_" as equivalent, like modprobe(8).
@@ -49,16 +49,19 @@ package struct KernelModuleResource: TaskResource {
         ["helix_name": name.replacing("-", with: "_"), "helix_pattern": pattern]),
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)
-        return ModuleState(isLoaded: lines["loaded"] == "yes", isListed: lines["listed"] == "yes")
+        return ModuleState(
+          isLoaded: lines["loaded"] == "yes", isLoadedAtBoot: lines["listed"] == "yes")
       },
-      summary: { "\($0.isLoaded ? "loaded" : "not loaded"), \($0.isListed ? "" : "not ")at boot" })
+      summary: {
+        "\($0.isLoaded ? "loaded" : "not loaded"), \($0.isLoadedAtBoot ? "" : "not ")at boot"
+      })
   }
 
   package var requiredFacts: [FactQuery] { [FactQuery(fact, on: host)] }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let observed = try facts.read(fact, on: host)
-    let mustList = isPersistent && !observed.isListed
+    let mustList = isPersistent && !observed.isLoadedAtBoot
     guard !observed.isLoaded || mustList else { return .unchanged(reason: "already loaded") }
     var instructions: [Instruction] = []
     var fields: [FieldChange] = []

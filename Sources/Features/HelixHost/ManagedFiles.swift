@@ -7,38 +7,38 @@ package import HelixSpec
 /// A file is owned by the playbooks that last applied it. A removed task is detected only if the run includes all of
 /// those playbooks.
 package struct ManagedFiles {
-  private static let prefix: String = "managed file "
+  private static let recordKeyPrefix: String = "managed file "
   /// The paths excluded from tracking, because the k3s role may manage them after their task is removed.
-  private static let untracked: Set<String> = [K3sPaths.config, K3sPaths.registries]
+  private static let untrackedPaths: Set<String> = [K3sPaths.config, K3sPaths.registries]
 
   /// The digests of the requested playbooks, separated by commas.
-  private let owner: String
+  private let ownerDigests: String
   /// The digests of the playbooks for which the complete list of files is known.
-  private let covered: Set<String>
+  private let coveredPlaybooks: Set<String>
   /// Maps the address of each `copy` and `template` task to the path it writes if `dest` is a directory.
-  private var copies: [ResourceAddress: String] = [:]
-  private var declared: [HostName: Set<String>] = [:]
-  private var deleted: [HostName: [String]] = [:]
+  private var copyDestinations: [ResourceAddress: String] = [:]
+  private var declaredPaths: [HostName: Set<String>] = [:]
+  private var deletedPaths: [HostName: [String]] = [:]
 
   /// - Parameters:
   ///   - tasks: All native tasks of the playbooks.
   ///   - playbooks: The identifiers of the requested playbooks.
   ///   - covering: The identifiers of the playbooks whose tasks are all included in `tasks`.
   package init(tasks: [TaskCall], playbooks: [String], covering: [String]) {
-    owner = playbooks.map(shortDigest).joined(separator: ",")
-    covered = Set(covering.map(shortDigest))
+    ownerDigests = playbooks.map(shortDigest).joined(separator: ",")
+    coveredPlaybooks = Set(covering.map(shortDigest))
     let copyModules = FileContentResource.module.names + TemplateFileResource.module.names
     for call in tasks {
       let arguments = Arguments(call)
       if copyModules.contains(call.module), let dest = try? arguments.path("dest") {
         let inDirectory = FileContentResource.path(of: call, inDirectory: dest) ?? dest
-        copies[ResourceAddress(host: call.host, kind: "file", name: dest)] = inDirectory
-        declared[call.host, default: []].formUnion([dest, inDirectory])
+        copyDestinations[ResourceAddress(host: call.host, kind: "file", name: dest)] = inDirectory
+        declaredPaths[call.host, default: []].formUnion([dest, inDirectory])
       } else if FileStateResource.module.names.contains(call.module),
         let path = try? arguments.path("path")
       {
-        declared[call.host, default: []].insert(path)
-        if arguments.text("state") == "absent" { deleted[call.host, default: []].append(path) }
+        declaredPaths[call.host, default: []].insert(path)
+        if arguments.text("state") == "absent" { deletedPaths[call.host, default: []].append(path) }
       }
     }
   }
@@ -59,38 +59,41 @@ package struct ManagedFiles {
   ///
   /// Files that no longer have a task are removed from the records, so their warning is not repeated.
   package func record(after plan: Plan, done: Set<StepID>, in records: inout SecretFiles.Records) {
-    let copiesByHost = Dictionary(grouping: copies) { $0.key.host }
+    let copiesByHost = Dictionary(grouping: copyDestinations) { $0.key.host }
     for (host, record) in records {
       let written = Set(copiesByHost[host, default: []].flatMap { [$0.key.name, $0.value] })
       for path in coveredPaths(in: record) where !written.contains(path) {
-        records[host]?[Self.prefix + path] = nil
+        records[host]?[Self.recordKeyPrefix + path] = nil
       }
     }
     for change in plan.changes
     where change.status == .planned && change.steps.allSatisfy(done.contains) {
-      guard let host = change.address.host, let inDirectory = copies[change.address] else {
+      guard let host = change.address.host, let inDirectory = copyDestinations[change.address]
+      else {
         continue
       }
       // If the plan read a file inside `dest`, then `dest` is a directory.
-      let isDirectory = change.relied.contains { $0.fact.rawValue.hasSuffix("file:\(inDirectory)") }
+      let isDirectory = change.usedFacts.contains {
+        $0.fact.rawValue.hasSuffix("file:\(inDirectory)")
+      }
       let path = isDirectory ? inDirectory : change.address.name
       // Skip paths with control characters, because the record stores one entry per line.
-      guard !path.unicodeScalars.contains(where: { $0 < " " }), !Self.untracked.contains(path)
+      guard !path.unicodeScalars.contains(where: { $0 < " " }), !Self.untrackedPaths.contains(path)
       else { continue }
-      records[host]?[Self.prefix + path] = owner
+      records[host]?[Self.recordKeyPrefix + path] = ownerDigests
     }
   }
 
   private func coveredPaths(in record: [String: String]) -> [String] {
     record.filter { key, owner in
-      key.hasPrefix(Self.prefix)
-        && owner.split(separator: ",").allSatisfy { covered.contains(String($0)) }
-    }.keys.map { String($0.dropFirst(Self.prefix.count)) }.sorted()
+      key.hasPrefix(Self.recordKeyPrefix)
+        && owner.split(separator: ",").allSatisfy { coveredPlaybooks.contains(String($0)) }
+    }.keys.map { String($0.dropFirst(Self.recordKeyPrefix.count)) }.sorted()
   }
 
   private func isDeclared(_ path: String, on host: HostName) -> Bool {
-    declared[host]?.contains(path) == true
-      || deleted[host]?.contains { path.hasPrefix("\($0)/") } == true
+    declaredPaths[host]?.contains(path) == true
+      || deletedPaths[host]?.contains { path.hasPrefix("\($0)/") } == true
   }
 
   private func warning(about paths: [String], on hosts: [HostName]) -> Diagnostic {

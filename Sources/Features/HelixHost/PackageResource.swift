@@ -32,7 +32,7 @@ package struct PackageResource: TaskResource {
   package let address: ResourceAddress
   package let location: SourceLocation?
   private let host: HostName
-  private let packages: [WantedPackage]
+  private let packages: [PackageSpecifier]
   private let state: State
   /// The maximum age of the package lists, in seconds.
   ///
@@ -70,7 +70,7 @@ package struct PackageResource: TaskResource {
         in: "name", "every package name must be a string",
         remedy: "quote names that are numbers, and do not nest lists", delegation: .always)
     }
-    packages = specifiers.compactMap(WantedPackage.init)
+    packages = specifiers.compactMap(PackageSpecifier.init)
     guard state != .latest || packages.allSatisfy({ $0.version == nil }) else {
       throw arguments.error(
         in: "name", "a package version cannot be combined with state: latest",
@@ -79,7 +79,7 @@ package struct PackageResource: TaskResource {
     // Allow an empty list, which is common for optional extra packages.
     guard packages.count == specifiers.count, !specifiers.isEmpty || arguments.texts("name").isEmpty
     else {
-      let invalid = specifiers.first { WantedPackage($0) == nil }
+      let invalid = specifiers.first { PackageSpecifier($0) == nil }
       throw arguments.error(
         in: "name", "invalid package name \"\(invalid ?? "")\"",
         reason: "files, URLs and patterns are not supported",
@@ -92,7 +92,7 @@ package struct PackageResource: TaskResource {
   private static let installing = "install"
 
   /// Whether a change installs packages, which may add files and units that no task declares.
-  static func installs(_ change: ResourceChange) -> Bool {
+  static func installsPackages(_ change: ResourceChange) -> Bool {
     change.steps.contains { $0.id.name == installing }
   }
 
@@ -106,17 +106,19 @@ package struct PackageResource: TaskResource {
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     guard !packages.isEmpty else { return .unchanged(reason: "package list is empty") }
     let observed = try facts.read(fact, on: host)
-    return shouldInstall ? installation(observed) : removal(observed, facts.newPackage(on: host))
+    return shouldInstall
+      ? planInstallation(observed)
+      : planRemoval(observed, facts.earlierPackageInstallation(on: host))
   }
 }
 
 // MARK: - Installation
 
 extension PackageResource {
-  private func installation(_ observed: PackageState) -> ComparisonOutcome {
+  private func planInstallation(_ observed: PackageState) -> ComparisonOutcome {
     let pending = packages.filter { !isSatisfied($0, observed) }
     let automatic = names.filter { name in
-      observed.automatic.contains(name) && !pending.contains { $0.name == name }
+      observed.autoInstalledPackages.contains(name) && !pending.contains { $0.name == name }
     }
     guard !pending.isEmpty || !automatic.isEmpty else {
       return .unchanged(reason: "already installed")
@@ -129,7 +131,7 @@ extension PackageResource {
     }
     fields += automatic.map { FieldChange($0, before: "automatically installed", after: "kept") }
     guard !pending.isEmpty else { return .change(markAsManual(automatic, fields)) }
-    let conflicting = observed.removed.filter { !names.contains($0) }
+    let conflicting = observed.packagesToRemove.filter { !names.contains($0) }
     fields += conflicting.map { FieldChange($0, before: "installed") }
     let title = "install " + pending.map(\.specifier).joined(separator: " ")
     let script = installing(pending, observed, removing: conflicting)
@@ -144,19 +146,22 @@ extension PackageResource {
         ]))
   }
 
-  private func isSatisfied(_ package: WantedPackage, _ observed: PackageState) -> Bool {
+  private func isSatisfied(_ package: PackageSpecifier, _ observed: PackageState) -> Bool {
     guard observed.isProvided(package.name) else { return false }
     guard let installed = observed.packages[package.name] else {
-      return package.version == nil && observed.newest[package.name] == nil
+      return package.version == nil && observed.newestVersions[package.name] == nil
     }
-    if state == .latest, let newest = observed.newest[package.name], newest != installed.version {
+    if state == .latest, let newest = observed.newestVersions[package.name],
+      newest != installed.version
+    {
       return false
     }
     return package.accepts(installed.version)
   }
 
-  private func desiredVersion(_ package: WantedPackage, _ observed: PackageState) -> String {
-    package.version ?? (state == .latest ? observed.newest[package.name] : nil) ?? "installed"
+  private func desiredVersion(_ package: PackageSpecifier, _ observed: PackageState) -> String {
+    package.version ?? (state == .latest ? observed.newestVersions[package.name] : nil)
+      ?? "installed"
   }
 
   private func markAsManual(_ automatic: [String], _ fields: [FieldChange]) -> ResourceChange {
@@ -170,7 +175,7 @@ extension PackageResource {
   }
 
   private func installing(
-    _ pending: [WantedPackage], _ observed: PackageState, removing conflicting: [String]
+    _ pending: [PackageSpecifier], _ observed: PackageState, removing conflicting: [String]
   ) -> String {
     var arguments = installsRecommended.map { ["-o", "APT::Install-Recommends=\($0)"] } ?? []
     if mayDowngrade { arguments.append("--allow-downgrades") }
@@ -192,11 +197,12 @@ extension PackageResource {
 // MARK: - Removal
 
 extension PackageResource {
-  private func removal(_ observed: PackageState, _ provider: ResourceAddress?) -> ComparisonOutcome
+  private func planRemoval(_ observed: PackageState, _ provider: ResourceAddress?)
+    -> ComparisonOutcome
   {
     var pending = packages.filter { package in
       guard let installed = observed.packages[package.name] else {
-        return state == .purged && observed.configured.contains(package.name)
+        return state == .purged && observed.packagesWithResidualConfig.contains(package.name)
       }
       // As in Ansible, remove a package only if its version matches, but purge it regardless of version.
       return state == .purged || package.accepts(installed.version)
@@ -204,7 +210,7 @@ extension PackageResource {
     let isInstalled = !pending.isEmpty
     if !isInstalled, provider != nil { pending = names.filter { observed.packages[$0] == nil } }
     guard !pending.isEmpty else { return .unchanged(reason: "not installed") }
-    let dependents = observed.removed.filter { !names.contains($0) }
+    let dependents = observed.packagesToRemove.filter { !names.contains($0) }
     guard dependents.isEmpty else {
       return .refused(
         Diagnostic(
@@ -219,7 +225,8 @@ extension PackageResource {
         name,
         before: observed.packages[name]?.description
           ?? (isInstalled
-            ? "configuration files only" : "may be installed by \(provider?.onHost ?? "")"))
+            ? "configuration files only"
+            : "may be installed by \(provider?.displayNameWithoutHost ?? "")"))
     }
     let list = pending.joined(separator: " ")
     let script = renderScript(
@@ -239,7 +246,7 @@ extension PackageResource {
 }
 
 /// A package specifier: `nginx`, `nginx=1.22.1-9` or `nginx=1.22*`.
-struct WantedPackage: Sendable {
+struct PackageSpecifier: Sendable {
   let specifier: String
   let name: String
   let version: String?

@@ -19,29 +19,31 @@ struct PackageState: Sendable {
   /// Removed packages with leftover configuration files are not included.
   private(set) var packages: [String: Package] = [:]
   /// The removed packages whose configuration files remain; only set for `purged`.
-  private(set) var configured: Set<String> = []
+  private(set) var packagesWithResidualConfig: Set<String> = []
   /// The package names satisfied by the `Provides` field of an installed package.
-  private(set) var provided: Set<String> = []
+  private(set) var providedNames: Set<String> = []
   /// The packages that apt would remove to reach the desired state, including any that the task lists.
-  private(set) var removed: [String] = []
+  private(set) var packagesToRemove: [String] = []
   /// Packages that apt installed as dependencies.
-  private(set) var automatic: Set<String> = []
-  private(set) var newest: [String: String] = [:]
+  private(set) var autoInstalledPackages: Set<String> = []
+  private(set) var newestVersions: [String: String] = [:]
 
   /// Whether a package is installed, or provided by another installed package.
-  func isProvided(_ name: String) -> Bool { packages[name]?.isUsable ?? provided.contains(name) }
+  func isProvided(_ name: String) -> Bool {
+    packages[name]?.isUsable ?? providedNames.contains(name)
+  }
 
   /// A summary without installed versions, because unattended upgrades change them without affecting the plan.
   private var summary: String {
     let own = packages.keys.sorted().map { name in
       "\(name) \(packages[name]?.isUsable == true ? "installed" : packages[name]?.status ?? "")"
     }
-    let others = provided.sorted().map { "\($0) provided by another package" }
+    let others = providedNames.sorted().map { "\($0) provided by another package" }
     let all =
-      own + others + removed.map { "\($0) would be removed" }
-      + automatic.sorted().map { "\($0) automatically installed" }
-      + configured.sorted().map { "\($0) removed but not purged" }
-      + newest.keys.sorted().map { "\($0) \(newest[$0] ?? "") available" }
+      own + others + packagesToRemove.map { "\($0) would be removed" }
+      + autoInstalledPackages.sorted().map { "\($0) automatically installed" }
+      + packagesWithResidualConfig.sorted().map { "\($0) removed but not purged" }
+      + newestVersions.keys.sorted().map { "\($0) \(newestVersions[$0] ?? "") available" }
     return all.isEmpty ? "none installed" : all.joined(separator: ", ")
   }
 }
@@ -83,17 +85,17 @@ extension PackageState {
       let words = line.split(separator: " ").map(String.init)
       guard words.count == 3, words[0] != "not-installed" else { continue }
       if words[0] == "config-files" {
-        if state == .purged { configured.insert(words[1]) }
+        if state == .purged { packagesWithResidualConfig.insert(words[1]) }
       } else {
         packages[words[1]] = Package(status: words[0], version: words[2])
       }
     }
-    provided = Set(lines.all("provided"))
-    removed = lines.all("removes")
-    automatic = Set(lines.all("automatic"))
+    providedNames = Set(lines.all("provided"))
+    packagesToRemove = lines.all("removes")
+    autoInstalledPackages = Set(lines.all("automatic"))
     for line in lines.all("newest") {
       let words = line.split(separator: " ").map(String.init)
-      if words.count == 2 { newest[words[0]] = words[1] }
+      if words.count == 2 { newestVersions[words[0]] = words[1] }
     }
   }
 }

@@ -40,7 +40,7 @@ struct RollbackTimer {
       PackageResources.guard_file_sh,
       [
         "path": path, "backup": backup.directory, "seconds": delay,
-        "rollback": storedScript([backup], nil),
+        "rollback": rollbackScript([backup], nil),
       ], using: [library])
   }
 
@@ -49,7 +49,7 @@ struct RollbackTimer {
     renderScript(
       PackageResources.guard_change_sh,
       [
-        "change": change, "seconds": delay, "rollback": storedScript(backups, rollback),
+        "change": change, "seconds": delay, "rollback": rollbackScript(backups, rollback),
         "rolled_back": BackgroundScript.rolledBackStatus,
       ], using: [library])
   }
@@ -81,7 +81,7 @@ struct RollbackTimer {
     ]
   }
 
-  private func storedScript(_ backups: [Backup], _ rollback: Rollback?) -> String {
+  private func rollbackScript(_ backups: [Backup], _ rollback: Rollback?) -> String {
     var inputs = ["unit": "", "commands": "", "parameter": "", "value": ""]
     switch rollback {
     case .unit(let unit, let commands):
@@ -95,6 +95,6 @@ struct RollbackTimer {
     let script = renderScript(
       PackageResources.guard_rollback_sh, inputs,
       arguments: backups.flatMap { [$0.directory, $0.path] }, using: [library])
-    return "#!/bin/sh\n# Takes back what has cut this host off; \(GeneratedFile.mark)\n\(script)"
+    return "#!/bin/sh\n# Takes back what has cut this host off; \(GeneratedFile.marker)\n\(script)"
   }
 }

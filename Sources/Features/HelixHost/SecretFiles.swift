@@ -9,7 +9,7 @@ package enum SecretFiles {
   /// The applied-state entries stored on each host.
   package typealias Records = [HostName: [String: String]]
 
-  private static let prefix = "secret in "
+  private static let recordKeyPrefix = "secret in "
 
   /// Records "1" for each file that contains a secret after a run, and "0" for each file written without a secret.
   package static func record(after plan: Plan, done: Set<StepID>, in records: inout Records) {
@@ -18,13 +18,13 @@ package enum SecretFiles {
         done.contains($0.id) && $0.instructions.contains { $0.content != nil }
       }.map(\.id))
     for change in plan.changes {
-      for used in change.relied {
+      for used in change.usedFacts {
         if let path = path(in: used.fact, named: "sealed-file") {
-          records[used.host]?[prefix + path] = "1"
+          records[used.host]?[recordKeyPrefix + path] = "1"
         } else if let path = path(in: used.fact, named: "file"),
           change.steps.contains(where: writes.contains)
         {
-          records[used.host]?[prefix + path] = "0"
+          records[used.host]?[recordKeyPrefix + path] = "0"
         }
       }
     }
@@ -41,7 +41,7 @@ package enum SecretFiles {
   ) {
     for (host, calls) in Dictionary(grouping: tasks, by: \.host) {
       guard case .answered(let answers) = observation.hosts[host] else { continue }
-      let declared = Set(calls.compactMap { shortContent(of: $0) })
+      let declared = Set(calls.compactMap { diffableContent(of: $0) })
       var differing: [(path: String, content: String)] = []
       for (id, answer) in answers {
         guard let path = path(in: id, named: "file"),
@@ -58,7 +58,7 @@ package enum SecretFiles {
           mayHaveFormerSecret(file, calls, record: records[host] ?? [:])
             || hasSecret(removed.joined(separator: "\n"))
         else { continue }
-        records[host, default: [:]][prefix + file.path] = "1"
+        records[host, default: [:]][recordKeyPrefix + file.path] = "1"
       }
     }
   }
@@ -71,7 +71,7 @@ package enum SecretFiles {
   private static func mayHaveFormerSecret(
     _ file: (path: String, content: String), _ calls: [TaskCall], record: [String: String]
   ) -> Bool {
-    guard record[prefix + file.path] == nil else { return false }
+    guard record[recordKeyPrefix + file.path] == nil else { return false }
     return calls.contains { call in
       guard let dest = try? Arguments(call).path("dest"),
         file.path == dest || file.path == call.sourceName.map({ "\(dest)/\($0)" }),
@@ -79,12 +79,12 @@ package enum SecretFiles {
         let applied = record["\(address)\tcontent"]
       else { return false }
       return applied != shortDigest(file.content)
-        && applied != shortContent(of: call).map(shortDigest)
+        && applied != diffableContent(of: call).map(shortDigest)
     }
   }
 
   /// Returns the content that a task writes, or nil if the content has a secret or is too large for a diff.
-  private static func shortContent(of call: TaskCall) -> String? {
+  private static func diffableContent(of call: TaskCall) -> String? {
     if let bytes = call.bytes {
       return bytes.count <= FileState.maxDiffBytes ? String(decoding: bytes, as: UTF8.self) : nil
     }
@@ -99,11 +99,11 @@ package enum SecretFiles {
   /// Redacts the content and checksum of each recorded secret file in the observed facts.
   ///
   /// The checksum is redacted because it would expose a short secret.
-  package static func withhold(_ records: Records, from observation: inout Observation) {
+  package static func redact(_ records: Records, from observation: inout Observation) {
     for (host, record) in records {
       guard case .answered(var answers) = observation.hosts[host] else { continue }
       for (id, answer) in answers {
-        guard let path = path(in: id, named: "file"), record[prefix + path] == "1",
+        guard let path = path(in: id, named: "file"), record[recordKeyPrefix + path] == "1",
           let checksum = answer.output.firstRange(of: "\nsha256 ")
         else { continue }
         answers[id]?.output = answer.output[..<checksum.upperBound] + "‹redacted›\n"

@@ -28,7 +28,7 @@ package struct ServiceResource: TaskResource {
   private let mustRun: Bool?
   private let mustBeEnabled: Bool?
   private let mustBeMasked: Bool?
-  private let reloads: Bool
+  private let reloadsSystemd: Bool
   /// The action that makes the unit load changed files; nil if the task neither restarts nor reloads it.
   private let refresh: UnitRefresh?
   /// The files written by earlier tasks in the play.
@@ -46,10 +46,10 @@ package struct ServiceResource: TaskResource {
       case "reloaded": .reload
       default: nil
       }
-    files = call.earlier.filter { $0.kind == "file" }.map(\.name)
+    files = call.earlierResources.filter { $0.kind == "file" }.map(\.name)
     mustBeEnabled = arguments.bool("enabled")
     mustBeMasked = arguments.bool("masked")
-    reloads = arguments.bool("daemon_reload") ?? false
+    reloadsSystemd = arguments.bool("daemon_reload") ?? false
     address = ResourceAddress(host: host, kind: "service", name: Self.shortName(unit))
     location = call.location
     guard isPlain(name, and: ":-_.\\@"), name.first != "-" else {
@@ -68,7 +68,7 @@ package struct ServiceResource: TaskResource {
     guard !Self.runsK3s(unit) else {
       throw Diagnostics(Self.managedByRoleError(unit, at: .source(arguments.location(of: "name"))))
     }
-    guard refresh == nil || !call.earlier.isEmpty else {
+    guard refresh == nil || !call.earlierResources.isEmpty else {
       throw arguments.error(
         in: "state", "no earlier task changes a file or package that \(unit) could use",
         reason:
@@ -89,7 +89,7 @@ package struct ServiceResource: TaskResource {
   }
 
   /// Whether the task restarts or reloads a unit, or sets `daemon_reload`.
-  static func refreshes(_ call: TaskCall) -> Bool {
+  static func restartsOrReloads(_ call: TaskCall) -> Bool {
     module.names.contains(call.module)
       && (["restarted", "reloaded"].contains(call.arguments["state"]?.text)
         || Arguments(call).bool("daemon_reload") == true)
@@ -131,7 +131,7 @@ package struct ServiceResource: TaskResource {
     unit.hasSuffix(".service") ? String(unit.dropLast(".service".count)) : unit
   }
 
-  private var fact: Fact<UnitState> { UnitState.fact(of: unit, checksDefinition: reloads) }
+  private var fact: Fact<UnitState> { UnitState.fact(of: unit, checksDefinition: reloadsSystemd) }
 
   /// The fact that lists the files modified since the unit last loaded them; nil if the task ignores files.
   private var newerFiles: Fact<[String]>? {
@@ -162,11 +162,11 @@ package struct ServiceResource: TaskResource {
     guard !observed.isMissing || provider != nil || (mustRun == nil && mustBeEnabled == nil) else {
       return .refused(missingUnitError)
     }
-    let changedUnits = reloads ? facts.newUnitFile(on: host) : nil
+    let changedUnits = reloadsSystemd ? facts.newUnitFile(on: host) : nil
     let staleFile = try staleFile(observed, &facts)
     let stale = observed.isActive ? staleFile : nil
-    let unmet = settings(of: observed, isStale: staleFile != nil, facts).filter(\.isUnmet)
-    let reload = reloads && (observed.isOutdated || changedUnits != nil)
+    let unmet = settings(of: observed, isStale: staleFile != nil, facts).filter(\.needsChange)
+    let reload = reloadsSystemd && (observed.isOutdated || changedUnits != nil)
     guard reload || stale != nil || !unmet.isEmpty else {
       return .unchanged(reason: unchangedReason(with: observed))
     }
@@ -180,20 +180,20 @@ package struct ServiceResource: TaskResource {
     var change = ResourceChange(
       .update, fields: fields,
       reason: observed.isMissing
-        ? "unit does not exist yet; \(provider?.onHost ?? "an earlier task") may install it"
+        ? "unit does not exist yet; \(provider?.displayNameWithoutHost ?? "an earlier task") may install it"
         : "unit is not in the desired state",
       disruption: disruption(observed, isRefreshed: stale != nil),
       steps: [step("set", title, on: host, [.run(titled: title, script)])])
     if ConnectionGuard.covers(unit: observed.isMissing ? unit : observed.id),
       stale != nil || !unmet.isEmpty
     {
-      protect(&change, observed, title, script)
+      addLockoutProtection(&change, observed, title, script)
     }
     return .change(change)
   }
 
   /// Adds lockout protection, which rolls the change back if it blocks SSH access.
-  private func protect(
+  private func addLockoutProtection(
     _ change: inout ResourceChange, _ observed: UnitState, _ title: String, _ script: String
   ) {
     let before =
@@ -258,7 +258,7 @@ package struct ServiceResource: TaskResource {
     }
     // Prefer a path containing the unit's name, because that file most likely belongs to the unit.
     return changed.last { $0.contains("/\(Self.shortName(observed.id))") } ?? changed.last
-      ?? facts.newPackage(on: host)?.onHost
+      ?? facts.earlierPackageInstallation(on: host)?.displayNameWithoutHost
   }
 
   private func disruption(_ observed: UnitState, isRefreshed: Bool) -> String? {
@@ -278,7 +278,7 @@ package struct ServiceResource: TaskResource {
       PackageResources.service_state_sh,
       [
         "unit": target(observed), "verbs": verbs.joined(separator: " "),
-        "reloads_systemd": reloads, "is_new": observed.isMissing && mustBeMasked != true,
+        "reloads_systemd": reloadsSystemd, "is_new": observed.isMissing && mustBeMasked != true,
         "checks_start": starts, "stamp": UnitState.stampPath(of: unit),
       ])
   }
@@ -292,7 +292,7 @@ package struct ServiceResource: TaskResource {
     // Rerun a completed oneshot unit only if a file or package has changed. Ansible reruns it every time.
     let isComplete =
       mustRun == true && observed.hasCompleted && !isStale && changedFiles.isEmpty
-      && facts.newPackage(on: host) == nil
+      && facts.earlierPackageInstallation(on: host) == nil
     // systemd does not report whether a masked unit is enabled.
     let isHidden = observed.isMasked && mustBeMasked == false && mustBeEnabled == false
     // Assume that the unit can be enabled if its file changes, because the new file may add an [Install] section.
@@ -327,6 +327,6 @@ package struct ServiceResource: TaskResource {
     if mustRun == true, observed.hasCompleted { return "the oneshot unit has already run" }
     return mustBeEnabled == nil || observed.canBeEnabled
       ? "already in the desired state"
-      : "already in the desired state; the unit is \(observed.file), so other units start it"
+      : "already in the desired state; the unit is \(observed.unitFileState), so other units start it"
   }
 }

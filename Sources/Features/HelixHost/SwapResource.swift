@@ -33,9 +33,9 @@ package struct SwapResource: TaskResource {
 
   private struct Swap: Sendable {
     /// The active swap devices and files.
-    var active: [String]
+    var activeAreas: [String]
     /// The entries of /etc/fstab that would enable swap at boot.
-    var listed: [String]
+    var fstabEntries: [String]
     /// The systemd units that would enable swap at boot independently of /etc/fstab.
     var units: [String]
   }
@@ -53,11 +53,11 @@ package struct SwapResource: TaskResource {
     parse: { answer throws(Diagnostic) in
       let lines = FactLines(answer.output)
       return Swap(
-        active: lines.all("active"), listed: lines.all("listed"),
+        activeAreas: lines.all("active"), fstabEntries: lines.all("listed"),
         units: (lines.all("disable") + lines.all("mask")).uniqued().sorted())
     },
     summary: {
-      "active \(description($0.active) ?? "none"), in fstab \(description($0.listed) ?? "none")"
+      "active \(description($0.activeAreas) ?? "none"), in fstab \(description($0.fstabEntries) ?? "none")"
         + (description($0.units).map { ", started by \($0)" } ?? "")
     })
 
@@ -65,11 +65,12 @@ package struct SwapResource: TaskResource {
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let swap = try facts.read(Self.fact, on: host)
-    guard !(swap.active.isEmpty && swap.listed.isEmpty && swap.units.isEmpty) else {
+    guard !(swap.activeAreas.isEmpty && swap.fstabEntries.isEmpty && swap.units.isEmpty) else {
       return .unchanged(reason: "swap is already disabled")
     }
     let sources = [
-      ("active", swap.active), ("in /etc/fstab", swap.listed), ("units at boot", swap.units),
+      ("active", swap.activeAreas), ("in /etc/fstab", swap.fstabEntries),
+      ("units at boot", swap.units),
     ]
     let fields = sources.compactMap { name, all in
       Self.description(all).map { FieldChange(name, before: $0) }
@@ -88,7 +89,7 @@ package struct SwapResource: TaskResource {
   /// Returns a warning if the task specifies one swap area but will disable additional areas too.
   private func warnings(for swap: Swap) -> [Diagnostic] {
     guard let selected,
-      let others = Self.description(swap.listed.filter { $0 != selected } + swap.units)
+      let others = Self.description(swap.fstabEntries.filter { $0 != selected } + swap.units)
     else { return [] }
     return [
       Diagnostic(
@@ -106,7 +107,7 @@ package struct SwapResource: TaskResource {
   private func script(for swap: Swap) -> String {
     renderScript(
       PackageResources.swap_off_sh,
-      ["is_active": !swap.active.isEmpty, "is_listed": !swap.listed.isEmpty],
+      ["is_active": !swap.activeAreas.isEmpty, "is_listed": !swap.fstabEntries.isEmpty],
       using: [.rewriteFile, .swapUnits])
   }
 

@@ -27,7 +27,7 @@ package struct SysctlResource: TaskResource {
   private let value: KernelValue?
   private let file: String
   /// Whether the value is also set in the running kernel (`sysctl_set` or `reload`).
-  private let setsNow: Bool
+  private let setsRunningValue: Bool
 
   package init(_ call: TaskCall) throws(Diagnostics) {
     let arguments = Arguments(call)
@@ -48,30 +48,30 @@ package struct SysctlResource: TaskResource {
     file =
       arguments.text("sysctl_file") == nil
       ? "/etc/sysctl.conf" : try arguments.path("sysctl_file")
-    setsNow = arguments.bool("sysctl_set") ?? false || arguments.bool("reload") ?? true
+    setsRunningValue = arguments.bool("sysctl_set") ?? false || arguments.bool("reload") ?? true
     address = ResourceAddress(host: host, kind: "sysctl", name: key.name)
     location = call.location
   }
 
   private struct Setting: Sendable {
     /// The kernel's current value; nil if it is unreadable or the parameter does not exist.
-    var running: String?
-    var isKnown: Bool
+    var runningValue: String?
+    var existsInKernel: Bool
     /// The value in the sysctl file; nil if the file does not set it.
-    var listed: String?
+    var persistedValue: String?
     /// Whether the parameter triggers an action and has no value, such as vm.drop_caches.
     var isWriteOnly: Bool
     var isFileReadAtBoot: Bool
   }
 
-  private static let program = shellQuoted(renderScript(PackageResources.sysctl_parameter_awk))
+  private static let awkProgram = shellQuoted(renderScript(PackageResources.sysctl_parameter_awk))
 
   private var fact: Fact<Setting> {
     Fact(
       "sysctl:\(key.name) in \(file)",
       command: """
         action=read key=\(shellQuoted(key.path)) value=\(shellQuoted(key.file)) \
-        file=\(shellQuoted(file)) awk \(Self.program)
+        file=\(shellQuoted(file)) awk \(Self.awkProgram)
         if [ -r \(shellQuoted(key.file)) ]; then echo known yes
         elif [ -e \(shellQuoted(key.file)) ]; then echo known write-only; fi
         \(bootCheck)
@@ -80,13 +80,15 @@ package struct SysctlResource: TaskResource {
         let lines = FactLines(answer.output)
         // An empty value is valid. Normalize whitespace: the kernel prints tabs, while tasks may use any whitespace.
         return Setting(
-          running: lines.all("running").last.map(singleSpaced),
-          isKnown: lines.has("running") || lines.has("known"),
-          listed: lines.all("listed").last?.trimmingWhitespace,
+          runningValue: lines.all("running").last.map(singleSpaced),
+          existsInKernel: lines.has("running") || lines.has("known"),
+          persistedValue: lines.all("listed").last?.trimmingWhitespace,
           isWriteOnly: lines["known"] == "write-only",
           isFileReadAtBoot: !lines.has("unread-at-boot"))
       },
-      summary: { "\($0.running ?? "unknown to the kernel"), in file \($0.listed ?? "unset")" })
+      summary: {
+        "\($0.runningValue ?? "unknown to the kernel"), in file \($0.persistedValue ?? "unset")"
+      })
   }
 
   /// A command that checks whether systemd-sysctl reads the file at boot.
@@ -126,9 +128,9 @@ package struct SysctlResource: TaskResource {
     guard let wanted = value else { return planRemoval(observed) }
     let value = wanted.text
     let mayAppear =
-      facts.newPackage(on: host) != nil
+      facts.earlierPackageInstallation(on: host) != nil
       || ["kernel-module", "service"].contains { !facts.changing($0, on: host).isEmpty }
-    guard observed.isKnown || !setsNow || mayAppear else {
+    guard observed.existsInKernel || !setsRunningValue || mayAppear else {
       return .refused(
         Diagnostic(
           "the kernel of \(host) has no parameter \(key.name)",
@@ -139,34 +141,34 @@ package struct SysctlResource: TaskResource {
             "correct the name, or load the module that provides it first; list the parameters with:"
             + " sysctl -a", at: location.map { .source($0) } ?? .resource(address)))
     }
-    let mustList = observed.listed != value
+    let mustList = observed.persistedValue != value
     let isSet =
-      observed.running.map { wanted.isReported(as: $0, for: key) }
+      observed.runningValue.map { wanted.isReported(as: $0, for: key) }
       ?? (observed.isWriteOnly && !mustList)
-    let mustSet = setsNow && !isSet
+    let mustSet = setsRunningValue && !isSet
     let warning = observed.isFileReadAtBoot ? nil : bootWarning
     guard mustSet || mustList else {
       return .unchanged(reason: "already \(value)", warning: warning)
     }
     let fields = [
-      mustSet ? FieldChange("running", before: observed.running, after: value) : nil,
-      mustList ? FieldChange("in \(file)", before: observed.listed, after: value) : nil,
+      mustSet ? FieldChange("running", before: observed.runningValue, after: value) : nil,
+      mustList ? FieldChange("in \(file)", before: observed.persistedValue, after: value) : nil,
     ]
     // Set the running value first. If the kernel rejects the value, it is not persisted for the next boot.
     let script = [mustSet ? setCommand(value) : nil, mustList ? editScript(to: value) : nil]
       .compactMap(\.self).joined(separator: "\n")
     let title = "set \(key.name) to \(value)"
     var instructions = [Instruction.run(titled: title, script)]
-    let former = mustSet && key.affectsConnectivity ? observed.running : nil
+    let former = mustSet && key.affectsConnectivity ? observed.runningValue : nil
     if let former {
       instructions =
-        ConnectionGuard.backingUp(file)
+        ConnectionGuard.backupInstructions(file)
         + ConnectionGuard.guarding(
           script, on: host, title: title, files: [file],
           rollback: .parameter(file: key.file, value: former))
     }
     var change = ResourceChange(
-      observed.listed == nil ? .create : .update, fields: fields.compactMap(\.self),
+      observed.persistedValue == nil ? .create : .update, fields: fields.compactMap(\.self),
       reason: reason(for: observed, value, setting: mustSet), warnings: warning.map { [$0] } ?? [],
       steps: [step("set", title, on: host, instructions)])
     if former != nil { change.rollout = ConnectionGuard.rollout }
@@ -175,17 +177,17 @@ package struct SysctlResource: TaskResource {
 
   private func reason(for observed: Setting, _ value: String, setting: Bool) -> String {
     guard setting else {
-      return observed.listed.map(singleSpaced) == singleSpaced(value)
+      return observed.persistedValue.map(singleSpaced) == singleSpaced(value)
         ? "line in the file differs only in whitespace" : "value would be lost on reboot"
     }
-    return !observed.isKnown
+    return !observed.existsInKernel
       ? "parameter does not exist yet; an earlier task may add it"
       : "value differs"
   }
 
   /// Removes the parameter from the file; as with Ansible, the running value remains until the next boot.
   private func planRemoval(_ observed: Setting) -> ComparisonOutcome {
-    guard let listed = observed.listed else {
+    guard let listed = observed.persistedValue else {
       return .unchanged(reason: "parameter is not set in \(file)")
     }
     let title = "remove \(key.name) from \(file)"
@@ -206,7 +208,7 @@ package struct SysctlResource: TaskResource {
     return """
       \(ScriptLibrary.rewriteFile)
       export key=\(shellQuoted(key.path)) action=\(action)
-      helix_rewrite \(shellQuoted(file)) awk \(Self.program)
+      helix_rewrite \(shellQuoted(file)) awk \(Self.awkProgram)
       """
   }
 }
@@ -215,12 +217,14 @@ extension SysctlResource {
   /// Returns a diagnostic for each task whose reload would also activate parameters written by earlier tasks.
   ///
   /// Ansible reloads the whole file, whereas a native task sets only its own parameter.
-  static func sharedReloads(among calls: [TaskCall]) -> [Diagnostic] {
+  static func sharedReloadDiagnostics(among calls: [TaskCall]) -> [Diagnostic] {
     var unloaded: [HostName: Set<String>] = [:]
     var found: [Diagnostic] = []
     for call in calls {
       guard let task = try? SysctlResource(call) else { continue }
-      if !task.setsNow, task.value != nil { unloaded[call.host, default: []].insert(task.file) }
+      if !task.setsRunningValue, task.value != nil {
+        unloaded[call.host, default: []].insert(task.file)
+      }
       guard Arguments(call).bool("reload") ?? true, unloaded[call.host]?.contains(task.file) == true
       else { continue }
       found.append(

@@ -4,35 +4,37 @@ import HelixSpec
 /// Detects tasks with incompatible desired states, which would undo each other on every run.
 struct TaskConflicts {
   /// The tasks that remove a path, by host and path.
-  private var removed: [HostName: [String: TaskCall]] = [:]
-  private var present: [HostName: [String: [TaskCall]]] = [:]
+  private var tasksRemovingPath: [HostName: [String: TaskCall]] = [:]
+  private var tasksRequiringPath: [HostName: [String: [TaskCall]]] = [:]
   /// The tasks that set the owner or mode of a path, either recursively or without creating the path.
-  private var permissions: [(path: String, call: TaskCall)] = []
-  private var packages: [HostName: [String: [TaskCall]]] = [:]
+  private var permissionTasks: [(path: String, call: TaskCall)] = []
+  private var packageTasks: [HostName: [String: [TaskCall]]] = [:]
   /// The sysctl tasks, each of which manages one line of a file.
-  private var parameters: [TaskCall] = []
+  private var sysctlTasks: [TaskCall] = []
   private(set) var diagnostics: [Diagnostic] = []
 
   mutating func add(_ call: TaskCall, _ address: ResourceAddress) {
     switch address.kind {
     case "file", "permissions", "permissions-below": record(path: address.name, call)
     case "package": record(packages: address.name, call)
-    case "sysctl": parameters.append(call)
+    case "sysctl": sysctlTasks.append(call)
     default: break
     }
   }
 
   /// Runs the checks that need the complete set of tasks.
   mutating func compareAll(_ calls: [ResourceAddress: TaskCall]) {
-    for call in parameters { checkFile(of: call, among: calls) }
-    diagnostics += SysctlResource.sharedReloads(among: parameters)
-    for host in removed.keys.sorted() {
-      for (path, calls) in (present[host] ?? [:]).sorted(by: { $0.key < $1.key }) {
+    for call in sysctlTasks { checkSysctlFile(of: call, among: calls) }
+    diagnostics += SysctlResource.sharedReloadDiagnostics(among: sysctlTasks)
+    for host in tasksRemovingPath.keys.sorted() {
+      for (path, calls) in (tasksRequiringPath[host] ?? [:]).sorted(by: { $0.key < $1.key }) {
         calls.forEach { checkDirectories(above: path, $0) }
       }
     }
-    for host in Set(present.keys).union(removed.keys).sorted() { checkDestinations(on: host) }
-    for (path, call) in permissions { checkPermissions(of: path, call) }
+    for host in Set(tasksRequiringPath.keys).union(tasksRemovingPath.keys).sorted() {
+      checkDestinations(on: host)
+    }
+    for (path, call) in permissionTasks { checkPermissions(of: path, call) }
   }
 
   mutating func reportConflict(_ call: TaskCall, _ first: TaskCall, _ reason: String) {
@@ -51,24 +53,24 @@ extension TaskConflicts {
   private mutating func record(path: String, _ call: TaskCall) {
     let arguments = Arguments(call)
     if arguments.text("state") == "absent" {
-      removed[call.host, default: [:]][path] = call
+      tasksRemovingPath[call.host, default: [:]][path] = call
       return
     }
-    present[call.host, default: [:]][path, default: []].append(call)
+    tasksRequiringPath[call.host, default: [:]][path, default: []].append(call)
     if arguments.bool("recurse") == true || FileStateResource.setsOnlyPermissions(call) {
-      permissions.append((path, call))
+      permissionTasks.append((path, call))
     }
   }
 
   private mutating func record(packages names: String, _ call: TaskCall) {
     for specifier in names.split(separator: ",") {
-      guard let package = WantedPackage(String(specifier)) else { continue }
-      for first in packages[call.host]?[package.name] ?? [] {
+      guard let package = PackageSpecifier(String(specifier)) else { continue }
+      for first in packageTasks[call.host]?[package.name] ?? [] {
         guard let reason = Self.difference(of: package.name, call, first) else { continue }
         reportConflict(call, first, reason)
         break
       }
-      packages[call.host, default: [:]][package.name, default: []].append(call)
+      packageTasks[call.host, default: [:]][package.name, default: []].append(call)
     }
   }
 
@@ -83,14 +85,15 @@ extension TaskConflicts {
       state == "latest"
         ? state
         : Arguments(task).texts("name").flatMap { $0.split(separator: ",") }
-          .compactMap { WantedPackage($0.trimmingWhitespace) }.first { $0.name == package }?.version
+          .compactMap { PackageSpecifier($0.trimmingWhitespace) }.first { $0.name == package }?
+          .version
     }
     return Set(versions).count > 1 ? "the tasks install different versions of \(package)" : nil
   }
 
   private mutating func checkDirectories(above path: String, _ call: TaskCall) {
     for directory in directories(above: path) {
-      guard let removal = removed[call.host]?[directory] else { continue }
+      guard let removal = tasksRemovingPath[call.host]?[directory] else { continue }
       return reportConflict(call, removal, "one task removes \(directory), which contains \(path)")
     }
   }
@@ -99,10 +102,11 @@ extension TaskConflicts {
   ///
   /// The copy could overwrite one of the managed paths.
   private mutating func checkDestinations(on host: HostName) {
-    let all = present[host] ?? [:]
+    let all = tasksRequiringPath[host] ?? [:]
     let copies = all.compactMapValues { $0.first { $0.sourceName != nil } }
     guard !copies.isEmpty else { return }
-    let parents = Set((Array(all.keys) + (removed[host] ?? [:]).keys).flatMap(directories(above:)))
+    let parents = Set(
+      (Array(all.keys) + (tasksRemovingPath[host] ?? [:]).keys).flatMap(directories(above:)))
     for (path, call) in copies.sorted(by: { $0.key < $1.key }) where parents.contains(path) {
       let diagnostic = Diagnostic(
         "dest \"\(path)\" is a directory in which other tasks manage files",
@@ -114,7 +118,7 @@ extension TaskConflicts {
 
   /// Reports other tasks that set different permissions on the same path or, with `recurse`, on a path below it.
   private mutating func checkPermissions(of path: String, _ call: TaskCall) {
-    let all = present[call.host] ?? [:]
+    let all = tasksRequiringPath[call.host] ?? [:]
     var others = [path: all[path] ?? []]
     if Arguments(call).bool("recurse") == true {
       others.merge(all.filter { $0.key.hasPrefix("\(path)/") }) { $1 }
@@ -142,7 +146,8 @@ extension TaskConflicts {
   }
 
   /// Reports a conflict if another task overwrites the sysctl file with content that lacks this parameter's value.
-  private mutating func checkFile(of call: TaskCall, among calls: [ResourceAddress: TaskCall]) {
+  private mutating func checkSysctlFile(of call: TaskCall, among calls: [ResourceAddress: TaskCall])
+  {
     let path = call.arguments["sysctl_file"]?.text ?? "/etc/sysctl.conf"
     guard let parameter = call.arguments["name"]?.text.flatMap(KernelParameter.init),
       let value = Arguments(call).text("value"),

@@ -6,19 +6,19 @@ package import HelixSpec
 package struct TaskDeclarations {
   private var calls: [ResourceAddress: TaskCall] = [:]
   /// The merged task for each resource declared by more than one task.
-  private var joined: [ResourceAddress: TaskCall] = [:]
+  private var mergedTasks: [ResourceAddress: TaskCall] = [:]
   /// The services whose merged task runs at the position of the last original task.
   ///
   /// This ensures that a service starts after its files are written.
-  private var placedLast: Set<ResourceAddress> = []
+  private var servicesPlacedLast: Set<ResourceAddress> = []
   /// The files and packages that the current play has declared so far.
-  private var earlier: [HostName: [ResourceAddress]] = [:]
+  private var earlierResources: [HostName: [ResourceAddress]] = [:]
   private var refreshes = PackageRefreshes()
   private var conflicts = TaskConflicts()
 
   package init() {}
 
-  package mutating func beginPlay() { earlier = [:] }
+  package mutating func beginPlay() { earlierResources = [:] }
 
   /// Adds context from earlier tasks to a task.
   ///
@@ -26,23 +26,25 @@ package struct TaskDeclarations {
   package mutating func withEarlierTasks(_ call: TaskCall) -> TaskCall? {
     var call = call
     if PackageResource.module.names.contains(call.module) { return refreshes.inherited(by: call) }
-    if ServiceResource.refreshes(call) { call.earlier = earlier[call.host] ?? [] }
+    if ServiceResource.restartsOrReloads(call) {
+      call.earlierResources = earlierResources[call.host] ?? []
+    }
     return call
   }
 
   /// Registers the task that declares a resource.
   package mutating func add(_ call: TaskCall, _ address: ResourceAddress) {
     if ["file", "package"].contains(address.kind) {
-      earlier[call.host, default: []].append(address)
+      earlierResources[call.host, default: []].append(address)
     }
     guard let first = calls[address] else {
       calls[address] = call
       conflicts.add(call, address)
       return
     }
-    let merged = join(call, first, address)
+    let merged = merge(call, first, address)
     calls[address] = merged
-    joined[address] = merged
+    mergedTasks[address] = merged
   }
 
   /// Returns the conflicts between tasks.
@@ -54,15 +56,15 @@ package struct TaskDeclarations {
   }
 
   /// Merges tasks for the same resource, and groups lockout-protected files with their service.
-  package func joining(_ stages: [Stage]) throws(Diagnostics) -> [Stage] {
-    ConnectionGuard.groupingFilesWithServices(try joiningTasks(stages))
+  package func mergingAndGroupingTasks(_ stages: [Stage]) throws(Diagnostics) -> [Stage] {
+    ConnectionGuard.groupingFilesWithServices(try mergingTasks(stages))
   }
 
-  private func joiningTasks(_ stages: [Stage]) throws(Diagnostics) -> [Stage] {
-    guard !joined.isEmpty else { return stages }
+  private func mergingTasks(_ stages: [Stage]) throws(Diagnostics) -> [Stage] {
+    guard !mergedTasks.isEmpty else { return stages }
     var remaining: [ResourceAddress: Int] = [:]
     for resource in stages.flatMap(\.items).flatMap(\.resources) {
-      if joined[resource.address] != nil { remaining[resource.address, default: 0] += 1 }
+      if mergedTasks[resource.address] != nil { remaining[resource.address, default: 0] += 1 }
     }
     let counts = remaining
     var stages = stages
@@ -71,12 +73,13 @@ package struct TaskDeclarations {
         var kept: [any Resource] = []
         for resource in stages[stage].items[item].resources {
           let address = resource.address
-          guard let call = joined[address], let count = remaining[address] else {
+          guard let call = mergedTasks[address], let count = remaining[address] else {
             kept.append(resource)
             continue
           }
           remaining[address] = count - 1
-          let isMergePosition = placedLast.contains(address) ? count == 1 : count == counts[address]
+          let isMergePosition =
+            servicesPlacedLast.contains(address) ? count == 1 : count == counts[address]
           if isMergePosition { kept.append(try NativeModules.resource(for: call)) }
         }
         stages[stage].items[item].resources = kept
@@ -90,7 +93,7 @@ extension TaskDeclarations {
   /// Merges two tasks for the same resource.
   ///
   /// If the tasks conflict, the first task's value is kept and an error is recorded.
-  private mutating func join(
+  private mutating func merge(
     _ call: TaskCall, _ first: TaskCall, _ address: ResourceAddress
   ) -> TaskCall {
     let isNamed = !address.name.isEmpty
@@ -100,16 +103,18 @@ extension TaskDeclarations {
         call, first,
         "the tasks set different states for \(address.name.isEmpty ? address.kind : address.name)")
     }
-    if address.kind == "service", new.addsAnything(to: old) || ServiceResource.refreshes(call) {
-      placedLast.insert(address)
+    if address.kind == "service",
+      new.addsAnything(to: old) || ServiceResource.restartsOrReloads(call)
+    {
+      servicesPlacedLast.insert(address)
     }
     var merged = first
     for entry in call.arguments.entries
     where merged.arguments[entry.key] == nil || new.subsumes(old, in: entry.key) {
       merged.arguments.set(entry)
     }
-    let known = Set(first.earlier)
-    merged.earlier += call.earlier.filter { !known.contains($0) }
+    let known = Set(first.earlierResources)
+    merged.earlierResources += call.earlierResources.filter { !known.contains($0) }
     return merged
   }
 }
@@ -119,7 +124,7 @@ struct TaskSettings {
   private var settings: [String: String] = [:]
 
   /// The arguments that identify the resource.
-  private static let names: Set<String> = ["name", "path", "dest"]
+  private static let identifyingArguments: Set<String> = ["name", "path", "dest"]
   /// The arguments that only control how a change is made.
   private static let behaviorArguments: Set<String> = [
     "update_cache", "cache_valid_time", "install_recommends", "allow_downgrade", "daemon_reload",
@@ -131,7 +136,7 @@ struct TaskSettings {
   init(_ call: TaskCall, isNamed: Bool) {
     for entry in call.arguments.entries
     where !Self.behaviorArguments.contains(entry.key)
-      && !(isNamed && Self.names.contains(entry.key))
+      && !(isNamed && Self.identifyingArguments.contains(entry.key))
     {
       settings[entry.key] = JSONText.write(entry.value.value)
     }

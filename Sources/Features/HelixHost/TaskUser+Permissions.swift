@@ -12,8 +12,8 @@ extension TaskUser {
 
   private typealias Entry = PathAccess.Entry
 
-  private static let setGroupID = 0o2000
-  private static let sticky = 0o1000
+  private static let setGroupIDBit = 0o2000
+  private static let stickyBit = 0o1000
 
   /// Returns the reason that the change needs root, or nil if the user has sufficient permissions.
   func rootRequirement(for account: Account, _ access: PathAccess, _ facts: FactReader)
@@ -36,7 +36,7 @@ extension TaskUser {
       return RootRequirement(
         reason: "only root or a member of the group can set the set-group-ID bit")
     }
-    if operation == .setAttributesRecursively, hasForeignChange(below: path, facts) {
+    if operation == .setAttributesRecursively, hasChangeByAnotherUser(below: path, facts) {
       return RootRequirement(reason: "an earlier task writes to the directory as another user")
     }
     guard let entry = existing else { return denied }
@@ -48,11 +48,11 @@ extension TaskUser {
     case .setAttributes: return isOwned || attributes.isEmpty ? nil : foreign
     case .setAttributesRecursively: return isOwned && !access.hasForeignContents ? nil : foreign
     case .write where !access.isLink:
-      let inheritsGroup = parent.mode & Self.setGroupID != 0 && parent.group == entry.group
+      let inheritsGroup = parent.mode & Self.setGroupIDBit != 0 && parent.group == entry.group
       let keepsGroup = attributes.group != nil || account.isMember(of: entry.group) || inheritsGroup
       return denied ?? (isOwned && keepsGroup ? nil : foreign)
     case .write, .unlink:
-      let mayUnlink = isOwned || parent.mode & Self.sticky == 0 || account.owns(parent)
+      let mayUnlink = isOwned || parent.mode & Self.stickyBit == 0 || account.owns(parent)
       return denied ?? (mayUnlink && !access.hasForeignContents ? nil : foreign)
     }
   }
@@ -61,16 +61,16 @@ extension TaskUser {
   ///
   /// chmod(2) silently clears the bit if the user is not a member of the file's group.
   private func losesSetGroupID(_ entry: Entry?, in parent: Entry, _ account: Account) -> Bool {
-    let inherited = parent.mode & Self.setGroupID != 0 ? parent.group : nil
+    let inherited = parent.mode & Self.setGroupIDBit != 0 ? parent.group : nil
     guard let permissions = attributes.permissions,
       let group = attributes.group ?? entry?.group ?? inherited, !account.isMember(of: group)
     else { return false }
     let mode = permissions.applied(to: entry.map { String($0.mode, radix: 8) }, isDirectory: true)
-    return (Int(mode, radix: 8) ?? 0) & Self.setGroupID != 0
+    return (Int(mode, radix: 8) ?? 0) & Self.setGroupIDBit != 0
   }
 
   /// Whether another user creates or changes a path in a directory earlier in the run.
-  private func hasForeignChange(below directory: String, _ facts: FactReader) -> Bool {
+  private func hasChangeByAnotherUser(below directory: String, _ facts: FactReader) -> Bool {
     facts.changing("file", on: host).contains { earlier in
       let path = FileContentResource.pathInDirectory(earlier.change)
       return (path ?? earlier.resource.address.name).hasPrefix("\(directory)/")

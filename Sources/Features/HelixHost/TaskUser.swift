@@ -102,14 +102,16 @@ struct TaskUser: Sendable {
     if obstacle == nil || rootFailure != nil, access.isReadable {
       let outcome = try body(&facts, defaults)
       if case .unchanged = outcome { return outcome }
-      if obstacle == nil { return running(outcome, as: account, isFenced: rootFailure == nil) }
+      if obstacle == nil {
+        return assigningUser(outcome, as: account, isFenced: rootFailure == nil)
+      }
     }
     facts.user = .root
     if obstacle == nil, rootFailure == nil {
       // The user gains access only through an earlier task, so read the current state as root.
       let outcome = try body(&facts, defaults)
       guard case .change(let change) = outcome, change.action != .create else {
-        return running(outcome, as: account, isFenced: true)
+        return assigningUser(outcome, as: account, isFenced: true)
       }
     }
     let cause = obstacle ?? RootRequirement(reason: "\(userDescription) cannot read \(path)")
@@ -128,7 +130,7 @@ struct TaskUser: Sendable {
     if case .user(let name) = become { name } else { "the login user" }
   }
 
-  private func running(
+  private func assigningUser(
     _ outcome: ComparisonOutcome, as account: Account, isFenced: Bool
   ) -> ComparisonOutcome {
     guard case .change(var change) = outcome else { return outcome }

@@ -73,7 +73,7 @@ package struct TimezoneResource: TaskResource {
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let observed = try facts.read(fact, on: host)
-    guard observed.isKnown || facts.newPackage(on: host) != nil else {
+    guard observed.isKnown || facts.earlierPackageInstallation(on: host) != nil else {
       return .refused(
         Diagnostic(
           "\(host) has no time zone named \"\(zone)\"",

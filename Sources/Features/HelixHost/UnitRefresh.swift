@@ -6,7 +6,7 @@ enum UnitRefresh: String {
   case restart, reload
 
   /// The systemd property that records when the unit last loaded its files.
-  private var property: String {
+  private var timestampProperty: String {
     self == .restart ? "ActiveEnterTimestamp" : "StateChangeTimestamp"
   }
 
@@ -16,7 +16,8 @@ enum UnitRefresh: String {
     return Fact(
       "unit-files:\(rawValue) \(unit) \(files.joined(separator: " "))",
       command: renderScript(
-        PackageResources.service_files_fact_sh, ["helix_name": unit, "helix_property": property],
+        PackageResources.service_files_fact_sh,
+        ["helix_name": unit, "helix_property": timestampProperty],
         arguments: [stamp] + files),
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)

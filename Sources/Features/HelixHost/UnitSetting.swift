@@ -4,7 +4,7 @@ import HelixPlan
 struct UnitSetting {
   let field: FieldChange
   let verb: String
-  let isUnmet: Bool
+  let needsChange: Bool
 
   /// Creates a setting from its desired and current values.
   ///
@@ -12,7 +12,7 @@ struct UnitSetting {
   init(
     _ name: String, wanted: Bool?, current: Bool?, words: (String, String), verbs: (String, String)
   ) {
-    isUnmet = wanted != nil && wanted != current
+    needsChange = wanted != nil && wanted != current
     let isWanted = wanted ?? current ?? false
     field = FieldChange(
       name, before: current.map { $0 ? words.1 : words.0 }, after: isWanted ? words.1 : words.0)

@@ -7,35 +7,36 @@ import HelixPlan
 struct UnitState: Sendable {
   /// The canonical name, which is needed because systemctl cannot enable a unit by an alias.
   var id: String
-  var load: String
-  var active: String
-  var file: String
+  var loadState: String
+  var activeState: String
+  var unitFileState: String
   /// Whether the unit is not enabled but has no links for `systemctl enable` to create.
   var hasNothingToEnable: Bool
   /// Whether the unit's state is `indirect` and it has links for `systemctl disable` to remove.
   var hasIndirectLinks: Bool
   /// Whether the unit has `Type=oneshot` and `RemainAfterExit=no`.
-  var runsOnce: Bool
+  var isOneshot: Bool
   /// Whether this is a oneshot unit that a task has run successfully since the last boot.
   var hasCompleted: Bool
   /// Whether systemd needs to reload the unit's files and the task sets `daemon_reload`.
   var isOutdated: Bool
 
-  var isMissing: Bool { load == "not-found" }
+  var isMissing: Bool { loadState == "not-found" }
   /// Whether the unit is masked persistently.
-  var isMasked: Bool { file == "masked" || load == "masked" && !isMaskedUntilReboot }
-  var isMaskedUntilReboot: Bool { file == "masked-runtime" }
-  var isActive: Bool { ["active", "activating", "reloading", "refreshing"].contains(active) }
+  var isMasked: Bool { unitFileState == "masked" || loadState == "masked" && !isMaskedUntilReboot }
+  var isMaskedUntilReboot: Bool { unitFileState == "masked-runtime" }
+  var isActive: Bool { ["active", "activating", "reloading", "refreshing"].contains(activeState) }
   /// Whether the unit is enabled persistently; `enabled-runtime` does not survive a reboot.
-  var isEnabled: Bool { ["enabled", "alias"].contains(file) }
+  var isEnabled: Bool { ["enabled", "alias"].contains(unitFileState) }
   /// Whether `systemctl enable` has an effect.
   var canBeEnabled: Bool {
-    !hasNothingToEnable && !["static", "generated", "transient"].contains(file)
+    !hasNothingToEnable && !["static", "generated", "transient"].contains(unitFileState)
   }
 
   var summary: String {
     let words = [
-      "\(id) \(load)", isActive ? "running" : "stopped", file, runsOnce ? "runs once" : "",
+      "\(id) \(loadState)", isActive ? "running" : "stopped", unitFileState,
+      isOneshot ? "runs once" : "",
       hasCompleted ? "completed" : "", isOutdated ? "outdated" : "",
     ]
     return words.filter { !$0.isEmpty }.joined(separator: ", ")
@@ -62,10 +63,10 @@ extension UnitState {
         let runsOnce = lines["Type"] == "oneshot" && lines["RemainAfterExit"] == "no"
         // Use the last UnitFileState line, because the query prints a second, overriding line for an init script.
         return UnitState(
-          id: lines["Id"] ?? unit, load: load, active: active,
-          file: lines.all("UnitFileState").last ?? "",
+          id: lines["Id"] ?? unit, loadState: load, activeState: active,
+          unitFileState: lines.all("UnitFileState").last ?? "",
           hasNothingToEnable: lines.has("nothing-to-enable"),
-          hasIndirectLinks: lines.has("indirect-links"), runsOnce: runsOnce,
+          hasIndirectLinks: lines.has("indirect-links"), isOneshot: runsOnce,
           hasCompleted: runsOnce && active == "inactive" && lines.has("completed"),
           isOutdated: checksDefinition && lines["NeedDaemonReload"] == "yes")
       }, summary: \.summary)

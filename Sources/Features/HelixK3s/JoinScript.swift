@@ -112,7 +112,8 @@ package struct JoinScript {
   /// Removes comments and indentation from one of our scripts, since user data has a size limit.
   static func compact(_ script: String) -> String {
     script.split(separator: "\n").map { String($0.drop { $0 == " " }) }
-      .filter { !$0.hasPrefix("# ") || $0.contains(GeneratedFile.mark) }.map { "\($0)\n" }.joined()
+      .filter { !$0.hasPrefix("# ") || $0.contains(GeneratedFile.marker) }.map { "\($0)\n" }
+      .joined()
   }
 
   /// The complete script: functions with the files and commands of the k3s role, followed by `program`.

@@ -44,7 +44,7 @@ struct K3sPhases {
   /// Returns the rollout phases of one node, wrapped in its `before` and `after` hooks.
   private func rollout(on node: K3sNode) -> [any Resource] {
     let service = K3sService(node: node)
-    let cordons = cluster.cordons(node.role)
+    let cordons = cluster.cordonsDuringUpgrade(node.role)
     let checksComponents = node.role == .server && cluster.upgradesOverSSH
     let phases: [[any Resource]] = [
       checksComponents ? [ComponentBaseline(node: node)] : [],
@@ -56,7 +56,7 @@ struct K3sPhases {
     ]
     // Check the components last, because the node may be unschedulable until its `after` hook has run.
     let check: [any Resource] = checksComponents ? [ComponentCheck(node: node)] : []
-    return NodeHooks(restart: node).around(phases.flatMap(\.self)) + check
+    return NodeHooks(restart: node).wrapping(phases.flatMap(\.self)) + check
   }
 
   private let call: RoleCall
@@ -69,7 +69,8 @@ struct K3sPhases {
     let spec = try call.clusterSpec(in: inventory, for: K3sRole.role)
     var cluster = try K3sCluster(
       spec, inventory: inventory,
-      managed: Set(call.hosts).union(call.earlier[K3sRole.role.name] ?? []), given: call.given)
+      managed: Set(call.hosts).union(call.earlierHostsByRole[K3sRole.role.name] ?? []),
+      given: call.given)
     cluster.rotation = rotation
     if rotation == nil { try cluster.refuseNonMembers(call) }
     (self.call, self.spec, self.cluster) = (call, spec, cluster)
@@ -87,7 +88,7 @@ extension K3sPhases {
   ///
   /// These phases belong to the first play that includes a server.
   private var isFirstUpgradePlay: Bool {
-    let earlier = call.earlier[K3sRole.role.name] ?? []
+    let earlier = call.earlierHostsByRole[K3sRole.role.name] ?? []
     return cluster.upgradesOverSSH && !servers.isEmpty
       && !cluster.servers.contains { earlier.contains($0.host) }
   }
@@ -105,7 +106,7 @@ extension K3sPhases {
   /// The list is empty if the run excludes any node, because that node might still use the address.
   private var undeclaredVirtualIPs: [UndeclaredVirtualIP] {
     guard !cluster.usesVirtualIP, cluster.rotation == nil,
-      cluster.members.allSatisfy({ cluster.managed.contains($0.host) })
+      cluster.members.allSatisfy({ cluster.managedHosts.contains($0.host) })
     else { return [] }
     return cluster.servers.map { UndeclaredVirtualIP(cluster: cluster, host: $0.host) }
   }
@@ -139,7 +140,7 @@ extension K3sPhases {
   }
 
   private var remainingVersions: [any Resource] {
-    isFirstUpgradePlay && cluster.upgrade?.through.isEmpty == false
+    isFirstUpgradePlay && cluster.upgrade?.intermediateVersions.isEmpty == false
       ? [RemainingUpgrades(cluster: cluster)] : []
   }
 
@@ -148,7 +149,7 @@ extension K3sPhases {
   /// The resource is omitted if the run excludes any server.
   private var kubeconfig: [any Resource] {
     guard !servers.isEmpty, let kubeconfig = spec.kubeconfig,
-      cluster.servers.allSatisfy({ cluster.managed.contains($0.host) })
+      cluster.servers.allSatisfy({ cluster.managedHosts.contains($0.host) })
     else { return [] }
     return [ClusterKubeconfig(cluster: cluster, spec: kubeconfig)]
   }

@@ -34,7 +34,7 @@ struct RemainingUpgrades: Resource {
   ) -> [(name: String, version: K3sVersion)] {
     cluster.members.compactMap { member in
       guard let version = clusterState.nodes[member.nodeName]?.version, version < hop.to,
-        round.changes[member.host] == nil || !cluster.managed.contains(member.host)
+        round.changes[member.host] == nil || !cluster.managedHosts.contains(member.host)
       else { return nil }
       return (member.nodeName, version)
     }

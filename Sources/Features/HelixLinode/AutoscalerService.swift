@@ -58,7 +58,7 @@ package struct AutoscalerService: Resource {
           FieldChange(
             Self.binary, before: installed.binary.map(abbreviatedHash),
             after: abbreviatedHash(program.sha256)
-          ).generated
+          ).markedAsGenerated
         ] : [])
       + writes.map { file in
         FieldChange(
@@ -127,29 +127,29 @@ extension AutoscalerService {
       var template = try pool.template(&facts)
       configured.append(pool.configuration(template))
       template.script.token = TemplateText(PoolSizes.joinTokenPlaceholder)
-      userData.append(secret(userDataPath(pool.pool), template.script.userData(of: pool.pool)))
+      userData.append(privateFile(userDataPath(pool.pool), template.script.userData(of: pool.pool)))
     }
     let ca = try ClusterState.read(pools[0].api.cluster, &facts).identity
     let location = pools[0].pool.name.location
     let json = JSONText.write(
       ManifestValue.fields([("pools", .list(configured))]).node(at: location))
     return [
-      secret("\(Self.directory)/pools.json", TemplateText(json + "\n")),
-      secret(
+      privateFile("\(Self.directory)/pools.json", TemplateText(json + "\n")),
+      privateFile(
         "\(Self.directory)/cluster",
         ca.map { "\($0)\n" } ?? "\(learned: JoinPoint.Identity.name)\n"),
-      secret(Self.tokenPath, "\(secret: token)\n"),
+      privateFile(Self.tokenPath, "\(secret: token)\n"),
     ] + userData + Self.units
   }
 
-  private func secret(_ path: String, _ content: TemplateText) -> FileWrite {
+  private func privateFile(_ path: String, _ content: TemplateText) -> FileWrite {
     FileWrite(path: path, content: content, mode: "0600")
   }
 
   /// The script that uninstalls the service.
   ///
   /// If the Kubernetes API is reachable, the script deletes cluster-autoscaler first.
-  fileprivate static let removal = """
+  fileprivate static let removalScript = """
     # remove helix-autoscaler, and cluster-autoscaler with it
     \(ScriptLibrary.kubectl)
     if helix_served; then
@@ -170,7 +170,7 @@ extension AutoscalerService {
     FileWrite(
       path: "/etc/systemd/system/\(socket)",
       content: """
-        # \(GeneratedFile.mark)
+        # \(GeneratedFile.marker)
         [Unit]
         Description=Linode pools for cluster-autoscaler
 
@@ -184,7 +184,7 @@ extension AutoscalerService {
     FileWrite(
       path: "/etc/systemd/system/\(unit)",
       content: """
-        # \(GeneratedFile.mark)
+        # \(GeneratedFile.marker)
         [Unit]
         Description=Linode pools for cluster-autoscaler
         Wants=network-online.target
@@ -235,10 +235,10 @@ struct AutoscalerRemoval: Resource {
   var address: ResourceAddress {
     ResourceAddress(host: host, kind: AutoscalerService.kind)
   }
-  var requiredFacts: [FactQuery] { [FactQuery(InstalledAutoscaler.presence, on: host)] }
+  var requiredFacts: [FactQuery] { [FactQuery(InstalledAutoscaler.presenceFact, on: host)] }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let installed = try facts.read(InstalledAutoscaler.presence, on: host)
+    let installed = try facts.read(InstalledAutoscaler.presenceFact, on: host)
     guard installed.binary != nil || !installed.files.isEmpty else {
       return .unchanged(reason: "not installed")
     }
@@ -248,7 +248,8 @@ struct AutoscalerRemoval: Resource {
         reason: "no node pool uses autoscaling",
         steps: [
           step(
-            "remove", "remove the autoscaler on \(host)", on: host, run: AutoscalerService.removal)
+            "remove", "remove the autoscaler on \(host)", on: host,
+            run: AutoscalerService.removalScript)
         ]))
   }
 }
@@ -261,7 +262,7 @@ struct InstalledAutoscaler: Sendable, Hashable {
   var isActive: Bool
 
   /// The fact that detects whether the binary or the token file is installed.
-  static let presence = fact(files: [AutoscalerService.tokenPath])
+  static let presenceFact = fact(files: [AutoscalerService.tokenPath])
 
   static func fact(files: [String]) -> Fact<InstalledAutoscaler> {
     let binary = AutoscalerService.binary

@@ -49,7 +49,7 @@ struct StrandedMachines: Resource {
     if let failure = facts.observation.unreachableReason(of: .linode) { return .refused(failure) }
     let clusterState = try ClusterState.read(api.cluster, &facts)
     guard let identity = clusterState.identity, let server = clusterState.runningServers.first
-    else { return .refused(noServer) }
+    else { return .refused(noServerError) }
     let clusterTag = LinodeMachine.caHashPrefix(identity)
     let clusterMachines = try facts.read(machines, on: .linode).machines
       .filter { $0.cluster == clusterTag && !$0.isLeaving }.sorted { $0.name < $1.name }
@@ -91,7 +91,7 @@ struct StrandedMachines: Resource {
         Step(
           StepID(address, "node-\(name)"), title: "delete node \(name)", on: server,
           after: machines.filter { $0.providerID == node.providerID }.map(deletionID),
-          NodeDeletion(name: name).deletion(machineID: node.machineID), timeout: 300))
+          NodeDeletion(name: name).instructions(machineID: node.machineID), timeout: 300))
     }
     for machine in machines where clusterState.nodes[machine.name] == nil {
       steps.append(
@@ -108,7 +108,7 @@ struct StrandedMachines: Resource {
     StepID(address, "delete-\(machine.name)")
   }
 
-  private var noServer: Diagnostic {
+  private var noServerError: Diagnostic {
     Diagnostic(
       "no server of cluster \(api.cluster.name) is responding",
       reason: "Linode instances are deleted only after the cluster is running at its new site")

@@ -46,7 +46,7 @@ package struct LinodePool: Resource {
     api.requiredFacts + cluster.servers.map { FactQuery(ClockReading.fact, on: $0.host) }
       + [
         FactQuery(machines, on: .linode), FactQuery(type, on: .linode),
-        FactQuery(image, on: .linode),
+        FactQuery(imageFact, on: .linode),
       ]
   }
 
@@ -73,7 +73,7 @@ package struct LinodePool: Resource {
     let clusterTag = clusterState.identity.map(LinodeMachine.caHashPrefix)
     let clusterMachines = all.machines.filter { $0.cluster == clusterTag }
     let others = all.machines.filter { $0.cluster != clusterTag && $0.pool == name }
-    let now = try facts.read(ClockReading.fact, on: host).host
+    let now = try facts.read(ClockReading.fact, on: host).hostTime
     var state = PoolState(
       pool, machines: clusterMachines, nodes: clusterState.nodes,
       taken: Set(all.otherNames + others.map(\.name)), digest: template.digest, size: size,
@@ -88,11 +88,11 @@ package struct LinodePool: Resource {
     guard state.unknownNodes.isEmpty else {
       return .deferred(wrongAccountError(state.unknownNodes))
     }
-    let problem = imageProblem(try facts.read(image, on: .linode), state)
+    let problem = imageProblem(try facts.read(imageFact, on: .linode), state)
     if let problem, problem.severity == .error { return .refused(problem) }
     let warnings = [
       problem, others.isEmpty ? nil : otherClusterWarning(others),
-      commaInLabel(template, clusterMachines),
+      commaInLabelWarning(template, clusterMachines),
     ].compactMap { $0 }
     guard !state.namesToCreate.isEmpty || !state.removals.isEmpty || !state.lostNodes.isEmpty else {
       return .unchanged(reason: description(state, type), warning: warnings.first)
@@ -109,16 +109,17 @@ package struct LinodePool: Resource {
   }
 
   private func description(_ state: PoolState, _ type: LinodeType) -> String {
-    let joining = state.joining.isEmpty ? "" : ", \(state.joining.count) still joining"
-    return "\(machineCount(state.members.count))\(joining); minimum \(pool.minimum), maximum"
-      + " \(pool.maximum); \(dollars(state.members.count * type.price)) per hour"
+    let joining =
+      state.joiningMachines.isEmpty ? "" : ", \(state.joiningMachines.count) still joining"
+    return "\(formatMachineCount(state.members.count))\(joining); minimum \(pool.minimum), maximum"
+      + " \(pool.maximum); \(formatDollars(state.members.count * type.price)) per hour"
   }
 }
 
-func machineCount(_ count: Int) -> String { count == 1 ? "1 instance" : "\(count) instances" }
+func formatMachineCount(_ count: Int) -> String { count == 1 ? "1 instance" : "\(count) instances" }
 
 /// Formats millionths of a dollar for display, for example `0.0225 USD`.
-package func dollars(_ millionths: Int) -> String {
+package func formatDollars(_ millionths: Int) -> String {
   var digits = String(millionths % 1_000_000 + 1_000_000).dropFirst()
   while digits.utf8.count > 2, digits.hasSuffix("0") { digits.removeLast() }
   return "\(millionths / 1_000_000).\(digits) USD"
@@ -187,7 +188,9 @@ extension LinodePool {
   ///
   /// Those machines may have been created without splitting the item into separate labels. The template digest does not
   /// show this, and a machine's config cannot be read or corrected.
-  private func commaInLabel(_ template: PoolTemplate, _ machines: [LinodeMachine]) -> Diagnostic? {
+  private func commaInLabelWarning(_ template: PoolTemplate, _ machines: [LinodeMachine])
+    -> Diagnostic?
+  {
     let labels = template.script.unsplitSettings["node-label"]?.texts ?? []
     guard labels.contains(where: { $0.contains(",") }),
       machines.contains(where: { $0.template == template.digest })

@@ -16,9 +16,9 @@ package enum LinodePoolRole: BuiltInRole {
     if inventory.linode != nil, let pause = PoolPause(inventory) {
       return [PausedPools(pause: pause, call: call.location)]
     }
-    let (firewall, pools, cluster) = try declared(
+    let (firewall, pools, cluster) = try declaredResources(
       clusterSpec, in: inventory,
-      managed: Set(call.earlier[K3sRole.role.name] ?? []), at: call.location)
+      managed: Set(call.earlierHostsByRole[K3sRole.role.name] ?? []), at: call.location)
     let autoscaled = pools.filter { $0.pool.minimum < $0.pool.maximum }
     // The autoscaler is removed first, because it would recreate deleted machines.
     let removals =
@@ -26,17 +26,18 @@ package enum LinodePoolRole: BuiltInRole {
     let former = FormerPools(
       api: ClusterAPI(cluster: cluster), pools: pools.map(\.pool.name.value),
       after: removals.map(\.address))
-    return removals + [firewall, former] + pools + (try autoscaler(autoscaled, call, inventory))
+    return removals + [firewall, former] + pools
+      + (try autoscalerResources(autoscaled, call, inventory))
   }
 
   /// Returns the resources that linode.yaml declares.
-  static func declared(
+  static func declaredResources(
     _ clusterSpec: ClusterSpec, in inventory: Inventory, managed: Set<HostName>,
     at location: SourceLocation
   ) throws(Diagnostics) -> (firewall: PoolFirewall, pools: [LinodePool], cluster: K3sCluster) {
-    guard let spec = inventory.linode else { throw Diagnostics(noPools(at: location)) }
+    guard let spec = inventory.linode else { throw Diagnostics(noPoolsError(at: location)) }
     guard case .mirror(let mirror) = clusterSpec.k3s.artifacts else {
-      throw Diagnostics(noMirror(spec))
+      throw Diagnostics(noMirrorError(spec))
     }
     let cluster = try K3sCluster(clusterSpec, inventory: inventory, managed: managed)
     let firewall = PoolFirewall(spec, of: cluster)
@@ -49,16 +50,18 @@ package enum LinodePoolRole: BuiltInRole {
   }
 
   /// Returns the autoscaler's resources, or an empty array if every pool has a fixed size.
-  private static func autoscaler(
+  private static func autoscalerResources(
     _ pools: [LinodePool], _ call: RoleCall, _ inventory: Inventory
   ) throws(Diagnostics) -> [any Resource] {
     guard let first = pools.first else { return [] }
-    guard let program = inventory.autoscaler else { throw Diagnostics(noProgram(first)) }
+    guard let program = inventory.autoscaler else {
+      throw Diagnostics(missingAutoscalerError(first))
+    }
     let api = first.api
     let services = api.cluster.servers.map { server in
       AutoscalerService(
         host: server.host, pools: pools, token: first.spec.token.value, program: program,
-        after: api.cluster.managed.contains(server.host)
+        after: api.cluster.managedHosts.contains(server.host)
           ? [ClusterState.service(server.host)] : [])
     }
     var previous = services.map(\.address)
@@ -77,7 +80,7 @@ package enum LinodePoolRole: BuiltInRole {
 // MARK: - Diagnostics
 
 extension LinodePoolRole {
-  private static func noPools(at location: SourceLocation) -> Diagnostic {
+  private static func noPoolsError(at location: SourceLocation) -> Diagnostic {
     Diagnostic(
       "role \(role.name) has no node pools", reason: "the inventory has no linode.yaml",
       remedy:
@@ -85,7 +88,7 @@ extension LinodePoolRole {
       at: location)
   }
 
-  private static func noMirror(_ spec: LinodeSpec) -> Diagnostic {
+  private static func noMirrorError(_ spec: LinodeSpec) -> Diagnostic {
     Diagnostic(
       "Linode instances cannot install k3s from a directory on this machine",
       reason: "cluster.yaml sets k3s.artifacts.folder, but pool instances download k3s themselves",
@@ -93,7 +96,7 @@ extension LinodePoolRole {
       at: spec.token.location)
   }
 
-  private static func noProgram(_ pool: LinodePool) -> Diagnostic {
+  private static func missingAutoscalerError(_ pool: LinodePool) -> Diagnostic {
     Diagnostic(
       "cannot find helix-autoscaler next to the helix-infra executable",
       reason:

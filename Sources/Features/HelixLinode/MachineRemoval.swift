@@ -35,7 +35,7 @@ struct MachineRemoval {
     var instructions: [Instruction] = []
     if let node {
       if node.isReporting { instructions += drain.cordonAndDrain }
-      instructions += deletion.deletion(machineID: node.machineID)
+      instructions += deletion.instructions(machineID: node.machineID)
     } else {
       // Delete the node password. k3s stores it when a machine requests certificates, even if the machine never joins.
       instructions.append(.run(script: deletion.deletePassword))

@@ -4,7 +4,7 @@ import HelixPlan
 import HelixSpec
 
 extension LinodePool {
-  var image: Fact<LinodeImageSupport> {
+  var imageFact: Fact<LinodeImageSupport> {
     let id = pool.image.value
     return Fact<LinodeImageSupport>(
       "linode-image:\(id)", command: LinodeQuery.image(id).description,

@@ -29,7 +29,7 @@ struct PoolState: Sendable {
 
   /// The machines that have joined or are still joining, which count towards the pool's size.
   private(set) var members: [LinodeMachine] = []
-  private(set) var joining: [LinodeMachine] = []
+  private(set) var joiningMachines: [LinodeMachine] = []
   /// The names of the machines to create.
   private(set) var namesToCreate: [String] = []
   private(set) var removals: [Removal] = []
@@ -59,7 +59,7 @@ struct PoolState: Sendable {
         members.append(machine)
       } else if now - machine.created < Self.joinTimeout {
         members.append(machine)
-        joining.append(machine)
+        joiningMachines.append(machine)
       } else {
         removals.append(Removal(machine: machine, reason: .withoutNode))
       }

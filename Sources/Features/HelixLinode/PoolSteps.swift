@@ -15,9 +15,9 @@ extension LinodePool {
     var change = ResourceChange(
       action(state), fields: fields(state, type), reason: reason(state),
       dependencies: Dependency.on(
-        api.cluster.managed.contains(server) && clusterState.runningServers.isEmpty
+        api.cluster.managedHosts.contains(server) && clusterState.runningServers.isEmpty
           ? [ClusterState.service(server)] : [])
-        + Dependency.on(api.serverServices, .succeededIfChanged), steps: steps.all(creation))
+        + Dependency.on(api.serverServices, .succeededIfChanged), steps: steps.allSteps(creation))
     let drained = state.removals.filter { $0.reason != .withoutNode }.map(\.machine.name)
     if !drained.isEmpty { change.disruption = "drains \(drained.joined(separator: ", "))" }
     return change
@@ -43,7 +43,7 @@ extension LinodePool {
       (leaving(.withoutNode), "instance without a node", nil),
       (state.lostNodes, "node without an instance", nil),
     ]
-    let cost = { (count: Int) in "\(dollars(count * type.price)) per hour" }
+    let cost = { (count: Int) in "\(formatDollars(count * type.price)) per hour" }
     let overlapNote =
       before == state.size && !leaving(.outdated).isEmpty
       ? ", doubled while both old and new instances are running" : ""
@@ -62,7 +62,7 @@ extension LinodePool {
       return
         "instance template has changed; new instances are created before the old ones are drained"
     }
-    if let size { return "\(machineCount(size)) \(size == 1 ? "is" : "are") requested" }
+    if let size { return "\(formatMachineCount(size)) \(size == 1 ? "is" : "are") requested" }
     if !state.namesToCreate.isEmpty { return "pool minimum is \(pool.minimum)" }
     if state.removals.contains(where: { $0.reason == .surplus }) {
       return "pool maximum is \(pool.maximum)"
@@ -82,10 +82,10 @@ package struct PoolSteps {
   private var name: String { pool.pool.name.value }
   private func id(_ step: String) -> StepID { StepID(pool.address, step) }
 
-  func all(_ creation: MachineCreation) -> [Step] {
-    let new = state.namesToCreate.isEmpty ? [] : [create(creation), join]
+  func allSteps(_ creation: MachineCreation) -> [Step] {
+    let new = state.namesToCreate.isEmpty ? [] : [create(creation), joinStep]
     let last = new.last?.id ?? id("size")
-    return confirmation + [saveSize] + new
+    return confirmationSteps + [saveSize] + new
       + state.removals.map {
         MachineRemoval($0.machine, in: clusterState)
           .step(of: pool.address, on: server, after: [last])
@@ -97,7 +97,7 @@ package struct PoolSteps {
   ///
   /// The step fails if the nodes are still running. This prevents an API token for the wrong account from causing
   /// running nodes to be deleted or duplicated.
-  private var confirmation: [Step] {
+  private var confirmationSteps: [Step] {
     let nodes = state.unconfirmedNodes
     guard !nodes.isEmpty else { return [] }
     let wait = Wait(
@@ -142,7 +142,7 @@ package struct PoolSteps {
         + " | tail -n 1")
     return Step(
       id("size"), title: "save the desired size of pool \(name), on \(server)", on: server,
-      after: confirmation.map(\.id),
+      after: confirmationSteps.map(\.id),
       [.run(script: PoolSizes.script(pool: name, size: state.size))]
         + (state.namesToCreate.isEmpty ? [] : [deleteStalePasswords, token]))
   }
@@ -155,7 +155,7 @@ package struct PoolSteps {
       timeout: 300 + 10 * creation.names.count)
   }
 
-  private var join: Step {
+  private var joinStep: Step {
     let names = state.namesToCreate.map(shellQuoted).joined(separator: " ")
     let acceptedStatuses = pool.api.cluster.providesNetwork ? "True" : "True | False"
     let wait = Wait(
@@ -182,7 +182,7 @@ package struct PoolSteps {
       id("delete-\(name)"), title: "delete node \(name), whose instance no longer exists",
       on: server,
       after: [id("size")],
-      NodeDeletion(name: name).deletion(machineID: clusterState.nodes[name]?.machineID ?? ""))
+      NodeDeletion(name: name).instructions(machineID: clusterState.nodes[name]?.machineID ?? ""))
   }
 
   /// The diagnosis for a machine that does not join in time.

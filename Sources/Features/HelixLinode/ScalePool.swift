@@ -22,12 +22,12 @@ package struct ScalePool: ClusterOperation {
           "cannot scale pool \(name): \(pause.summary)", reason: PoolPause.reason,
           remedy: pause.remedy))
     }
-    let declared = try LinodePoolRole.declared(
+    let declared = try LinodePoolRole.declaredResources(
       spec, in: inventory, managed: [], at: spec.name.location)
-    return [declared.firewall, try scaled(declared.pools)]
+    return [declared.firewall, try scaledPool(declared.pools)]
   }
 
-  private func scaled(_ pools: [LinodePool]) throws(Diagnostics) -> LinodePool {
+  private func scaledPool(_ pools: [LinodePool]) throws(Diagnostics) -> LinodePool {
     guard var pool = pools.first(where: { $0.pool.name.value == name }) else {
       throw Diagnostics(
         Diagnostic(
@@ -39,7 +39,7 @@ package struct ScalePool: ClusterOperation {
     guard limits.contains(size) else {
       throw Diagnostics(
         Diagnostic(
-          "cannot scale pool \(name) to \(machineCount(size))",
+          "cannot scale pool \(name) to \(formatMachineCount(size))",
           reason: "linode.yaml allows \(limits.lowerBound) to \(limits.upperBound) instances",
           remedy: "change the pool's minimum or maximum in linode.yaml", at: pool.pool.name.location
         ))

@@ -86,7 +86,7 @@ extension AppliedObjects {
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> AppliedObjects {
     let lines = FactLines(answer.output)
-    guard lines.has("whole") else { throw LiveObject.incompleteAnswer }
+    guard lines.has("whole") else { throw LiveObject.incompleteResponseError }
     var applied = AppliedObjects(entries: [:], stale: [:])
     for line in lines.all("entry") {
       let cells = line.split(separator: " ", maxSplits: 1).map(String.init)
@@ -95,11 +95,13 @@ extension AppliedObjects {
     for line in lines.all("stale") {
       let cells = words(of: line)
       guard cells.count == 2 else { continue }
-      guard let ownership = Ownership(rawValue: cells[1]) else { throw LiveObject.incompleteAnswer }
+      guard let ownership = Ownership(rawValue: cells[1]) else {
+        throw LiveObject.incompleteResponseError
+      }
       applied.stale[cells[0]] = ownership
     }
     for cells in lines.all("volume").map({ words(of: $0) }) {
-      guard cells.count == 4 else { throw LiveObject.incompleteAnswer }
+      guard cells.count == 4 else { throw LiveObject.incompleteResponseError }
       applied.losses[cells[0], default: PruningLosses()].volumes.append(
         .init(claim: cells[1], name: cells[2], reclaimPolicy: cells[3]))
     }
@@ -157,7 +159,7 @@ struct AppliedObjectsConfigMap: Resource {
   }
 
   /// Returns the record and the server that it was read from; nil if no server is available.
-  func applied(
+  func readAppliedObjects(
     _ facts: inout FactReader
   ) throws(Diagnostic) -> (objects: AppliedObjects, host: HostName)? {
     guard case .available(let host) = try api.availability(&facts) else { return nil }

@@ -141,7 +141,7 @@ extension ApplyFailure {
     let namespaceFlag = object.manifest.namespace.map { "-n \(shellQuoted($0)) " } ?? ""
     let group = object.manifest.group
     let word = object.manifest.kind.lowercased() + (group.isEmpty ? "" : ".\(group)")
-    let loss = lossByDeletion.map { ", which \($0)," } ?? ""
+    let loss = deletionRisk.map { ", which \($0)," } ?? ""
     return Diagnostic(
       "cannot change an immutable field of \(object.title)", reason: details,
       remedy: "rename the object, or delete the existing one\(loss) and run apply again: "
@@ -150,7 +150,7 @@ extension ApplyFailure {
       at: .source(object.manifest.location))
   }
 
-  private var lossByDeletion: String? {
+  private var deletionRisk: String? {
     let group = object.manifest.group
     let retention = live?["spec"]?.mapping?["persistentVolumeClaimRetentionPolicy"]?.mapping
     switch (group, object.manifest.kind) {
@@ -199,7 +199,7 @@ extension ApplyFailure {
   }
 
   /// The diagnostic for an object whose CRD is updated in the same run.
-  var pendingDefinition: Diagnostic {
+  var pendingCRDDiagnostic: Diagnostic {
     Diagnostic(
       "cannot validate \(object.title) until its CRD is updated", reason: details,
       remedy: "apply this plan, which updates the CRD, then run apply again",

@@ -14,7 +14,7 @@ package enum ChartRollout {
   /// The spec fields that determine what helm installs.
   ///
   /// Each field is part of the Job's pod template or of the Job's hash.
-  private static let content = [
+  private static let contentFields = [
     "chart", "chartContent", "repo", "version", "targetNamespace", "set", "values", "valuesContent",
     "valuesSecrets",
   ]
@@ -24,7 +24,7 @@ package enum ChartRollout {
     -> Bool
   {
     guard HelmChartSpec.isHelmChart(manifest) else { return false }
-    return content.contains { value(of: $0, in: live) != value(of: $0, in: after) }
+    return contentFields.contains { value(of: $0, in: live) != value(of: $0, in: after) }
   }
 
   /// Returns a spec field as JSON, or nil if the field is empty.

@@ -18,7 +18,7 @@ struct ClusterAgeSecret: Resource {
     case replace
   }
 
-  static let entry = "age.agekey"
+  static let dataKey = "age.agekey"
   private let secret: ClusterSecret
   private let policy: Policy
 
@@ -41,26 +41,26 @@ struct ClusterAgeSecret: Resource {
     // valid for other operators.
     guard let check = facts.observation.identities, let personal = check.personal else {
       let own = try facts.identityCheck().fingerprints
-      return try write(secret, losing: live?.identities.subtracting(own).count ?? 0, &facts)
+      return try planWrite(secret, losing: live?.identities.subtracting(own).count ?? 0, &facts)
     }
     if case .unavailable(let diagnostic) = availability { return .deferred(diagnostic) }
     let keys = InstalledAgeKeys(live, of: secret, check: check, personal: personal)
-    let warning = Self.combined(keys.warnings)
+    let warning = Self.combinedDiagnostic(keys.warnings)
     var writer = secret
     if policy == .keep {
       if keys.mayDecryptFiles {
         return .unchanged(reason: "only secrets bootstrap changes its keys", warning: warning)
       }
-      if live?.identitiesByEntry[Self.entry] != nil { writer.existing = .append }
+      if live?.identitiesByEntry[Self.dataKey] != nil { writer.existingSecretPolicy = .append }
       // Keep any existing Secret, because the plan cannot read it while the cluster is stopped.
-      if case .starting = availability { writer.existing = .keep }
+      if case .starting = availability { writer.existingSecretPolicy = .keep }
     }
-    let removed = writer.existing == .replace ? keys.replaced : []
-    switch try write(writer, losing: removed.count { keys.mayBeNeeded($0) }, &facts) {
+    let removed = writer.existingSecretPolicy == .replace ? keys.replacedKeys : []
+    switch try planWrite(writer, losing: removed.count { keys.mayBeNeeded($0) }, &facts) {
     case .change(var change):
       if live != nil { change.fields += keys.fields(removing: removed) }
       change.warnings.append(projectKeyAdvice(personal))
-      change.warnings += keys.unrelatedWarnings(except: removed)
+      change.warnings += keys.unrelatedKeyWarnings(except: removed)
       return .change(change)
     case .unchanged(let reason, _): return .unchanged(reason: reason, warning: warning)
     case let other: return other
@@ -70,11 +70,11 @@ struct ClusterAgeSecret: Resource {
   /// Compares the Secret with this machine's identities.
   ///
   /// The change is refused if it would leave Flux unable to decrypt a file.
-  private func write(
+  private func planWrite(
     _ secret: ClusterSecret, losing lost: Int, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {
     let check = try facts.identityCheck()
-    if let problem = Self.combined(check.problems) { return .refused(problem) }
+    if let problem = Self.combinedDiagnostic(check.problems) { return .refused(problem) }
     let outcome = try secret.compare(&facts)
     if case .unchanged = outcome { return outcome }
     guard lost > 0, let file = check.closedFiles.first else { return outcome }
@@ -90,7 +90,7 @@ struct ClusterAgeSecret: Resource {
           + check.closedFiles.map(shellQuoted).joined(separator: " "), at: .resource(address)))
   }
 
-  private func projectKeyAdvice(_ personal: IdentityCheck.Personal) -> Diagnostic {
+  private func projectKeyAdvice(_ personal: IdentityCheck.PerOperatorIdentities) -> Diagnostic {
     Diagnostic(
       "the cluster gets a private key from \(personal.source ?? "this machine"); a project key is safer",
       reason: "anyone who can read the Secret can decrypt everything that is encrypted for this"
@@ -100,7 +100,7 @@ struct ClusterAgeSecret: Resource {
       at: .resource(address), severity: .warning)
   }
 
-  private static func combined(_ diagnostics: [Diagnostic]) -> Diagnostic? {
+  private static func combinedDiagnostic(_ diagnostics: [Diagnostic]) -> Diagnostic? {
     guard var first = diagnostics.first else { return nil }
     let others = diagnostics.dropFirst().map(\.summary)
     if !others.isEmpty {

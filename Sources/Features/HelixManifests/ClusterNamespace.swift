@@ -18,7 +18,7 @@ struct ClusterNamespace: Resource {
   }
 
   /// The fact that reads the namespace's phase, which is nil if the namespace does not exist.
-  private var phase: Fact<String?> {
+  private var phaseFact: Fact<String?> {
     Fact<String?>(
       "namespace:\(name)",
       command: """
@@ -40,7 +40,7 @@ struct ClusterNamespace: Resource {
   }
 
   var requiredFacts: [FactQuery] {
-    api.requiredFacts + api.cluster.servers.map { FactQuery(phase, on: $0.host) }
+    api.requiredFacts + api.cluster.servers.map { FactQuery(phaseFact, on: $0.host) }
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -48,9 +48,9 @@ struct ClusterNamespace: Resource {
     case .unavailable(let diagnostic): return .deferred(diagnostic)
     case .starting(let host): return .change(creation(on: host))
     case .available(let host):
-      switch try facts.read(phase, on: host) {
+      switch try facts.read(phaseFact, on: host) {
       case nil: return .change(creation(on: host))
-      case "Terminating": return .deferred(beingDeleted(on: host))
+      case "Terminating": return .deferred(terminatingDiagnostic(on: host))
       case .some: return .unchanged(reason: "namespace already exists")
       }
     }
@@ -68,7 +68,7 @@ struct ClusterNamespace: Resource {
       steps: [step("create", "create namespace \(name)", on: host, run: script)])
   }
 
-  private func beingDeleted(on server: HostName) -> Diagnostic {
+  private func terminatingDiagnostic(on server: HostName) -> Diagnostic {
     Diagnostic(
       "namespace \(name) is being deleted",
       reason: "objects cannot be created in a terminating namespace",

@@ -42,7 +42,7 @@ package struct ClusterObject: Resource {
     // apply is unaffected, because it skips existing create-only objects.
     if isCreateOnly { parsed.forcesConflicts = true }
     options = parsed
-    json = JSONText.write(.mapping(Self.applied(manifest)))
+    json = JSONText.write(.mapping(Self.bodyToApply(manifest)))
   }
 
   package var address: ResourceAddress { Self.address(of: manifest) }
@@ -69,9 +69,9 @@ package struct ClusterObject: Resource {
   ///
   /// If the object has no fields, an annotation is added. A field manager must own at least one field to manage an
   /// object.
-  static func applied(_ manifest: ManifestObject) -> Mapping {
-    var body = ManifestOptions.stripped(manifest.body)
-      .replacing(["metadata", "annotations", LiveSecret.lastApplied], with: nil)
+  static func bodyToApply(_ manifest: ManifestObject) -> Mapping {
+    var body = ManifestOptions.removingOptionAnnotations(manifest.body)
+      .replacing(["metadata", "annotations", LiveSecret.lastAppliedAnnotation], with: nil)
     if HelmChartSpec.isHelmChart(manifest) { body = HelmChartSpec.normalized(body) }
     // Omit an empty `rules` list, which would conflict with the rules set by the aggregation controller.
     if manifest.kind == "ClusterRole", body["aggregationRule"]?.mapping != nil,
@@ -135,22 +135,22 @@ package struct ClusterObject: Resource {
     }
     switch state {
     case .absent(let missing): return .change(creation(missing, on: host))
-    case .same(let unfinished): return matchingManifest(unfinished, on: host)
+    case .same(let unfinished): return planUnchangedObject(unfinished, on: host)
     case .present(let live, _, _) where isCreateOnly, .refused(let live?, _) where isCreateOnly:
       return LiveObject.isTerminating(live)
-        ? .deferred(beingDeleted)
+        ? .deferred(terminatingDiagnostic)
         : .unchanged(reason: "object already exists and is managed by its controller")
     case .present(let live, let after, let unfinished):
       return comparison(live, after, unfinished, on: host)
     case .refused(let live, let message):
       let refusal = ApplyFailure(object: self, live: live, message: message, server: host)
       guard case .refused = refusal.outcome, refusal.conflicts.isEmpty,
-        try changesDefinition(&facts, on: host)
+        try isCRDChanging(&facts, on: host)
       else { return refusal.outcome }
       // Do not refuse the object, because the dry run used the old CRD and this run updates the CRD.
       return live == nil
         ? .change(creation(.nothing, and: "its CRD is updated first", on: host))
-        : .deferred(refusal.pendingDefinition)
+        : .deferred(refusal.pendingCRDDiagnostic)
     }
   }
 
@@ -199,7 +199,7 @@ package struct ClusterObject: Resource {
     }
   }
 
-  private func changesDefinition(
+  private func isCRDChanging(
     _ facts: inout FactReader, on host: HostName
   ) throws(Diagnostic) -> Bool {
     guard let definitionFact,
@@ -214,7 +214,7 @@ package struct ClusterObject: Resource {
   /// Plans an object that already matches its manifest.
   ///
   /// If an earlier apply left the rollout unfinished, the plan waits for the rollout again.
-  private func matchingManifest(_ unfinished: String?, on host: HostName) -> ComparisonOutcome {
+  private func planUnchangedObject(_ unfinished: String?, on host: HostName) -> ComparisonOutcome {
     guard let unfinished, let rollout else {
       return .unchanged(reason: "object matches the manifest")
     }
@@ -234,12 +234,13 @@ package struct ClusterObject: Resource {
   private func comparison(
     _ live: Mapping, _ after: Mapping, _ unfinished: String?, on host: HostName
   ) -> ComparisonOutcome {
-    if LiveObject.isTerminating(live) { return .deferred(beingDeleted) }
+    if LiveObject.isTerminating(live) { return .deferred(terminatingDiagnostic) }
     let strategy = StrategySwitch(for: manifest).flatMap { $0.isNeeded(after: after) ? $0 : nil }
-    var fields = ServiceAllocations.masked(
+    var fields = ServiceAllocations.maskingPlaceholders(
       ObjectDifference.between(
         ObjectDifference.withoutServerFields(of: live),
-        ObjectDifference.withoutServerFields(of: strategy?.patched(after) ?? after)), of: manifest,
+        ObjectDifference.withoutServerFields(of: strategy?.patchedObject(after) ?? after)),
+      of: manifest,
       live: live)
     // Also treat the object as managed if an apply would not make helix-infra a field manager. Some objects have no
     // fields that can be owned.
@@ -248,7 +249,7 @@ package struct ClusterObject: Resource {
       return .deferred(obstacle)
     }
     let isAdopted = isOurs && ObjectAdoption.sharedFields(of: live).isEmpty
-    guard !fields.isEmpty || !isAdopted else { return matchingManifest(unfinished, on: host) }
+    guard !fields.isEmpty || !isAdopted else { return planUnchangedObject(unfinished, on: host) }
     // Do not report the kubectl command that created the object as a manual change.
     let creators = ["kubectl-create"] + (isOurs ? [] : ["kubectl-client-side-apply"])
     let commands = LiveObject.revertedCommands(on: live, after: after).filter {
@@ -289,7 +290,7 @@ extension ClusterObject {
 
   /// The rollout to wait for after an apply, or nil if the kind has no rollout or waiting is disabled.
   var rollout: ObjectRollout? {
-    options.waits ? ObjectRollout(of: manifest) : nil
+    options.waitsUntilReady ? ObjectRollout(of: manifest) : nil
   }
 
   /// The instructions that wait until the object is ready; empty if it has no `rollout`.
@@ -316,7 +317,7 @@ extension ClusterObject {
     _ missing: LiveObject.Missing, and more: String? = nil, on host: HostName
   ) -> ResourceChange {
     var fields = ObjectDifference.between(
-      nil, ObjectDifference.withoutIdentity(in: Self.applied(manifest)))
+      nil, ObjectDifference.withoutIdentity(in: Self.bodyToApply(manifest)))
     // List the images separately, because the short plan output cuts off the manifest before the containers.
     if phase != nil { fields += manifest.images.map { FieldChange("image", after: $0) } }
     let reason =
@@ -348,7 +349,7 @@ extension ClusterObject {
     }
     // If the object already matches its manifest, skip the apply and only wait.
     let differs = action == .create || live != nil
-    let first = expiringJob.map { JSONText.write(.mapping($0.withoutTTL)) } ?? json
+    let first = expiringJob.map { JSONText.write(.mapping($0.manifestWithoutTTL)) } ?? json
     if differs {
       instructions.append(
         apply(
@@ -358,7 +359,8 @@ extension ClusterObject {
     if strategy != nil || live.map(LiveObject.hasManualFields) == true {
       instructions.append(ObjectAdoption.releaseManualFields(of: manifest))
     }
-    let rollout = options.waits ? ObjectRollout(of: manifest, replacesJob: replacesJob) : nil
+    let rollout =
+      options.waitsUntilReady ? ObjectRollout(of: manifest, replacesJob: replacesJob) : nil
     let until = rollout.map { " and wait until it \($0.check.awaitedState)" } ?? ""
     instructions += rollout?.instructions(title, within: timeout, again: waitsAgain) ?? []
     if let expiringJob {
@@ -420,7 +422,7 @@ extension ClusterObject {
       timeout: options.timeout, interval: 2)
   }
 
-  private var beingDeleted: Diagnostic {
+  private var terminatingDiagnostic: Diagnostic {
     Diagnostic(
       "\(title) is being deleted",
       reason: "changes made now would be lost",

@@ -16,7 +16,7 @@ struct ClusterSecret: Resource {
   ///
   /// The plan displays identities as their public keys.
   let holdsIdentities: Bool
-  var existing = ExistingSecretPolicy.replace
+  var existingSecretPolicy = ExistingSecretPolicy.replace
   /// The jsonpath of the Secret's handover entry in the phase record.
   ///
   /// If that entry exists, the apply step skips the Secret. An empty path disables the check.
@@ -76,7 +76,9 @@ struct ClusterSecret: Resource {
     guard live.type == manifest.type else { return .refused(typeMismatch(live, on: host)) }
     var fields = try dataChanges(from: live, &facts)
     // Refuse only data changes, because the metadata of an immutable Secret can still be updated.
-    guard fields.isEmpty || !live.isImmutable else { return .refused(immutable(on: host)) }
+    guard fields.isEmpty || !live.isImmutable else {
+      return .refused(immutableSecretError(on: host))
+    }
     fields += try metadataChanges(from: live, &facts)
     let reason =
       fields.isEmpty
@@ -101,7 +103,7 @@ struct ClusterSecret: Resource {
       fields.append(FieldChange(entry.key, before: before, after: try displayValue(entry, &facts)))
     }
     let wanted = Set(manifest.data.map(\.key))
-    for key in live.owned.intersection(live.values.keys).subtracting(wanted).sorted() {
+    for key in live.ownedDataKeys.intersection(live.values.keys).subtracting(wanted).sorted() {
       fields.append(FieldChange(key, before: "‹previous value›"))
     }
     return fields
@@ -127,12 +129,12 @@ struct ClusterSecret: Resource {
       fields.append(FieldChange("label \(key)", before: live.labels[key]))
     }
     for key in live.keys(in: ["metadata", "annotations"]).sorted()
-    where manifest.annotations[key] == nil && key != LiveSecret.lastApplied {
+    where manifest.annotations[key] == nil && key != LiveSecret.lastAppliedAnnotation {
       fields.append(FieldChange("annotation \(key)", before: "previous value"))
     }
     if live.hasLastApplied {
       fields.append(
-        FieldChange(LiveSecret.lastApplied, before: "an unencrypted copy of the values"))
+        FieldChange(LiveSecret.lastAppliedAnnotation, before: "an unencrypted copy of the values"))
     }
     return fields
   }
@@ -167,7 +169,8 @@ extension ClusterSecret {
     renderScript(
       PackageResources.apply_secret_sh,
       [
-        "namespace": manifest.namespace, "name": manifest.name, "existing": existing.rawValue,
+        "namespace": manifest.namespace, "name": manifest.name,
+        "existing": existingSecretPolicy.rawValue,
         "left_path": handedOverPath,
       ], using: [.secretKubectl, .phaseRecord])
   }
@@ -190,7 +193,7 @@ extension ClusterSecret {
       remedy: deletionAdvice(on: server), at: .resource(address))
   }
 
-  private func immutable(on server: HostName) -> Diagnostic {
+  private func immutableSecretError(on server: HostName) -> Diagnostic {
     Diagnostic(
       "Secret \(manifest.namespace)/\(manifest.name) is immutable and differs from the configuration",
       remedy: deletionAdvice(on: server), at: .resource(address))

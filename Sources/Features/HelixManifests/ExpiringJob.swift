@@ -26,7 +26,7 @@ struct ExpiringJob {
   ///
   /// The digest makes the Job run again when its template changes.
   var completion: String {
-    let template = manifest.body["spec"]?.mapping?["template"].map(Self.canonical) ?? ""
+    let template = manifest.body["spec"]?.mapping?["template"].map(Self.canonicalText) ?? ""
     return "\(AppliedObjects.key(of: manifest)) \(shortDigest(template))"
   }
 
@@ -36,14 +36,17 @@ struct ExpiringJob {
   /// Removes a completion record, so that the Job runs again.
   static func clearCompletion(_ completion: String) -> Instruction {
     PhaseRecord.write(
-      PhaseRecord.patch([(entry(completion), nil)]), titled: "remove the completion record of a Job"
+      PhaseRecord.patch([(recordKey(completion), nil)]),
+      titled: "remove the completion record of a Job"
     )
   }
 
-  var withoutTTL: Mapping { ClusterObject.applied(manifest).replacing(Self.ttlPath, with: nil) }
+  var manifestWithoutTTL: Mapping {
+    ClusterObject.bodyToApply(manifest).replacing(Self.ttlPath, with: nil)
+  }
 
   /// The merge patch that adds the Job's completion to the `PhaseRecord`.
-  var completionPatch: String { PhaseRecord.patch([(Self.entry(completion), completion)]) }
+  var completionPatch: String { PhaseRecord.patch([(Self.recordKey(completion), completion)]) }
 
   /// An instruction that fails unless the Job is recorded as complete.
   ///
@@ -86,17 +89,17 @@ struct ExpiringJob {
     }
   }
 
-  private var completionPath: String { PhaseRecord.path(of: Self.entry(completion)) }
+  private var completionPath: String { PhaseRecord.path(of: Self.recordKey(completion)) }
 
-  private static func entry(_ completion: String) -> String {
+  private static func recordKey(_ completion: String) -> String {
     "done.\(shortDigest(key(in: completion)))"
   }
 
   /// Serializes a node with sorted keys.
-  private static func canonical(_ node: YAMLNode) -> String {
-    if let list = node.list { return "[\(list.map(canonical).joined(separator: ","))]" }
+  private static func canonicalText(_ node: YAMLNode) -> String {
+    if let list = node.list { return "[\(list.map(canonicalText).joined(separator: ","))]" }
     guard let mapping = node.mapping else { return JSONText.write(node) }
-    let entries = mapping.entries.map { "\($0.key):\(canonical($0.value))" }
+    let entries = mapping.entries.map { "\($0.key):\(canonicalText($0.value))" }
     return "{\(entries.sorted().joined(separator: ","))}"
   }
 }

@@ -19,21 +19,21 @@ struct InstalledAgeKeys {
   private let managedEntries: Set<String>
   private let secret: ClusterSecret
   private let check: IdentityCheck
-  private let files: [String: [String]]
+  private let filesByRecipient: [String: [String]]
 
   init(
     _ live: LiveSecret?, of secret: ClusterSecret, check: IdentityCheck,
-    personal: IdentityCheck.Personal
+    personal: IdentityCheck.PerOperatorIdentities
   ) {
     let recipients = personal.recipients.merging(live?.recipients ?? [:]) { local, _ in local }
     let entries = (live?.identitiesByEntry ?? [:]).sorted { $0.key < $1.key }
     keys = entries.flatMap { entry in
       entry.value.map { Key(entry: entry.key, fingerprint: $0, recipient: recipients[$0]) }
     }
-    managedEntries = (live?.owned ?? []).union([ClusterAgeSecret.entry])
+    managedEntries = (live?.ownedDataKeys ?? []).union([ClusterAgeSecret.dataKey])
     self.secret = secret
     self.check = check
-    files = personal.files
+    filesByRecipient = personal.files
   }
 
   private var name: String { "Secret \(secret.manifest.namespace)/\(secret.manifest.name)" }
@@ -41,7 +41,7 @@ struct InstalledAgeKeys {
   private var hasUnknownKey: Bool { keys.contains { $0.recipient == nil } }
 
   private func paths(for recipients: [String]) -> Set<String> {
-    Set(recipients.flatMap { files[$0] ?? [] })
+    Set(recipients.flatMap { filesByRecipient[$0] ?? [] })
   }
 
   /// Whether the Secret can decrypt at least one project file, or contains an unknown key.
@@ -50,7 +50,7 @@ struct InstalledAgeKeys {
   var mayDecryptFiles: Bool { hasUnknownKey || !paths(for: recipients).isEmpty }
 
   /// The installed keys that would be removed by installing the operator's identities.
-  var replaced: [Key] {
+  var replacedKeys: [Key] {
     keys.filter {
       managedEntries.contains($0.entry) && !check.fingerprints.contains($0.fingerprint)
     }
@@ -69,12 +69,12 @@ struct InstalledAgeKeys {
 
   /// The warnings to report if the Secret is left unchanged.
   var warnings: [Diagnostic] {
-    unrelatedWarnings(except: []) + [coverageWarning].compactMap(\.self)
+    unrelatedKeyWarnings(except: []) + [coverageWarning].compactMap(\.self)
   }
 
-  func unrelatedWarnings(except removed: [Key]) -> [Diagnostic] {
+  func unrelatedKeyWarnings(except removed: [Key]) -> [Diagnostic] {
     let unrelated = keys.filter { key in
-      !removed.contains(key) && key.recipient.map { files[$0] == nil } == true
+      !removed.contains(key) && key.recipient.map { filesByRecipient[$0] == nil } == true
     }
     return unrelated.map(\.entry).uniqued().map { entry in
       let names = unrelated.filter { $0.entry == entry }.compactMap(\.recipient)

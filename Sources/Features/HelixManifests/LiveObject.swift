@@ -28,7 +28,7 @@ package enum LiveObject: Sendable, Hashable {
   static func fact(_ object: ClusterObject) -> Fact<LiveObject> {
     Fact<LiveObject>(
       "object:\(object.address.name)", command: ObjectsQuery.line(object),
-      together: ObjectsQuery.script, parse: parse, summary: { $0.summary })
+      batchScript: ObjectsQuery.script, parse: parse, summary: { $0.summary })
   }
 
   @Sendable
@@ -45,12 +45,12 @@ package enum LiveObject: Sendable, Hashable {
     }
     if let message = sections["refused"] {
       let message = message.joined(separator: "\n")
-      if live == nil, let missing = missing(message) { return .absent(missing) }
+      if live == nil, let missing = missingPrerequisite(message) { return .absent(missing) }
       return .refused(live: live, message: message)
     }
     // This guard also rejects the empty response from a server that has just stopped.
     guard let live, let after = try sections["after"].flatMap(object) else {
-      throw incompleteAnswer
+      throw incompleteResponseError
     }
     return .present(live: live, after: after, unfinished: unfinished)
   }
@@ -70,7 +70,7 @@ package enum LiveObject: Sendable, Hashable {
     return items.first?.mapping
   }
 
-  private static func missing(_ message: String) -> Missing? {
+  private static func missingPrerequisite(_ message: String) -> Missing? {
     if message.contains("no matches for kind") || message.contains("doesn't have a resource type") {
       return .kind
     }
@@ -78,7 +78,7 @@ package enum LiveObject: Sendable, Hashable {
     return isNamespace ? .namespace : nil
   }
 
-  static let incompleteAnswer = Diagnostic(
+  static let incompleteResponseError = Diagnostic(
     "the API server returned an incomplete response",
     remedy: "check that the API server is ready: helix-infra status")
 }
@@ -93,7 +93,7 @@ extension LiveObject {
 
     init(_ output: String) throws(Diagnostic) {
       var all = output.split(separator: "\n")
-      guard all.popLast() == "whole" else { throw incompleteAnswer }
+      guard all.popLast() == "whole" else { throw incompleteResponseError }
       var word: Substring = ""
       for line in all {
         if Self.words.contains(line) {
@@ -154,7 +154,7 @@ extension LiveObject {
   /// Returns the kubectl commands that made manual changes which the apply will revert.
   static func revertedCommands(on live: Mapping, after: Mapping) -> [String] {
     let fields = { (object: Mapping, command: String) in
-      managedFields(of: object).filter { Self.command($0) == command }.compactMap {
+      managedFields(of: object).filter { Self.managerName($0) == command }.compactMap {
         $0["fieldsV1"].map { JSONText.write($0.value) }
       }
     }
@@ -175,7 +175,7 @@ extension LiveObject {
   ///
   /// `kubectl scale` is recorded as plain `kubectl`, so it is recognized by the `scale` subresource
   /// (kubernetes/kubernetes#95921).
-  private static func command(_ entry: Mapping) -> String? {
+  private static func managerName(_ entry: Mapping) -> String? {
     let manager = entry["manager"]?.text
     return manager == "kubectl" && entry["subresource"]?.text == "scale" ? "kubectl-scale" : manager
   }

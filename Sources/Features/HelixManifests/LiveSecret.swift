@@ -25,10 +25,10 @@ struct LiveSecret: Sendable, Hashable {
   var hasLastApplied: Bool
   var isImmutable: Bool
 
-  static let lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
+  static let lastAppliedAnnotation = "kubectl.kubernetes.io/last-applied-configuration"
 
   /// The data keys owned by helix-infra.
-  var owned: Set<String> { keys(in: ["data"]) }
+  var ownedDataKeys: Set<String> { keys(in: ["data"]) }
   /// Whether helix-infra has applied the Secret.
   var isManaged: Bool { LiveObject.isManaged(ownership) }
 

@@ -17,11 +17,11 @@ extension ManifestObject {
 
   /// Defines `helix_on_object` and `helix_object_exists` for this object.
   var library: ScriptLibrary {
-    ScriptLibrary("object.sh", PackageResources.object_sh, ["helix_object_stub": stub])
+    ScriptLibrary("object.sh", PackageResources.object_sh, ["helix_object_stub": identityJSON])
   }
 
   /// The fields that identify the object to kubectl, as one line of JSON.
-  var stub: String {
+  var identityJSON: String {
     let quoted = { (text: String) in JSONText.write(.text(text)) }
     let namespaceField = namespace.map { #","namespace":\#(quoted($0))"# } ?? ""
     return #"{"apiVersion":\#(quoted(apiVersion)),"kind":\#(quoted(kind)),"#

@@ -10,7 +10,7 @@ struct ManifestSecret: PhaseMember {
   private let secret: ClusterSecret
   private let object: ManifestObject
   private let after: [ResourceAddress]
-  private let isOnce: Bool
+  private let isAppliedOnce: Bool
 
   /// Returns nil if the object is not a Secret.
   init?(api: ClusterAPI, object: ManifestObject, after: [ResourceAddress], phase: ManifestPhase) {
@@ -18,7 +18,7 @@ struct ManifestSecret: PhaseMember {
     secret = ClusterSecret(api: api, manifest: manifest, holdsIdentities: false)
     self.object = object
     self.after = after
-    isOnce = phase.isAppliedOnce
+    isAppliedOnce = phase.isAppliedOnce
   }
 
   var address: ResourceAddress { secret.address }
@@ -35,7 +35,7 @@ struct ManifestSecret: PhaseMember {
 
   func isHandedOver(_ facts: inout FactReader, on host: HostName) throws(Diagnostic) -> Bool {
     if try facts.read(PhaseRecord.fact, on: host).isHandedOver(object) { return true }
-    guard isOnce, let live = try facts.read(secret.fact, on: host) else { return false }
+    guard isAppliedOnce, let live = try facts.read(secret.fact, on: host) else { return false }
     return !live.isManaged
   }
 
@@ -53,7 +53,7 @@ struct ManifestSecret: PhaseMember {
       // No server is running, so check at apply time whether the Secret was handed over.
       var writer = secret
       writer.handedOverPath = PhaseRecord.handedOverPath(of: object)
-      if isOnce { writer.existing = .keep }
+      if isAppliedOnce { writer.existingSecretPolicy = .keep }
       return try writer.compare(&facts)
     }
     if try isHandedOver(&facts, on: host) {

@@ -14,7 +14,7 @@ package enum ManifestsRole: BuiltInRole {
     guard let manifests = spec.manifests else { throw Diagnostics(noManifestsError(call)) }
     if !manifests.buildErrors.isEmpty { throw Diagnostics(manifests.buildErrors) }
     let cluster = try K3sCluster(
-      spec, inventory: inventory, managed: Set(call.earlier[RoleSpec.k3s.name] ?? []))
+      spec, inventory: inventory, managed: Set(call.earlierHostsByRole[RoleSpec.k3s.name] ?? []))
     let api = ClusterAPI(cluster: cluster)
     let overallOrder = ApplyOrder(manifests.objects)
     let record = AppliedObjectsConfigMap(

@@ -7,10 +7,12 @@ import HelixSpec
 enum ObjectAdoption {
   /// Returns the field change that removes the last-applied-configuration annotation; nil if the object has none.
   static func lastAppliedRemoval(from live: Mapping) -> FieldChange? {
-    let annotation = live["metadata"]?.mapping?["annotations"]?.mapping?[LiveSecret.lastApplied]
+    let annotation = live["metadata"]?.mapping?["annotations"]?.mapping?[
+      LiveSecret.lastAppliedAnnotation]
     return annotation.map { _ in
       FieldChange(
-        "metadata.annotations[\(LiveSecret.lastApplied)]", before: "a copy of an earlier manifest")
+        "metadata.annotations[\(LiveSecret.lastAppliedAnnotation)]",
+        before: "a copy of an earlier manifest")
     }
   }
 

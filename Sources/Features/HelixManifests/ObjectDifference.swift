@@ -11,7 +11,7 @@ package struct ObjectDifference {
   ]
 
   /// Counters that the API server and its controllers maintain.
-  private static let counters: Set<String> = [
+  private static let counterPaths: Set<String> = [
     "metadata.annotations[deployment.kubernetes.io/revision]",
     "metadata.annotations[deprecated.daemonset.template.generation]",
   ]
@@ -26,7 +26,7 @@ package struct ObjectDifference {
     }
     var difference = ObjectDifference()
     difference.walkEntries("", live, wanted)
-    return difference.fields.filter { !counters.contains($0.name) }
+    return difference.fields.filter { !counterPaths.contains($0.name) }
   }
 
   /// Returns an object without its server-maintained fields, so that equivalent objects are equal.
@@ -45,7 +45,7 @@ package struct ObjectDifference {
     var kept = Mapping()
     for var entry in metadata.entries where !serverMetadataFields.contains(entry.key) {
       if entry.key == "annotations", let annotations = entry.value.mapping {
-        let others = annotations.entries.filter { $0.key != LiveSecret.lastApplied }
+        let others = annotations.entries.filter { $0.key != LiveSecret.lastAppliedAnnotation }
         guard !others.isEmpty else { continue }
         entry.value.value = .mapping(Mapping(others))
       }
@@ -76,7 +76,7 @@ extension ObjectDifference {
   }
 
   private mutating func walkElements(_ path: String, _ old: [YAMLNode], _ new: [YAMLNode]) {
-    if let before = Self.byName(old), let after = Self.byName(new) {
+    if let before = Self.indexByName(old), let after = Self.indexByName(new) {
       for name in before.names + after.names.filter({ before.nodes[$0] == nil }) {
         walk("\(path)[\(name)]", before.nodes[name], after.nodes[name])
       }
@@ -104,7 +104,9 @@ extension ObjectDifference {
   }
 
   /// Indexes the elements by name; returns nil unless each is a mapping with a unique name.
-  private static func byName(_ nodes: [YAMLNode]) -> (names: [String], nodes: [String: YAMLNode])? {
+  private static func indexByName(_ nodes: [YAMLNode]) -> (
+    names: [String], nodes: [String: YAMLNode]
+  )? {
     let names = nodes.compactMap { $0.mapping?["name"]?.text }
     guard names.count == nodes.count, Set(names).count == names.count else { return nil }
     return (names, Dictionary(zip(names, nodes), uniquingKeysWith: { first, _ in first }))

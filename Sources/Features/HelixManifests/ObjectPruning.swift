@@ -19,7 +19,7 @@ struct ObjectPruning: Resource {
   var requiredFacts: [FactQuery] { record.requiredFacts }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let stale = try stale(&facts).objects
+    let stale = try staleObjects(&facts).objects
     guard !stale.isEmpty else {
       return .unchanged(reason: "no object was removed from the manifests")
     }
@@ -32,8 +32,8 @@ struct ObjectPruning: Resource {
       warning: record.prune ? warning(about: kept) : nil)
   }
 
-  func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
-    let (objects, host) = try stale(&facts)
+  func discoveredResources(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
+    let (objects, host) = try staleObjects(&facts)
     guard record.prune, let host else { return [] }
     var later: [ApplyPhase: [ResourceAddress]] = [:]
     var found: [any Resource] = []
@@ -56,7 +56,7 @@ struct ObjectPruning: Resource {
   private func keptNamespaces(
     among stale: [ManifestObject], _ facts: inout FactReader
   ) throws(Diagnostic) -> [KeptNamespace] {
-    guard let (applied, host) = try record.applied(&facts) else { return [] }
+    guard let (applied, host) = try record.readAppliedObjects(&facts) else { return [] }
     let handedOver = try facts.read(PhaseRecord.fact, on: host).handedOverKeys.sorted().compactMap {
       applied.entries[$0].flatMap(AppliedObjects.object)
     }
@@ -84,10 +84,10 @@ struct ObjectPruning: Resource {
         + " once no object needs it", at: .resource(address), severity: .warning)
   }
 
-  private func stale(
+  private func staleObjects(
     _ facts: inout FactReader
   ) throws(Diagnostic) -> (objects: [ManifestObject], host: HostName?) {
-    guard let (applied, host) = try record.applied(&facts) else { return ([], nil) }
+    guard let (applied, host) = try record.readAppliedObjects(&facts) else { return ([], nil) }
     let keys = applied.stale.filter { $0.value == .ours }.keys.sorted()
     let objects = keys.compactMap { applied.entries[$0].flatMap(AppliedObjects.object) }
     return (objects.sorted { ApplyPhase(of: $0) > ApplyPhase(of: $1) }, host)
@@ -107,7 +107,8 @@ struct ObjectRemoval: Resource {
   var requiredFacts: [FactQuery] { record.requiredFacts }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let losses = try record.applied(&facts)?.objects.losses[AppliedObjects.key(of: object)]
+    let losses = try record.readAppliedObjects(&facts)?.objects.losses[
+      AppliedObjects.key(of: object)]
     var change = ResourceChange(
       .delete, reason: "object was removed from the manifests",
       disruption: disruption(losses ?? PruningLosses()), dependencies: record.api.writeDependencies,
@@ -122,7 +123,7 @@ struct ObjectRemoval: Resource {
     [
       step(
         "delete", "delete \(title)", on: host,
-        [.run(script: deletion), .wait(untilGone), .run(script: recordRemoval)])
+        [.run(script: deletionScript), .wait(untilGone), .run(script: untrackScript)])
     ]
   }
 
@@ -143,7 +144,7 @@ struct ObjectRemoval: Resource {
   }
 
   /// The script prelude that defines `helix_ownership` and sets `"$@"` to the object's identity.
-  private var preparation: String {
+  private var scriptPrelude: String {
     let words = AppliedObjects.value(of: object).split(separator: " ").map {
       shellQuoted(String($0))
     }
@@ -155,10 +156,10 @@ struct ObjectRemoval: Resource {
   }
 
   /// The script that deletes the object, unless another manager has adopted it since the plan.
-  private var deletion: String {
+  private var deletionScript: String {
     """
     # delete \(title)
-    \(preparation)
+    \(scriptPrelude)
     case $(helix_ownership "$@") in
     ours) helix_stub "$@" | helix_kubectl delete --ignore-not-found --wait=false -f - ;;
     others|gone) ;;
@@ -171,7 +172,7 @@ struct ObjectRemoval: Resource {
     Wait(
       "\(title) is deleted",
       script: """
-        \(preparation)
+        \(scriptPrelude)
         helix_now=$(helix_ownership "$@")
         echo "$helix_now"
         [ "$helix_now" = gone ] || [ "$helix_now" = others ]
@@ -179,7 +180,7 @@ struct ObjectRemoval: Resource {
       timeout: 300, interval: 2)
   }
 
-  private var recordRemoval: String {
+  private var untrackScript: String {
     let key = JSONText.write(.text(AppliedObjects.key(of: object)))
     return """
       # stop tracking \(title)

@@ -100,7 +100,7 @@ package struct ObjectRollout {
     ScriptLibrary(
       "read-rollout.sh", PackageResources.read_rollout_sh,
       [
-        "check": check.rawValue, "stub": subject.stub, "namespace": subject.namespace ?? "",
+        "check": check.rawValue, "stub": subject.identityJSON, "namespace": subject.namespace ?? "",
         "name": subject.name, "resource_type": resourceType ?? "",
         "was_ready_path": phase.map(PhaseRecord.wasReadyPath) ?? "",
       ], using: [.kubectl, .phaseRecord, .rolloutState, .chartState])
@@ -111,12 +111,12 @@ extension ObjectRollout {
   /// The jsonpath that prints a line about each object of a list.
   static let stateJSONPath =
     "{range .items[*]}{.kind}/{.metadata.namespace}/{.metadata.name}"
-    + cells.map { "|\($0.path)" }.joined() + #"{"\n"}{end}"#
+    + stateColumns.map { "|\($0.path)" }.joined() + #"{"\n"}{end}"#
 
   /// The name and jsonpath of each variable that `helix_read_state` reads, in order.
   ///
   /// The last variable is free text. Some variables list alternative paths, of which an object sets at most one.
-  static let cells: [(name: String, path: String)] = [
+  static let stateColumns: [(name: String, path: String)] = [
     ("generation", path: "{.metadata.generation}"),
     ("seen", "{.status.observedGeneration}"),
     ("created", "{.metadata.creationTimestamp}"), ("deleted", "{.metadata.deletionTimestamp}"),

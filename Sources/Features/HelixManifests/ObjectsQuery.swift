@@ -9,12 +9,15 @@ enum ObjectsQuery {
   static func line(_ object: ClusterObject) -> String {
     let manifest = object.manifest
     let rollout = object.rollout.flatMap { $0.check.detectsUnfinished ? $0 : nil }
-    let substitute = StrategySwitch(for: manifest).map { JSONText.write(.mapping($0.substitute)) }
+    let substitute = StrategySwitch(for: manifest).map {
+      JSONText.write(.mapping($0.rollingUpdateManifest))
+    }
     return [
       object.options.forcesConflicts ? "--force-conflicts" : "-",
       #"kind "\#(manifest.kind)" in version "\#(manifest.apiVersion)""#,
       manifest.namespace.map { #"namespaces "\#($0)""# } ?? "-",
-      rollout?.subjectKey ?? "-", rollout?.check.rawValue ?? "-", rollout?.subject.stub ?? "-",
+      rollout?.subjectKey ?? "-", rollout?.check.rawValue ?? "-",
+      rollout?.subject.identityJSON ?? "-",
       oneLine(object.json), substitute.map(oneLine) ?? "",
     ].joined(separator: "\t")
   }

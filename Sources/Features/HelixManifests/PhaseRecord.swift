@@ -30,7 +30,7 @@ struct PhaseRecord: Sendable, Hashable {
     command: renderScript(PackageResources.read_phase_record_sh, using: [.kubectl, .phaseRecord]),
     parse: { (answer) throws(Diagnostic) in
       let lines = FactLines(answer.output)
-      guard lines.has("whole") else { throw LiveObject.incompleteAnswer }
+      guard lines.has("whole") else { throw LiveObject.incompleteResponseError }
       return PhaseRecord(
         ready: Set(lines.all("ready")), handedOverKeys: Set(lines.all("left")),
         completedJobs: Set(lines.all("done")),

@@ -18,14 +18,16 @@ package enum SOPSAgeRole: BuiltInRole {
   fileprivate static func resources(
     for call: RoleCall, inventory: Inventory, policy: ClusterAgeSecret.Policy
   ) throws(Diagnostics) -> [any Resource] {
-    guard let spec = inventory.cluster else { throw Diagnostics(missing("cluster", call)) }
+    guard let spec = inventory.cluster else {
+      throw Diagnostics(missingSettingError("cluster", call))
+    }
     guard let secrets = spec.secrets, let bootstrap = secrets.bootstrap else {
-      throw Diagnostics(missing("secrets.bootstrap", call))
+      throw Diagnostics(missingSettingError("secrets.bootstrap", call))
     }
     let cluster = try K3sCluster(
-      spec, inventory: inventory, managed: Set(call.earlier[RoleSpec.k3s.name] ?? []))
+      spec, inventory: inventory, managed: Set(call.earlierHostsByRole[RoleSpec.k3s.name] ?? []))
     let api = ClusterAPI(cluster: cluster)
-    let keys = identities(bootstrap)
+    let keys = identitiesSecret(bootstrap)
     var resources = namespaces(of: [keys] + bootstrap.manifests, api)
     resources.append(ClusterAgeSecret(api: api, manifest: keys, policy: policy))
     for manifest in bootstrap.manifests {
@@ -37,10 +39,10 @@ package enum SOPSAgeRole: BuiltInRole {
   /// Returns the manifest of the Secret that holds the age identities.
   ///
   /// Flux reads only entries whose names end in `.agekey`.
-  private static func identities(_ bootstrap: BootstrapSpec) -> SecretManifest {
+  private static func identitiesSecret(_ bootstrap: BootstrapSpec) -> SecretManifest {
     SecretManifest(
       namespace: bootstrap.namespace.value, name: bootstrap.name.value,
-      data: [.init(key: ClusterAgeSecret.entry, value: "\(secret: .ageIdentities)")],
+      data: [.init(key: ClusterAgeSecret.dataKey, value: "\(secret: .ageIdentities)")],
       location: bootstrap.name.location)
   }
 
@@ -53,7 +55,7 @@ package enum SOPSAgeRole: BuiltInRole {
     }
   }
 
-  private static func missing(_ part: String, _ call: RoleCall) -> Diagnostic {
+  private static func missingSettingError(_ part: String, _ call: RoleCall) -> Diagnostic {
     Diagnostic(
       "role \(role.name) has no Secret to create",
       reason: "\(part) is not set in cluster.yaml",

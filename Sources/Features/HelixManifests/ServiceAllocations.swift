@@ -9,7 +9,7 @@ enum ServiceAllocations {
   /// Replaces placeholder values in the changes with "(known after apply)".
   ///
   /// A value is a placeholder if it appears in neither the manifest nor the live object.
-  static func masked(
+  static func maskingPlaceholders(
     _ fields: [FieldChange], of manifest: ManifestObject, live: Mapping
   ) -> [FieldChange] {
     guard manifest.group.isEmpty, manifest.kind == "Service" else { return fields }

@@ -29,7 +29,9 @@ struct StrategySwitch {
   /// The manifest with its strategy set to `RollingUpdate`.
   ///
   /// If the API rejects the first dry run because of `rollingUpdate`, a second dry run uses this manifest.
-  var substitute: Mapping { setting("RollingUpdate", in: ClusterObject.applied(manifest)) }
+  var rollingUpdateManifest: Mapping {
+    settingStrategy("RollingUpdate", in: ClusterObject.bodyToApply(manifest))
+  }
 
   /// Returns whether the patch is needed, which is the case if the dry run fell back to `RollingUpdate`.
   func isNeeded(after result: Mapping) -> Bool {
@@ -37,12 +39,12 @@ struct StrategySwitch {
   }
 
   /// Returns the object as it will be after both the patch and the apply.
-  func patched(_ result: Mapping) -> Mapping { setting(type, in: result) }
+  func patchedObject(_ result: Mapping) -> Mapping { settingStrategy(type, in: result) }
 
   /// The merge patch that changes the strategy.
   var patch: String { #"{"spec":{"\#(key)":{"type":"\#(type)","rollingUpdate":null}}}"# }
 
-  private func setting(_ type: String, in object: Mapping) -> Mapping {
+  private func settingStrategy(_ type: String, in object: Mapping) -> Mapping {
     object.replacing(
       ["spec", key], with: ManifestValue.fields([("type", .text(type))]).node(at: manifest.location)
     )

@@ -18,7 +18,7 @@ package struct OSUpdate: K3sResource {
   package var dependencies: [Dependency] {
     let required =
       [node.address(PackageLists.kind)]
-      + (node.cluster.rollout.hasCommands ? [HookPurpose.update.beforeHook(on: node.host)] : [])
+      + (node.cluster.rollout.hasHooks ? [HookPurpose.update.beforeHookAddress(on: node.host)] : [])
     return Dependency.on(required)
       + Dependency.on(
         node.cluster.managedServers.prefix { $0.host != node.host }.flatMap {
@@ -29,7 +29,7 @@ package struct OSUpdate: K3sResource {
   /// Returns the last resources in the rollout of a host.
   private func lastRolloutResources(of host: HostName) -> [ResourceAddress] {
     [ResourceAddress(host: host, kind: Self.kind)]
-      + (node.cluster.rollout.hasCommands ? [HookPurpose.update.afterHook(on: host)] : [])
+      + (node.cluster.rollout.hasHooks ? [HookPurpose.update.afterHookAddress(on: host)] : [])
   }
 
   private var drain: NodeDrain { NodeDrain(node: node, purpose: "update", drain: spec.drain) }
@@ -45,10 +45,10 @@ package struct OSUpdate: K3sResource {
     guard let packages = try facts.read(PendingPackages.fact, on: node.host) else {
       return .refused(aptMissingError)
     }
-    if let trouble = packages.trouble { return .refused(aptFailure(trouble)) }
+    if let trouble = packages.aptError { return .refused(aptFailure(trouble)) }
     // Defer if the package lists are not current and show nothing to do, because they may be missing updates.
-    guard packages.lists == .current || packages.requiredActions(spec) != nil else {
-      return .deferred(refreshDeferral(packages.lists))
+    guard packages.listStatus == .current || packages.requiredActions(spec) != nil else {
+      return .deferred(refreshDeferral(packages.listStatus))
     }
     return try node.compareInCluster(&facts, waitsForUpgrade: false) {
       (facts, context) throws(Diagnostic) in
@@ -58,9 +58,9 @@ package struct OSUpdate: K3sResource {
       }
       guard let kubectlHost, context.membership.isMember,
         context.state.unit(self.node.role).isActive
-      else { return .deferred(self.notRunning) }
+      else { return .deferred(self.notRunningDeferral) }
       if let diagnostic = self.stoppedServerDeferral(context.clusterState)
-        ?? context.clusterState.runningUpgradeJob(on: self.node)
+        ?? context.clusterState.runningUpgradeJobError(on: self.node)
       {
         return .deferred(diagnostic)
       }
@@ -95,14 +95,16 @@ extension OSUpdate {
   ) -> ResourceChange {
     var change = ResourceChange(
       .update,
-      fields: [drain.field(context.clusterState.nodes[node.name])] + fields(packages),
+      fields: [drain.schedulingFieldChange(context.clusterState.nodes[node.name])]
+        + fields(packages),
       reason: reason(packages),
       disruption: disruption(actions, context),
-      warnings: drain.warnings + (packages.lists == .unverified ? [unverifiedListsWarning] : []),
+      warnings: drain.warnings
+        + (packages.listStatus == .unverified ? [unverifiedListsWarning] : []),
       steps: steps(actions, drain, kubectlHost, context))
     change.canarySteps = steps(
-      actions, drain, kubectlHost, context, watch: node.cluster.rollout.watch)
-    change.canaryFields = RolloutChecks(on: node, watch: node.cluster.rollout.watch).fields
+      actions, drain, kubectlHost, context, watch: node.cluster.rollout.watchSeconds)
+    change.canaryFields = RolloutChecks(on: node, watch: node.cluster.rollout.watchSeconds).fields
     change.rollout =
       context.clusterState.rolloutDependencies(
         of: node, atOnce: node.role == .agent ? spec.concurrency : nil
@@ -121,7 +123,7 @@ extension OSUpdate {
   }
 
   private func fields(_ packages: PendingPackages) -> [FieldChange] {
-    packages.updates.map { FieldChange($0.name, before: $0.before, after: $0.after) }
+    packages.updates.map { FieldChange($0.name, before: $0.installedVersion, after: $0.newVersion) }
       + packages.removals.map { FieldChange($0, before: "installed") }
       + (packages.newerKernel.map { [FieldChange("kernel", after: $0)] } ?? [])
   }
@@ -154,7 +156,8 @@ extension OSUpdate {
     var gate: [Instruction] = health.localChecks.map { .wait($0) }
     var agentWatch: Instruction?
     if watch > 0 {
-      let canary = ChangeVerification(node: node, watch: watch).aroundOSUpdate(service: service)
+      let canary = ChangeVerification(node: node, watch: watch).osUpdateInstructions(
+        service: service)
       // The baseline is a separate step, so that user checks do not run between the quorum check and the reboot.
       sequence.append(
         step(
@@ -177,12 +180,12 @@ extension OSUpdate {
       sequence.append(
         step(
           name, title, on: host, after: sequence.suffix(1).map(\.id), instructions,
-          spends: isServer ? .voter(host) : nil, brings: isServer ? host : nil))
+          quorumCost: isServer ? .voter(host) : nil, healthyVoterOnSuccess: isServer ? host : nil))
     }
     if actions.updates {
       add(
         "update", "update packages on \(node.host)", on: node.host,
-        before + [.launch(update)] + (actions.reboots ? [] : gate))
+        before + [.launch(updateScript)] + (actions.reboots ? [] : gate))
     }
     if actions.reboots {
       add(
@@ -197,7 +200,7 @@ extension OSUpdate {
         [drain.uncordonIfOnlyNode])
       add("watch", "watch \(node.name)", on: node.host, [agentWatch])
     }
-    if let last = sequence.popLast() { sequence.append(last.watching(for: watch)) }
+    if let last = sequence.popLast() { sequence.append(last.withCanaryWatch(for: watch)) }
     if node.role == .agent {
       add(
         "ready", "check on \(kubectlHost) that \(node.name) is ready", on: kubectlHost,
@@ -228,7 +231,7 @@ extension OSUpdate {
     return uncordon
   }
 
-  private var update: BackgroundScript {
+  private var updateScript: BackgroundScript {
     BackgroundScript(
       "update packages on \(node.host)",
       script: "\(ScriptLibrary.packageChange)\nhelix_apt_upgrade",
@@ -285,7 +288,7 @@ extension OSUpdate {
       remedy: Self.applyClusterRemedy, at: place)
   }
 
-  private var notRunning: Diagnostic {
+  private var notRunningDeferral: Diagnostic {
     Diagnostic(
       "\(node.host) is not a running member of cluster \(node.cluster.name)",
       reason: "the health check after the update requires a running node",

@@ -18,14 +18,15 @@ package struct PackageLists: Resource {
     guard let packages = try facts.read(PendingPackages.fact, on: node.host) else {
       return .unchanged(reason: "apt is not installed")
     }
-    guard packages.lists != .current else {
+    guard packages.listStatus != .current else {
       return .unchanged(reason: "package lists are less than a day old")
     }
     let refresh = BackgroundScript(
       "refresh the package lists",
       script: "\(ScriptLibrary.packageChange)\nhelix_apt_refresh",
       timeout: 900 + PackageManager.lockTimeout)
-    let before = packages.lists == .stale ? "missing or older than a day" : "possibly incomplete"
+    let before =
+      packages.listStatus == .stale ? "missing or older than a day" : "possibly incomplete"
     return .change(
       ResourceChange(
         .update, fields: [FieldChange("lists", before: before, after: "current")],
@@ -37,5 +38,5 @@ package struct PackageLists: Resource {
         ]))
   }
 
-  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
+  package func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
 }

@@ -8,8 +8,8 @@ struct PendingPackages: Sendable, Hashable {
   struct Package: Sendable, Hashable {
     var name: String
     /// The installed version; nil for a new package.
-    var before: String?
-    var after: String
+    var installedVersion: String?
+    var newVersion: String
   }
 
   /// The freshness of the package lists.
@@ -22,14 +22,14 @@ struct PendingPackages: Sendable, Hashable {
     case stale
   }
 
-  var lists: ListStatus
+  var listStatus: ListStatus
   var updates: [Package]
   /// The packages that would be removed because they conflict with an update.
   var removals: [String]
   /// Whether an earlier update was interrupted.
   var wasInterrupted: Bool
   /// The error if apt cannot resolve the update.
-  var trouble: String?
+  var aptError: String?
   var rebootIsRequired: Bool
   /// A kernel that was installed since the boot.
   var newerKernel: String?
@@ -71,26 +71,26 @@ extension PendingPackages {
     let updates = lines.all("update").map { line in
       let cells = words(of: line)
       return Package(
-        name: cells.first ?? "", before: cells.count > 2 ? cells[2] : nil,
-        after: cells.count > 1 ? cells[1] : "")
+        name: cells.first ?? "", installedVersion: cells.count > 2 ? cells[2] : nil,
+        newVersion: cells.count > 1 ? cells[1] : "")
     }
     // Reject timestamps more than a minute in the future. The minute allows for clock corrections.
     func isRecent(_ word: String) -> Bool {
       lines.all(word).contains { Int($0).map((-60..<maximumListAge).contains) == true }
     }
     return PendingPackages(
-      lists: isRecent("age") ? .current : isRecent("modified") ? .unverified : .stale,
+      listStatus: isRecent("age") ? .current : isRecent("modified") ? .unverified : .stale,
       updates: updates.sorted { $0.name < $1.name },
       removals: lines.all("remove").sorted(), wasInterrupted: lines.has("half-done"),
-      trouble: lines["trouble"], rebootIsRequired: lines.has("reboot-required"),
+      aptError: lines["trouble"], rebootIsRequired: lines.has("reboot-required"),
       newerKernel: lines["kernel"])
   }
 
   private var summary: String {
-    var parts = ["package lists \(lists.rawValue)"]
-    parts += updates.map { "\($0.name) \($0.after)" } + removals.map { "remove \($0)" }
+    var parts = ["package lists \(listStatus.rawValue)"]
+    parts += updates.map { "\($0.name) \($0.newVersion)" } + removals.map { "remove \($0)" }
     if wasInterrupted { parts.append("update interrupted") }
-    if let trouble { parts.append(trouble) }
+    if let aptError { parts.append(aptError) }
     if rebootIsRequired { parts.append("reboot required") }
     if let newerKernel { parts.append("kernel \(newerKernel)") }
     return parts.joined(separator: ", ")
@@ -106,7 +106,7 @@ extension PendingPackages {
 
   /// Returns the actions; nil if there are none or they cannot be determined yet.
   func requiredActions(_ spec: OSUpdateSpec) -> Actions? {
-    guard lists != .stale, trouble == nil else { return nil }
+    guard listStatus != .stale, aptError == nil else { return nil }
     let reboots =
       switch spec.reboot {
       case .whenRequired: needsReboot

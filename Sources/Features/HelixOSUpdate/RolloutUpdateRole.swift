@@ -15,7 +15,7 @@ package enum RolloutUpdateRole: BuiltInRole {
     let spec = try call.clusterSpec(in: inventory, for: role)
     let hosts = Set(call.hosts)
     let cluster = try K3sCluster(
-      spec, inventory: inventory, managed: hosts.union(call.earlier[role.name] ?? []),
+      spec, inventory: inventory, managed: hosts.union(call.earlierHostsByRole[role.name] ?? []),
       given: call.given)
     try cluster.refuseNonMembers(call)
     let update = spec.osUpdate ?? OSUpdateSpec()
@@ -25,7 +25,7 @@ package enum RolloutUpdateRole: BuiltInRole {
       return NodeHooks(
         purpose: .update, resource: update, first: [node.address(PackageLists.kind)],
         ends: [update.address]
-      ).around([update])
+      ).wrapping([update])
     }
     return all.map { PackageLists(node: $0) as any Resource }
       + cluster.withRunHooks(of: call, around: [rollout])

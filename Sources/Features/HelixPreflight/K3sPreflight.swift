@@ -17,12 +17,12 @@ package struct K3sPreflight: NodeResource {
     self.node = node
   }
 
-  private var ports: Fact<[PortInUse]>? { node.cluster.facts.ports[node.role] }
+  private var portsFact: Fact<[PortInUse]>? { node.cluster.facts.ports[node.role] }
   private var directory: Fact<DeclaredDirectory>? { DeclaredDirectory.fact(node.dataDirectory) }
 
   package var ownFacts: [FactQuery] {
     [FactQuery(MachineFacts.fact, on: node.host), FactQuery(ClockReading.fact, on: node.host)]
-      + (ports.map { [FactQuery($0, on: node.host)] } ?? []) + directoryQueries
+      + (portsFact.map { [FactQuery($0, on: node.host)] } ?? []) + directoryQueries
       + FirewallCheck.facts(of: node) + (leftovers.first?.requiredFacts ?? [])
   }
 
@@ -40,7 +40,7 @@ package struct K3sPreflight: NodeResource {
   /// Returns resources for the node's additional preflight problems and leftovers.
   ///
   /// The first server also reports nodes that are missing from the inventory.
-  package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
+  package func discoveredResources(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
     var additional: [any Resource] = Array(((try? results(&facts)) ?? []).dropFirst())
     for leftover in leftovers where leftover.exists(in: facts.observation) {
       additional.append(leftover)
@@ -53,7 +53,7 @@ package struct K3sPreflight: NodeResource {
 
   /// Returns the results of the checks that failed, the most severe first.
   private func results(_ facts: inout FactReader) throws(Diagnostic) -> [PreflightResult] {
-    try facts.shared([PreflightResult].self, for: address) { (facts) throws(Diagnostic) in
+    try facts.sharedView([PreflightResult].self, for: address) { (facts) throws(Diagnostic) in
       try self.check(&facts)
     }
   }
@@ -126,7 +126,7 @@ extension K3sPreflight {
   }
 
   private func duplicateMachineID(_ machine: MachineFacts, _ peers: ClusterPeers) -> Diagnostic? {
-    let duplicates = (peers.byMachineID[machine.machineID] ?? []).filter { $0 != node.host }
+    let duplicates = (peers.hostsByMachineID[machine.machineID] ?? []).filter { $0 != node.host }
     guard !duplicates.isEmpty else { return nil }
     let all = ([node.host] + duplicates).sorted().map(\.rawValue).joined(separator: ", ")
     return Diagnostic(
@@ -151,7 +151,9 @@ extension K3sPreflight {
   }
 
   private func portConflict(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
-    guard let ports, let port = try facts.read(ports, on: node.host).first else { return nil }
+    guard let portsFact, let port = try facts.read(portsFact, on: node.host).first else {
+      return nil
+    }
     return refusal(
       "port \(port.port) is already in use on \(node.host)",
       "\(port.process ?? "a process") is listening on this port, which k3s requires",

@@ -12,7 +12,7 @@ struct UndeclaredNodes: Resource {
 
   func names(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
     let clusterState = try ClusterState.read(cluster, &facts)
-    let declared = cluster.lost.names.union(cluster.members.map(\.nodeName))
+    let declared = cluster.lostNodes.names.union(cluster.members.map(\.nodeName))
       .union(clusterState.misnamedNodes.keys)
     return clusterState.nodes
       .filter { !declared.contains($0.key) && $0.value.pool == nil }.keys.sorted()

@@ -12,19 +12,19 @@ struct ComponentCauses {
   static let restartWarningThreshold = 2
 
   private let states: [String: ComponentState]
-  private let order: [String]
+  private let orderedKeys: [String]
 
   init(_ components: [ComponentState]) {
     states = Dictionary(components.map { ($0.key, $0) }, uniquingKeysWith: { first, _ in first })
-    order = components.map(\.key)
+    orderedKeys = components.map(\.key)
   }
 
   /// The summary of all components, or nil if the cluster has no components.
   var report: StatusReport.Components? {
-    guard !order.isEmpty else { return nil }
-    let notReady = order.filter { !isReady($0) }
+    guard !orderedKeys.isEmpty else { return nil }
+    let notReady = orderedKeys.filter { !isReady($0) }
     let causes = notReady.compactMap { key -> StatusReport.Component? in
-      guard let state = states[key], let phase = phase(state) else { return nil }
+      guard let state = states[key], let phase = rootCauseState(state) else { return nil }
       return StatusReport.Component(
         kind: state.kind, namespace: state.namespace, name: state.name, state: phase,
         message: message(state),
@@ -37,7 +37,7 @@ struct ComponentCauses {
         isRetried: state.restarts >= Self.restartWarningThreshold)
     }
     return StatusReport.Components(
-      total: order.count, ready: order.count - notReady.count,
+      total: orderedKeys.count, ready: orderedKeys.count - notReady.count,
       causes: causes.sorted { ($0.state.rank, -$0.holdsUp) < ($1.state.rank, -$1.holdsUp) })
   }
 
@@ -47,7 +47,7 @@ struct ComponentCauses {
   }
 
   /// Returns the component's state, or nil if the component is only waiting for its dependencies.
-  private func phase(_ state: ComponentState) -> StatusReport.Component.State? {
+  private func rootCauseState(_ state: ComponentState) -> StatusReport.Component.State? {
     if state.isSuspended { return .suspended }
     let isBlocked = state.dependencies.contains { $0 != state.key && !isReady($0) }
     if state.isStalled { return isBlocked ? nil : .failed }
@@ -123,7 +123,7 @@ extension StatusReport {
 
 extension HealthChecks {
   /// An error for each failed component, and a warning for each chart whose installer keeps restarting.
-  var components: [Diagnostic] {
+  var componentProblems: [Diagnostic] {
     (report.components?.causes ?? []).filter { $0.state == .failed || $0.isRetried }.map { cause in
       let hasFailed = cause.state == .failed
       let others =

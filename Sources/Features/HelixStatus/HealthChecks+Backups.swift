@@ -9,7 +9,7 @@ extension HealthChecks {
   private static let backupGracePeriod = 5 * 3600
 
   /// The backup warnings, at most one for each Velero Schedule.
-  var backups: [Diagnostic] {
+  var backupWarnings: [Diagnostic] {
     guard let messages = reading.apiFacts else { return [] }
     if let error = messages.backupListError {
       return [
@@ -40,7 +40,8 @@ extension HealthChecks {
     let describe = "-n \(schedule.namespace) describe backups.velero.io \(newest.name)"
     return Diagnostic(
       "the latest backup of \(schedule.title) failed",
-      reason: "\(newest.name) is \(newest.phase)\(detail); \(lastCompleted(of: schedule))",
+      reason:
+        "\(newest.name) is \(newest.phase)\(detail); \(describeLastCompletedBackup(of: schedule))",
       remedy: "inspect the backup: \(kubectl(describe))", severity: .warning)
   }
 
@@ -53,16 +54,17 @@ extension HealthChecks {
         remedy: "use five cron fields, or whole numbers as in \"@every 1h30m\"", severity: .warning)
     }
     let limit = interval + Self.backupGracePeriod
-    guard now - schedule.waitingSince > limit else { return nil }
+    guard now - schedule.deadlineStartTime > limit else { return nil }
     let list = "-n \(schedule.namespace) get pods,backupstoragelocations,backups.velero.io"
     return Diagnostic(
       "the backup of \(schedule.title) is overdue",
-      reason: "\(lastCompleted(of: schedule)), and the limit is \(limit / 3600) hours",
+      reason:
+        "\(describeLastCompletedBackup(of: schedule)), and the limit is \(limit / 3600) hours",
       remedy: "check that Velero is running and that no backup is stuck: \(kubectl(list))",
       severity: .warning)
   }
 
-  private func lastCompleted(of schedule: BackupSchedule) -> String {
+  private func describeLastCompletedBackup(of schedule: BackupSchedule) -> String {
     guard let backup = schedule.backups.last(where: \.isCompleted) else {
       return "the schedule has no completed backup"
     }
@@ -77,7 +79,7 @@ extension BackupSchedule {
   /// The start time used to calculate when the next backup is overdue.
   ///
   /// A schedule without a completed backup is not necessarily overdue, because a backup can expire before the next run.
-  fileprivate var waitingSince: Int {
+  fileprivate var deadlineStartTime: Int {
     if let backup = backups.last(where: \.isCompleted) ?? backups.first { return backup.started }
     return lastRun ?? created
   }

@@ -5,7 +5,7 @@ extension HealthChecks {
   /// Returns an error for an endpoint that accepts connections but fails API requests.
   ///
   /// Returns nil if no server is ready. In that case the servers are the cause, and other checks report them.
-  func endpointWithoutAPI(_ address: String) -> Diagnostic? {
+  func endpointAPIError(_ address: String) -> Diagnostic? {
     let ready = reading.cluster.servers.map(\.host).filter { host in
       reading.hosts[host]?.state.map { $0.unit(.server).isActive && $0.apiIsReady } == true
     }

@@ -5,14 +5,15 @@ import HelixUpgradeController
 
 extension HealthChecks {
   /// Returns the problems that can stop a running node, followed by informational warnings.
-  func machine(_ node: StatusReport.Node) -> [Diagnostic?] {
+  func machineProblems(_ node: StatusReport.Node) -> [Diagnostic?] {
     [
-      certificate(node), clock(node), slowDisk(node), fullDisk(node), database(node), cordon(node),
-      pressure(node), binary(node), restarts(node),
+      certificateProblem(node), clockProblem(node), slowDiskWarning(node),
+      lowDiskSpaceWarning(node), databaseQuotaWarning(node), cordonWarning(node),
+      pressureWarning(node), versionMismatchWarning(node), restartWarning(node),
     ]
   }
 
-  private func certificate(_ node: StatusReport.Node) -> Diagnostic? {
+  private func certificateProblem(_ node: StatusReport.Node) -> Diagnostic? {
     guard let certificate = node.certificate, certificate.days < StatusReport.certificateWarningDays
     else { return nil }
     let isCA = certificate.file.hasSuffix("-ca.crt")
@@ -31,9 +32,9 @@ extension HealthChecks {
       severity: certificate.days < 0 ? .error : .warning)
   }
 
-  private func clock(_ node: StatusReport.Node) -> Diagnostic? {
+  private func clockProblem(_ node: StatusReport.Node) -> Diagnostic? {
     guard let offset = node.clockOffset.map({ $0 - (report.clockReference ?? 0) }),
-      abs(offset) > StatusReport.clockWarning
+      abs(offset) > StatusReport.clockWarningSeconds
     else { return nil }
     return Diagnostic(
       "the clock on \(node.name) is \(abs(offset)) s \(offset > 0 ? "ahead" : "behind")",
@@ -42,7 +43,7 @@ extension HealthChecks {
       severity: abs(offset) > StatusReport.clockTolerance ? .error : .warning)
   }
 
-  private func slowDisk(_ node: StatusReport.Node) -> Diagnostic? {
+  private func slowDiskWarning(_ node: StatusReport.Node) -> Diagnostic? {
     guard let fsync = node.etcd?.fsync99Milliseconds, fsync > StatusReport.fsyncWarningMilliseconds
     else {
       return nil
@@ -53,7 +54,7 @@ extension HealthChecks {
       remedy: "put the k3s data on a dedicated disk, not on an SD card", severity: .warning)
   }
 
-  private func fullDisk(_ node: StatusReport.Node) -> Diagnostic? {
+  private func lowDiskSpaceWarning(_ node: StatusReport.Node) -> Diagnostic? {
     guard let disk = node.disk, disk.isLow else { return nil }
     return Diagnostic(
       "low disk space on \(node.name): \(disk.free >> 20) MiB are free for k3s",
@@ -67,7 +68,7 @@ extension HealthChecks {
       + FixCommand.asRoot("du -ahx -d 4 \(mount) | sort -h | tail -n 20", on: host(of: node))
   }
 
-  private func database(_ node: StatusReport.Node) -> Diagnostic? {
+  private func databaseQuotaWarning(_ node: StatusReport.Node) -> Diagnostic? {
     guard let etcd = node.etcd, let size = etcd.databaseBytes, let quota = etcd.quotaBytes,
       quota > 0, size / 4 >= quota / 5
     else { return nil }
@@ -78,7 +79,7 @@ extension HealthChecks {
       severity: .warning)
   }
 
-  private func cordon(_ node: StatusReport.Node) -> Diagnostic? {
+  private func cordonWarning(_ node: StatusReport.Node) -> Diagnostic? {
     guard node.cordoned else { return nil }
     let isOurs = reading.apiFacts?.conditions?[node.name]?.cordonPurpose != nil
     return Diagnostic(
@@ -90,7 +91,7 @@ extension HealthChecks {
       severity: .warning)
   }
 
-  private func pressure(_ node: StatusReport.Node) -> Diagnostic? {
+  private func pressureWarning(_ node: StatusReport.Node) -> Diagnostic? {
     guard !node.pressures.isEmpty else { return nil }
     return Diagnostic(
       "\(node.name) reports \(node.pressures.joined(separator: ", "))",
@@ -105,7 +106,7 @@ extension HealthChecks {
       ? diskRemedy(node) : "check the host's resources: helix-infra facts \(host(of: node))"
   }
 
-  private func binary(_ node: StatusReport.Node) -> Diagnostic? {
+  private func versionMismatchWarning(_ node: StatusReport.Node) -> Diagnostic? {
     guard let running = node.version, let installed = node.installed, running != installed else {
       return nil
     }
@@ -116,13 +117,13 @@ extension HealthChecks {
       severity: .warning)
   }
 
-  private func restarts(_ node: StatusReport.Node) -> Diagnostic? {
+  private func restartWarning(_ node: StatusReport.Node) -> Diagnostic? {
     guard let service = node.service, let restarts = service.restarts,
       restarts >= Self.restartWarningThreshold, !service.isCrashLooping
     else { return nil }
     return Diagnostic(
       "\(service.unit) on \(node.name) exited unexpectedly \(restarts) times",
       reason: "systemd restarted it each time",
-      remedy: logs(node), severity: .warning)
+      remedy: logsRemedy(node), severity: .warning)
   }
 }

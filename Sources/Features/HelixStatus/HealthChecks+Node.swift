@@ -18,7 +18,9 @@ extension HealthChecks {
       let isReady = node.ready ?? (report.status != .running)
       return [node.role == .agent && isReady ? failure.asWarning : failure]
     }
-    return ([address(node), membership(node)] + machine(node)).compactMap(\.self).map { problem in
+    return ([nodeIPProblem(node), membershipProblem(node)] + machineProblems(node)).compactMap(
+      \.self
+    ).map { problem in
       var placed = problem
       placed.place = problem.place ?? place(node)
       return placed
@@ -28,7 +30,7 @@ extension HealthChecks {
   /// Returns the first problem that prevents the node from working in the cluster.
   ///
   /// Further problems are omitted, because they would only be symptoms of the first.
-  private func membership(_ node: StatusReport.Node) -> Diagnostic? {
+  private func membershipProblem(_ node: StatusReport.Node) -> Diagnostic? {
     // Check for a crash loop even in a new cluster, because the first server may crash before it writes any data.
     if let crashLoop = crashLoop(node) { return crashLoop }
     guard report.status != .new else { return nil }
@@ -36,23 +38,25 @@ extension HealthChecks {
     if let mismatch = reading.clusterState?.nameMismatch(node.name) {
       return node.declared ? mismatch : nil
     }
-    if let service = node.service, service.state != "active" { return stopped(node, service) }
+    if let service = node.service, service.state != "active" {
+      return inactiveServiceProblem(node, service)
+    }
     if report.status == .running, node.ready == nil {
       return Diagnostic(
         "\(node.name) has not joined the cluster", reason: "the API does not list it as a node",
         remedy: "run helix-infra plan to see the changes that the host needs")
     }
-    if let problem = etcdMemberProblem(node) ?? api(node) { return problem }
+    if let problem = etcdMemberProblem(node) ?? apiProblem(node) { return problem }
     guard node.ready == false else { return nil }
     return Diagnostic(
       "node \(node.name) is not ready", reason: node.reason,
       remedy: node.declared
-        ? logsOrFirewall(node)
+        ? logsOrFirewallRemedy(node)
         : "delete the node if it is permanently lost; to inspect it, run: "
           + kubectl("describe node \(node.name)"))
   }
 
-  private func address(_ node: StatusReport.Node) -> Diagnostic? {
+  private func nodeIPProblem(_ node: StatusReport.Node) -> Diagnostic? {
     guard let member = member(node), let host = reading.hosts[member.host],
       let machine = host.machine
     else { return nil }
@@ -66,7 +70,7 @@ extension HealthChecks {
       .diagnostic(on: member, role, in: reading.cluster)
   }
 
-  private func stopped(
+  private func inactiveServiceProblem(
     _ node: StatusReport.Node, _ service: StatusReport.Service
   ) -> Diagnostic {
     if service.state == "activating" {
@@ -74,7 +78,7 @@ extension HealthChecks {
         "k3s is starting on \(node.name)",
         reason:
           "the service becomes active after the node joins the cluster, which a firewall can prevent",
-        remedy: "wait a minute; if k3s is still starting, \(logsOrFirewall(node))")
+        remedy: "wait a minute; if k3s is still starting, \(logsOrFirewallRemedy(node))")
     }
     if node.installed == nil {
       return Diagnostic(
@@ -85,7 +89,7 @@ extension HealthChecks {
     return Diagnostic(
       "k3s is not running on \(node.name)",
       reason: "systemd reports that \(service.unit) is \(service.state)",
-      remedy: service.state == "inactive" ? "start it: helix-infra apply" : logs(node))
+      remedy: service.state == "inactive" ? "start it: helix-infra apply" : logsRemedy(node))
   }
 
   private func etcdMemberProblem(_ node: StatusReport.Node) -> Diagnostic? {
@@ -93,7 +97,7 @@ extension HealthChecks {
       return Diagnostic(
         "\(node.name) is not a voting etcd member yet",
         reason: "it is a learner until it catches up with the leader",
-        remedy: "wait for it to catch up; if it does not, \(logs(node))")
+        remedy: "wait for it to catch up; if it does not, \(logsRemedy(node))")
     }
     if let etcd = node.etcd, !etcd.healthy {
       return Diagnostic(
@@ -102,7 +106,7 @@ extension HealthChecks {
           ? "etcd does not respond on local port 2381"
           : "the member cannot complete a read through the etcd leader",
         remedy: etcd.part == nil
-          ? logs(node)
+          ? logsRemedy(node)
           : "check that a quorum of servers is running and that they can reach each other on"
             + " 2379-2380/tcp; to check their firewall rules, run: helix-infra plan")
     }
@@ -112,15 +116,15 @@ extension HealthChecks {
     return Diagnostic(
       "\(node.name) is not a voting etcd member",
       reason: "the API does not list the node as a voting member",
-      remedy: logs(node))
+      remedy: logsRemedy(node))
   }
 
-  private func api(_ node: StatusReport.Node) -> Diagnostic? {
+  private func apiProblem(_ node: StatusReport.Node) -> Diagnostic? {
     guard node.declared, node.role == .server,
       let server = reading.cluster.servers.first(where: { $0.nodeName == node.name }),
       let state = reading.hosts[server.host]?.state, !state.apiIsReady
     else { return nil }
-    let remedy = logs(node)
+    let remedy = logsRemedy(node)
     guard state.failingChecks.isEmpty else {
       return Diagnostic(
         "the API on \(node.name) is not ready",
@@ -140,11 +144,11 @@ extension HealthChecks {
   /// Returns the host name to use for the node in a suggested command.
   func host(of node: StatusReport.Node) -> HostName { member(node)?.host ?? HostName(node.name) }
 
-  func logs(_ node: StatusReport.Node) -> String {
+  func logsRemedy(_ node: StatusReport.Node) -> String {
     "check the logs: \(FixCommand.logs(of: host(of: node)))"
   }
 
-  private func logsOrFirewall(_ node: StatusReport.Node) -> String {
-    "look for firewall warnings in the plan, and \(logs(node))"
+  private func logsOrFirewallRemedy(_ node: StatusReport.Node) -> String {
+    "look for firewall warnings in the plan, and \(logsRemedy(node))"
   }
 }

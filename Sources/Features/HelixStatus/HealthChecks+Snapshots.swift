@@ -8,7 +8,7 @@ extension HealthChecks {
       reading.hosts[$0.host]?.copiedSnapshot?.failure
     }
     guard let newest = failures.max(by: { $0.time < $1.time }),
-      newest.time >= reading.copiedSnapshot ?? 0
+      newest.time >= reading.latestUploadedSnapshotTime ?? 0
     else { return [] }
     return [
       Diagnostic(

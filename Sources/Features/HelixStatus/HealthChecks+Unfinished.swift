@@ -7,17 +7,17 @@ extension HealthChecks {
   /// The warnings about work left unfinished by an interrupted run.
   ///
   /// There are no warnings while a run holds the lock, because that run may still finish the work.
-  var unfinished: [Diagnostic] {
+  var unfinishedWorkWarnings: [Diagnostic] {
     guard report.lock?.state != .live, let clusterState = reading.clusterState else { return [] }
     return [
-      clusterState.unfinishedCARotation ?? agentsWithFormerCA(clusterState),
+      clusterState.unfinishedCARotation ?? outdatedAgentCAWarning(clusterState),
       clusterState.unfinishedSecretsKeyRotation,
       pendingAfterHooks, pendingAfterAllHook,
     ].compactMap { $0?.asWarning }
   }
 
   /// Returns a warning for agents that keep using the replaced CA until they restart.
-  private func agentsWithFormerCA(_ clusterState: ClusterState) -> Diagnostic? {
+  private func outdatedAgentCAWarning(_ clusterState: ClusterState) -> Diagnostic? {
     let agents = reading.cluster.agents.map(\.host).filter {
       clusterState.isFormerCA(reading.hosts[$0]?.state?.agentCA)
     }
@@ -47,7 +47,7 @@ extension HealthChecks {
   }
 
   private func remedy(_ mark: HookAnnotation, on nodes: [String]) -> String {
-    reading.cluster.rollout.hasCommands
+    reading.cluster.rollout.hasHooks
       ? "run helix-infra apply with the same playbooks; the hook runs when all nodes are ready"
       : "cluster.yaml no longer defines the hook; run its commands manually, then run: "
         + kubectl("annotate node \(nodes.joined(separator: " ")) \(mark.rawValue)-")

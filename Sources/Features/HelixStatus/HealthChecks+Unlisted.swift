@@ -36,7 +36,7 @@ extension HealthChecks {
             "run helix-infra status again; if the error remains, fix the API or webhook that it names",
           severity: .warning))
     }
-    if reading.query.readsUploads, !reading.hasListedSnapshots {
+    if reading.query.readsSnapshotUploads, !reading.hasListedSnapshots {
       problems.append(
         Diagnostic(
           "cannot list the snapshots in S3", reason: "the age of the latest snapshot is unknown",

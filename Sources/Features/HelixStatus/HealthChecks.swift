@@ -18,10 +18,13 @@ struct HealthChecks {
 
   /// All problems, with errors before warnings and causes before their effects.
   var problems: [Diagnostic] {
-    var all = [status].compactMap(\.self) + report.nodes.flatMap(nodeProblems) + orphans
+    var all =
+      [clusterStatusProblem].compactMap(\.self) + report.nodes.flatMap(nodeProblems)
+      + orphanedMemberProblems
     all +=
-      [quorumProblem].compactMap(\.self) + unfinished + clusterProblems + components + listFailures
-    all += backups + parseErrors
+      [quorumProblem].compactMap(\.self) + unfinishedWorkWarnings + clusterProblems
+      + componentProblems + listFailures
+    all += backupWarnings + parseErrors
     return all.filter { $0.severity == .error } + all.filter { $0.severity != .error }
   }
 
@@ -29,7 +32,7 @@ struct HealthChecks {
   ///
   /// A parse error is omitted if it is already reported as the reason that a host is unreachable.
   private var parseErrors: [Diagnostic] {
-    let reported = Set(reading.unreachable.values)
+    let reported = Set(reading.unreachableReasons.values)
     return reading.parseErrors.filter { !reported.contains($0) }.map(\.asWarning)
   }
 }
@@ -37,7 +40,7 @@ struct HealthChecks {
 // MARK: - Cluster checks
 
 extension HealthChecks {
-  private var status: Diagnostic? {
+  private var clusterStatusProblem: Diagnostic? {
     switch reading.clusterState?.status {
     case .running: nil
     case .new:
@@ -56,7 +59,7 @@ extension HealthChecks {
             "fix the errors of the servers, if any, and start k3s where it is stopped: helix-infra apply"
         )
     case .undetermined
-    where reading.cluster.servers.allSatisfy { reading.unreachable[$0.host] != nil }:
+    where reading.cluster.servers.allSatisfy { reading.unreachableReasons[$0.host] != nil }:
       nil
     case .undetermined:
       Diagnostic(
@@ -72,11 +75,11 @@ extension HealthChecks {
   }
 
   private var unreachableServers: String {
-    reading.cluster.servers.map(\.host).filter { reading.unreachable[$0] != nil }
+    reading.cluster.servers.map(\.host).filter { reading.unreachableReasons[$0] != nil }
       .map(\.rawValue).joined(separator: ", ")
   }
 
-  private var orphans: [Diagnostic] {
+  private var orphanedMemberProblems: [Diagnostic] {
     (reading.clusterState?.orphanedMembers ?? []).map { name in
       let isDeclared = reading.cluster.servers.contains { $0.nodeName == name }
       return Diagnostic(
@@ -101,7 +104,7 @@ extension HealthChecks {
       "\(etcd.well) of \(etcd.voters) voting members \(etcd.well == 1 ? "is" : "are") healthy"
     // Do not suggest --lost for a server that denies access, because that server is still running.
     let unreachable = reading.cluster.servers
-      .filter { reading.unreachable[$0.host]?.isAccessDenied == false }
+      .filter { reading.unreachableReasons[$0.host]?.isAccessDenied == false }
       .map(\.nodeName)
     if etcd.spare < 0 {
       // The cluster status check already reports the quorum loss and how to recover.
@@ -111,20 +114,20 @@ extension HealthChecks {
       return Diagnostic(
         "etcd has lost quorum: \(counted)", reason: "etcd rejects all writes without quorum",
         remedy: "start the servers that are down"
-          + (isMajorityUnreachable ? "; \(LostServers.recovery(from: unreachable))" : ""))
+          + (isMajorityUnreachable ? "; \(LostServers.recoveryRemedy(from: unreachable))" : ""))
     }
     if etcd.voters >= 3, etcd.spare == 0 {
       return Diagnostic(
         "no etcd member can restart without losing quorum: \(counted)",
         reason: "one more failure would stop etcd",
         remedy: "recover the unhealthy members before you change any other server"
-          + (unreachable.isEmpty ? "" : "; \(LostServers.removal(of: unreachable))"))
+          + (unreachable.isEmpty ? "" : "; \(LostServers.removalRemedy(of: unreachable))"))
     }
     if etcd.well < etcd.voters, !unreachable.isEmpty {
       return Diagnostic(
         "etcd is degraded: \(counted)",
         reason: "an unreachable server still counts toward quorum, and blocks changes to servers",
-        remedy: "start the servers that are down; \(LostServers.removal(of: unreachable))",
+        remedy: "start the servers that are down; \(LostServers.removalRemedy(of: unreachable))",
         severity: .warning)
     }
     guard etcd.voters == 2, reading.cluster.servers.count == 2 else { return nil }
@@ -135,18 +138,19 @@ extension HealthChecks {
   }
 
   private var clusterProblems: [Diagnostic] {
-    [endpoint, pods].compactMap(\.self) + plans + [versions, localClockWarning].compactMap(\.self)
-      + recoveryPoint + siteChecks
+    [endpointProblem, systemPodsProblem].compactMap(\.self) + upgradePlanWarnings
+      + [nodeVersionWarning, localClockWarning].compactMap(\.self)
+      + recoveryPointWarnings + activeSiteWarnings
   }
 
   /// The warnings for servers that cannot determine the active site.
   ///
   /// Such a server could start k3s even after a failover.
-  private var siteChecks: [Diagnostic] {
+  private var activeSiteWarnings: [Diagnostic] {
     reading.cluster.servers.compactMap { server in
       guard let check = reading.hosts[server.host]?.siteCheck else { return nil }
       let (reason, remedy): (String, String)
-      if !check.canSign {
+      if !check.canSignS3Requests {
         (reason, remedy) = (
           "its curl is older than 7.87 and cannot sign S3 requests", "upgrade curl on the host"
         )
@@ -175,7 +179,7 @@ extension HealthChecks {
   }
 
   /// Warnings about the data that a failover would lose.
-  private var recoveryPoint: [Diagnostic] {
+  private var recoveryPointWarnings: [Diagnostic] {
     guard report.status == .running, reading.hasListedSnapshots else { return [] }
     return failedUploads
       + reading.query.targets.compactMap { target in
@@ -189,7 +193,7 @@ extension HealthChecks {
             reason: "a failover needs a snapshot to restore",
             remedy: remedy, at: .source(target.name.location), severity: .warning)
         }
-        guard let limit = target.recoveryPoint, age > limit else { return nil }
+        guard let limit = target.recoveryPointObjective, age > limit else { return nil }
         return Diagnostic(
           "the latest snapshot in S3 is older than the rpo of target \(name)",
           reason: "it is \(age / 60) minutes old, and the limit is \(limit / 60) minutes",
@@ -198,10 +202,10 @@ extension HealthChecks {
       }
   }
 
-  private var endpoint: Diagnostic? {
+  private var endpointProblem: Diagnostic? {
     guard let endpoint = report.endpoint, endpoint.answers == false else { return nil }
     if reading.clusterState?.isEndpointServing == true {
-      return endpointWithoutAPI(endpoint.address)
+      return endpointAPIError(endpoint.address)
     }
     return Diagnostic(
       "the cluster endpoint \(endpoint.address) is unreachable",
@@ -212,11 +216,11 @@ extension HealthChecks {
     )
   }
 
-  private var pods: Diagnostic? {
+  private var systemPodsProblem: Diagnostic? {
     let bad = (report.pods?.first ?? []).filter { $0.namespace == "kube-system" && !$0.isRecent }
     guard let first = bad.first else { return nil }
     return Diagnostic(
-      "\(count(bad.count, "pod")) in kube-system \(bad.count == 1 ? "is" : "are") not ready",
+      "\(pluralize(bad.count, "pod")) in kube-system \(bad.count == 1 ? "is" : "are") not ready",
       reason: bad.prefix(3).map { "\($0.name) \($0.reason)" }.joined(separator: ", "),
       remedy: "inspect the pod: \(kubectl("-n kube-system describe pod \(first.name)"))")
   }
@@ -228,7 +232,7 @@ extension HealthChecks {
       ?? "kubectl \(arguments)"
   }
 
-  private var plans: [Diagnostic] {
+  private var upgradePlanWarnings: [Diagnostic] {
     report.upgradePlans.compactMap { plan in
       plan.complaint.map { complaint in
         Diagnostic(
@@ -238,7 +242,7 @@ extension HealthChecks {
     }
   }
 
-  private var versions: Diagnostic? {
+  private var nodeVersionWarning: Diagnostic? {
     let others = report.nodes.filter {
       $0.version != nil && $0.version != report.release && !isInPausedPool($0)
     }
@@ -246,7 +250,7 @@ extension HealthChecks {
     let listed = others.prefix(5).map { "\($0.name) \($0.version ?? "")" }.joined(separator: ", ")
     let rest = others.count > 5 ? " and \(others.count - 5) more" : ""
     return Diagnostic(
-      "\(count(others.count, "node")) \(others.count == 1 ? "is" : "are") not running \(report.release)",
+      "\(pluralize(others.count, "node")) \(others.count == 1 ? "is" : "are") not running \(report.release)",
       reason: listed + rest, remedy: "run helix-infra plan to preview the upgrade",
       severity: .warning)
   }
@@ -259,7 +263,7 @@ extension HealthChecks {
       severity: .warning)
   }
 
-  private func count(_ number: Int, _ word: String) -> String {
+  private func pluralize(_ number: Int, _ word: String) -> String {
     "\(number) \(word)\(number == 1 ? "" : "s")"
   }
 }

@@ -153,7 +153,8 @@ extension HostFacts {
       addresses: machine.addresses, interfaces: system.network.addresses,
       defaultRoutes: system.network.defaultRoutes)
     uptime = system.uptime
-    self.clock = Clock(time: clock.host, offset: clock.local == nil ? nil : clock.offset())
+    self.clock = Clock(
+      time: clock.hostTime, offset: clock.localInterval == nil ? nil : clock.offset())
     timezone = system.timezone
     systemd = system.systemdVersion.map { Systemd(version: $0, state: system.systemdState) }
     login = system.login

@@ -26,14 +26,15 @@ extension StatusFacts {
   private static func commonOffset(_ clocks: [ClockReading]) -> Int? {
     guard clocks.count >= 3, let median = ClockReading.medianOffset(of: clocks) else { return nil }
     let agreeing = clocks.count {
-      abs($0.offset(closestTo: median) - median) <= StatusReport.clockWarning
+      abs($0.offset(closestTo: median) - median) <= StatusReport.clockWarningSeconds
     }
-    return abs(median) > StatusReport.clockWarning && agreeing * 2 > clocks.count ? median : nil
+    return abs(median) > StatusReport.clockWarningSeconds && agreeing * 2 > clocks.count
+      ? median : nil
   }
 
   /// Returns the host's clock reading, or nil if it cannot be compared with the local clock.
   private func clock(of member: K3sCluster.Member) -> ClockReading? {
-    hosts[member.host]?.clock.flatMap { $0.local == nil ? nil : $0 }
+    hosts[member.host]?.clock.flatMap { $0.localInterval == nil ? nil : $0 }
   }
 
   /// The nodes, as a running server lists them.
@@ -89,8 +90,8 @@ extension StatusFacts {
       hosts[server.host]?.metrics.map { (server.nodeName, $0) }
     }
     return StatusReport.Etcd(
-      voters: votes.voters.count, well: votes.voting.count,
-      spare: votes.voting.count - votes.majority,
+      voters: votes.voters.count, well: votes.activeVoters.count,
+      spare: votes.activeVoters.count - votes.majority,
       leader: members.first { $0.1.isLeader }?.0,
       databaseBytes: members.compactMap(\.1.databaseBytes).max())
   }
@@ -104,7 +105,7 @@ extension StatusFacts {
   ) -> StatusReport.Node {
     var node = StatusReport.Node(
       name: member.nodeName, role: role == .server ? .server : .agent, declared: true,
-      unreachable: unreachable[member.host])
+      unreachable: unreachableReasons[member.host])
     addAPIState(&node)
     guard let reading = hosts[member.host] else { return node }
     node.installed = reading.binary?.version?.description
@@ -173,7 +174,7 @@ extension StatusFacts {
     return StatusReport.Member(
       part: state.etcdIsLearner ? .learner : part,
       healthy: state.etcdIsHealthy == true && metrics?.hasLeader != false,
-      fsync99Milliseconds: metrics?.fsync99.map { ($0 * 10_000).rounded() / 10 },
+      fsync99Milliseconds: metrics?.fsyncP99Seconds.map { ($0 * 10_000).rounded() / 10 },
       leaderChanges: metrics?.leaderChanges, databaseBytes: metrics?.databaseBytes,
       quotaBytes: metrics?.quotaBytes)
   }

@@ -25,7 +25,7 @@ struct StatusFacts: Sendable {
   let query: StatusQuery
   private(set) var hosts: [HostName: HostReading] = [:]
   /// The error for each host that is unreachable or returned an unparsable state.
-  private(set) var unreachable: [HostName: Diagnostic] = [:]
+  private(set) var unreachableReasons: [HostName: Diagnostic] = [:]
   private(set) var parseErrors: [Diagnostic] = []
   private(set) var clusterState: ClusterState?
   /// The most complete API response from any server.
@@ -41,14 +41,14 @@ struct StatusFacts: Sendable {
     let requested = query.requiredFacts
     for member in cluster.servers + cluster.agents where requested[member.host] != nil {
       if let failure = observation.unreachableReason(of: member.host) {
-        unreachable[member.host] = failure.placed(at: member)
+        unreachableReasons[member.host] = failure.placed(at: member)
         continue
       }
       let isServer = cluster.servers.contains(member)
       let reading = read(member, observation, isServer: isServer)
       hosts[member.host] = reading
       if reading.state == nil, let problem = parseErrors.last {
-        unreachable[member.host] = problem
+        unreachableReasons[member.host] = problem
         known.hosts[member.host] = .unreachable(problem)
       } else if isServer, case .answered(var answers) = known.hosts[member.host],
         answers[NodeList.fact.request.id] == nil
@@ -96,7 +96,9 @@ struct StatusFacts: Sendable {
   }
 
   /// The time of the newest S3 snapshot reported by any server.
-  var copiedSnapshot: Int? { hosts.values.compactMap { $0.copiedSnapshot?.savedAt }.max() }
+  var latestUploadedSnapshotTime: Int? {
+    hosts.values.compactMap { $0.copiedSnapshot?.savedAt }.max()
+  }
 
   /// Whether a server could list the snapshots in S3.
   var hasListedSnapshots: Bool { hosts.values.contains { $0.copiedSnapshot?.isListed == true } }
@@ -172,7 +174,7 @@ package struct StatusQuery: Sendable {
   }
 
   /// Whether to query the servers for their snapshot uploads to S3.
-  var readsUploads: Bool {
+  var readsSnapshotUploads: Bool {
     !targets.isEmpty || cluster.servers.contains { cluster.uploadsSnapshotsToS3(on: $0.host) }
   }
 
@@ -191,7 +193,9 @@ package struct StatusQuery: Sendable {
       guard let fact = EndpointRequest.fact(of: cluster, on: server.host) else { continue }
       requiredFacts[server.host]?.append(fact.request)
     }
-    for query in cluster.facts.directories { requiredFacts[query.host]?.append(query.request) }
+    for query in cluster.facts.dataDirectoryQueries {
+      requiredFacts[query.host]?.append(query.request)
+    }
     return requiredFacts
   }
 
@@ -227,7 +231,9 @@ package struct StatusQuery: Sendable {
     }
     report.components = ComponentCauses(reading.apiFacts?.components ?? []).report
     if !targets.isEmpty {
-      report.snapshot = reading.copiedSnapshot.map { .init(saved: $0, age: max(0, now - $0)) }
+      report.snapshot = reading.latestUploadedSnapshotTime.map {
+        .init(saved: $0, age: max(0, now - $0))
+      }
     }
     for member in cluster.members where member.nodeName != member.host.rawValue {
       report.nodeNames[member.host] = member.nodeName

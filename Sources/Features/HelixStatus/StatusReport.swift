@@ -61,7 +61,7 @@ package struct StatusReport: Sendable, Hashable {
   /// The clock offset in seconds above which a warning is reported.
   ///
   /// The value allows for the error from rounding clock readings to whole seconds.
-  package static let clockWarning = 2
+  package static let clockWarningSeconds = 2
   /// The clock offset in seconds above which k3s rejects certificates as not yet valid.
   package static let clockTolerance = ClockReading.tolerance
   /// The warning period before a certificate expires, in days.

@@ -62,7 +62,7 @@ struct ControllerFiles: Sendable {
   }
 
   /// The objects in dependency order, with ties kept in file order.
-  var inOrder: [ManifestObject] {
+  var orderedObjects: [ManifestObject] {
     let rank = { (object: ManifestObject) in
       switch object.kind {
       case "Namespace": 0

@@ -6,7 +6,7 @@ import HelixSpec
 struct ControllerObjects: Sendable {
   static let namespace = "system-upgrade"
   static let name = "system-upgrade-controller"
-  static let account = "system-upgrade"
+  static let serviceAccountName = "system-upgrade"
   static let environment = "default-controller-env"
   /// The default Job deadline in seconds.
   ///
@@ -53,7 +53,7 @@ struct ControllerObjects: Sendable {
 
   private var accountObject: ManifestObject {
     ManifestValue.fields([]).object(
-      "v1", "ServiceAccount", Self.account, in: Self.namespace, at: location)
+      "v1", "ServiceAccount", Self.serviceAccountName, in: Self.namespace, at: location)
   }
 
   private var settings: ManifestValue {
@@ -112,19 +112,19 @@ struct ControllerObjects: Sendable {
 extension ControllerObjects {
   private var pod: ManifestValue {
     [
-      "serviceAccountName": .text(Self.account),
+      "serviceAccountName": .text(Self.serviceAccountName),
       "affinity": ControlPlanePods.affinity,
       "tolerations": .list(ControlPlanePods.tolerations),
       "containers": [container],
       "volumes": .list(
-        certificates.map { name, path in
+        certificateDirectories.map { name, path in
           ["name": .text(name), "hostPath": ["path": .text(path), "type": "DirectoryOrCreate"]]
         } + [["name": "tmp", "emptyDir": .fields([])]]),
     ]
   }
 
   /// The node's CA certificate directories, which the controller needs to poll a release channel over HTTPS.
-  private var certificates: [(String, String)] {
+  private var certificateDirectories: [(String, String)] {
     [
       ("etc-ssl", "/etc/ssl"), ("etc-pki", "/etc/pki"),
       ("etc-ca-certificates", "/etc/ca-certificates"),
@@ -132,7 +132,7 @@ extension ControllerObjects {
   }
 
   private var container: ManifestValue {
-    let mounts = certificates.map { name, path -> ManifestValue in
+    let mounts = certificateDirectories.map { name, path -> ManifestValue in
       ["name": .text(name), "mountPath": .text(path), "readOnly": true]
     }
     return [
@@ -174,21 +174,22 @@ struct ControllerRBAC: Sendable {
   let location: SourceLocation
 
   private static let group = "rbac.authorization.k8s.io"
-  private static let drainer = "system-upgrade-controller-drainer"
-  private static let read = ["get", "list", "watch"]
+  private static let drainerRoleName = "system-upgrade-controller-drainer"
+  private static let readVerbs = ["get", "list", "watch"]
 
   var all: [ManifestObject] {
     [
-      rules("ClusterRole", ControllerObjects.name, cluster),
+      rules("ClusterRole", ControllerObjects.name, clusterRules),
       rules("Role", ControllerObjects.name, namespaceRules),
-      rules("ClusterRole", Self.drainer, drain),
+      rules("ClusterRole", Self.drainerRoleName, drainRules),
       binding("ClusterRoleBinding", "system-upgrade", to: "ClusterRole", ControllerObjects.name),
-      binding("ClusterRoleBinding", "system-upgrade-drainer", to: "ClusterRole", Self.drainer),
+      binding(
+        "ClusterRoleBinding", "system-upgrade-drainer", to: "ClusterRole", Self.drainerRoleName),
       binding("RoleBinding", "system-upgrade", to: "Role", ControllerObjects.name),
     ]
   }
 
-  private var cluster: [ManifestValue] {
+  private var clusterRules: [ManifestValue] {
     let leader: [ManifestValue] = [
       rule("", ["events"], ["get", "create", "patch", "update"]),
       rule("coordination.k8s.io", ["leases"], ["create"]),
@@ -196,16 +197,16 @@ struct ControllerRBAC: Sendable {
         "coordination.k8s.io", ["leases"], ["get", "update"], names: [ControllerObjects.name]),
     ]
     return [
-      rule("batch", ["jobs"], Self.read),
+      rule("batch", ["jobs"], Self.readVerbs),
       rule(
         "apiextensions.k8s.io", ["customresourcedefinitions"],
-        Self.read + ["create", "patch", "update"]),
-      rule("", ["namespaces", "nodes"], Self.read),
+        Self.readVerbs + ["create", "patch", "update"]),
+      rule("", ["namespaces", "nodes"], Self.readVerbs),
       rule("", ["nodes"], ["update"]),
     ] + (release.electsLeader ? leader : []) + [
       rule(
         "upgrade.cattle.io", ["plans", "plans/status"],
-        Self.read + ["create", "patch", "update", "delete"])
+        Self.readVerbs + ["create", "patch", "update", "delete"])
     ]
   }
 
@@ -213,12 +214,12 @@ struct ControllerRBAC: Sendable {
     [
       rule(
         "batch", ["jobs"],
-        ["create", "delete", "deletecollection", "patch", "update"] + Self.read),
-      rule("", ["secrets"], Self.read),
+        ["create", "delete", "deletecollection", "patch", "update"] + Self.readVerbs),
+      rule("", ["secrets"], Self.readVerbs),
     ]
   }
 
-  private var drain: [ManifestValue] {
+  private var drainRules: [ManifestValue] {
     [
       rule("", ["pods/eviction"], ["create"]),
       rule("", ["pods"], ["get", "list", "delete"]),
@@ -253,7 +254,7 @@ struct ControllerRBAC: Sendable {
       ],
       "subjects": [
         [
-          "kind": "ServiceAccount", "name": .text(ControllerObjects.account),
+          "kind": "ServiceAccount", "name": .text(ControllerObjects.serviceAccountName),
           "namespace": .text(ControllerObjects.namespace),
         ]
       ],

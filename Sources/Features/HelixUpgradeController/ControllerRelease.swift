@@ -9,7 +9,7 @@ struct ControllerRelease: Sendable, Hashable, Comparable {
 
   /// The supported versions, checked against the manifests and API types in
   /// github.com/rancher/system-upgrade-controller.
-  static let known: [ControllerRelease] = [
+  static let knownReleases: [ControllerRelease] = [
     (13, 4), (14, 0), (14, 1), (14, 2), (15, 0), (15, 1), (15, 2), (15, 3), (16, 0), (16, 1),
     (16, 2), (16, 3), (17, 0), (18, 0), (19, 0), (19, 1), (19, 2), (20, 1),
   ].map { ControllerRelease(minor: $0.0, patch: $0.1) }
@@ -38,7 +38,7 @@ struct ControllerRelease: Sendable, Hashable, Comparable {
     self >= ControllerRelease(minor: minor, patch: patch)
   }
 
-  var hasWindow: Bool { isAtLeast(15) }
+  var supportsMaintenanceWindow: Bool { isAtLeast(15) }
   /// Whether the controller uses leader election.
   ///
   /// Versions with leader election also write events.
@@ -47,7 +47,7 @@ struct ControllerRelease: Sendable, Hashable, Comparable {
   ///
   /// Older versions accept only nanoseconds, and stop processing all UpgradePlans if they find a string
   /// (pkg/apis/upgrade.cattle.io/v1/types.go).
-  var takesDurationText: Bool { isAtLeast(16, 3) }
+  var usesDurationStrings: Bool { isAtLeast(16, 3) }
   /// The kubectl image that the upstream manifests use to cordon and drain.
   var kubectlImage: String { isAtLeast(14) ? "rancher/kubectl:v1.30.3" : "rancher/kubectl:v1.25.4" }
 
@@ -56,8 +56,9 @@ struct ControllerRelease: Sendable, Hashable, Comparable {
   /// - Throws: A diagnostic if the version is unknown. It suggests the nearest known version.
   static func find(_ tag: Located<String>) throws(Diagnostic) -> ControllerRelease {
     let release = ControllerRelease(tag.value)
-    if let release, known.contains(release) { return release }
-    let nearest = release.flatMap { wanted in known.last { $0 < wanted } } ?? known.first
+    if let release, knownReleases.contains(release) { return release }
+    let nearest =
+      release.flatMap { wanted in knownReleases.last { $0 < wanted } } ?? knownReleases.first
     throw Diagnostic(
       "no built-in manifests for system-upgrade-controller version \"\(tag.value)\"",
       reason: "the controller's permissions and settings differ between versions",

@@ -21,10 +21,10 @@ extension RemainingControllerUpgrades {
     case .hop(let hop): goal = hop.goal(resources: resources)
     // Even without a hop, keep the goal if work remains. Channel upgrades have no hops, and the last node may still
     // need its health check.
-    case .upToDate: if !rollout.isPending, !hasUnverifiedNode(rollout, facts) { return nil }
+    case .upToDate: if !rollout.hasPendingNodes, !hasUnverifiedNode(rollout, facts) { return nil }
     }
     // The goal cannot be reached if outdated nodes are excluded or unreachable, because the UpgradePlans skip them.
-    if roles.contains(where: { rollout.outdatedNodes($0).count > rollout.pending($0).count }) {
+    if roles.contains(where: { rollout.outdatedNodes($0).count > rollout.pendingNodes($0).count }) {
       goal.isAttainable = false
     }
     return goal

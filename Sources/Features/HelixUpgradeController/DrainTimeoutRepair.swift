@@ -8,18 +8,18 @@ import HelixPlan
 /// UpgradePlan, it cannot list any (pkg/apis/upgrade.cattle.io/v1/types.go), so the server upgrade would never start.
 /// The regular apply cannot fix this, because the agents' UpgradePlan is applied after the server upgrade.
 struct DrainTimeoutRepair {
-  private let live: YAMLNode
+  private let liveTimeout: YAMLNode
   /// The desired timeout; nil if the agents are no longer drained.
-  private let wanted: YAMLNode?
+  private let desiredTimeout: YAMLNode?
 
   /// Returns nil if the controller can decode the agents' UpgradePlan.
   init?(_ rollout: UpgradeRollout) {
     let plan = rollout.desiredPlan(.agent)
-    guard let live = Self.timeout(in: rollout.view.plan(plan.name)?.spec) else { return nil }
+    guard let live = Self.timeout(in: rollout.liveObjects.plan(plan.name)?.spec) else { return nil }
     let isText = JSONText.write(live).hasPrefix("\"")
-    guard isText != plan.takesDurationText else { return nil }
-    self.live = live
-    wanted = Self.timeout(in: plan.object.body["spec"]?.mapping)
+    guard isText != plan.usesDurationStrings else { return nil }
+    self.liveTimeout = live
+    desiredTimeout = Self.timeout(in: plan.object.body["spec"]?.mapping)
   }
 
   private static func timeout(in spec: Mapping?) -> YAMLNode? {
@@ -28,16 +28,18 @@ struct DrainTimeoutRepair {
 
   var field: FieldChange {
     FieldChange(
-      "spec.drain.timeout of \(UpgradePlanObject.agentsName)", before: JSONText.write(live),
-      after: wanted.map { JSONText.write($0) })
+      "spec.drain.timeout of \(UpgradePlanObject.agentPlanName)",
+      before: JSONText.write(liveTimeout),
+      after: desiredTimeout.map { JSONText.write($0) })
   }
 
   var instruction: Instruction {
-    let patch = #"{"spec":{"drain":{"timeout":\#(wanted.map { JSONText.write($0) } ?? "null")}}}"#
+    let patch =
+      #"{"spec":{"drain":{"timeout":\#(desiredTimeout.map { JSONText.write($0) } ?? "null")}}}"#
     return .run(
       script: """
         \(ScriptLibrary.kubectl)
-        helix_kubectl -n \(ControllerObjects.namespace) patch \(UpgradePlanCRD.name) \(UpgradePlanObject.agentsName) \\
+        helix_kubectl -n \(ControllerObjects.namespace) patch \(UpgradePlanCRD.name) \(UpgradePlanObject.agentPlanName) \\
           --type=merge -p \(shellQuoted(patch)) >/dev/null
         """)
   }

@@ -20,7 +20,7 @@ struct K3sProcesses: Sendable, Hashable {
   /// The processes that k3s-upgrade would select.
   ///
   /// If k3s-upgrade finds several processes, it excludes those that run in containers.
-  var chosen: [ProcessEntry] { found.count == 1 ? found : found.filter(\.isOnHost) }
+  var selectedProcesses: [ProcessEntry] { found.count == 1 ? found : found.filter(\.isOnHost) }
 
   static let fact = Fact<K3sProcesses>(
     "k3s-processes",
@@ -42,7 +42,7 @@ struct K3sProcesses: Sendable, Hashable {
     },
     // Omits process IDs, so that a restart alone does not invalidate a saved plan.
     summary: { processes in
-      let descriptions = processes.chosen.map { "\($0.program) \($0.unit ?? "")" }
+      let descriptions = processes.selectedProcesses.map { "\($0.program) \($0.unit ?? "")" }
       return descriptions.isEmpty ? "no k3s" : descriptions.joined(separator: ", ")
     })
 }
@@ -52,17 +52,17 @@ extension UpgradeLints {
   ///
   /// k3s-upgrade needs exactly one k3s process, and a service that restarts the process.
   func processErrors(_ role: K3sNodeRole) -> [Diagnostic] {
-    rollout.pending(role).compactMap { node in
+    rollout.pendingNodes(role).compactMap { node in
       guard !node.isUnreachable, let processes = processes[node.name],
-        var diagnostic = refusal(node.name, processes)
+        var diagnostic = processError(node.name, processes)
       else { return nil }
       diagnostic.place = .resource(UpgradePlanResource.address(role))
       return diagnostic
     }
   }
 
-  private func refusal(_ node: String, _ processes: K3sProcesses) -> Diagnostic? {
-    let chosen = processes.chosen
+  private func processError(_ node: String, _ processes: K3sProcesses) -> Diagnostic? {
+    let chosen = processes.selectedProcesses
     guard let k3s = chosen.first else {
       return Diagnostic(
         "no k3s process is running on \(node)",
@@ -99,9 +99,9 @@ extension UpgradeLints {
 
   /// Returns a warning for each upgradable node that runs k3s from an unexpected path or unit.
   func processWarnings(_ role: K3sNodeRole) -> [Diagnostic] {
-    rollout.pending(role).compactMap { node in
-      guard let processes = processes[node.name], refusal(node.name, processes) == nil,
-        let k3s = processes.chosen.first
+    rollout.pendingNodes(role).compactMap { node in
+      guard let processes = processes[node.name], processError(node.name, processes) == nil,
+        let k3s = processes.selectedProcesses.first
       else { return nil }
       var differences: [String] = []
       if k3s.program != K3sPaths.binary { differences.append("from \(k3s.program)") }

@@ -12,12 +12,12 @@ struct NodeUpgrades {
   private let plan: UpgradePlanSteps
   private let scripts: UpgradeScripts
   /// The nodes upgraded by an earlier run that still need to pass their checks.
-  let unchecked: [UpgradeNode]
+  let uncheckedNodes: [UpgradeNode]
   /// The nodes to upgrade, in order.
-  private let pending: [UpgradeNode]
+  private let pendingNodes: [UpgradeNode]
   private let canary: UpgradeNode?
   /// The names of the pending nodes that cannot be drained now because of a disruption budget.
-  private let blocked: Set<String>
+  private let blockedNodeNames: Set<String>
 
   init(_ plan: UpgradePlanSteps) {
     let pending = plan.rolloutOrder
@@ -27,16 +27,16 @@ struct NodeUpgrades {
     }
     self.plan = plan
     scripts = plan.scripts
-    blocked = Set(plan.rollout.blocked(plan.role).map(\.name))
-    self.pending = pending
-    self.unchecked = unchecked
+    blockedNodeNames = Set(plan.rollout.blockedNodes(plan.role).map(\.name))
+    self.pendingNodes = pending
+    self.uncheckedNodes = unchecked
     let upgraded = unchecked.first { plan.isUnverified($0) && !plan.rollout.isOutdated($0) }
     canary = upgraded ?? pending.first(where: plan.canBeCanary)
   }
 
   /// The plan fields that describe repeated health checks and the canary's checks.
   var fields: [FieldChange] {
-    let repeated = unchecked.map {
+    let repeated = uncheckedNodes.map {
       FieldChange("health check of \($0.name)", before: "not passed", after: "repeated")
     }
     guard let canary, let verification = self.verification(of: canary), verification.watch > 0
@@ -48,11 +48,14 @@ struct NodeUpgrades {
   }
 
   var warnings: [Diagnostic] {
-    canaryWarnings + plan.rollout.blocked(plan.role).flatMap { plan.rollout.drain(of: $0).warnings }
+    canaryWarnings
+      + plan.rollout.blockedNodes(plan.role).flatMap { plan.rollout.drain(of: $0).warnings }
   }
 
   private var canaryWarnings: [Diagnostic] {
-    guard canary == nil, !pending.isEmpty, plan.rollout.cluster.rollout.watch > 0 else { return [] }
+    guard canary == nil, !pendingNodes.isEmpty, plan.rollout.cluster.rollout.watchSeconds > 0 else {
+      return []
+    }
     return [
       Diagnostic(
         "no \(plan.role.rawValue) is watched as a canary during this upgrade",
@@ -70,12 +73,12 @@ struct NodeUpgrades {
   /// `concurrency` nodes, as with the SSH strategy.
   func steps(after preparation: [StepID]) -> [Step] {
     let concurrency = plan.role == .server ? 1 : scripts.plan.spec.concurrency
-    let canaryIndex = (unchecked + pending).firstIndex { $0.name == canary?.name } ?? 0
-    let serial = max(unchecked.count, canaryIndex + 1)
+    let canaryIndex = (uncheckedNodes + pendingNodes).firstIndex { $0.name == canary?.name } ?? 0
+    let serial = max(uncheckedNodes.count, canaryIndex + 1)
     var steps: [Step] = []
     var lastSteps: [StepID] = []
-    let unblocked = pending.filter { !blocked.contains($0.name) }
-    for nodeSteps in unchecked.map(repeatedChecks) + unblocked.map(upgrade) {
+    let unblocked = pendingNodes.filter { !blockedNodeNames.contains($0.name) }
+    for nodeSteps in uncheckedNodes.map(repeatedChecks) + unblocked.map(upgrade) {
       let earlier = lastSteps.prefix(max(serial, lastSteps.count - concurrency + 1)).suffix(
         concurrency)
       steps += nodeSteps.inSequence(after: lastSteps.isEmpty ? preparation : Array(earlier))
@@ -90,7 +93,7 @@ struct NodeUpgrades {
   private func blockedSteps(after others: [StepID]) -> [Step] {
     var steps: [Step] = []
     var lastSteps: [StepID] = []
-    for node in pending where blocked.contains(node.name) {
+    for node in pendingNodes where blockedNodeNames.contains(node.name) {
       var nodeSteps = upgrade(node).inSequence(after: others + lastSteps)
       if !lastSteps.isEmpty { nodeSteps[0].toleratesDeferralOf = lastSteps }
       steps += nodeSteps
@@ -133,14 +136,15 @@ extension NodeUpgrades {
   /// Returns nil for other agents, which only have to become ready.
   private func verification(of node: UpgradeNode) -> UpgradeVerification? {
     // If the canary is blocked, watch the other blocked nodes too. Any of them may be upgraded first.
-    let mayReplaceCanary = blocked.contains(node.name) && blocked.contains(canary?.name ?? "")
+    let mayReplaceCanary =
+      blockedNodeNames.contains(node.name) && blockedNodeNames.contains(canary?.name ?? "")
     let isWatched = node.name == canary?.name || mayReplaceCanary || plan.isUnverified(node)
     guard let host = plan.hosts[node.name],
       isWatched || node.isServer || host.versionBeforeUpgrade != nil
     else { return nil }
     return UpgradeVerification(
       node: host.node, version: node.version,
-      watch: isWatched ? plan.rollout.cluster.rollout.watch : 0)
+      watch: isWatched ? plan.rollout.cluster.rollout.watchSeconds : 0)
   }
 
   /// Returns a step that cordons a blocked node until its disruption budgets allow the drain.
@@ -148,7 +152,7 @@ extension NodeUpgrades {
   /// If the node is not blocked, the step only removes a cordon left by an interrupted run. In both cases the step
   /// uncordons the node, because the Job sets its own cordon and would not remove helix-infra's cordon annotation.
   private func awaitBudgets(_ node: UpgradeNode) -> Step? {
-    if blocked.contains(node.name) {
+    if blockedNodeNames.contains(node.name) {
       let drain = plan.rollout.drain(of: node)
       return Step(
         id(node, "budgets"), title: "cordon \(node.name) until it can be drained",
@@ -169,7 +173,7 @@ extension NodeUpgrades {
     var instructions = [
       verification.instruction(plan.rollout.isInProgress(node) ? .resume : .record)
     ]
-    if node.isServer { instructions.append(PackagedComponents(on: host).record) }
+    if node.isServer { instructions.append(PackagedComponents(on: host).recordBaseline) }
     return Step(
       id(node, "record"), title: "record the workloads on \(node.name)", on: host, instructions)
   }
@@ -187,10 +191,11 @@ extension NodeUpgrades {
     ]
     instructions += gate.localChecks.map { .wait($0) } + [.wait(scripts.untilDone(node.name))]
     if !usesSQLite { instructions.append(.wait(EtcdLeadership.electionWait)) }
-    if scripts.plan.uncordons { instructions.append(scripts.restoreCordons(of: [node.name])) }
+    if scripts.plan.uncordonsNodes { instructions.append(scripts.restoreCordons(of: [node.name])) }
     return Step(
-      id(node, "upgrade"), title: "upgrade \(node.name) to \(scripts.description)", on: server.host,
-      instructions, spends: .voter(server.host), brings: server.host)
+      id(node, "upgrade"), title: "upgrade \(node.name) to \(scripts.targetDescription)",
+      on: server.host,
+      instructions, quorumCost: .voter(server.host), healthyVoterOnSuccess: server.host)
   }
 
   /// Lets the controller upgrade one agent.
@@ -199,9 +204,9 @@ extension NodeUpgrades {
   private func upgradeAgent(_ node: UpgradeNode) -> Step {
     let wait = scripts.untilAgentIsDone(node.name, within: scripts.plan.deadline + 600)
     var instructions: [Instruction] = [scripts.release(node.name), .wait(wait)]
-    if scripts.plan.uncordons { instructions.append(scripts.restoreCordons(of: [node.name])) }
+    if scripts.plan.uncordonsNodes { instructions.append(scripts.restoreCordons(of: [node.name])) }
     return Step(
-      id(node, "upgrade"), title: "upgrade \(node.name) to \(scripts.description)",
+      id(node, "upgrade"), title: "upgrade \(node.name) to \(scripts.targetDescription)",
       on: plan.apiServer, instructions)
   }
 
@@ -217,7 +222,7 @@ extension NodeUpgrades {
     return Step(
       id(node, "verify"), title: "check the workloads on \(node.name)", on: host,
       [verification.instruction(action)]
-    ).watching(for: verification.watch)
+    ).withCanaryWatch(for: verification.watch)
   }
 }
 

@@ -28,7 +28,7 @@ package enum SystemUpgradeRole: BuiltInRole {
           at: call.location))
     }
     let cluster = try K3sCluster(
-      spec, inventory: inventory, managed: Set(call.earlier[RoleSpec.k3s.name] ?? []))
+      spec, inventory: inventory, managed: Set(call.earlierHostsByRole[RoleSpec.k3s.name] ?? []))
     let api = ClusterAPI(cluster: cluster)
     let (objects, release) = try controller(upgrade)
     return ControllerUpgrade(api: api, spec: upgrade, objects: objects, release: release).resources
@@ -46,11 +46,11 @@ package enum SystemUpgradeRole: BuiltInRole {
         try customFiles == nil
         ? ControllerRelease.find(upgrade.controller.version) : customFiles?.release
       if let window = upgrade.servers.window ?? upgrade.agents.window, let release,
-        !release.hasWindow
+        !release.supportsMaintenanceWindow
       {
-        throw noWindow(window, release)
+        throw unsupportedWindowError(window, release)
       }
-      if let customFiles { return (customFiles.inOrder, release) }
+      if let customFiles { return (customFiles.orderedObjects, release) }
       let objects = release.map { release in
         ControllerObjects(
           release: release, registry: upgrade.controller.registry?.value,
@@ -63,7 +63,7 @@ package enum SystemUpgradeRole: BuiltInRole {
     }
   }
 
-  private static func noWindow(
+  private static func unsupportedWindowError(
     _ window: UpgradeSpec.Window, _ release: ControllerRelease
   ) -> Diagnostic {
     Diagnostic(
@@ -91,16 +91,17 @@ struct RemainingControllerUpgrades: Resource {
     let absent = rollout.unreachableAgents
     guard case .hop(let hop) = rollout.next, !hop.isLast else {
       return absent.isEmpty
-        ? .unchanged(reason: "no upgrade remains for a later run") : .deferred(unreachable(absent))
+        ? .unchanged(reason: "no upgrade remains for a later run")
+        : .deferred(unreachableNodesDiagnostic(absent))
     }
     guard !absent.isEmpty else { return .deferred(hop.deferral(at: api.cluster.version.location)) }
-    var diagnostic = unreachable(absent)
+    var diagnostic = unreachableNodesDiagnostic(absent)
     diagnostic.reason =
       "\(hop.description): every node must reach this version before the next hop starts"
     return .deferred(diagnostic)
   }
 
-  private func unreachable(_ nodes: [UpgradeNode]) -> Diagnostic {
+  private func unreachableNodesDiagnostic(_ nodes: [UpgradeNode]) -> Diagnostic {
     let descriptions = nodes.map {
       "\($0.name) (\($0.version?.description ?? "unknown version"))"
     }

@@ -33,11 +33,11 @@ struct UpgradeLints {
 
   private func buildDateErrors(_ role: K3sNodeRole) -> [Diagnostic] {
     guard rollout.spec.channel == nil else { return [] }
-    let node = rollout.pending(role).first { node in
-      node.version.map { KnownReleases.wasBuiltEarlier(rollout.hop, than: $0) } ?? false
+    let node = rollout.pendingNodes(role).first { node in
+      node.version.map { KnownReleases.wasBuiltEarlier(rollout.hopVersion, than: $0) } ?? false
     }
     guard let node else { return [] }
-    let hop = rollout.hop
+    let hop = rollout.hopVersion
     let newest =
       KnownReleases.newest(ofMinor: hop.minor, major: hop.major)?.description
       ?? "the newest v\(hop.major).\(hop.minor) version"
@@ -57,12 +57,12 @@ struct UpgradeLints {
       nameConflicts(role) + overlappingPlans(role) + processWarnings(role)
     }
     return roleProblems.filter { $0.severity == .warning } + overlapWarnings
-      + unmanagedPlans.flatMap(mistakes)
-      + skippedHooks
+      + unmanagedPlans.flatMap(misconfigurationWarnings)
+      + skippedHookWarnings
   }
 
-  private var skippedHooks: [Diagnostic] {
-    guard rollout.cluster.rollout.hasCommands, rollout.isPending else { return [] }
+  private var skippedHookWarnings: [Diagnostic] {
+    guard rollout.cluster.rollout.hasHooks, rollout.hasPendingNodes else { return [] }
     return [
       Diagnostic(
         "rollout hooks do not run during this upgrade",
@@ -75,7 +75,7 @@ struct UpgradeLints {
     ]
   }
 
-  var unmanagedPlans: [LiveUpgradePlan] { rollout.view.plans.filter { !$0.isManaged } }
+  var unmanagedPlans: [LiveUpgradePlan] { rollout.liveObjects.plans.filter { !$0.isManaged } }
 }
 
 // MARK: - Managed UpgradePlans
@@ -121,7 +121,7 @@ extension UpgradeLints {
   ///
   /// The controller would treat that node's Jobs as unrelated and delete them.
   private func hostnameLabelErrors(_ role: K3sNodeRole) -> [Diagnostic] {
-    rollout.pending(role).compactMap { node in
+    rollout.pendingNodes(role).compactMap { node in
       let label = node.labels[NodeLabels.hostname]
       guard label != node.name else { return nil }
       return Diagnostic(
@@ -148,7 +148,7 @@ extension UpgradeLints {
       guard !nodes.isEmpty else { return nil }
       let isUpgrade = plan.image.contains("k3s-upgrade")
       let names = nodes.map(\.name).joined(separator: ", ")
-      let isUnsafe = isUpgrade && !rollout.pending(role).isEmpty
+      let isUnsafe = isUpgrade && !rollout.pendingNodes(role).isEmpty
       return Diagnostic(
         "unmanaged UpgradePlan \(plan.namespace)/\(plan.name) also selects \(names)",
         reason: isUpgrade
@@ -164,7 +164,7 @@ extension UpgradeLints {
   }
 
   /// Reports common mistakes in an unmanaged UpgradePlan.
-  private func mistakes(_ plan: LiveUpgradePlan) -> [Diagnostic] {
+  private func misconfigurationWarnings(_ plan: LiveUpgradePlan) -> [Diagnostic] {
     let drain = plan.spec["drain"]?.mapping
     let isUpgrade = plan.image.contains("k3s-upgrade")
     let mistakes: [(isMade: Bool, what: String, why: String, fix: String)] = [
@@ -236,7 +236,7 @@ extension UpgradeLints {
           "recreate it with a different name, then delete the original: "
           + rollout.kubectl("-n \(plan.namespace) delete plan \(plan.name)"),
         at: .resource(UpgradePlanResource.address(role)),
-        severity: rollout.pending(role).isEmpty ? .warning : .error)
+        severity: rollout.pendingNodes(role).isEmpty ? .warning : .error)
     }
   }
 
@@ -248,7 +248,8 @@ extension UpgradeLints {
   }
 
   private func overlapWarning(_ one: LiveUpgradePlan, _ other: LiveUpgradePlan) -> Diagnostic? {
-    let nodes = rollout.view.nodes.filter { one.selects($0) && other.selects($0) }.map(\.name)
+    let nodes = rollout.liveObjects.nodes.filter { one.selects($0) && other.selects($0) }.map(
+      \.name)
     guard !nodes.isEmpty, let (what, why, fix) = conflict(one, other) else { return nil }
     return Diagnostic(
       "UpgradePlans \(one.namespace)/\(one.name) and \(other.namespace)/\(other.name) \(what)"

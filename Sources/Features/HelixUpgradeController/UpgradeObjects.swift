@@ -62,7 +62,7 @@ struct LiveUpgradePlan: Sendable, Hashable {
   }
 
   fileprivate static let managedNames = [
-    UpgradePlanObject.serversName, UpgradePlanObject.agentsName,
+    UpgradePlanObject.serverPlanName, UpgradePlanObject.agentPlanName,
   ]
 
   /// Returns whether the version in the status was resolved from `channel`, rather than from an earlier target.

@@ -4,8 +4,8 @@ import HelixSpec
 
 /// The desired UpgradePlan, which specifies how system-upgrade-controller upgrades the nodes of one role.
 struct UpgradePlanObject: Sendable, Hashable {
-  static let serversName = "server-plan"
-  static let agentsName = "agent-plan"
+  static let serverPlanName = "server-plan"
+  static let agentPlanName = "agent-plan"
   static let apiVersion = "\(UpgradePlanCRD.group)/v1"
   static let image = "rancher/k3s-upgrade"
 
@@ -35,7 +35,7 @@ struct UpgradePlanObject: Sendable, Hashable {
   var name: String { Self.name(role) }
 
   static func name(_ role: K3sNodeRole) -> String {
-    role == .server ? serversName : agentsName
+    role == .server ? serverPlanName : agentPlanName
   }
 
   var object: ManifestObject {
@@ -66,7 +66,7 @@ struct UpgradePlanObject: Sendable, Hashable {
   /// Whether the controller uncordons nodes after their upgrade.
   ///
   /// It does so even if a user cordoned the node.
-  var uncordons: Bool { spec.cordon || spec.drain != nil }
+  var uncordonsNodes: Bool { spec.cordon || spec.drain != nil }
 
   /// The deadline of one node's Job in seconds.
   ///
@@ -92,7 +92,7 @@ extension UpgradePlanObject {
       "concurrency": .number(spec.concurrency),
       "version": version, "channel": channel,
       "nodeSelector": ["matchExpressions": .list([selector] + planLabelRequirements)],
-      "serviceAccountName": .text(ControllerObjects.account),
+      "serviceAccountName": .text(ControllerObjects.serviceAccountName),
       "tolerations": tolerations,
       "exclusive": spec.exclusive ? true : .absent,
       "window": window,
@@ -123,8 +123,8 @@ extension UpgradePlanObject {
     // Only agents get a `prepare` step. It waits for all servers, so a server's Job would wait for itself.
     guard role == .agent else { return .absent }
     return [
-      "image": spec.prepare.map { .text($0.value) } ?? image,
-      "args": ["prepare", .text(Self.serversName)],
+      "image": spec.prepareImage.map { .text($0.value) } ?? image,
+      "args": ["prepare", .text(Self.serverPlanName)],
     ]
   }
 
@@ -138,7 +138,7 @@ extension UpgradePlanObject {
 
   private var window: ManifestValue {
     guard let window = spec.window else { return .absent }
-    let days = window.days.isEmpty ? Self.week : window.days.map(\.value)
+    let days = window.days.isEmpty ? Self.allWeekdays : window.days.map(\.value)
     return [
       "days": .list(days.map(ManifestValue.text)),
       "startTime": .text(window.start.value), "endTime": .text(window.end.value),
@@ -146,18 +146,18 @@ extension UpgradePlanObject {
     ]
   }
 
-  private static let week = [
+  private static let allWeekdays = [
     "monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday",
   ]
 
   // Assume that an unknown controller version is recent. Recent versions decode integers as 32 bits, so a timeout in
   // nanoseconds would overflow and block all UpgradePlans.
-  var takesDurationText: Bool { release?.takesDurationText ?? true }
+  var usesDurationStrings: Bool { release?.usesDurationStrings ?? true }
 
   private var drain: ManifestValue {
     guard let drain = spec.drain else { return .absent }
     return [
-      "timeout": takesDurationText
+      "timeout": usesDurationStrings
         ? .text("\(drain.timeout)s") : .number(drain.timeout * 1_000_000_000),
       "gracePeriod": drain.gracePeriod.map(ManifestValue.number) ?? .absent,
       "force": .bool(drain.force),

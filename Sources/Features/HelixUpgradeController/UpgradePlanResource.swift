@@ -96,7 +96,7 @@ struct UpgradePlanResource: Resource {
   private func processes(
     _ rollout: UpgradeRollout, _ facts: inout FactReader
   ) -> [String: K3sProcesses] {
-    let pending = Set(rollout.pending(role).map(\.name))
+    let pending = Set(rollout.pendingNodes(role).map(\.name))
     var processes: [String: K3sProcesses] = [:]
     for member in members where pending.contains(member.nodeName) && facts.isReachable(member.host)
     {
@@ -111,7 +111,7 @@ struct UpgradePlanResource: Resource {
   private func checkDiskSpace(
     _ rollout: UpgradeRollout, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome? {
-    let pending = Set(rollout.pending(role).map(\.name))
+    let pending = Set(rollout.pendingNodes(role).map(\.name))
     var full: [(name: String, diagnostic: Diagnostic)] = []
     for member in members where pending.contains(member.nodeName) && facts.isReachable(member.host)
     {
@@ -141,9 +141,9 @@ struct UpgradePlanResource: Resource {
     _ rollout: UpgradeRollout, _ facts: inout FactReader
   ) throws(Diagnostic) -> [Diagnostic] {
     guard role == .server, spec.channel == nil,
-      let from = rollout.pending(.server).compactMap(\.version).min()
+      let from = rollout.pendingNodes(.server).compactMap(\.version).min()
     else { return [] }
-    return try UpgradeWarnings.read(api.cluster, from: from, to: rollout.hop, &facts)
+    return try UpgradeWarnings.read(api.cluster, from: from, to: rollout.hopVersion, &facts)
   }
 
   static let apiUnavailable = Diagnostic(
@@ -155,19 +155,20 @@ struct UpgradePlanResource: Resource {
     let fields = steps.fields
     guard !fields.isEmpty else {
       let rollout = steps.rollout
-      let excluded = rollout.excludedByUser(role)
+      let excluded = rollout.nodesExcludedByUser(role)
       return excluded.isEmpty
-        ? .unchanged(reason: unchanged(rollout)) : .deferred(Self.excluded(excluded, role, rollout))
+        ? .unchanged(reason: unchangedReason(rollout))
+        : .deferred(Self.excludedNodesDiagnostic(excluded, role, rollout))
     }
     return .change(
       ResourceChange(
-        steps.live == nil ? .create : .update, fields: fields, reason: steps.reason,
+        steps.livePlan == nil ? .create : .update, fields: fields, reason: steps.reason,
         disruption: steps.disruption, dependencies: api.writeDependencies,
         warnings: warnings + NodeUpgrades(steps).warnings,
         steps: ControllerUpgrade.steps(steps)))
   }
 
-  private func unchanged(_ rollout: UpgradeRollout) -> String {
+  private func unchangedReason(_ rollout: UpgradeRollout) -> String {
     let count = rollout.nodes(role).count - (role == .agent ? rollout.unreachableAgents.count : 0)
     let noun = role == .server ? "server" : "agent"
     return
@@ -195,7 +196,7 @@ struct UpgradePlanResource: Resource {
         fields: ObjectDifference.between(
           nil, ObjectDifference.withoutIdentity(in: wanted.object.body)),
         reason: "UpgradePlan \(wanted.name) does not exist", dependencies: api.writeDependencies,
-        steps: UpgradePlanSteps.creation(address, wanted, on: host)))
+        steps: UpgradePlanSteps.creationSteps(address, wanted, on: host)))
   }
 }
 
@@ -214,7 +215,7 @@ extension UpgradePlanResource {
   private func serverBlocker(_ rollout: UpgradeRollout, _ clusterState: ClusterState)
     -> ComparisonOutcome?
   {
-    let pending = rollout.pending(.server)
+    let pending = rollout.pendingNodes(.server)
     guard !pending.isEmpty else { return nil }
     if let unknown = pending.first(where: { rollout.member($0) == nil }) {
       return .refused(
@@ -232,15 +233,15 @@ extension UpgradePlanResource {
   ///
   /// The agents' `prepare` step would wait for that server forever.
   private func agentBlocker(_ rollout: UpgradeRollout) -> ComparisonOutcome? {
-    let excluded = rollout.excludedByUser(.server)
-    guard !rollout.pending(.agent).isEmpty, !excluded.isEmpty else { return nil }
-    var diagnostic = Self.excluded(excluded, .server, rollout)
+    let excluded = rollout.nodesExcludedByUser(.server)
+    guard !rollout.pendingNodes(.agent).isEmpty, !excluded.isEmpty else { return nil }
+    var diagnostic = Self.excludedNodesDiagnostic(excluded, .server, rollout)
     diagnostic.reason =
       "agents must not be newer than the servers, so their upgrade Jobs would wait forever"
     return .deferred(diagnostic)
   }
 
-  static func excluded(
+  static func excludedNodesDiagnostic(
     _ nodes: [UpgradeNode], _ role: K3sNodeRole, _ rollout: UpgradeRollout
   ) -> Diagnostic {
     let names = nodes.map(\.name).joined(separator: " ")

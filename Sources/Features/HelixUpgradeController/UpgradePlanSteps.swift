@@ -26,17 +26,17 @@ struct UpgradePlanSteps {
 
   var role: K3sNodeRole { resource.role }
   private var address: ResourceAddress { resource.address }
-  private var wanted: UpgradePlanObject { rollout.desiredPlan(role) }
+  private var desiredPlan: UpgradePlanObject { rollout.desiredPlan(role) }
   var scripts: UpgradeScripts {
-    UpgradeScripts(plan: wanted, blocked: rollout.blocked(role).map(\.name))
+    UpgradeScripts(plan: desiredPlan, blocked: rollout.blockedNodes(role).map(\.name))
   }
-  private var pending: [UpgradeNode] { rollout.pending(role) }
+  private var pendingNodes: [UpgradeNode] { rollout.pendingNodes(role) }
   /// The pending nodes in upgrade order.
   ///
   /// Nodes with an upgrade in progress come first. Unhealthy servers precede healthy servers, and canary candidates
   /// precede other agents. Nodes blocked by a disruption budget come last, because they may be deferred.
   var rolloutOrder: [UpgradeNode] {
-    let blocked = Set(rollout.blocked(role).map(\.name))
+    let blocked = Set(rollout.blockedNodes(role).map(\.name))
     let positions = clusterState.inRolloutOrder(rollout.cluster.servers).enumerated().map {
       ($1.nodeName, $0)
     }
@@ -48,7 +48,7 @@ struct UpgradePlanSteps {
       if hosts[node.name]?.versionBeforeUpgrade != nil { return -1 }
       return canBeCanary(node) ? 0 : Int.max - 1
     }
-    return pending.enumerated().sorted { left, right in
+    return pendingNodes.enumerated().sorted { left, right in
       (rank(left.element), left.offset) < (rank(right.element), right.offset)
     }.map(\.element)
   }
@@ -72,27 +72,27 @@ struct UpgradePlanSteps {
     return clusterState.states[host]?.hasPendingComponentCheck == true
   }
 
-  private var failed: [UpgradeJob] { rollout.failedJobs(role) }
+  private var failedJobs: [UpgradeJob] { rollout.failedJobs(role) }
   /// Failed Jobs that are retried immediately.
   ///
   /// The Job of a pending server is retried in that server's step, after the quorum check.
-  private var retried: [UpgradeJob] {
-    guard role == .server else { return failed }
-    let pending = Set(pending.map(\.name))
-    return failed.filter { !pending.contains($0.node) }
+  private var jobsToRetry: [UpgradeJob] {
+    guard role == .server else { return failedJobs }
+    let pending = Set(pendingNodes.map(\.name))
+    return failedJobs.filter { !pending.contains($0.node) }
   }
-  private var cordoned: [UpgradeNode] { rollout.cordonedByOthers(role) }
+  private var userCordonedNodes: [UpgradeNode] { rollout.nodesCordonedByUser(role) }
 
-  var live: LiveUpgradePlan? { rollout.view.plan(wanted.name) }
+  var livePlan: LiveUpgradePlan? { rollout.liveObjects.plan(desiredPlan.name) }
 
   private var timeoutRepair: DrainTimeoutRepair? {
     role == .server ? DrainTimeoutRepair(rollout) : nil
   }
 
-  private var isSpecCurrent: Bool { live.map { specFields($0).isEmpty } ?? false }
+  private var isSpecCurrent: Bool { livePlan.map { specFields($0).isEmpty } ?? false }
 
   private func specFields(_ live: LiveUpgradePlan) -> [FieldChange] {
-    let wantedSpec = Self.withoutLocations(wanted.object.body["spec"]?.mapping ?? Mapping())
+    let wantedSpec = Self.withoutLocations(desiredPlan.object.body["spec"]?.mapping ?? Mapping())
     return ObjectDifference.between(
       Self.wrappingSpec(Self.withoutLocations(live.spec)), Self.wrappingSpec(wantedSpec))
   }
@@ -112,22 +112,24 @@ struct UpgradePlanSteps {
   /// The changes to the UpgradePlan, followed by the changes to each node.
   var fields: [FieldChange] {
     let spec =
-      live.map(specFields)
-      ?? ObjectDifference.between(nil, ObjectDifference.withoutIdentity(in: wanted.object.body))
-    let nodes = pending.map { node in
-      FieldChange(node.name, before: node.version?.description, after: scripts.description)
+      livePlan.map(specFields)
+      ?? ObjectDifference.between(
+        nil, ObjectDifference.withoutIdentity(in: desiredPlan.object.body))
+    let nodes = pendingNodes.map { node in
+      FieldChange(node.name, before: node.version?.description, after: scripts.targetDescription)
     }
-    let jobs = failed.map { job in
+    let jobs = failedJobs.map { job in
       FieldChange("Job on \(job.node)", before: "failed: \(job.reason)", after: "retried")
     }
-    let held = rollout.withStaleHold(role).map { node in
+    let held = rollout.nodesWithStaleHold(role).map { node in
       FieldChange("upgrade hold on \(node.name)", before: NodeLabels.disabled, after: "removed")
     }
-    let obsolete = rollout.withObsoleteJob(role)
+    let obsolete = rollout.nodesWithObsoleteJob(role)
     let cancelled = obsolete.map { node in
       FieldChange("Job on \(node.name)", before: "targets a different version", after: "cancelled")
     }
-    let noted = rollout.withStaleCordonState(role).filter { !obsolete.contains($0) }.map { node in
+    let noted = rollout.nodesWithStaleCordonState(role).filter { !obsolete.contains($0) }.map {
+      node in
       FieldChange(
         "saved cordon state of \(node.name)",
         before: "\(node.priorCordonState == .open ? "schedulable" : "cordoned") before the upgrade",
@@ -142,44 +144,45 @@ struct UpgradePlanSteps {
 
   var reason: String {
     var parts: [String] = []
-    if live == nil {
-      parts.append("UpgradePlan \(wanted.name) does not exist")
+    if livePlan == nil {
+      parts.append("UpgradePlan \(desiredPlan.name) does not exist")
     } else if !isSpecCurrent {
-      parts.append("\(wanted.name) differs from cluster.yaml")
+      parts.append("\(desiredPlan.name) differs from cluster.yaml")
     }
     if timeoutRepair != nil {
-      parts.append("the controller cannot parse \(UpgradePlanObject.agentsName)")
+      parts.append("the controller cannot parse \(UpgradePlanObject.agentPlanName)")
     }
-    if !pending.isEmpty {
+    if !pendingNodes.isEmpty {
       parts.append(
-        "\(pending.count) of \(rollout.nodes(role).count) nodes do not run "
-          + scripts.description)
+        "\(pendingNodes.count) of \(rollout.nodes(role).count) nodes do not run "
+          + scripts.targetDescription)
     }
-    let unchecked = NodeUpgrades(self).unchecked
+    let unchecked = NodeUpgrades(self).uncheckedNodes
     if !unchecked.isEmpty {
       parts.append("the health check has not passed since the upgrade of \(names(unchecked))")
     }
     if case .hop(let hop) = rollout.next, !hop.isLast {
       parts.append("\(hop.description), then run apply again")
     }
-    let obsolete = rollout.withObsoleteJob(role)
+    let obsolete = rollout.nodesWithObsoleteJob(role)
     if !obsolete.isEmpty {
       parts.append("the Job for a different k3s version will be cancelled on \(names(obsolete))")
     }
-    if !failed.isEmpty { parts.append("a failed Job blocks the upgrade until it is retried") }
-    if !cordoned.isEmpty {
+    if !failedJobs.isEmpty { parts.append("a failed Job blocks the upgrade until it is retried") }
+    if !userCordonedNodes.isEmpty {
       parts.append(
-        "already cordoned, and will be cordoned again after the upgrade: \(names(cordoned))")
+        "already cordoned, and will be cordoned again after the upgrade: \(names(userCordonedNodes))"
+      )
     }
-    let blocked = rollout.blocked(role)
+    let blocked = rollout.blockedNodes(role)
     if !blocked.isEmpty {
       parts.append("deferred if a budget still blocks the drain after a cordon: \(names(blocked))")
     }
-    let excluded = rollout.excludedByUser(role)
+    let excluded = rollout.nodesExcludedByUser(role)
     if !excluded.isEmpty {
       parts.append("excluded by a label that helix-infra did not set: \(names(excluded))")
     }
-    let left = rollout.withStaleHold(role).isEmpty ? "a saved cordon state" : "an upgrade hold"
+    let left = rollout.nodesWithStaleHold(role).isEmpty ? "a saved cordon state" : "an upgrade hold"
     return parts.isEmpty ? "\(left) remains from an earlier run" : parts.joined(separator: "; ")
   }
 
@@ -188,20 +191,22 @@ struct UpgradePlanSteps {
   }
 
   var disruption: String? {
-    guard !pending.isEmpty else { return nil }
-    let drains = wanted.spec.drain == nil ? "" : "drains and "
-    let pace = role == .server ? "one at a time" : "\(wanted.spec.concurrency) at a time"
+    guard !pendingNodes.isEmpty else { return nil }
+    let drains = desiredPlan.spec.drain == nil ? "" : "drains and "
+    let pace = role == .server ? "one at a time" : "\(desiredPlan.spec.concurrency) at a time"
     let order = rolloutOrder
     let restart =
       "\(drains)restarts k3s\(restartsContainers ? " and every container" : "") on \(names(order))"
       + "\(order.count > 1 ? ", \(pace)" : ""); this strategy does not roll back a node that fails"
-    guard role == .server, let outage = clusterState.sqliteServer?.outage else { return restart }
+    guard role == .server, let outage = clusterState.sqliteServer?.outageDescription else {
+      return restart
+    }
     return "\(outage); then \(restart)"
   }
 
   private var restartsContainers: Bool {
     guard let target = rollout.wantedVersion else { return false }
-    return pending.contains { $0.version?.restartsContainers(upgradingTo: target) == true }
+    return pendingNodes.contains { $0.version?.restartsContainers(upgradingTo: target) == true }
   }
 }
 
@@ -212,8 +217,9 @@ extension UpgradePlanSteps {
   ///
   /// Restoring a snapshot is the only way to roll back a server upgrade.
   var saveSnapshot: Step? {
-    guard !pending.isEmpty else { return nil }
-    let to: K3sVersion? = if case .release(let release) = wanted.target { release } else { nil }
+    guard !pendingNodes.isEmpty else { return nil }
+    let to: K3sVersion? =
+      if case .release(let release) = desiredPlan.target { release } else { nil }
     let name = ClusterSnapshot.name(
       for: to, hasBegun: !rollout.nodes(role).allSatisfy(rollout.isOutdated))
     let id = StepID(address, "snapshot")
@@ -234,7 +240,8 @@ extension UpgradePlanSteps {
       : "label upgraded agents as done and hold the others"
     // Scale the timeout with the node count, because each node needs several kubectl calls.
     return resource.step(
-      "mark", title, on: apiServer, [scripts.mark], timeout: 120 + 5 * rollout.nodes(role).count)
+      "mark", title, on: apiServer, [scripts.labelNodes],
+      timeout: 120 + 5 * rollout.nodes(role).count)
   }
 
   /// The step that applies the UpgradePlan.
@@ -242,15 +249,15 @@ extension UpgradePlanSteps {
   /// With a channel, the step also checks the channel's version before any node is released. This check runs even if
   /// the UpgradePlan is unchanged.
   var applyPlan: Step? {
-    let applies = !isSpecCurrent || !retried.isEmpty || timeoutRepair != nil
-    guard applies || (wanted.followsChannel && !pending.isEmpty) else { return nil }
-    var instructions = isSpecCurrent ? [] : Self.applying(wanted, over: live)
+    let applies = !isSpecCurrent || !jobsToRetry.isEmpty || timeoutRepair != nil
+    guard applies || (desiredPlan.followsChannel && !pendingNodes.isEmpty) else { return nil }
+    var instructions = isSpecCurrent ? [] : Self.applyInstructions(desiredPlan, over: livePlan)
     if let timeoutRepair { instructions.append(timeoutRepair.instruction) }
-    if !retried.isEmpty { instructions.append(scripts.retry(retried.map(\.name))) }
-    if wanted.followsChannel, live != nil { instructions.append(scripts.pollChannel) }
+    if !jobsToRetry.isEmpty { instructions.append(scripts.retry(jobsToRetry.map(\.name))) }
+    if desiredPlan.followsChannel, livePlan != nil { instructions.append(scripts.pollChannel) }
     instructions += Self.awaitController(scripts)
     return applies
-      ? resource.step("apply", "apply UpgradePlan \(wanted.name)", on: apiServer, instructions)
+      ? resource.step("apply", "apply UpgradePlan \(desiredPlan.name)", on: apiServer, instructions)
       : resource.step(
         "check", "check that the channel does not skip a minor version", on: apiServer, instructions
       )
@@ -259,7 +266,7 @@ extension UpgradePlanSteps {
   /// Waits for the controller, then releases the servers that already run the channel's version.
   private static func awaitController(_ scripts: UpgradeScripts) -> [Instruction] {
     guard scripts.plan.followsChannel else { return [.wait(scripts.untilProcessed)] }
-    let again = scripts.plan.role == .server ? [scripts.mark] : []
+    let again = scripts.plan.role == .server ? [scripts.labelNodes] : []
     return [.wait(scripts.untilProcessed), scripts.checkChannel] + again
   }
 
@@ -267,7 +274,7 @@ extension UpgradePlanSteps {
   ///
   /// It must run after `applyPlan`, or the controller would recreate the Jobs from the old UpgradePlan.
   var cancelObsoleteJobs: Step? {
-    let nodes = rollout.withObsoleteJob(role).map(\.name)
+    let nodes = rollout.nodesWithObsoleteJob(role).map(\.name)
     guard !nodes.isEmpty else { return nil }
     return resource.step(
       "give-up", "cancel the Jobs for a different k3s version on \(nodes.joined(separator: ", "))",
@@ -280,7 +287,7 @@ extension UpgradePlanSteps {
 
 extension UpgradePlanSteps {
   /// Returns the instructions that make the live spec exactly match the desired one.
-  private static func applying(
+  private static func applyInstructions(
     _ wanted: UpgradePlanObject, over live: LiveUpgradePlan?
   ) -> [Instruction] {
     let object = wanted.annotatedObject(
@@ -329,14 +336,14 @@ extension UpgradePlanSteps {
   }
 
   /// Returns the steps that create the UpgradePlan in a new cluster.
-  static func creation(
+  static func creationSteps(
     _ address: ResourceAddress, _ wanted: UpgradePlanObject, on host: HostName
   ) -> [Step] {
     let scripts = UpgradeScripts(plan: wanted)
     return [
       Step(
         StepID(address, "apply"), title: "apply UpgradePlan \(wanted.name)", on: host,
-        [scripts.mark] + applying(wanted, over: nil) + awaitController(scripts))
+        [scripts.labelNodes] + applyInstructions(wanted, over: nil) + awaitController(scripts))
     ]
   }
 }

@@ -10,8 +10,8 @@ struct UpgradeRollout: Sendable {
   let cluster: K3sCluster
   let spec: UpgradeSpec
   let release: ControllerRelease?
-  let view: UpgradeObjects
-  /// The server that reported `view`.
+  let liveObjects: UpgradeObjects
+  /// The server that reported `liveObjects`.
   let server: HostName
   let next: UpgradePath.Next
   private let budgets: DisruptionBudgets?
@@ -38,7 +38,7 @@ struct UpgradeRollout: Sendable {
     self.cluster = cluster
     self.spec = spec
     self.release = release
-    self.view = view
+    self.liveObjects = view
     self.server = server
     next = Self.next(cluster, spec, view, usesSQLite: usesSQLite)
   }
@@ -57,7 +57,7 @@ struct UpgradeRollout: Sendable {
     guard let channel = spec.channel else {
       return UpgradePath.next(
         servers: servers, agents: agents, wanted: cluster.version,
-        by: .inventory(through: cluster.upgrade?.through), usesSQLite: usesSQLite)
+        by: .inventory(through: cluster.upgrade?.intermediateVersions), usesSQLite: usesSQLite)
     }
     // A channel's version is known only after the controller has polled it.
     guard let release = release(of: channel.value, view).flatMap(K3sVersion.init(imageTag:)),
@@ -69,16 +69,18 @@ struct UpgradeRollout: Sendable {
   }
 
   /// The version that this run upgrades nodes to.
-  var hop: K3sVersion { if case .hop(let hop) = next { hop.to } else { cluster.version.value } }
+  var hopVersion: K3sVersion {
+    if case .hop(let hop) = next { hop.to } else { cluster.version.value }
+  }
 
   var target: UpgradePlanObject.Target {
-    spec.channel.map { .channel($0.value) } ?? .release(hop)
+    spec.channel.map { .channel($0.value) } ?? .release(hopVersion)
   }
 
   /// The version that kubelets should report, as an image tag; nil until a channel is resolved.
   var wantedTag: String? {
-    guard let channel = spec.channel else { return hop.imageTag }
-    return Self.release(of: channel.value, view)
+    guard let channel = spec.channel else { return hopVersion.imageTag }
+    return Self.release(of: channel.value, liveObjects)
   }
 
   /// The version that kubelets should report; nil until a channel is resolved.
@@ -86,7 +88,7 @@ struct UpgradeRollout: Sendable {
 
   /// Returns a channel's version as an image tag; nil until the controller has polled it.
   private static func release(of channel: String, _ view: UpgradeObjects) -> String? {
-    guard let live = view.plan(UpgradePlanObject.serversName), live.hasResolved(channel)
+    guard let live = view.plan(UpgradePlanObject.serverPlanName), live.hasResolved(channel)
     else { return nil }
     return live.latestVersion
   }
@@ -121,7 +123,7 @@ extension UpgradeRollout {
     let order = cluster.members(role).map(\.nodeName)
     let positions = Dictionary(
       order.enumerated().map { ($1, $0) }, uniquingKeysWith: { first, _ in first })
-    return view.nodes.filter { $0.isServer == (role == .server) }
+    return liveObjects.nodes.filter { $0.isServer == (role == .server) }
       .sorted { (positions[$0.name] ?? .max, $0.name) < (positions[$1.name] ?? .max, $1.name) }
   }
 
@@ -135,18 +137,18 @@ extension UpgradeRollout {
   }
 
   /// Returns the nodes that this run upgrades, starting with those whose upgrade is in progress.
-  func pending(_ role: K3sNodeRole) -> [UpgradeNode] {
+  func pendingNodes(_ role: K3sNodeRole) -> [UpgradeNode] {
     let eligible = outdatedNodes(role).filter {
       !isExcludedByUser($0) && !($0.isUnreachable && role == .agent)
     }
     return eligible.filter(isInProgress) + eligible.filter { !isInProgress($0) }
   }
 
-  var isPending: Bool { K3sNodeRole.allCases.contains { !pending($0).isEmpty } }
+  var hasPendingNodes: Bool { K3sNodeRole.allCases.contains { !pendingNodes($0).isEmpty } }
 
   /// Returns whether the controller is upgrading a node or is about to.
   func isInProgress(_ node: UpgradeNode) -> Bool {
-    let applying = view.plan(node.planName)?.applying ?? []
+    let applying = liveObjects.plan(node.planName)?.applying ?? []
     return applying.contains(node.labels[NodeLabels.hostname] ?? node.name)
       && node.label(of: node.planName) != NodeLabels.disabled
   }
@@ -157,17 +159,17 @@ extension UpgradeRollout {
   }
 
   /// Returns the outdated nodes that a user has excluded.
-  func excludedByUser(_ role: K3sNodeRole) -> [UpgradeNode] {
+  func nodesExcludedByUser(_ role: K3sNodeRole) -> [UpgradeNode] {
     outdatedNodes(role).filter(isExcludedByUser)
   }
 
   /// Returns the nodes that cannot be drained because of a disruption budget.
   ///
   /// Nodes with an active Job are omitted, because their drain has already started.
-  func blocked(_ role: K3sNodeRole) -> [UpgradeNode] {
+  func blockedNodes(_ role: K3sNodeRole) -> [UpgradeNode] {
     guard budgets != nil else { return [] }
     let active = Set(
-      view.jobs(of: UpgradePlanObject.name(role)).filter(\.isUnfinished).map(\.node))
+      liveObjects.jobs(of: UpgradePlanObject.name(role)).filter(\.isUnfinished).map(\.node))
     return outdatedNodes(role).filter { node in
       drain(of: node).isBlocked && !active.contains(node.name) && !isExcludedByUser(node)
         && !node.isUnreachable
@@ -185,7 +187,7 @@ extension UpgradeRollout {
     return NodeDrain(
       node: cluster.node(member, node.role, at: plan.location), purpose: "upgrade",
       drain: plan.drain
-    ).awaiting(budgets)
+    ).awaitingBlockingBudgets(budgets)
   }
 
   /// The outdated agents that are unreachable.
@@ -194,21 +196,21 @@ extension UpgradeRollout {
   }
 
   /// Returns the nodes that already run the target version but still have an upgrade hold.
-  func withStaleHold(_ role: K3sNodeRole) -> [UpgradeNode] {
+  func nodesWithStaleHold(_ role: K3sNodeRole) -> [UpgradeNode] {
     nodes(role).filter { $0.heldPlan == $0.planName && !isOutdated($0) }
   }
 
   /// Returns the pending nodes that a user has cordoned.
   ///
   /// The result is empty if the UpgradePlan does not uncordon nodes.
-  func cordonedByOthers(_ role: K3sNodeRole) -> [UpgradeNode] {
-    desiredPlan(role).uncordons ? pending(role).filter(isCordonedByOthers) : []
+  func nodesCordonedByUser(_ role: K3sNodeRole) -> [UpgradeNode] {
+    desiredPlan(role).uncordonsNodes ? pendingNodes(role).filter(isCordonedByUser) : []
   }
 
   /// Returns whether a user has cordoned a node, according to the annotations.
   ///
   /// Checking for a Job is not enough, because a Job's cordon can remain after the Job is deleted.
-  func isCordonedByOthers(_ node: UpgradeNode) -> Bool {
+  func isCordonedByUser(_ node: UpgradeNode) -> Bool {
     switch node.priorCordonState {
     case .cordoned: return true
     case .open: return false
@@ -217,23 +219,23 @@ extension UpgradeRollout {
     let name = node.planName
     let isTouched =
       isInProgress(node)
-      || view.jobs(of: name).contains { $0.node == node.name && $0.state != .complete }
+      || liveObjects.jobs(of: name).contains { $0.node == node.name && $0.state != .complete }
     let isRecorded =
       !node.isServer && node.heldPlan != name
-      && view.plan(name)?.cordonsRecordedFor == target.description
+      && liveObjects.plan(name)?.cordonsRecordedFor == target.description
     return node.isCordoned && node.cordonedFor == nil && !isTouched && !isRecorded
   }
 
   /// Returns the upgraded nodes that still have a saved cordon state annotation.
-  func withStaleCordonState(_ role: K3sNodeRole) -> [UpgradeNode] {
+  func nodesWithStaleCordonState(_ role: K3sNodeRole) -> [UpgradeNode] {
     nodes(role).filter { $0.priorCordonState != nil && !isOutdated($0) }
   }
 
   /// Returns the nodes that run the target version but have an incomplete Job for another version.
-  func withObsoleteJob(_ role: K3sNodeRole) -> [UpgradeNode] {
+  func nodesWithObsoleteJob(_ role: K3sNodeRole) -> [UpgradeNode] {
     guard let tag = wantedTag, spec.channel == nil else { return [] }
     let obsolete = Set(
-      view.jobs(of: UpgradePlanObject.name(role))
+      liveObjects.jobs(of: UpgradePlanObject.name(role))
         .filter { $0.state != .complete && $0.version != tag }.map(\.node))
     return nodes(role).filter {
       obsolete.contains($0.name) && !isOutdated($0) && !isExcludedByUser($0)
@@ -243,13 +245,13 @@ extension UpgradeRollout {
   /// Returns whether a node was left cordoned by a Job that did not complete.
   func isCordonedByFailedJob(_ node: UpgradeNode) -> Bool {
     let name = node.planName
-    let plan = view.plan(name)
+    let plan = liveObjects.plan(name)
     return node.priorCordonState == .open && node.isCordoned && node.cordonedFor == nil
       && (node.label(of: name) != plan?.latestHash || plan?.latestVersion != wantedTag)
   }
 
   func failedJobs(_ role: K3sNodeRole) -> [UpgradeJob] {
-    view.jobs(of: UpgradePlanObject.name(role)).filter { $0.state == .failed }
+    liveObjects.jobs(of: UpgradePlanObject.name(role)).filter { $0.state == .failed }
   }
 
   /// Returns the inventory member for a server's node.

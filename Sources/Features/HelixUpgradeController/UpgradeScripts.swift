@@ -21,7 +21,7 @@ struct UpgradeScripts: Sendable {
       }
     return ScriptLibrary(
       "upgrade-plan.sh", PackageResources.upgrade_plan_sh,
-      ["plan": name, "pinned_tag": tag, "channel": channel, "uncordons": plan.uncordons],
+      ["plan": name, "pinned_tag": tag, "channel": channel, "uncordons": plan.uncordonsNodes],
       using: [.kubectl])
   }
 
@@ -31,14 +31,16 @@ struct UpgradeScripts: Sendable {
       ["role": plan.role.rawValue, "blocked": blocked.joined(separator: " ")], using: [planLibrary])
   }
 
-  private var marking: ScriptLibrary {
+  private var labelNodesLibrary: ScriptLibrary {
     ScriptLibrary(
       "mark-upgrade-nodes.sh", PackageResources.mark_upgrade_nodes_sh,
       ["target": plan.target.description], using: [nodesLibrary])
   }
 
   /// Labels every node as either done or on hold, before the UpgradePlan changes.
-  var mark: Instruction { .run(titled: "label the nodes for \(name)", marking.description) }
+  var labelNodes: Instruction {
+    .run(titled: "label the nodes for \(name)", labelNodesLibrary.description)
+  }
 
   /// Makes the controller poll a new channel at once.
   var pollChannel: Instruction {
@@ -78,7 +80,7 @@ struct UpgradeScripts: Sendable {
       titled: "cancel the upgrade Jobs for a different k3s version",
       renderScript(
         PackageResources.cancel_upgrade_jobs_sh, ["nodes": nodes.joined(separator: " ")],
-        using: [nodesLibrary, marking]))
+        using: [nodesLibrary, labelNodesLibrary]))
   }
 
   /// Deletes failed Jobs, and makes the controller process the UpgradePlan again.

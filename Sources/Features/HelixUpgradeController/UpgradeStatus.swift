@@ -104,7 +104,7 @@ extension UpgradeStatus {
         let rollout = UpgradeRollout(
           cluster, upgrade, release, view, from: server.host, usesSQLite: datastore == .sqlite)
         var status = UpgradeStatusBuilder(rollout: rollout, blockers: blockers).status
-        let errors = unreachable(cluster.servers, observation)
+        let errors = unreachableServerErrors(cluster.servers, observation)
         status.problems += errors
         if !errors.isEmpty { status.state = .stuck }
         return .answered(status)
@@ -122,7 +122,7 @@ extension UpgradeStatus {
   /// Returns an error for each unreachable server.
   ///
   /// The node status is not sufficient, because the cluster detects an outage only after a delay.
-  private static func unreachable(
+  private static func unreachableServerErrors(
     _ servers: [K3sCluster.Member], _ observation: Observation
   ) -> [Diagnostic] {
     servers.compactMap { server in

@@ -13,14 +13,14 @@ package struct UpgradeStatusBuilder {
   package static let remedyForCordon =
     "unless another run holds the lock, run apply again"
 
-  private var view: UpgradeObjects { rollout.view }
+  private var liveObjects: UpgradeObjects { rollout.liveObjects }
   private var usesController: Bool { !rollout.cluster.upgradesOverSSH }
 
   /// The target version of the current hop.
   ///
   /// For a channel, the version is formatted as an image tag.
-  private var hop: String? {
-    rollout.spec.channel == nil ? rollout.hop.description : rollout.wantedTag
+  private var hopVersion: String? {
+    rollout.spec.channel == nil ? rollout.hopVersion.description : rollout.wantedTag
   }
 
   var status: UpgradeStatus {
@@ -28,7 +28,7 @@ package struct UpgradeStatusBuilder {
     return UpgradeStatus(
       state: state(problems), strategy: rollout.spec.strategy.rawValue,
       wanted: rollout.spec.channel?.value ?? rollout.cluster.version.value.description,
-      hop: hop ?? "unknown", controller: view.controller?.image,
+      hop: hopVersion ?? "unknown", controller: liveObjects.controller?.image,
       nodes: K3sNodeRole.allCases.flatMap { rollout.nodes($0).map(row) },
       problems: problems)
   }
@@ -37,10 +37,11 @@ package struct UpgradeStatusBuilder {
     if problems.contains(where: { $0.severity == .error }) { return .stuck }
     if case .hop = rollout.next { return .underWay }
     let isBehind = K3sNodeRole.allCases.contains { !rollout.outdatedNodes($0).isEmpty }
-    let isHealthy = view.nodes.allSatisfy { $0.isReady || !rollout.cluster.providesNetwork }
-    let hasRunningJob = view.managedJobs.contains { $0.state == .running }
+    let isHealthy = liveObjects.nodes.allSatisfy { $0.isReady || !rollout.cluster.providesNetwork }
+    let hasRunningJob = liveObjects.managedJobs.contains { $0.state == .running }
     // A cordon set by helix-infra means that the upgrade is unfinished, because uncordoning is the last step.
-    return isBehind || !isHealthy || hasRunningJob || view.nodes.contains { $0.cordonedFor != nil }
+    return isBehind || !isHealthy || hasRunningJob
+      || liveObjects.nodes.contains { $0.cordonedFor != nil }
       ? .underWay : .done
   }
 
@@ -51,21 +52,21 @@ package struct UpgradeStatusBuilder {
     let isBehind = rollout.isOutdated(node)
     return UpgradeStatus.Row(
       node: node.name, role: node.role.rawValue, from: node.version?.description ?? "unknown",
-      to: isBehind ? hop : nil, isReady: node.isReady,
-      cordoned: cordoned(node, job), mark: mark(node, isBehind: isBehind),
+      to: isBehind ? hopVersion : nil, isReady: node.isReady,
+      cordoned: cordonSource(node, job), mark: planLabelState(node, isBehind: isBehind),
       job: job.map { "\($0.state.rawValue)\($0.reason.isEmpty ? "" : " (\($0.reason))")" },
       reason: reason(node, job))
   }
 
   private func job(of node: UpgradeNode) -> UpgradeJob? {
     // Ignore completed Jobs from other hops.
-    let jobs = view.jobs(of: node.planName).filter {
+    let jobs = liveObjects.jobs(of: node.planName).filter {
       $0.node == node.name && ($0.state != .complete || $0.version == rollout.wantedTag)
     }
     return jobs.first { $0.state != .complete } ?? jobs.last
   }
 
-  private func cordoned(_ node: UpgradeNode, _ job: UpgradeJob?) -> String? {
+  private func cordonSource(_ node: UpgradeNode, _ job: UpgradeJob?) -> String? {
     guard node.isCordoned else { return nil }
     if node.cordonedFor != nil { return "helix-infra" }
     switch job?.state {
@@ -74,15 +75,15 @@ package struct UpgradeStatusBuilder {
     // Even without a Job, the cordon may come from a failed Job that has since been deleted.
     case .complete, nil:
       if usesController, job == nil, rollout.isCordonedByFailedJob(node) { return "failed upgrade" }
-      return !usesController || rollout.isCordonedByOthers(node)
+      return !usesController || rollout.isCordonedByUser(node)
         || !rollout.isOutdated(node) ? "somebody" : "failed upgrade"
     }
   }
 
-  private func mark(_ node: UpgradeNode, isBehind: Bool) -> String {
+  private func planLabelState(_ node: UpgradeNode, isBehind: Bool) -> String {
     switch node.label(of: node.planName) {
     case NodeLabels.disabled: node.heldPlan == node.planName ? "held" : "left out"
-    case let hash? where hash == view.plan(node.planName)?.latestHash && !isBehind: "done"
+    case let hash? where hash == liveObjects.plan(node.planName)?.latestHash && !isBehind: "done"
     default: isBehind ? "waiting" : "-"
     }
   }
@@ -140,9 +141,12 @@ extension UpgradeStatusBuilder {
   private var problems: [Diagnostic] {
     var problems: [Diagnostic] = []
     if case .refused(let diagnostic) = rollout.next { problems.append(diagnostic) }
-    problems += skew
-    if usesController { problems += controller + jobs + drains + labelWarnings + unmanagedJobs }
-    problems += cordons + unreachableNodeProblems
+    problems += versionSkewErrors
+    if usesController {
+      problems +=
+        controllerProblems + jobProblems + drainWarnings + labelWarnings + unmanagedJobWarnings
+    }
+    problems += cordonProblems + unreachableNodeProblems
     if usesController {
       let lints = UpgradeLints(rollout)
       problems += lints.errors(.server) + lints.errors(.agent) + lints.warnings
@@ -150,9 +154,9 @@ extension UpgradeStatusBuilder {
     return problems
   }
 
-  private var controller: [Diagnostic] {
-    guard rollout.isPending else { return [] }
-    guard let controller = view.controller else {
+  private var controllerProblems: [Diagnostic] {
+    guard rollout.hasPendingNodes else { return [] }
+    guard let controller = liveObjects.controller else {
       return [
         Diagnostic(
           "system-upgrade-controller is not installed",
@@ -169,8 +173,8 @@ extension UpgradeStatusBuilder {
     ]
   }
 
-  private var jobs: [Diagnostic] {
-    view.managedJobs.compactMap { job in
+  private var jobProblems: [Diagnostic] {
+    liveObjects.managedJobs.compactMap { job in
       if let pull = pullErrors(job).first {
         return Diagnostic(
           "the upgrade Job on \(job.node) cannot pull an image", reason: pull,
@@ -202,8 +206,8 @@ extension UpgradeStatusBuilder {
   /// The warnings about failed Jobs of unmanaged UpgradePlans.
   ///
   /// These failures do not block the upgrade.
-  private var unmanagedJobs: [Diagnostic] {
-    view.jobs.filter { !$0.isManaged && $0.state == .failed }.map { job in
+  private var unmanagedJobWarnings: [Diagnostic] {
+    liveObjects.jobs.filter { !$0.isManaged && $0.state == .failed }.map { job in
       Diagnostic(
         "the Job of UpgradePlan \(job.plan) on \(job.node) failed"
           + (job.reason.isEmpty ? "" : ": \(job.reason)"),
@@ -228,8 +232,8 @@ extension UpgradeStatusBuilder {
     )
   }
 
-  private var drains: [Diagnostic] {
-    let nodes = view.managedJobs.filter(isDraining).map(\.node)
+  private var drainWarnings: [Diagnostic] {
+    let nodes = liveObjects.managedJobs.filter(isDraining).map(\.node)
     guard !nodes.isEmpty, !blockers.budgets.isEmpty else { return [] }
     return [
       Diagnostic(
@@ -247,13 +251,13 @@ extension UpgradeStatusBuilder {
 
   private var labelWarnings: [Diagnostic] {
     let excluded = K3sNodeRole.allCases.compactMap { role -> Diagnostic? in
-      let nodes = rollout.excludedByUser(role)
+      let nodes = rollout.nodesExcludedByUser(role)
       guard !nodes.isEmpty else { return nil }
-      var diagnostic = UpgradePlanResource.excluded(nodes, role, rollout)
+      var diagnostic = UpgradePlanResource.excludedNodesDiagnostic(nodes, role, rollout)
       diagnostic.severity = .warning
       return diagnostic
     }
-    let left = K3sNodeRole.allCases.flatMap { rollout.withStaleHold($0) }.map(\.name)
+    let left = K3sNodeRole.allCases.flatMap { rollout.nodesWithStaleHold($0) }.map(\.name)
     guard !left.isEmpty else { return excluded }
     return excluded + [
       Diagnostic(
@@ -265,9 +269,9 @@ extension UpgradeStatusBuilder {
   }
 
   /// The diagnostics for nodes left cordoned by a failed Job, helix-infra or a user.
-  private var cordons: [Diagnostic] {
-    view.nodes.filter(\.isCordoned).compactMap { node in
-      switch cordoned(node, job(of: node)) {
+  private var cordonProblems: [Diagnostic] {
+    liveObjects.nodes.filter(\.isCordoned).compactMap { node in
+      switch cordonSource(node, job(of: node)) {
       case "failed upgrade":
         return Diagnostic(
           "\(node.name) was left cordoned by a failed upgrade Job",
@@ -295,7 +299,7 @@ extension UpgradeStatusBuilder {
   }
 
   private var unreachableNodeProblems: [Diagnostic] {
-    view.nodes.filter(\.isUnreachable).map { node in
+    liveObjects.nodes.filter(\.isUnreachable).map { node in
       Diagnostic(
         "\(node.name) is unreachable", reason: "the kubelet has stopped posting node status",
         remedy: "bring the host back online, or delete its node if the host is permanently lost",
@@ -308,7 +312,7 @@ extension UpgradeStatusBuilder {
 
 extension UpgradeStatusBuilder {
   /// Version skew violations: a kubelet may be up to three minor versions older than the servers, and never newer.
-  private var skew: [Diagnostic] {
+  private var versionSkewErrors: [Diagnostic] {
     let servers = rollout.nodes(.server).compactMap(\.version)
     guard let oldest = servers.min() else { return [] }
     return rollout.nodes(.agent).compactMap { node in

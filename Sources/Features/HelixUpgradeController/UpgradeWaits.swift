@@ -35,7 +35,7 @@ extension UpgradeScripts {
   /// Waits until a node reports the target version.
   func untilUpgraded(_ node: String, within timeout: Int) -> Wait {
     Wait(
-      "\(node) runs \(description)",
+      "\(node) runs \(targetDescription)",
       script: """
         \(planLibrary)
         helix_read_tag
@@ -51,7 +51,7 @@ extension UpgradeScripts {
   func untilDone(_ node: String) -> Wait {
     Wait(
       "the upgrade Job on \(node) has finished"
-        + (plan.uncordons ? " and \(node) is schedulable again" : ""),
+        + (plan.uncordonsNodes ? " and \(node) is schedulable again" : ""),
       script: renderScript(
         PackageResources.await_upgrade_job_sh, ["node": node], using: [planLibrary]),
       timeout: 600, interval: 3, diagnosis: UpgradeDiagnosis.name, of: [name, node])
@@ -60,14 +60,14 @@ extension UpgradeScripts {
   /// Waits until an agent reports the target version, is ready and is schedulable again.
   func untilAgentIsDone(_ node: String, within timeout: Int) -> Wait {
     Wait(
-      "\(node) runs \(description)",
+      "\(node) runs \(targetDescription)",
       script: renderScript(
         PackageResources.await_upgraded_agent_sh, ["node": node], using: [planLibrary]),
       timeout: timeout, interval: 3, diagnosis: UpgradeDiagnosis.name, of: [name, node])
   }
 
   /// The target version as text for titles.
-  var description: String {
+  var targetDescription: String {
     switch plan.target {
     case .release(let release): "\(release)"
     case .channel: "the channel's version"

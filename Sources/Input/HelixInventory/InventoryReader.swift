@@ -17,7 +17,7 @@ package enum InventoryReader {
     do throws(Diagnostic) {
       inventorySource = try InventorySource(source, reader: reader)
       for part in inventorySource.parts where try reader.names(in: part.folder) == nil {
-        throw missing(part.folder, reader: reader)
+        throw missingInventoryError(part.folder, reader: reader)
       }
       names = try (reader.names(in: inventorySource.folder) ?? []).filter { !$0.hasPrefix(".") }
     } catch {
@@ -46,7 +46,8 @@ package enum InventoryReader {
     return inventory
   }
 
-  private static func missing(_ path: String, reader: any SourceReader) -> Diagnostic {
+  private static func missingInventoryError(_ path: String, reader: any SourceReader) -> Diagnostic
+  {
     guard let setting = (try? AnsibleConfiguration(reader))?.inventory,
       setting.value.contains(path)
     else {
@@ -71,7 +72,7 @@ package enum InventoryReader {
     folder: String, reader: any SourceReader
   ) throws(Diagnostics) -> SecretsSpec? {
     guard let (document, source) = try clusterDocument(folder, reader) else { return nil }
-    return ClusterDocument.secrets(document)?.resolved(from: source)
+    return ClusterDocument.secrets(document)?.resolvingPaths(from: source)
   }
 
   /// Returns the files and directories in the `manifests` section of cluster.yaml, without reading them.
@@ -82,7 +83,7 @@ package enum InventoryReader {
       let section = Fields(document)?.fields("manifests")
     else { return [] }
     let phases = (section.mapping["phases"]?.list ?? []).compactMap(Fields.init)
-    return ([section] + phases).flatMap { $0.texts("files") }.map { source.resolved($0).value }
+    return ([section] + phases).flatMap { $0.texts("files") }.map { source.resolvePath($0).value }
   }
 
   private static func clusterDocument(
@@ -151,7 +152,7 @@ struct InventorySource {
   ///
   /// Paths in cluster.yaml are relative to the inventory's parent directory. If the inventory is the working
   /// directory, paths are relative to the working directory instead.
-  func resolved(_ path: Located<String>) -> Located<String> {
+  func resolvePath(_ path: Located<String>) -> Located<String> {
     if let home, path.value.hasPrefix("~/") {
       return Located(home + path.value.dropFirst(), at: path.location)
     }
@@ -169,10 +170,10 @@ struct InventorySource {
 
 extension SecretsSpec {
   /// Returns a copy whose paths are valid from the working directory.
-  func resolved(from inventorySource: InventorySource) -> SecretsSpec {
+  func resolvingPaths(from inventorySource: InventorySource) -> SecretsSpec {
     var spec = self
-    spec.files = files.map(inventorySource.resolved)
-    spec.identity = identity.map(inventorySource.resolved)
+    spec.files = files.map(inventorySource.resolvePath)
+    spec.identity = identity.map(inventorySource.resolvePath)
     return spec
   }
 }

@@ -40,7 +40,7 @@ package struct InventorySelection: Sendable {
     let selected = Self.hostsFiles(of: configured, reader: reader)
     guard reader.exists("\(Self.defaultDirectory)/cluster.yaml") else {
       source = configured
-      warnings = paths.flatMap { Self.skippedSubdirectories(of: $0, reader: reader) }
+      warnings = paths.flatMap { Self.subdirectoryWarnings(of: $0, reader: reader) }
       if let first = selected.first, own.contains(first), selected != own {
         clusterFileConflict = Self.conflict(selected, own, at: setting.location)
       }
@@ -90,7 +90,7 @@ package struct InventorySelection: Sendable {
   /// Returns a warning for each hosts file in a subdirectory, because helix-infra skips subdirectories.
   ///
   /// Ansible reads directories recursively (`InventoryManager.parse_source` in lib/ansible/inventory/manager.py).
-  private static func skippedSubdirectories(
+  private static func subdirectoryWarnings(
     of directory: String, reader: any SourceReader
   ) -> [Diagnostic] {
     let finder = HostsFiles(reader: reader)

@@ -50,11 +50,11 @@ struct PlayReader {
   /// because the earlier play may define the variable.
   func playCall(afterOthers: Bool) -> PlayCall? {
     let engine = requestedEngine.flatMap { $0.text.flatMap(Engine.init) }
-    if let requestedEngine, engine == nil { problems.add(wrongEngine(requestedEngine)) }
+    if let requestedEngine, engine == nil { problems.add(invalidEngineError(requestedEngine)) }
     let isNative = play?.roles.isEmpty == false
     let first =
       Diagnostics(nativeProblems.all).all.reasonForAnsible(afterOthers: afterOthers)
-      ?? encryptedTemplate
+      ?? encryptedTemplateProblem
     let reason =
       switch engine {
       case .native: nil as Diagnostic?
@@ -98,7 +98,7 @@ struct PlayReader {
   }
 
   /// A diagnostic for the first task that uses a template stored in a vault-encrypted file.
-  private var encryptedTemplate: Diagnostic? {
+  private var encryptedTemplateProblem: Diagnostic? {
     for case .tasks(let calls) in call?.items ?? [] {
       for entry in calls.flatMap(\.arguments.entries) {
         let secrets = entry.value.value.secrets.filter(\.isVaulted)
@@ -122,7 +122,7 @@ struct PlayReader {
     return diagnostic
   }
 
-  private func wrongEngine(_ requestedEngine: YAMLNode) -> Diagnostic {
+  private func invalidEngineError(_ requestedEngine: YAMLNode) -> Diagnostic {
     let known = Engine.allCases.map(\.rawValue)
     return Diagnostic(
       "\"\(Self.engineName)\" must be \(known.joined(separator: " or "))",

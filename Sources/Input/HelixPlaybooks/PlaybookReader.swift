@@ -55,7 +55,7 @@ package struct PlaybookReader: Sendable {
       catalogue: catalogue, sources: SourceFiles(sources), problems: problems)
     var loader = PlaybookLoader(context)
     let selection = selection(problems)
-    var seen: [String: Inventory.View] = [:]
+    var seen: [String: Inventory.PlaybookView] = [:]
     var scopes: [String: InventoryScope] = [:]
     var noted: Set<String> = []
     var playCalls: [PlayCall] = []
@@ -80,7 +80,7 @@ package struct PlaybookReader: Sendable {
         playCalls.append(play)
         if !play.isDelegated { warnings += reading.warnings }
         seen[folder]?.hosts.formUnion(play.hosts)
-        context.makesGroups = context.makesGroups || entry.makesGroups
+        context.mayCreateGroups = context.mayCreateGroups || entry.mayCreateGroups
         if play.isDelegated, noted.insert(folder).inserted {
           context.sources.trackFiles(beside: folder)
         }
@@ -126,7 +126,7 @@ struct PlaybookContext {
   let sources: SourceFiles
   var problems: Problems
   /// Whether an earlier play may add hosts or groups at run time.
-  var makesGroups = false
+  var mayCreateGroups = false
 
   /// Parses the templates in a node.
   ///

@@ -94,7 +94,7 @@ struct ScalarAlignment {
     for index in decoded.indices where index < max(wanted.end, wanted.start + 1) {
       guard !decoded[index].properties.isWhitespace else { continue }
       position = afterBlanks(position)
-      guard let end = unit(at: position, for: decoded[index]) else { return nil }
+      guard let end = sourceCharacterEnd(at: position, for: decoded[index]) else { return nil }
       if index >= wanted.start, first == nil { first = position }
       position = end
     }
@@ -119,7 +119,7 @@ struct ScalarAlignment {
   }
 
   /// Returns the end of the source characters that encode one decoded character.
-  private func unit(at position: Int, for scalar: Unicode.Scalar) -> Int? {
+  private func sourceCharacterEnd(at position: Int, for scalar: Unicode.Scalar) -> Int? {
     guard position < raw.count else { return nil }
     let next = position + 1 < raw.count ? raw[position + 1] : " "
     switch (style, raw[position]) {

@@ -55,7 +55,7 @@ enum KubectlScalar {
       var decoded = ""
       var index = 0
       while index < bytes.count {
-        let (value, length) = UTF8Step.decode(bytes, at: index) ?? (0xFFFD, 1)
+        let (value, length) = UTF8ScalarDecoder.decode(bytes, at: index) ?? (0xFFFD, 1)
         decoded.unicodeScalars.append(Unicode.Scalar(value) ?? "\u{FFFD}")
         index += length
       }

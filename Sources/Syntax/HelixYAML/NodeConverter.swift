@@ -70,8 +70,8 @@ struct NodeConverter {
     let levels = kind == .list || kind == .map ? 1 : 0
     depth += levels
     defer { depth -= levels }
-    if !exceedsLimit, count > maxNodes { refuseExpansion(at: place) }
-    if !exceedsLimit, depth > TextLimit.depth { refuseDepth(at: place) }
+    if !exceedsLimit, count > maxNodes { reportExpansionLimit(at: place) }
+    if !exceedsLimit, depth > TextLimit.maxDepth { reportDepthLimit(at: place) }
     guard !exceedsLimit else { return YAMLNode(.null, at: place) }
     let tag = tree.extras[index]?.expandedTag ?? ""
     switch kind {
@@ -93,7 +93,7 @@ struct NodeConverter {
       return nil
     }
     switch mapping.entries[0].key {
-    case "__ansible_vault": return vaulted(text, at: place)
+    case "__ansible_vault": return vaultSecretNode(text, at: place)
     case "__ansible_unsafe": return literal(text, at: place)
     default: return nil
     }
@@ -109,15 +109,15 @@ struct NodeConverter {
     return children
   }
 
-  private mutating func refuseDepth(at place: SourceLocation) {
+  private mutating func reportDepthLimit(at place: SourceLocation) {
     exceedsLimit = true
     problems.append(
       Diagnostic(
-        TextLimit.tooDeep, reason: "an alias adds the levels of the value that it refers to",
+        TextLimit.tooDeepMessage, reason: "an alias adds the levels of the value that it refers to",
         remedy: "nest fewer aliases", at: place))
   }
 
-  private mutating func refuseExpansion(at place: SourceLocation) {
+  private mutating func reportExpansionLimit(at place: SourceLocation) {
     exceedsLimit = true
     problems.append(
       Diagnostic(
@@ -153,7 +153,7 @@ extension NodeConverter {
         } else if key.isPlain, case let plain = PlainScalar.value(of: key.text),
           plain != .text(key.text)
         {
-          entry.plainKey = plain
+          entry.nonStringKey = plain
         }
         own.set(entry)
       }
@@ -237,7 +237,7 @@ extension NodeConverter {
     case "tag:yaml.org,2002:int", "tag:yaml.org,2002:float", "tag:yaml.org,2002:bool",
       "tag:yaml.org,2002:null":
       return plain(text, at: place)
-    case "!vault", "!vault-encrypted": return vaulted(text, at: place)
+    case "!vault", "!vault-encrypted": return vaultSecretNode(text, at: place)
     case "!unsafe": return literal(text, at: place)
     default: reportUnknown(tag, at: place)
     }
@@ -250,13 +250,13 @@ extension NodeConverter {
     if scalar.isJSON, let number = Double(text) {
       return YAMLNode(.number(number), at: place, written: text)
     }
-    guard dialect == .ansible, let time = PlainScalar.time(text) else {
+    guard dialect == .ansible, let time = PlainScalar.formattedTimestamp(text) else {
       return YAMLNode(value, at: place)
     }
     return YAMLNode(.text(time), at: place, written: text)
   }
 
-  private func vaulted(_ text: String, at place: SourceLocation) -> YAMLNode {
+  private func vaultSecretNode(_ text: String, at place: SourceLocation) -> YAMLNode {
     let name = SecretName.vaulted(at: place)
     return YAMLNode(.sensitive("\(secret: name)"), at: place, written: text)
   }

@@ -32,11 +32,11 @@ enum YAMLProblem: String {
   case missingCommaInList = "expected \",\" or \"]\""
   case missingItem = "expected a list item or the end of the list"
   case missingKey = "expected a key or the end of the mapping"
-  case missingStart = "a document must start with \"---\""
-  case noAnchor = "the alias refers to an undefined anchor"
-  case noEscape = "unknown escape sequence in a double-quoted string"
-  case noToken = "this character cannot start a token"
-  case openQuotes = "unclosed quotation mark"
+  case missingDocumentStart = "a document must start with \"---\""
+  case undefinedAnchor = "the alias refers to an undefined anchor"
+  case invalidEscape = "unknown escape sequence in a double-quoted string"
+  case invalidTokenStart = "this character cannot start a token"
+  case unclosedQuote = "unclosed quotation mark"
   case tab = "a tab is used where YAML needs spaces"
 }
 

@@ -36,7 +36,7 @@ enum PlainScalar {
   }
 
   private static func integer(_ text: String) -> Int? {
-    let (sign, body) = signed(text)
+    let (sign, body) = splitSign(text)
     if body.hasPrefix("0b") { return radixInteger(body.dropFirst(2), radix: 2, sign) }
     if body.hasPrefix("0x") { return radixInteger(body.dropFirst(2), radix: 16, sign) }
     if body == "0" { return 0 }
@@ -47,7 +47,7 @@ enum PlainScalar {
   }
 
   private static func float(_ text: String) -> Double? {
-    let (sign, body) = signed(text)
+    let (sign, body) = splitSign(text)
     switch body {
     case ".inf", ".Inf", ".INF": return sign < 0 ? -.infinity : .infinity
     case ".nan", ".NaN", ".NAN": return text == body ? .nan : nil
@@ -83,7 +83,7 @@ enum PlainScalar {
     return Double("0\(digits(whole)).\(digits(fraction))0\(exponent)")
   }
 
-  private static func signed(_ text: String) -> (sign: Int, body: Substring) {
+  private static func splitSign(_ text: String) -> (sign: Int, body: Substring) {
     switch text.first {
     case "-": (-1, text.dropFirst())
     case "+": (1, text.dropFirst())
@@ -133,7 +133,7 @@ extension PlainScalar {
   ///
   /// PyYAML converts timestamps to `datetime` (`construct_yaml_timestamp`), so `2024-01-01T10:00:00Z` in a playbook
   /// renders as `2024-01-01 10:00:00+00:00`. A date without a time is not converted.
-  static func time(_ text: String) -> String? {
+  static func formattedTimestamp(_ text: String) -> String? {
     guard text.utf8.count > 15, text.utf8.dropFirst(4).first == UInt8(ascii: "-"),
       let parts = text.wholeMatch(of: timestampPattern)?.output
     else { return nil }

@@ -22,11 +22,11 @@ struct SyntaxProblem {
     let indentation = bytes[lineStart(of: offset)...].prefix { $0 == 0x20 || $0 == 0x09 }
     if let tab = indentation.firstIndex(of: 0x09) { return tabProblem(at: tab) }
     if error.problem == .tab { return tabProblem(at: offset) }
-    let isAfterBareLine = error.problem == .misplacedValue && lineBeforeIsBare(offset)
+    let isAfterBareLine = error.problem == .misplacedValue && previousLineLacksKey(offset)
     let message = message(for: isAfterBareLine ? .keyWithoutColon : error.problem, at: offset)
     return Diagnostic(
       message?.summary ?? error.reason,
-      reason: message?.reason ?? error.container.map(beginning),
+      reason: message?.reason ?? error.container.map(contextDescription),
       remedy: message?.remedy ?? "correct the YAML syntax at this position", at: location(offset))
   }
 
@@ -35,7 +35,7 @@ struct SyntaxProblem {
     return cursor.location(of: offset)
   }
 
-  private func beginning(of container: TextNode) -> String {
+  private func contextDescription(of container: TextNode) -> String {
     let name =
       switch (container.kind, container.style) {
       case (.list, .flow): "flow sequence"
@@ -62,7 +62,7 @@ struct SyntaxProblem {
   }
 
   /// Returns whether the previous line has the same indentation but no valid key, as in `host:10.0.0.1`.
-  private func lineBeforeIsBare(_ offset: Int) -> Bool {
+  private func previousLineLacksKey(_ offset: Int) -> Bool {
     let start = lineStart(of: offset)
     guard start > 0 else { return false }
     let indentation = bytes[start...].prefix { $0 == 0x20 }.count
@@ -99,21 +99,21 @@ struct SyntaxProblem {
         summary: "\"\(word(at: offset))\" is read as an anchor or alias",
         reason: "a value that begins with & or * has a special meaning in YAML",
         remedy: "put the value in quotes")
-    case .noAnchor:
+    case .undefinedAnchor:
       Message(
         summary: "the alias \(word(at: offset)) refers to an undefined anchor",
         reason: "an anchor (&name) must come before its aliases",
         remedy: "define the anchor, or quote the text if it should begin with an asterisk")
-    case .noToken:
+    case .invalidTokenStart:
       Message(
         summary: "\"\(character(at: offset))\" cannot begin a value",
         reason: "the character has a special meaning in YAML",
         remedy: "put the value in quotes")
-    case .noEscape:
+    case .invalidEscape:
       Message(
         summary: "invalid escape sequence \"\(word(at: offset))\"",
         remedy: "write \\\\ for a backslash, or use single quotation marks")
-    case .openQuotes:
+    case .unclosedQuote:
       Message(summary: "unclosed quotation mark", remedy: "add the closing quotation mark")
     case .misplacedValue:
       Message(
@@ -141,7 +141,7 @@ struct SyntaxProblem {
       Message(
         summary: "a comma or the closing bracket is missing",
         remedy: "close the bracket, or separate the values with commas")
-    case .missingStart:
+    case .missingDocumentStart:
       Message(
         summary: "unexpected content after the end of the document",
         remedy: "check the indentation of this line and the one before")

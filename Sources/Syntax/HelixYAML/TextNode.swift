@@ -70,30 +70,32 @@ package struct TextTree: Sendable {
 /// secret files need only a few times their size.
 package enum TextLimit {
   /// The maximum nesting depth of maps and lists, far above that of real files.
-  package static let depth = 300
+  package static let maxDepth = 300
 
   /// Returns the memory budget in bytes for an input of `size` bytes.
   package static func memory(for size: Int) -> Int { 64 << 20 + 9 * size }
 
   /// The approximate measured size in bytes of each element type, including spare array capacity.
-  package static let node = 100
-  package static let extras = 480
-  package static let comment = 130
-  package static let item = 300
-  package static let line = 480
-  package static let section = 1000
+  package static let bytesPerNode = 100
+  package static let bytesPerExtras = 480
+  package static let bytesPerComment = 130
+  package static let bytesPerItem = 300
+  package static let bytesPerLine = 480
+  package static let bytesPerSection = 1000
 
   /// The maximum number of problems to report.
   package static let maxReportedProblems = 100
 
-  package static let tooDeep = "mappings and lists are nested more than \(depth) levels deep"
-  package static let tooMany = "the file has too many values for its size"
+  package static let tooDeepMessage =
+    "mappings and lists are nested more than \(maxDepth) levels deep"
+  package static let tooManyValuesMessage = "the file has too many values for its size"
 }
 
 extension TextTree {
   /// The approximate memory use of the tree, in bytes.
   package var memory: Int {
-    (nodes.count + documents.count) * TextLimit.node + extras.count * TextLimit.extras
-      + comments.count * TextLimit.comment
+    (nodes.count + documents.count) * TextLimit.bytesPerNode + extras.count
+      * TextLimit.bytesPerExtras
+      + comments.count * TextLimit.bytesPerComment
   }
 }

@@ -5,7 +5,9 @@ extension TextTree {
   package static func parseJSON(_ bytes: [UInt8]) throws(ParseError) -> (
     tree: TextTree, padded: [UInt8]
   ) {
-    guard UTF8Step.isValid(bytes) else { throw ParseError("the file is not valid UTF-8", at: 0) }
+    guard UTF8ScalarDecoder.isValid(bytes) else {
+      throw ParseError("the file is not valid UTF-8", at: 0)
+    }
     guard !bytes.starts(with: [0xEF, 0xBB, 0xBF]) else {
       throw ParseError("the file starts with a byte-order mark; save it as UTF-8 without it", at: 0)
     }
@@ -14,7 +16,9 @@ extension TextTree {
     var open: [Int] = []
     let limit = TextLimit.memory(for: bytes.count)
     repeat {
-      guard tree.memory <= limit else { throw ParseError(TextLimit.tooMany, at: parser.position) }
+      guard tree.memory <= limit else {
+        throw ParseError(TextLimit.tooManyValuesMessage, at: parser.position)
+      }
       let token: JSONParser.Token
       do {
         token = try parser.next()
@@ -23,8 +27,8 @@ extension TextTree {
       }
       switch token.kind {
       case .mapStart, .listStart:
-        guard open.count < TextLimit.depth else {
-          throw ParseError(TextLimit.tooDeep, at: token.range.lowerBound)
+        guard open.count < TextLimit.maxDepth else {
+          throw ParseError(TextLimit.tooDeepMessage, at: token.range.lowerBound)
         }
         open.append(tree.nodes.count)
         tree.append(token.kind == .mapStart ? .map : .list, .flow, token.range)

@@ -13,7 +13,7 @@ package enum YAMLCharacters {
           index += 1
           continue
         }
-        guard byte >= 0x80, let (scalar, length) = UTF8Step.decode(text, at: index) else {
+        guard byte >= 0x80, let (scalar, length) = UTF8ScalarDecoder.decode(text, at: index) else {
           return byte < 0x80
             ? ParseError(.controlCharacter, at: index)
             : ParseError("the file is not valid UTF-8", at: index)
@@ -40,7 +40,7 @@ package enum YAMLCharacters {
 }
 
 /// Decodes UTF-8 one scalar at a time.
-package enum UTF8Step {
+package enum UTF8ScalarDecoder {
   /// Returns the scalar at an index and its length in bytes, or nil for invalid UTF-8.
   @inline(__always)
   static func decode(_ text: UnsafeBufferPointer<UInt8>, at index: Int) -> (UInt32, Int)? {

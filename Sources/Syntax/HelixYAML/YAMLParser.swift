@@ -4,11 +4,11 @@ package struct YAMLParser {
   var tree = TextTree()
   var states: [State] = []
   var state: State? = .implicitDocument
-  private var open: [Int] = []
+  private var openCollections: [Int] = []
   /// The end offset of the last completed value.
   var lastEnd = 0
   private var anchors: [String: Int] = [:]
-  private var handles: [String: String] = [:]
+  private var tagHandles: [String: String] = [:]
   private let limit: Int
 
   enum State {
@@ -43,8 +43,8 @@ package struct YAMLParser {
   }
 
   private mutating func step(_ state: State) throws(ParseError) {
-    guard tree.memory + scanner.comments.count * TextLimit.comment <= limit else {
-      throw ParseError(TextLimit.tooMany, at: scanner.position)
+    guard tree.memory + scanner.comments.count * TextLimit.bytesPerComment <= limit else {
+      throw ParseError(TextLimit.tooManyValuesMessage, at: scanner.position)
     }
     switch state {
     case .implicitDocument: try startDocument(isImplicit: true)
@@ -99,27 +99,27 @@ package struct YAMLParser {
 
   /// The indentation of the innermost block collection.
   private var blockIndent: Int {
-    open.last { tree.nodes[$0].style == .block }.map { tree.nodes[$0].column } ?? -1
+    openCollections.last { tree.nodes[$0].style == .block }.map { tree.nodes[$0].column } ?? -1
   }
 
   /// The map or list that is being read.
-  var container: TextNode? { open.last.map { tree.nodes[$0] } }
+  var container: TextNode? { openCollections.last.map { tree.nodes[$0] } }
 
   /// Whether the parser is inside a flow collection.
-  private var isInFlow: Bool { open.last.map { tree.nodes[$0].style == .flow } ?? false }
+  private var isInFlow: Bool { openCollections.last.map { tree.nodes[$0].style == .flow } ?? false }
 
   mutating func openNode(
     _ kind: TextNode.Kind, _ style: TextNode.Style, _ token: YAMLToken, _ properties: Properties
   ) throws(ParseError) {
-    guard open.count < TextLimit.depth else {
-      throw ParseError(TextLimit.tooDeep, at: token.start)
+    guard openCollections.count < TextLimit.maxDepth else {
+      throw ParseError(TextLimit.tooDeepMessage, at: token.start)
     }
     add(kind, style, token.start..<token.end, column: token.column, properties)
-    open.append(tree.nodes.count - 1)
+    openCollections.append(tree.nodes.count - 1)
   }
 
   mutating func close(at end: Int) {
-    guard let index = open.popLast() else { return }
+    guard let index = openCollections.popLast() else { return }
     tree.nodes[index].next = tree.nodes.count
     tree.nodes[index].end = end
     lastEnd = end
@@ -127,7 +127,7 @@ package struct YAMLParser {
 
   /// Closes a block collection at the end of its last value.
   mutating func closeBlock() {
-    guard let index = open.last else { return }
+    guard let index = openCollections.last else { return }
     close(at: max(lastEnd, tree.nodes[index].start))
   }
 
@@ -147,14 +147,14 @@ package struct YAMLParser {
       token = try scanner.peek()
     }
     anchors = [:]
-    handles = [:]
+    tagHandles = [:]
     switch token.kind {
     case .streamEnd:
       state = nil
       return
     case .versionDirective, .tagDirective, .documentStart: break
     default:
-      guard isImplicit else { throw ParseError(.missingStart, at: token.start) }
+      guard isImplicit else { throw ParseError(.missingDocumentStart, at: token.start) }
       beginDocument(at: scanner.text.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0)
       states.append(.documentEnd)
       state = .blockNode
@@ -166,7 +166,7 @@ package struct YAMLParser {
       token = try scanner.peek()
     }
     guard token.kind == .documentStart else {
-      throw ParseError(.missingStart, at: token.start)
+      throw ParseError(.missingDocumentStart, at: token.start)
     }
     beginDocument(at: token.end)
     states.append(.documentEnd)
@@ -183,7 +183,7 @@ package struct YAMLParser {
     let words = scanner.text[token.start..<token.end].split { $0 == 0x20 || $0 == 0x09 }
       .map { String(decoding: $0, as: UTF8.self) }
     switch words.first {
-    case "%TAG" where words.count == 3: handles[words[1]] = words[2]
+    case "%TAG" where words.count == 3: tagHandles[words[1]] = words[2]
     case "%YAML" where words.count == 2 && words[1] == "1.1": break
     case "%YAML" where words.count == 2 && words[1] == "1.2":
       tree.yaml12DirectiveOffset = tree.yaml12DirectiveOffset ?? token.start
@@ -266,10 +266,10 @@ package struct YAMLParser {
   private mutating func alias(_ token: YAMLToken) throws(ParseError) {
     let name = String(decoding: scanner.text[(token.start + 1)..<token.end], as: UTF8.self)
     guard let target = anchors[name] else {
-      throw ParseError(.noAnchor, at: token.start)
+      throw ParseError(.undefinedAnchor, at: token.start)
     }
     // Reject recursive aliases, as go-yaml does.
-    guard !open.contains(target) else {
+    guard !openCollections.contains(target) else {
       throw ParseError("an alias is inside the value it refers to", at: token.start)
     }
     pop()
@@ -302,10 +302,10 @@ package struct YAMLParser {
     if tag.hasPrefix("!<") { return String(tag.dropFirst(2).dropLast()) }
     if let second = tag.dropFirst().firstIndex(of: "!") {
       let handle = String(tag[...second])
-      let prefix = handles[handle] ?? (handle == "!!" ? "tag:yaml.org,2002:" : handle)
+      let prefix = tagHandles[handle] ?? (handle == "!!" ? "tag:yaml.org,2002:" : handle)
       return prefix + tag[tag.index(after: second)...]
     }
-    guard tag.count > 1, let prefix = handles["!"] else { return tag }
+    guard tag.count > 1, let prefix = tagHandles["!"] else { return tag }
     return prefix + tag.dropFirst()
   }
 }

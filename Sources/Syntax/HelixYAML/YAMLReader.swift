@@ -3,7 +3,7 @@ package import HelixModel
 /// Reads YAML as Ansible does, and records the source location of every key and value.
 ///
 /// - Scalars follow YAML 1.1 (see `PlainScalar`). A plain scalar that resolves to a number, boolean or null keeps its
-///   source text in `YAMLNode.written`, so that `mode: 0644` and `version: 1.30` can be recovered.
+///   source text in `YAMLNode.sourceText`, so that `mode: 0644` and `version: 1.30` can be recovered.
 /// - Anchors, aliases and merge keys are resolved; an aliased value has the location of its anchor.
 /// - A duplicate key is an error that reports both lines.
 /// - Keys are always strings.

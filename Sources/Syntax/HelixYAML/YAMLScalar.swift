@@ -203,7 +203,7 @@ struct YAMLEscape {
   init?(_ text: [UInt8], at index: Int) {
     guard index + 1 < text.count else { return nil }
     let letter = text[index + 1]
-    if let value = Self.short(letter) {
+    if let value = Self.singleLetterEscape(letter) {
       scalar = value
       length = 2
       return
@@ -228,7 +228,7 @@ struct YAMLEscape {
     length = 2 + digits
   }
 
-  private static func short(_ letter: UInt8) -> Unicode.Scalar? {
+  private static func singleLetterEscape(_ letter: UInt8) -> Unicode.Scalar? {
     switch letter {
     case UInt8(ascii: "0"): "\0"
     case UInt8(ascii: "a"): "\u{7}"

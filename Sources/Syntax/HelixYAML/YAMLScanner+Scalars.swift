@@ -123,7 +123,7 @@ extension YAMLScanner {
       if byte == UInt8(ascii: "\\"), style == .double {
         try skipEscape()
       } else if byte == 0 {
-        throw ParseError(.openQuotes, at: start)
+        throw ParseError(.unclosedQuote, at: start)
       } else if isBreak(position) {
         try skipBreakInQuotes(start)
       } else {
@@ -147,7 +147,7 @@ extension YAMLScanner {
       return try skipBreakInQuotes(position - 1)
     }
     guard let escape = YAMLEscape(text, at: position) else {
-      throw ParseError(.noEscape, at: position)
+      throw ParseError(.invalidEscape, at: position)
     }
     position += escape.length
   }

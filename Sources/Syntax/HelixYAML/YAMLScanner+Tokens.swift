@@ -1,7 +1,7 @@
 /// The scanning functions for each token type.
 extension YAMLScanner {
   mutating func fetchEnd() throws(ParseError) {
-    unroll(to: -1)
+    popIndents(to: -1)
     try removeKey()
     // Advance the line to expire possible keys in unclosed flow collections.
     line += 1
@@ -11,14 +11,14 @@ extension YAMLScanner {
   }
 
   mutating func fetchDocumentMark(_ kind: YAMLToken.Kind) throws(ParseError) {
-    unroll(to: -1)
+    popIndents(to: -1)
     try removeKey()
     isKeyAllowed = false
     appendMark(kind, length: 3)
   }
 
   mutating func fetchDirective() throws(ParseError) {
-    unroll(to: -1)
+    popIndents(to: -1)
     try removeKey()
     isKeyAllowed = false
     let start = position
@@ -30,9 +30,11 @@ extension YAMLScanner {
 
   mutating func fetchFlowStart(_ kind: YAMLToken.Kind) throws(ParseError) {
     try saveKey()
-    guard flowLevel < TextLimit.depth else { throw ParseError(TextLimit.tooDeep, at: position) }
+    guard flowLevel < TextLimit.maxDepth else {
+      throw ParseError(TextLimit.tooDeepMessage, at: position)
+    }
     flowLevel += 1
-    keys.append(PossibleKey())
+    possibleKeys.append(PossibleKey())
     isKeyAllowed = true
     appendMark(kind, length: 1)
   }
@@ -41,7 +43,7 @@ extension YAMLScanner {
     try removeKey()
     if flowLevel > 0 {
       flowLevel -= 1
-      keys.removeLast()
+      possibleKeys.removeLast()
     }
     isKeyAllowed = false
     appendMark(kind, length: 1)
@@ -58,7 +60,7 @@ extension YAMLScanner {
       guard isKeyAllowed else {
         throw ParseError(.misplacedItem, at: position)
       }
-      try roll(to: column, before: nil, .blockListStart, at: position)
+      try pushIndent(to: column, before: nil, .blockListStart, at: position)
     }
     try removeKey()
     isKeyAllowed = true
@@ -68,7 +70,7 @@ extension YAMLScanner {
   mutating func fetchKey() throws(ParseError) {
     if flowLevel == 0 {
       guard isKeyAllowed else { throw ParseError("a key cannot start here", at: position) }
-      try roll(to: column, before: nil, .blockMapStart, at: position)
+      try pushIndent(to: column, before: nil, .blockMapStart, at: position)
     }
     try removeKey()
     isKeyAllowed = flowLevel == 0
@@ -76,17 +78,17 @@ extension YAMLScanner {
   }
 
   mutating func fetchValue() throws(ParseError) {
-    let key = keys[keys.count - 1]
+    let key = possibleKeys[possibleKeys.count - 1]
     if key.isPossible {
       let mark = YAMLToken(.key, start: key.offset, end: key.offset, column: key.column)
-      tokens.insert(mark, at: head + key.token - taken)
-      try roll(to: key.column, before: key.token, .blockMapStart, at: key.offset)
-      keys[keys.count - 1].isPossible = false
+      tokens.insert(mark, at: head + key.token - consumedTokenCount)
+      try pushIndent(to: key.column, before: key.token, .blockMapStart, at: key.offset)
+      possibleKeys[possibleKeys.count - 1].isPossible = false
       isKeyAllowed = false
     } else {
       if flowLevel == 0 {
         guard isKeyAllowed else { throw ParseError(.misplacedValue, at: position) }
-        try roll(to: column, before: nil, .blockMapStart, at: position)
+        try pushIndent(to: column, before: nil, .blockMapStart, at: position)
       }
       isKeyAllowed = flowLevel == 0
     }

@@ -14,14 +14,14 @@ struct YAMLScanner {
 
   var tokens: [YAMLToken] = []
   var head = 0
-  var taken = 0
+  var consumedTokenCount = 0
   var comments: [YAMLComment] = []
 
   var indent = -1
   private var indents: [Int] = []
   var flowLevel = 0
   var isKeyAllowed = true
-  var keys: [PossibleKey] = [PossibleKey()]
+  var possibleKeys: [PossibleKey] = [PossibleKey()]
 
   /// A token that becomes a key if a colon follows.
   struct PossibleKey {
@@ -61,7 +61,7 @@ struct YAMLScanner {
   /// Consumes the token that `peek` returned.
   mutating func skip() {
     head += 1
-    taken += 1
+    consumedTokenCount += 1
     if head == tokens.count {
       tokens.removeAll(keepingCapacity: true)
       head = 0
@@ -73,7 +73,7 @@ struct YAMLScanner {
 
   /// Whether a key token may still be inserted before the next token.
   private var mayBecomeKey: Bool {
-    keys.contains { $0.isPossible && $0.token == taken }
+    possibleKeys.contains { $0.isPossible && $0.token == consumedTokenCount }
   }
 
   private mutating func fetchMore() throws(ParseError) {
@@ -99,7 +99,7 @@ struct YAMLScanner {
   private mutating func fetchNext() throws(ParseError) {
     try skipToNextToken()
     try dropStaleKeys()
-    unroll(to: column)
+    popIndents(to: column)
     let byte = text[position]
     if position >= size { return try fetchEnd() }
     if column == 0 {
@@ -130,7 +130,7 @@ struct YAMLScanner {
       throw ParseError(.tab, at: position)
     case UInt8(ascii: "#"), UInt8(ascii: "%"), UInt8(ascii: "@"), UInt8(ascii: "`"),
       UInt8(ascii: "|"), UInt8(ascii: ">"):
-      throw ParseError(.noToken, at: position)
+      throw ParseError(.invalidTokenStart, at: position)
     default: return try fetchPlain()
     }
   }
@@ -154,8 +154,8 @@ struct YAMLScanner {
 
   /// Records the comment at the current position and advances to the end of the line.
   mutating func scanComment() throws(ParseError) {
-    guard comments.count * TextLimit.comment <= memory else {
-      throw ParseError(TextLimit.tooMany, at: position)
+    guard comments.count * TextLimit.bytesPerComment <= memory else {
+      throw ParseError(TextLimit.tooManyValuesMessage, at: position)
     }
     let start = position
     let startColumn = column
@@ -167,11 +167,11 @@ struct YAMLScanner {
   // MARK: Possible keys
 
   mutating func dropStaleKeys() throws(ParseError) {
-    for index in keys.indices where keys[index].isPossible {
-      let key = keys[index]
+    for index in possibleKeys.indices where possibleKeys[index].isPossible {
+      let key = possibleKeys[index]
       guard key.line < line || exceedsKeyLength(key.offset) else { continue }
       if key.isRequired { throw ParseError(.keyWithoutColon, at: key.offset) }
-      keys[index].isPossible = false
+      possibleKeys[index].isPossible = false
     }
   }
 
@@ -185,38 +185,40 @@ struct YAMLScanner {
   mutating func saveKey() throws(ParseError) {
     guard isKeyAllowed else { return }
     try removeKey()
-    keys[keys.count - 1] = PossibleKey(
+    possibleKeys[possibleKeys.count - 1] = PossibleKey(
       isPossible: true, isRequired: flowLevel == 0 && indent == column,
-      token: taken + tokens.count - head, offset: position, line: line, column: column)
+      token: consumedTokenCount + tokens.count - head, offset: position, line: line, column: column)
   }
 
   mutating func removeKey() throws(ParseError) {
-    let key = keys[keys.count - 1]
+    let key = possibleKeys[possibleKeys.count - 1]
     if key.isPossible && key.isRequired {
       throw ParseError(.keyWithoutColon, at: key.offset)
     }
-    keys[keys.count - 1].isPossible = false
+    possibleKeys[possibleKeys.count - 1].isPossible = false
   }
 
   // MARK: Indentation
 
   /// Opens a block if the indentation increased, inserting its start token before `token`.
-  mutating func roll(
+  mutating func pushIndent(
     to column: Int, before token: Int?, _ kind: YAMLToken.Kind, at offset: Int
   ) throws(ParseError) {
     guard flowLevel == 0, indent < column else { return }
-    guard indents.count < TextLimit.depth else { throw ParseError(TextLimit.tooDeep, at: offset) }
+    guard indents.count < TextLimit.maxDepth else {
+      throw ParseError(TextLimit.tooDeepMessage, at: offset)
+    }
     indents.append(indent)
     indent = column
     let mark = YAMLToken(kind, start: offset, end: offset, column: column)
     if let token {
-      tokens.insert(mark, at: head + token - taken)
+      tokens.insert(mark, at: head + token - consumedTokenCount)
     } else {
       tokens.append(mark)
     }
   }
 
-  mutating func unroll(to column: Int) {
+  mutating func popIndents(to column: Int) {
     guard flowLevel == 0 else { return }
     while indent > column {
       tokens.append(YAMLToken(.blockEnd, start: position, end: position, column: self.column))

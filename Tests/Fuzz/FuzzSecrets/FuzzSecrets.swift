@@ -7,7 +7,7 @@ import Synchronization
 struct FuzzSecrets {
   static func main() throws {
     var words = Array(CommandLine.arguments.dropFirst())
-    if words.first == "--input" { return try show(Array(words.dropFirst())) }
+    if words.first == "--input" { return try printInput(Array(words.dropFirst())) }
     guard let count = words.first.flatMap({ Int($0) }), count > 0 else { usage() }
     words.removeFirst()
     let seed = words.first.flatMap { UInt64($0) } ?? 1
@@ -23,12 +23,12 @@ struct FuzzSecrets {
   private static func fuzz(_ target: FuzzTarget, _ count: Int, seed: UInt64) throws {
     let watchdog = Watchdog()
     let run = try FuzzRun(target, seed: seed)
-    watch(watchdog, target.name, seed)
-    Crash.installHandlers("\(target.name) \(seed)")
+    startWatchdogThread(watchdog, target.name, seed)
+    CrashReporter.installHandlers("\(target.name) \(seed)")
     let start = ContinuousClock.now
     do {
       try run.measure(0..<count) { number in
-        Crash.number.store(number, ordering: .relaxed)
+        CrashReporter.number.store(number, ordering: .relaxed)
         watchdog.started(number)
       }
     } catch {
@@ -39,7 +39,7 @@ struct FuzzSecrets {
     print("\(target.name): \(count) inputs in \(String(format: "%.0f", seconds)) s")
   }
 
-  private static func watch(_ watchdog: Watchdog, _ name: String, _ seed: UInt64) {
+  private static func startWatchdogThread(_ watchdog: Watchdog, _ name: String, _ seed: UInt64) {
     Thread.detachNewThread {
       while !watchdog.isFinished {
         Thread.sleep(forTimeInterval: 1)
@@ -51,7 +51,7 @@ struct FuzzSecrets {
   }
 
   /// Writes one generated input to stdout, to reproduce a finding.
-  private static func show(_ words: [String]) throws {
+  private static func printInput(_ words: [String]) throws {
     guard words.count == 3, let target = FuzzTarget.all.first(where: { $0.name == words[0] }),
       let seed = UInt64(words[1]), let number = Int(words[2])
     else { usage() }
@@ -72,7 +72,7 @@ struct FuzzSecrets {
 }
 
 /// Reports the current input when the process crashes.
-private enum Crash {
+private enum CrashReporter {
   static let number = Atomic<Int>(0)
   // Set once per target, before fuzzing starts. The signal handler only reads it.
   nonisolated(unsafe) private static var name: [UInt8] = []
@@ -81,7 +81,7 @@ private enum Crash {
     name = Array("crash: fuzz-secrets --input \(words) ".utf8)
     for signal in [SIGILL, SIGTRAP, SIGSEGV, SIGBUS, SIGFPE, SIGABRT] {
       Foundation.signal(signal) { _ in
-        Crash.report()
+        CrashReporter.report()
         _exit(1)
       }
     }

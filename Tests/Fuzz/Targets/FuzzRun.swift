@@ -12,7 +12,7 @@ package struct FuzzRun: Sendable {
   ///
   /// The limit for an input is this allowance plus ten times the input's size.
   static let memoryAllowance = 66 << 20
-  private static let batch = 64
+  private static let batchSize = 64
 
   private let target: FuzzTarget
   private let mutator: Mutator
@@ -34,8 +34,8 @@ package struct FuzzRun: Sendable {
     _ numbers: Range<Int>, meter: some GrowthMeter = MemoryMeter(),
     started: @escaping @Sendable (Int) -> Void
   ) throws(Finding) {
-    for start in stride(from: numbers.lowerBound, to: numbers.upperBound, by: Self.batch) {
-      let part = start..<min(start + Self.batch, numbers.upperBound)
+    for start in stride(from: numbers.lowerBound, to: numbers.upperBound, by: Self.batchSize) {
+      let part = start..<min(start + Self.batchSize, numbers.upperBound)
       let inputs = part.map { mutator.input($0) }
       let growth = meter.growth {
         for (number, input) in zip(part, inputs) {
@@ -73,7 +73,7 @@ package final class Watchdog: Sendable {
 
   private let timeout: Duration
   private let progress = Mutex((number: 0, since: ContinuousClock.now))
-  private let ended = Atomic(false)
+  private let hasEnded = Atomic(false)
 
   package init(timeout: Duration = defaultTimeout) { self.timeout = timeout }
 
@@ -82,8 +82,8 @@ package final class Watchdog: Sendable {
   }
 
   /// Marks the run as finished.
-  package func end() { ended.store(true, ordering: .relaxed) }
-  package var isFinished: Bool { ended.load(ordering: .relaxed) }
+  package func end() { hasEnded.store(true, ordering: .relaxed) }
+  package var isFinished: Bool { hasEnded.load(ordering: .relaxed) }
 
   /// The number of the input that exceeded the timeout, if any.
   package var timedOutInput: Int? {

@@ -62,9 +62,11 @@ extension FuzzTarget {
   }
 
   /// Test-only identities that decrypt the corpus, so that mutations also exercise the payload code.
-  private static let identities = [classic, quantum].compactMap { try? AgeKeys().identity($0) }
-  private static let classic =
+  private static let identities = [x25519Key, postQuantumKey].compactMap {
+    try? AgeKeys().identity($0)
+  }
+  private static let x25519Key =
     "AGE-SECRET-KEY-1CFV5A3U6K3A7A04TVE50L66ZJHKASDEQFHH2GUAKF0ETY5XRU0RQXVG5MZ"
-  private static let quantum =
+  private static let postQuantumKey =
     "AGE-SECRET-KEY-PQ-17HJESJ8F0UC2P07XUJ0RK7YAY7GE8UWDU9608R8JJPZPA6K8JEWSQ2P4RM"
 }

@@ -23,9 +23,9 @@ package struct MemoryMeter: GrowthMeter {
     if let file = FileHandle(forWritingAtPath: "/proc/self/clear_refs") {
       file.write(Data("5".utf8))
     }
-    let before = peak()
+    let before = peakMemoryBytes()
     work()
-    return max(0, peak() - before)
+    return max(0, peakMemoryBytes() - before)
   }
 
   /// Whether memory growth can be measured on this system.
@@ -40,7 +40,7 @@ package struct MemoryMeter: GrowthMeter {
     } > size / 2
   }
 
-  private func peak() -> Int {
+  private func peakMemoryBytes() -> Int {
     let status = (try? String(contentsOfFile: "/proc/self/status", encoding: .utf8)) ?? ""
     let line = status.split(separator: "\n").first { $0.hasPrefix("VmHWM:") }
     let number = line?.split(whereSeparator: { !$0.isNumber }).first.flatMap { Int($0) }

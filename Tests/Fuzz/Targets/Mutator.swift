@@ -26,7 +26,7 @@ package struct Mutator: Sendable {
 
   private func mutate(_ input: inout [UInt8], _ generator: inout SeededGenerator) {
     let index = Int.random(in: 0...input.count, using: &generator)
-    let range = part(of: input, &generator)
+    let range = randomRange(of: input, &generator)
     switch Int.random(in: 0..<11, using: &generator) {
     case 0 where index < input.count:
       input[index] ^= 1 << UInt8.random(in: 0..<8, using: &generator)
@@ -45,7 +45,7 @@ package struct Mutator: Sendable {
       insert([[UInt8]](repeating: word, count: count).flatMap { $0 }, into: &input, at: index)
     case 8:
       let other = corpus.randomElement(using: &generator) ?? []
-      insert(Array(other[part(of: other, &generator)]), into: &input, at: index)
+      insert(Array(other[randomRange(of: other, &generator)]), into: &input, at: index)
     case 9: swapLines(&input, &generator)
     default: input.replaceSubrange(range, with: input[range].reversed())
     }
@@ -56,7 +56,7 @@ package struct Mutator: Sendable {
     input.insert(contentsOf: bytes, at: index)
   }
 
-  private func part(of input: [UInt8], _ generator: inout SeededGenerator) -> Range<Int> {
+  private func randomRange(of input: [UInt8], _ generator: inout SeededGenerator) -> Range<Int> {
     let start = Int.random(in: 0...input.count, using: &generator)
     let maxLength = min(input.count - start, 1 << Int.random(in: 0...8, using: &generator))
     return start..<start + Int.random(in: 0...maxLength, using: &generator)

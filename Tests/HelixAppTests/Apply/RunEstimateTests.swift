@@ -47,7 +47,7 @@ struct RunEstimateTests {
   }
 
   @Test("ignores failed steps, and runs of other clusters or older versions")
-  func ignored() throws {
+  func ignoredRecords() throws {
     let record = try ExampleRollout.record(rollout.events())
     try store(record.replacing("\"cluster\":\"home\"", with: "\"cluster\":\"office\""))
     try store(record.replacing("\"after\":", with: "\"unknown\":"), second: 1)

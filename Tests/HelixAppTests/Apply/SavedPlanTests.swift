@@ -25,7 +25,7 @@ struct SavedPlanTests {
       ], graph: try StepGraph(others + [step]))
   }
 
-  private func saved(_ plan: Plan) -> SavedPlan {
+  private func savedPlan(_ plan: Plan) -> SavedPlan {
     SavedPlan(
       request: PlanRequest(inventory: "inventory", playbooks: []), sources: ["a": "1"], hosts: [],
       plan: plan, key: key("a"))
@@ -44,14 +44,14 @@ struct SavedPlanTests {
       host: "master-2",
       instructions: [])
     let now = try plan(writing: "hello", follows: [other.id], alongside: [other])
-    #expect(saved(try plan(writing: "hello")).differingChanges(now: now) == [])
+    #expect(savedPlan(try plan(writing: "hello")).differingChanges(now: now) == [])
   }
 
   @Test(
     "reports a change that now differs or is already applied", arguments: ["bye", nil])
   func differingChange(_ text: String?) throws {
     let now = try plan(writing: text)
-    #expect(saved(try plan(writing: "hello")).differingChanges(now: now) == [Self.address])
+    #expect(savedPlan(try plan(writing: "hello")).differingChanges(now: now) == [Self.address])
   }
 
   @Test(
@@ -72,13 +72,13 @@ struct SavedPlanTests {
 
   @Test("reports a different fingerprint key as a key mismatch, not as a changed file")
   func otherKey() throws {
-    var saved = saved(try plan(writing: "hello"))
+    var saved = savedPlan(try plan(writing: "hello"))
     #expect(saved.changedSources(now: ["a": "1"]) == [])
-    #expect(saved.keyMismatch(now: key("a")) == nil)
+    #expect(saved.keyMismatchError(now: key("a")) == nil)
     #expect(
-      saved.keyMismatch(now: key("b"))?.remedy?.contains("HELIX_FINGERPRINT_KEY_FILE") == true)
+      saved.keyMismatchError(now: key("b"))?.remedy?.contains("HELIX_FINGERPRINT_KEY_FILE") == true)
     // Older saved plans have no identifier of the fingerprint key.
     saved.sources = ["a": "1"]
-    #expect(saved.keyMismatch(now: key("b")) == nil)
+    #expect(saved.keyMismatchError(now: key("b")) == nil)
   }
 }

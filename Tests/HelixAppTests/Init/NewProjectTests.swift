@@ -30,7 +30,7 @@ struct NewProjectTests {
   }
 
   @discardableResult
-  private func succeed(
+  private func runExpectingSuccess(
     _ program: String, _ arguments: [String], _ variables: [String: String] = [:]
   ) throws -> ProcessResult {
     let result = try execute(program, arguments, variables)
@@ -40,31 +40,32 @@ struct NewProjectTests {
 
   @discardableResult
   private func initialize(_ variables: [String: String] = [:]) throws -> ProcessResult {
-    try succeed(helixInfra, ["init", "home"] + Self.hosts, variables)
+    try runExpectingSuccess(helixInfra, ["init", "home"] + Self.hosts, variables)
   }
 
   private func token(_ variables: [String: String] = [:]) throws -> String {
     let arguments = ["decrypt", "--extract", #"["k3s-token"]"#, Self.secretsFile]
-    let token = try succeed("sops", arguments, variables).output
+    let token = try runExpectingSuccess("sops", arguments, variables).output
     try #require(token.count == 52)
     return token
   }
 
   /// Stages every file, and returns the staged content.
-  private func staged(_ variables: [String: String] = [:]) throws -> String {
-    try succeed("git", ["init", "-q"], variables)
-    try succeed("git", ["add", "-A"], variables)
-    return try succeed("git", ["diff", "--cached"], variables).output
+  private func stageAllFiles(_ variables: [String: String] = [:]) throws -> String {
+    try runExpectingSuccess("git", ["init", "-q"], variables)
+    try runExpectingSuccess("git", ["add", "-A"], variables)
+    return try runExpectingSuccess("git", ["diff", "--cached"], variables).output
   }
 
   private func generateKey(_ path: String) throws -> String {
     try scratch.folder((path as NSString).deletingLastPathComponent)
-    return try succeed(helixInfra, ["secrets", "keygen", "-o", scratch.file(path)]).output
+    return try runExpectingSuccess(helixInfra, ["secrets", "keygen", "-o", scratch.file(path)])
+      .output
       .trimmingCharacters(in: .newlines)
   }
 
   @Test("writes a valid project and prints the next command")
-  func project() throws {
+  func writesValidProject() throws {
     let result = try initialize()
     #expect(result.errors == "")
     #expect(result.output.contains("Next: helix-infra apply\n"))
@@ -74,17 +75,17 @@ struct NewProjectTests {
         "inventory/cluster.yaml", "inventory/hosts.yaml", "playbooks/site.yaml",
         "playbooks/upgrade.yaml", Self.secretsFile,
       ])
-    #expect(try !succeed(helixInfra, ["validate"]).errors.contains("warning"))
+    #expect(try !runExpectingSuccess(helixInfra, ["validate"]).errors.contains("warning"))
     #expect(scratch.text(of: "project/inventory/cluster.yaml").contains("secrets-encryption: true"))
-    let tasks = try succeed("task", []).output
+    let tasks = try runExpectingSuccess("task", []).output
     for name in ["plan", "apply", "status", "upgrade", "upgrade:controller"] {
       #expect(tasks.contains("* \(name): "), "\(tasks)")
     }
   }
 
   @Test("sets the version and the virtual IP, and writes a valid upgrade playbook")
-  func options() throws {
-    try succeed(
+  func versionAndVirtualIPOptions() throws {
+    try runExpectingSuccess(
       helixInfra,
       ["init", "home", "--k3s-version", "v1.33.1+k3s1", "--vip", "192.0.2.10"] + Self.hosts)
     let text = scratch.text(of: "project/inventory/cluster.yaml")
@@ -93,21 +94,22 @@ struct NewProjectTests {
     )
     try scratch.write(
       text + "upgrade: { strategy: controller }\n", to: "project/inventory/cluster.yaml")
-    try succeed(helixInfra, ["validate", "playbooks/site.yaml", "playbooks/upgrade.yaml"])
+    try runExpectingSuccess(
+      helixInfra, ["validate", "playbooks/site.yaml", "playbooks/upgrade.yaml"])
   }
 
   @Test("validate warns about a misspelled secret name without needing an age key")
   func misspelledSecret() throws {
     try initialize()
-    try succeed("sed", ["-i", "s/k3s-token/k3s-tokn/", "inventory/cluster.yaml"])
-    let errors = try succeed(helixInfra, ["validate"], ["HOME": scratch.path]).errors
+    try runExpectingSuccess("sed", ["-i", "s/k3s-token/k3s-tokn/", "inventory/cluster.yaml"])
+    let errors = try runExpectingSuccess(helixInfra, ["validate"], ["HOME": scratch.path]).errors
     #expect(
       errors.contains(#"cluster.yaml:8:20: warning: no secret named "k3s-tokn""#), "\(errors)")
     #expect(errors.contains(#"did you mean "k3s-token"?"#), "\(errors)")
   }
 
   @Test("suggests and completes the names of hosts and groups")
-  func names() throws {
+  func suggestsAndCompletesNames() throws {
     try initialize()
     for (given, meant) in [("worker", "agent"), ("worker-1", "agent-1"), ("master", "server")] {
       let errors = try execute(helixInfra, ["validate", "--limit", given]).errors
@@ -116,7 +118,7 @@ struct NewProjectTests {
     let request = [
       "---completion", "logs", "--", "positional@0", "2", "2", "helix-infra", "logs", "ag",
     ]
-    let words = try succeed(helixInfra, request, ["SAP_SHELL": "bash"]).output
+    let words = try runExpectingSuccess(helixInfra, request, ["SAP_SHELL": "bash"]).output
     #expect(words == "agent\nagent-1\n")
   }
 
@@ -125,23 +127,23 @@ struct NewProjectTests {
     try initialize()
     let line = scratch.text(of: "project/inventory/cluster.yaml").prefix { $0 != "\n" }
     let path = line.trimmingPrefix("# yaml-language-server: $schema=")
-    let schema = try succeed(helixInfra, ["schema", "cluster"]).output
+    let schema = try runExpectingSuccess(helixInfra, ["schema", "cluster"]).output
     #expect(scratch.text(of: "project/inventory/\(path)") == schema)
   }
 
   @Test("keeps the generated age key and plaintext secrets out of git")
-  func secrets() throws {
+  func keepsSecretsOutOfGit() throws {
     let result = try initialize()
     #expect(result.output.contains(scratch.file(Self.keyFile)))
     #expect(result.output.contains("Back it up"))
     #expect(try scratch.mode(of: Self.keyFile) == 0o600)
     try scratch.write("a-later-secret\n", to: "project/secrets/password")
-    let (token, staged) = (try token(), try staged())
+    let (token, staged) = (try token(), try stageAllFiles())
     #expect(staged.contains(Self.secretsFile))
     for secret in [token, "AGE-SECRET-KEY-", "a-later-secret"] {
       #expect(!staged.contains(secret) && !result.all.contains(secret))
     }
-    try succeed(helixInfra, ["secrets", "check"])
+    try runExpectingSuccess(helixInfra, ["secrets", "check"])
   }
 
   @Test("git stages neither the key nor the kubeconfig if the project is the home directory")
@@ -150,7 +152,7 @@ struct NewProjectTests {
     _ = try generateKey("project/.config/sops/age/keys.txt")
     try initialize(variables)
     try scratch.write("client-key-data: a2V5\n", to: "project/.kube/config")
-    let staged = try staged(variables)
+    let staged = try stageAllFiles(variables)
     #expect(!staged.contains("AGE-SECRET-KEY-") && !staged.contains("client-key-data"))
   }
 
@@ -163,7 +165,7 @@ struct NewProjectTests {
     #expect(scratch.text(of: path) == key)
     #expect(scratch.text(of: "project/.sops.yaml").contains(recipient))
     _ = try token(variables)
-    #expect(try !staged().contains("AGE-SECRET-KEY-"))
+    #expect(try !stageAllFiles().contains("AGE-SECRET-KEY-"))
   }
 
   @Test("rejects an invalid key file without overwriting it")
@@ -184,7 +186,7 @@ struct NewProjectTests {
     try initialize()
     #expect(scratch.text(of: "project/.sops.yaml") == rules)
     let token = try token()
-    #expect(try !staged().contains(token))
+    #expect(try !stageAllFiles().contains(token))
   }
 
   @Test("stores the token in a git-ignored file if the existing rule would not encrypt it")
@@ -194,8 +196,8 @@ struct NewProjectTests {
       to: "project/.sops.yaml")
     #expect(try initialize().errors.contains("stored in plaintext"))
     #expect(try scratch.mode(of: "project/secrets/k3s-token") == 0o600)
-    #expect(try !staged().contains(scratch.text(of: "project/secrets/k3s-token")))
-    try succeed(helixInfra, ["validate"])
+    #expect(try !stageAllFiles().contains(scratch.text(of: "project/secrets/k3s-token")))
+    try runExpectingSuccess(helixInfra, ["validate"])
   }
 
   @Test("keeps the lines of an existing .gitignore")
@@ -226,7 +228,7 @@ struct NewProjectTests {
   func keepsToken() throws {
     try initialize()
     let before = try token()
-    try succeed("rm", ["-r", "inventory", "playbooks", "Taskfile.yml", ".schemas"])
+    try runExpectingSuccess("rm", ["-r", "inventory", "playbooks", "Taskfile.yml", ".schemas"])
     let result = try execute(helixInfra, ["init", "home"] + Self.hosts)
     #expect(result.status == 1 && result.errors.contains("with another value"), "\(result.all)")
     #expect(try token() == before)
@@ -235,12 +237,12 @@ struct NewProjectTests {
   @Test("writes addresses and the user name so that Ansible parses them as strings")
   func addresses() throws {
     let servers = ["192.0.2.11", "2001:db8::12", "Node3.example.org"]
-    try succeed(
+    try runExpectingSuccess(
       helixInfra,
       ["init", "123", "--server"] + servers + ["--agent", "no", "--agent", "1:2:3:4:5:6:7:8"]
         + ["--user", "0750"])
-    try succeed(helixInfra, ["validate"])
-    let listed = try succeed(
+    try runExpectingSuccess(helixInfra, ["validate"])
+    let listed = try runExpectingSuccess(
       "ansible-inventory", ["-i", "inventory/hosts.yaml", "--list"], ["LC_ALL": "C.UTF-8"]
     ).output
     for address in servers + ["no", "1:2:3:4:5:6:7:8"] {
@@ -251,9 +253,10 @@ struct NewProjectTests {
 
   @Test("warns about an even number of servers")
   func evenServers() throws {
-    let result = try succeed(helixInfra, ["init", "home", "--server", "192.0.2.11", "192.0.2.12"])
+    let result = try runExpectingSuccess(
+      helixInfra, ["init", "home", "--server", "192.0.2.11", "192.0.2.12"])
     #expect(result.errors.contains("use an odd number of servers: 1 or 3"), "\(result.all)")
-    try succeed(helixInfra, ["validate"])
+    try runExpectingSuccess(helixInfra, ["validate"])
   }
 
   @Test(
@@ -278,7 +281,7 @@ struct NewProjectTests {
       ("home --server 192.0.2.11 --user {{x}}", "invalid user name"),
       ("home --server 192.0.2.11 -i staging", "cannot use --inventory"),
     ])
-  func invalid(arguments: String, message: String) throws {
+  func rejectsInvalidArguments(arguments: String, message: String) throws {
     let result = try execute(helixInfra, ["init"] + arguments.components(separatedBy: " "))
     #expect(result.status == 64 && result.errors.contains(message), "\(result.all)")
     #expect(scratch.files(below: "") == [])
@@ -291,15 +294,16 @@ struct NewProjectTests {
       ("--server 192.0.2.11 --agent nas", false),
     ])
   func shortNames(arguments: String, warns: Bool) throws {
-    let result = try succeed(helixInfra, ["init"] + arguments.components(separatedBy: " "))
+    let result = try runExpectingSuccess(
+      helixInfra, ["init"] + arguments.components(separatedBy: " "))
     #expect(result.errors.contains("not as the cluster name") == warns, "\(result.all)")
   }
 
   @Test("selects different cluster networks if a host address overlaps the defaults")
   func hostInPodNetwork() throws {
-    let result = try succeed(helixInfra, ["init", "home", "--server", "10.42.0.11"])
+    let result = try runExpectingSuccess(helixInfra, ["init", "home", "--server", "10.42.0.11"])
     #expect(result.errors.contains("uses 10.52.0.0/16 for pods"), "\(result.all)")
-    try succeed(helixInfra, ["validate"])
+    try runExpectingSuccess(helixInfra, ["validate"])
   }
 
   @Test("writes neither files nor a key if the project would be invalid")

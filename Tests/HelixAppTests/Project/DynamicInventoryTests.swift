@@ -34,8 +34,10 @@ struct DynamicInventoryTests {
       in: URL(filePath: folder.path), environment: environment)
   }
 
-  /// Writes an inventory script that logs its calls and prints `hosts`.
-  private func script(_ hosts: String, before: String = "", _ name: String = "inventory/hosts.sh")
+  /// Writes an inventory script that logs its calls and prints `hostsJSON`.
+  private func writeInventoryScript(
+    _ hosts: String, before: String = "", _ name: String = "inventory/hosts.sh"
+  )
     throws
   {
     try folder.program(
@@ -50,7 +52,7 @@ struct DynamicInventoryTests {
       """, name)
   }
 
-  private static let hosts = """
+  private static let hostsJSON = """
     {
       "all": { "children": ["web", "ungrouped"] },
       "web": { "hosts": ["w2", "w1"], "vars": { "port": 80, "who": "script" } },
@@ -78,7 +80,7 @@ struct DynamicInventoryTests {
   }
 
   /// Encrypts a value with ansible-vault and the password in the file `password`.
-  private func vaulted(_ value: String) throws -> String {
+  private func vaultEncrypted(_ value: String) throws -> String {
     try folder.write(value, to: "value")
     let ran = try run(
       "ansible-vault", ["encrypt", "--vault-password-file", "password", "value"],
@@ -88,8 +90,8 @@ struct DynamicInventoryTests {
   }
 
   @Test("a script with group_vars produces the same listing as ansible-inventory")
-  func scripts() throws {
-    try script(Self.hosts)
+  func scriptListingMatchesAnsible() throws {
+    try writeInventoryScript(Self.hostsJSON)
     try folder.write("who: group_vars\n", to: "inventory/group_vars/web.yml")
     let listed = try helix("inventory", "--list")
     #expect(listed.status == 0, "\(listed.all)")
@@ -99,10 +101,10 @@ struct DynamicInventoryTests {
   }
 
   @Test("plugins can use earlier inventory files without revealing their secrets")
-  func constructed() throws {
-    try script(Self.hosts, "inventory/10-cloud.sh")
+  func constructedPlugin() throws {
+    try writeInventoryScript(Self.hostsJSON, "inventory/10-cloud.sh")
     try folder.write("horse", to: "password")
-    let ciphertext = try vaulted("10.0.0.9").replacing("\n", with: "\n          ")
+    let ciphertext = try vaultEncrypted("10.0.0.9").replacing("\n", with: "\n          ")
     try folder.write(
       "all:\n  hosts:\n    db:\n      size: 2\n      ansible_host: !vault |\n          \(ciphertext)\n",
       to: "inventory/20-plain.yaml")
@@ -162,7 +164,7 @@ struct DynamicInventoryTests {
   @Test("does not redact host names or key paths that happen to contain a secret's value")
   func secretInsideNames() throws {
     try folder.write("horse", to: "password")
-    let text = try vaulted("worker").replacing("\n", with: "\n      ")
+    let text = try vaultEncrypted("worker").replacing("\n", with: "\n      ")
     try folder.write(
       """
       all:
@@ -185,7 +187,7 @@ struct DynamicInventoryTests {
 
   @Test("keeps empty groups, and reports unreadable inventory files")
   func emptyGroups() throws {
-    try script(#"{ "server": { "hosts": ["s1"] }, "agent": { "hosts": [] } }"#)
+    try writeInventoryScript(#"{ "server": { "hosts": ["s1"] }, "agent": { "hosts": [] } }"#)
     let listed = try helix("inventory", "--graph")
     #expect(listed.output.contains("@agent:"), "\(listed.all)")
     try folder.write("all: { hosts: { plain: } }\n", to: "inventory/hosts.yaml")
@@ -270,8 +272,8 @@ struct DynamicInventoryTests {
   }
 
   @Test("waits for a slow script, and runs it once per command")
-  func slow() throws {
-    try script(Self.hosts, before: "sleep 2")
+  func slowScript() throws {
+    try writeInventoryScript(Self.hostsJSON, before: "sleep 2")
     try folder.write(
       "- hosts: w1\n  tasks:\n    - copy: { content: a, dest: /b }\n", to: "site.yaml")
     let planned = try helix("plan", "site.yaml")
@@ -280,7 +282,7 @@ struct DynamicInventoryTests {
   }
 
   @Test("fails if an inventory script exits with an error or returns no hosts")
-  func failing() throws {
+  func failingScript() throws {
     try folder.write("all: { hosts: { plain: } }\n", to: "inventory/hosts.yaml")
     let faults = [
       ("", "exit 3", "ansible-inventory failed to list the hosts"),
@@ -288,7 +290,7 @@ struct DynamicInventoryTests {
       ("{}", "rm -f inventory/hosts.yaml", "ansible-inventory returned no hosts"),
     ]
     for (answer, before, expected) in faults {
-      try script(answer, before: before, "inventory/more.sh")
+      try writeInventoryScript(answer, before: before, "inventory/more.sh")
       let planned = try helix("inventory")
       #expect(planned.status == 64 && planned.errors.contains(expected), "\(planned.all)")
       #expect(planned.errors.contains("inventory/more.sh"), "\(planned.all)")
@@ -299,8 +301,8 @@ struct DynamicInventoryTests {
 
   @Test("reports an invalid variable with its host and inventory source")
   func invalidVariable() throws {
-    try script(
-      Self.hosts.replacing(
+    try writeInventoryScript(
+      Self.hostsJSON.replacing(
         "\"ansible_port\": 1, \"tags\"", with: "\"ansible_port\": \"x\", \"tags\""))
     let listed = try helix("exec", "w1", "--", "true")
     #expect(
@@ -318,9 +320,10 @@ struct DynamicInventoryTests {
       to: "site.yaml")
     let hosts =
       #"{ "local": { "hosts": ["localhost"] }, "all": { "vars": { "ansible_connection": "local" } } }"#
-    try script(hosts)
+    try writeInventoryScript(hosts)
     #expect(try helix("plan", "site.yaml", "--out", "plan.json").status == 0)
-    try script(hosts.replacing("localhost\"]", with: "localhost\"], \"vars\": { \"new\": 1 }"))
+    try writeInventoryScript(
+      hosts.replacing("localhost\"]", with: "localhost\"], \"vars\": { \"new\": 1 }"))
     let applied = try helix("apply", "plan.json", "--auto-approve")
     #expect(applied.status == 4, "\(applied.all)")
     #expect(

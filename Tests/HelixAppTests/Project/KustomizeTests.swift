@@ -38,7 +38,7 @@ struct KustomizeTests {
   }
 
   @Test("builds a directory with the user's kubectl, alongside plain manifests")
-  func built() throws {
+  func buildsDirectory() throws {
     // Flux's own CRDs contain `${var}` syntax in their descriptions. Validation must accept these CRDs.
     try folder.write(
       configMap("web") + """
@@ -53,7 +53,7 @@ struct KustomizeTests {
   }
 
   @Test("rejects a directory that contains Flux variables or fails to build")
-  func refused() throws {
+  func rejectsInvalidDirectory() throws {
     try folder.write(configMap("web", ", labels: { a: \"${NAME}\" }"), to: "platform/shop/web.yaml")
     let unresolved = try helix("validate", "site.yaml")
     #expect(unresolved.status == 64, "\(unresolved.all)")

@@ -18,7 +18,7 @@ struct ExecTests {
     host: "web-2", outcome: .unreachable(Diagnostic("cannot connect")), seconds: 1)
 
   @Test("prefixes every line with the host name, even lines with control characters")
-  func lines() {
+  func prefixesLines() {
     let result = CommandOutput(
       status: 0, output: "one\r\n\n\ttwo \u{1B}[2J\rthree", errors: "alas\n")
     #expect(
@@ -37,7 +37,7 @@ struct ExecTests {
   }
 
   @Test("colours do not change the text")
-  func coloursOnly() {
+  func coloursPreserveText() {
     let coloured = ExecText(hosts: ["web-1", "worker-12"], output: .coloured, errors: .coloured)
     let result = CommandOutput(status: 1, output: "one\n", errors: "two\n", isTruncated: true)
     for (plain, painted) in [

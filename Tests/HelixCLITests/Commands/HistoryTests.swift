@@ -27,7 +27,7 @@ struct HistoryTests {
   }
 
   @Test("\"history last\" shows the newest run and clamps an overflowing duration")
-  func last() throws {
+  func showsLastRun() throws {
     try store(record)
     try store(record.replacing(/"seconds":\d+/, with: #""seconds":1e300"#), second: 1)
     #expect(try output(helixInfra, "history", "last").contains("done after 1000000000 s"))

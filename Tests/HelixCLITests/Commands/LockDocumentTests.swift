@@ -49,7 +49,7 @@ struct LockDocumentTests {
         ("master-1", try answer("live")), ("master-2", try answer("expired")),
         ("master-3", try answer("free", "")), ("master-4", try answer("live", exitedHolder())),
         ("master-5", .unreachable(unreachable)),
-      ], majority: 3, highest: 12)
+      ], majority: 3, highestRunNumber: 12)
     let document = LockDocument(cluster: "helix", report, removed: removed)
     return String(decoding: try document.jsonDocument(), as: UTF8.self)
   }

@@ -77,7 +77,7 @@ struct LogsTests {
       ("10m", "-600s"), ("1d2h", "-93600s"), ("2 hours ago", "2 hours ago"),
       ("2026-12-27T11:00:15.737Z", "2026-12-27 11:00:15.737"), ("'; $(id) `id`", "'; $(id) `id`"),
     ])
-  func since(given: String, expected: String) throws {
+  func convertsSinceArgument(given: String, expected: String) throws {
     let inputs = JournalQuery(since: given).script.split(separator: "\n").prefix(2)
     let ran = try run(script: inputs.joined(separator: "\n") + "\nprintf %s \"$since\"")
     #expect(ran.output == expected, "\(ran.all)")
@@ -85,7 +85,7 @@ struct LogsTests {
 
   @Test("with -n 0, follows from the host's current time")
   func followsFromHostTime() {
-    let next = JournalQuery(lines: 0).continued(after: JournalPage("now 1798369219\n"))
+    let next = JournalQuery(lines: 0).nextQuery(after: JournalPage("now 1798369219\n"))
     #expect(next == JournalQuery(since: "@1798369219"))
   }
 
@@ -96,7 +96,7 @@ struct LogsTests {
   }
 
   @Test("merges the pages of several hosts by time, and prints no entry twice")
-  func merging() async throws {
+  func mergesPagesByTime() async throws {
     let hosts = ScriptedJournals([
       "a": [page([1, 2], "more"), page([2, 3, 7], "more"), page([7, 8])],
       "b": [page([4, 6, 5, 9])],
@@ -108,7 +108,7 @@ struct LogsTests {
   }
 
   @Test("reports unreachable hosts and missing journals while showing the remaining logs")
-  func problems() async throws {
+  func reportsHostProblems() async throws {
     let result = try await ScriptedJournals([
       "a": [unreachable], "b": [page([])], "c": [page([], "absent")], "d": [page([1])],
     ]).read()
@@ -119,7 +119,7 @@ struct LogsTests {
   }
 
   @Test("--follow resumes after an outage but skips hosts that never responded")
-  func following() async throws {
+  func followsAcrossOutage() async throws {
     let hosts = ScriptedJournals([
       "a": [page([1]), page([1, 2]), unreachable, unreachable, page([2, 3])], "b": [unreachable],
     ])

@@ -70,7 +70,7 @@ struct PasswordTests {
 
   @Test(
     "an empty sudo password defaults to the login password, and an empty login password is unset")
-  func empty() async throws {
+  func emptyPasswords() async throws {
     #expect(
       try await passwords(login: true, sudo: true, ScriptedPrompter("x", "")).first
         == [SecretValue("x"), SecretValue("x")])

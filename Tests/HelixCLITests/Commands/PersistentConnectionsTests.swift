@@ -110,7 +110,9 @@ final class PersistentConnectionsFixture {
   }
 
   /// The process IDs of the project's SSH control masters.
-  var masters: [pid_t] { processes(startingWith: "/usr/bin/ssh -M -N -v -S \(folder.path)/run/") }
+  var controlMasterPIDs: [pid_t] {
+    processes(startingWith: "/usr/bin/ssh -M -N -v -S \(folder.path)/run/")
+  }
 
   func processes(startingWith commandLine: String) -> [pid_t] {
     let all = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
@@ -161,8 +163,8 @@ struct PersistentConnectionsTests {
     defer { try? fixture.tearDown() }
     let first = try fixture.connect()
     #expect(first.errors.contains("connected"), "\(first.all)")
-    #expect(fixture.masters.count == 1)
-    for master in fixture.masters { try expectDetached(master, of: fixture) }
+    #expect(fixture.controlMasterPIDs.count == 1)
+    for master in fixture.controlMasterPIDs { try expectDetached(master, of: fixture) }
 
     let second = try fixture.helix("plan", "--keep-connections", "60s", "--log-level", "debug")
     #expect(second.output == first.output)
@@ -177,7 +179,7 @@ struct PersistentConnectionsTests {
     #expect(list.status == 0 && list.output.contains("web-1"), "\(list.all)")
     let ended = try fixture.helix("connections", "--close")
     #expect(ended.status == 0 && ended.output.contains("closed"), "\(ended.all)")
-    #expect(pollBlocking { fixture.masters.isEmpty })
+    #expect(pollBlocking { fixture.controlMasterPIDs.isEmpty })
     #expect(try fixture.helix("connections").output == "No persistent connections.\n")
   }
 
@@ -186,10 +188,10 @@ struct PersistentConnectionsTests {
     let fixture = try PersistentConnectionsFixture()
     defer { try? fixture.tearDown() }
     _ = try fixture.connect()
-    for master in fixture.masters { kill(master, SIGKILL) }
+    for master in fixture.controlMasterPIDs { kill(master, SIGKILL) }
     let next = try fixture.connect()
     #expect(next.errors.contains("connected"), "\(next.all)")
-    #expect(fixture.masters.count == 1)
+    #expect(fixture.controlMasterPIDs.count == 1)
     let last = try fixture.helix("plan", "--keep-connections", "0", "--log-level", "debug")
     #expect(last.errors.contains("connected"), "\(last.all)")
     #expect(try fixture.helix("connections").output == "No persistent connections.\n")
@@ -200,7 +202,7 @@ struct PersistentConnectionsTests {
     let fixture = try PersistentConnectionsFixture()
     defer { try? fixture.tearDown() }
     _ = try fixture.connect()
-    let masters = fixture.masters
+    let masters = fixture.controlMasterPIDs
     let sleep = "sleep 600.\(UInt32.random(in: 1_000_000...9_999_999))"
     let run = try fixture.start(["exec", "all", "--keep-connections", "60s", "--", sleep])
     #expect(pollBlocking { !fixture.processes(startingWith: sleep).isEmpty || !run.isRunning })
@@ -208,7 +210,7 @@ struct PersistentConnectionsTests {
     let result = run.finish()
     #expect(result.status == 128 + SIGKILL, "\(result.all)")
     #expect(pollBlocking { fixture.processes(startingWith: sleep).isEmpty })
-    #expect(masters.count == 1 && fixture.masters == masters)
+    #expect(masters.count == 1 && fixture.controlMasterPIDs == masters)
   }
 
   /// Checks that the control master inherited no variable or open file from the run that started it.

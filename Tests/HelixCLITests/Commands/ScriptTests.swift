@@ -67,7 +67,7 @@ struct Script: CustomTestStringConvertible, Sendable {
   }
 
   /// Returns the script's text with the expected output replaced by the actual output.
-  func recorded(_ actual: [String]) -> String {
+  func textWithActualOutput(_ actual: [String]) -> String {
     let runs = zip(self.runs, actual).map { run, actual in
       "\n$ helix-infra \(run.arguments.joined(separator: " "))\n\(actual)"
     }
@@ -87,7 +87,8 @@ struct ScriptTests {
     try script.writeFiles(in: folder)
     let actual = try script.runs.map { try transcript($0.arguments, in: folder) }
     if isRecording {
-      try script.recorded(actual).write(to: script.path, atomically: true, encoding: .utf8)
+      try script.textWithActualOutput(actual).write(
+        to: script.path, atomically: true, encoding: .utf8)
       Issue.record("recorded; read the difference, then run without HELIX_RECORD")
     }
     for (run, actual) in zip(script.runs, actual) {
@@ -107,10 +108,11 @@ struct ScriptTests {
         // Pin the login user, because it appears in messages and would otherwise depend on who runs the tests.
         "ANSIBLE_REMOTE_USER": "root",
       ])
-    return "exit \(ran.status)\n" + marked(ran.output, "out> ") + marked(ran.errors, "err> ")
+    return "exit \(ran.status)\n" + prefixingLines(ran.output, "out> ")
+      + prefixingLines(ran.errors, "err> ")
   }
 
-  private func marked(_ text: String, _ mark: String) -> String {
+  private func prefixingLines(_ text: String, _ mark: String) -> String {
     var lines = text.components(separatedBy: "\n")
     if lines.last == "" { lines.removeLast() }
     return lines.map { "\(mark)\($0)\n" }.joined()

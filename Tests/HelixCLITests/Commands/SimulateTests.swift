@@ -14,12 +14,12 @@ struct SimulateTests {
       return Step(
         StepID(ResourceAddress(host: host, kind: "k3s-service"), "restart"),
         title: "restart k3s on \(host)",
-        host: host, instructions: [], spends: .voter(host))
+        host: host, instructions: [], quorumCost: .voter(host))
     }
     let seats = steps.compactMap(\.host).map { QuorumCheck.Server(host: $0, node: $0.rawValue) }
     let plan = Plan(
       changes: [], graph: try StepGraph(steps),
-      quorum: QuorumCheck(seats: seats, script: "", patience: 60))
+      quorum: QuorumCheck(servers: seats, script: "", timeoutSeconds: 60))
     return SimulationSetup(plan)
   }
 
@@ -34,7 +34,7 @@ struct SimulateTests {
   }
 
   @Test("rejects unknown hosts, steps and fault kinds, and suggests the nearest name")
-  func unknown() throws {
+  func rejectsUnknownNames() throws {
     #expect(try problem("kind=lost,host=master-22")?.remedy == "did you mean \"master-2\"?")
     #expect(try problem("kind=los,host=master-2")?.remedy == "did you mean \"lost\"?")
     #expect(

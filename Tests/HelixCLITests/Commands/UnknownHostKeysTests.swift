@@ -84,7 +84,7 @@ struct UnknownHostKeysTests {
       settings.connection.warn = { _ in listed() }
       let site = try Site(project.file("inventory"), settings)
       _ = try await site.queryAWS([])
-      #expect(try await site.isServed() == false)
+      #expect(try await site.isAPIReady() == false)
     }
   }
 

@@ -9,12 +9,12 @@ struct UsageHintsTests {
     arguments: [
       (["destroy"], "reset --help"), (["version"], "--version"), (["node", "add", "a"], "apply"),
     ])
-  func equivalent(arguments: [String], expected: String) {
-    #expect(UsageHints(arguments: arguments).unknownCommand?.contains(expected) == true)
+  func suggestsEquivalentCommand(arguments: [String], expected: String) {
+    #expect(UsageHints(arguments: arguments).unknownCommandHint?.contains(expected) == true)
   }
 
   @Test("accepts --version without a value")
   func version() {
-    #expect(UsageHints(arguments: ["init", "--version"]).misusedVersion == nil)
+    #expect(UsageHints(arguments: ["init", "--version"]).versionOptionError == nil)
   }
 }

@@ -11,7 +11,7 @@ private let hasTask: Bool = (try? run("task", ["--version"]))?.status == 0
 /// `ExampleTaskTests` covers the tasks that need hosts or cloud APIs.
 @Suite("the example project", .enabled(if: hasTask, "go-task is not on PATH"))
 struct ExampleProjectTests {
-  private static let secrets: String = "secrets/cluster.sops.yaml"
+  private static let secretsFile: String = "secrets/cluster.sops.yaml"
 
   private let project: ScratchFolder
 
@@ -21,9 +21,9 @@ struct ExampleProjectTests {
   func setup() throws {
     try copyExample()
     try task("setup")
-    let files = [".age.key", ".sops.yaml", Self.secrets]
+    let files = [".age.key", ".sops.yaml", Self.secretsFile]
     let created = files.map(project.text)
-    #expect(project.text(of: Self.secrets).hasPrefix("k3s-token: ENC["))
+    #expect(project.text(of: Self.secretsFile).hasPrefix("k3s-token: ENC["))
     let recipient = try #require(project.text(of: ".age.key").firstMatch(of: /age1\w+/)).0
     #expect(project.text(of: ".sops.yaml") == ProjectRules.text(for: String(recipient)))
     try task("setup")
@@ -49,7 +49,7 @@ struct ExampleProjectTests {
     try task("setup:linode", linodeToken: "another")
     #expect(project.text(of: "inventory/linode.yaml").contains("pools:"))
     let stored = try run(
-      helixInfra, ["secrets", "decrypt", Self.secrets, "--extract", #"["linode-token"]"#],
+      helixInfra, ["secrets", "decrypt", Self.secretsFile, "--extract", #"["linode-token"]"#],
       in: URL(filePath: project.path))
     #expect(stored.output.trimmingCharacters(in: .newlines) == token, "\(stored.all)")
   }
@@ -71,7 +71,7 @@ struct ExampleProjectTests {
   }
 
   @Test("the released version of the example is still valid")
-  func released() throws {
+  func releasedExampleIsValid() throws {
     try #require(try run("cp", ["-r", releasedExample.path + "/.", project.path]).status == 0)
     try project.write("a-plaintext-token\n", to: "secrets/k3s-token")
     try task("validate")

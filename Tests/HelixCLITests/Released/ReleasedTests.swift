@@ -7,7 +7,7 @@ import Testing
 /// Those releases generated the files in Fixtures/released.
 @Suite("released versions")
 struct ReleasedTests {
-  private static let released = repository.appending(
+  private static let releasedFixtures = repository.appending(
     path: "Tests/HelixCLITests/Fixtures/released")
   private static let versions = ["0.1-06683f4", "0.1-df6397a0", "0.1-4621a412", "0.1-5d12ef04"]
   private static let documentFiles = [
@@ -15,7 +15,7 @@ struct ReleasedTests {
     "upgrade-status": "upgrade-status.json",
   ]
   private static let schemaFiles = versions.flatMap { version -> [String] in
-    let folder = released.appending(path: "\(version)/schemas").path
+    let folder = releasedFixtures.appending(path: "\(version)/schemas").path
     let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
     return names.sorted().map { "\(version)/schemas/\($0)" }
   }
@@ -65,13 +65,14 @@ struct ReleasedTests {
     let file = try #require(Self.documentFiles[schema])
     let printed = try run(helixInfra, ["schema", schema])
     let checked = try JSONSchemaOracle.check(
-      Self.versions.map { Self.released.appending(path: "\($0)/\(file)") }, against: printed.output)
+      Self.versions.map { Self.releasedFixtures.appending(path: "\($0)/\(file)") },
+      against: printed.output)
     #expect(checked.status == 0, "\(checked.all)")
   }
 
   @Test("reads a saved plan from an earlier release", arguments: versions)
   func savedPlan(version: String) throws {
-    let path = Self.released.appending(path: "\(version)/saved.plan").path
+    let path = Self.releasedFixtures.appending(path: "\(version)/saved.plan").path
     let graph = try run(helixInfra, ["graph", path])
     #expect(graph.status == 0, "\(graph.all)")
     #expect(graph.output.contains("master-1/k3s-service#restart"), "\(graph.all)")
@@ -81,14 +82,14 @@ struct ReleasedTests {
 
   @Test("reads a run record from an earlier release", arguments: versions)
   func runRecord(version: String) throws {
-    let path = Self.released.appending(path: "\(version)/run-record.jsonl").path
+    let path = Self.releasedFixtures.appending(path: "\(version)/run-record.jsonl").path
     let history = try run(helixInfra, ["history", path])
     #expect(history.status == 0, "\(history.all)")
     #expect(history.output.contains("write the token on master-1  done"), "\(history.all)")
   }
 
   private static func read(_ name: String) throws -> Data {
-    try Data(contentsOf: released.appending(path: name))
+    try Data(contentsOf: releasedFixtures.appending(path: name))
   }
 }
 

@@ -22,17 +22,17 @@ struct DriftTextTests {
   }
 
   @Test("reports an unreachable host in one line")
-  func unreachable() throws {
+  func unreachableHost() throws {
     let why = Diagnostic("cannot connect")
     var plan = try plan(
       ["k3s-token", "k3s-config"].map { change("master-3", $0, .refused(why)) }
         + [change("master-3", "hostname", .deferred(why))])
-    plan.notes.unreachable["master-3"] = why
+    plan.notes.unreachableHosts["master-3"] = why
     #expect(DriftText(plan: plan).lines == ["master-3  could not be checked: cannot connect"])
   }
 
   @Test("groups resources deferred or refused for the same reason on one line")
-  func uncompared() throws {
+  func groupsUncomparedResources() throws {
     let waiting = ["k3s-token", "k3s-config"].map {
       change("worker-1", $0, .deferred(Diagnostic("no quorum")))
     }
@@ -70,7 +70,7 @@ struct DriftTextTests {
     config.origin = .files
     let hook = change("worker-1", "before")
     var plan = try plan([hook, config])
-    plan.notes.consequences = [hook.address]
+    plan.notes.triggeredChanges = [hook.address]
     #expect(DriftText(plan: plan).lines == ["worker-1/k3s-config  differs  (changed in the files)"])
     plan.changes = [hook]
     #expect(DriftText(plan: plan).lines == ["worker-1/before  differs"])

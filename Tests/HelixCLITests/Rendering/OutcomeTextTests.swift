@@ -36,7 +36,7 @@ struct OutcomeTextTests {
     return RunOutcome(
       plan: plan,
       summary: ends.isEmpty
-        ? nil : RunSummary(stepResults: ends, seconds: 1, leftOut: plan.deferredScopes)
+        ? nil : RunSummary(stepResults: ends, seconds: 1, deferredScopes: plan.deferredScopes)
     )
   }
 
@@ -72,7 +72,7 @@ struct OutcomeTextTests {
   }
 
   @Test("suggests rerunning the rotation command after an interrupted rotation")
-  func interrupted() throws {
+  func interruptedRotation() throws {
     let outcome = try run([.done, .notStarted], goal: rotation)
     #expect(
       text(outcome, "token rotate")
@@ -84,7 +84,7 @@ struct OutcomeTextTests {
   func pendingHooks() throws {
     let stopped = try run([.done, .notStarted])
     var summary = try #require(stopped.summary)
-    let hook = HookStep(HookStep.command(1, of: ResourceAddress(.cluster, kind: "after-all")))
+    let hook = HookStep(HookStep.commandStepID(1, of: ResourceAddress(.cluster, kind: "after-all")))
     summary.pendingHooks = [hook].compactMap(\.self)
     let lines = text(RunOutcome(plan: stopped.plan, summary: summary)).split(separator: "\n")
     #expect(lines.last?.contains("Hooks NOT completed: after-all.") == true, "\(lines)")
@@ -108,7 +108,7 @@ struct OutcomeTextTests {
     summary.addDeferrals(in: outcomes)
     #expect(summary.verdict == .partlyDone)
     #expect(
-      summary.leftOut == [
+      summary.deferredScopes == [
         DeferredScope(host: "master-1", reason: "blocked"), DeferredScope(host: "worker-1"),
       ])
 
@@ -125,14 +125,14 @@ struct OutcomeTextTests {
   }
 
   @Test("reports that no step succeeded")
-  func failed() throws {
+  func noStepSucceeded() throws {
     let outcome = try run([.failed(Diagnostic("no room"))])
     #expect(text(outcome) == "No step succeeded. Fix the errors, then run apply again.\n")
     #expect(outcome.status() == .failed)
   }
 
   @Test("a rotation with deferred changes is incomplete although every step succeeded")
-  func deferred() throws {
+  func deferredRotation() throws {
     let text = text(try run([.done], goal: rotation, deferring: true), "certificate rotate")
     #expect(
       text.hasSuffix(
@@ -141,7 +141,7 @@ struct OutcomeTextTests {
 
   @Test("exits with a nonzero status if the goal is marked as failed")
   func nothingRotated() throws {
-    var goal = Goal.unneeded("Not rotated.")
+    var goal = Goal.alreadyReached("Not rotated.")
     #expect(try run([], goal: goal).status() == .success)
     goal.isFailure = true
     #expect(text(try run([], goal: goal)) == "Not rotated.\n")
@@ -150,7 +150,7 @@ struct OutcomeTextTests {
   }
 
   @Test("goals are not part of a saved plan")
-  func notSaved() throws {
+  func goalsAreNotSaved() throws {
     let json = try JSONEncoder().encode(try run([.done], goal: rotation).plan)
     #expect(!String(decoding: json, as: UTF8.self).contains("notes"))
   }

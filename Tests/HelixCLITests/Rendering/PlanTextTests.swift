@@ -51,7 +51,7 @@ struct PlanTextTests {
   }
 
   @Test("Markdown lists nodes in restart order, and starts diff lines with + or -")
-  func rollout() throws {
+  func markdownRolloutOrder() throws {
     let text = PlanMarkdown().render(try ExampleRollout(nodes: 7).plan, hostCount: 7)
     #expect(
       text.contains(
@@ -146,7 +146,7 @@ struct SharedChangesTests {
   }
 
   @Test("matches a host name only as a whole word")
-  func names() {
+  func matchesWholeHostNames() {
     #expect(
       sections([("a", "name: a, at cat"), ("db", "name: db, at cat")]) == [
         "a, db (2 hosts): value: x -> name: {a, db}, at cat"

@@ -145,7 +145,7 @@ struct RenderingTests {
   }
 
   @Test("colours do not change the text")
-  func coloursOnly() throws {
+  func coloursPreserveText() throws {
     let plain = PlanText().render(try plan(), hostCount: 3)
     let coloured = PlanText(style: .coloured).render(try plan(), hostCount: 3)
     #expect(coloured != plain)
@@ -196,7 +196,7 @@ struct RenderingTests {
     ]
     let change = Change(
       address: ResourceAddress(host: "a", kind: "k"), action: .update,
-      fields: fields.map(\.generated) + [FieldChange("text", after: "x\ny\n")], reason: "")
+      fields: fields.map(\.markedAsGenerated) + [FieldChange("text", after: "x\ny\n")], reason: "")
     #expect(
       ChangeText(change).details.map(\.text) == [
         "writes unit, kill.sh", "/etc/vip:", "@@ -1 +1 @@", "-a", "+b", "text:", "x", "y",
@@ -279,7 +279,7 @@ struct RenderingTests {
   }
 
   @Test("escapes all terminal control sequences except helix-infra's colour codes")
-  func onlyColours() {
+  func keepsOnlyColourCodes() {
     let own = Style.coloured.paint("x", .red) + "\n"
     #expect(sanitizedKeepingColours(own) == own)
     #expect(

@@ -36,7 +36,7 @@ struct RunScreenTests {
       ("nodes-200", 200, .success, [3, 95, 330, 999]), ("rollback", 7, .rollback, [40, 999]),
       ("interrupted", 7, .interruption, [90, 999]),
     ] as [(String, Int, ExampleRollout.Ending, [Double])], [80, 120])
-  func recorded(
+  func matchesGoldenFile(
     run: (name: String, nodes: Int, ending: ExampleRollout.Ending, times: [Double]), width: Int
   ) throws {
     let rollout = try ExampleRollout(nodes: run.nodes)
@@ -51,7 +51,7 @@ struct RunScreenTests {
   }
 
   @Test("fits any terminal size, even if names contain wide or control characters")
-  func fits() throws {
+  func fitsTerminal() throws {
     let state = state(try ExampleRollout(nodes: 30, suffix: "节点\t\n\u{1B}[2J"), .success, at: 210)
     for (width, height) in [(2, 3), (12, 4), (30, 5), (45, 10), (200, 60)] {
       let lines = lines(state, at: 210, width: width, height: height)
@@ -153,7 +153,7 @@ struct RunScreenTests {
       // `apply` handles Ctrl-C, so it leaves an empty line above the view for go-task's signal message.
       ("apply </dev/null", "\r\nquerying 1 host: localhost\r\u{1B}[1A\r\u{1B}[Jlocalhost\r\n"),
     ])
-  func cleared(command: String, expected: String) throws {
+  func clearsLiveViewBeforePlan(command: String, expected: String) throws {
     let folder = try ScratchFolder()
     // Use the implicit localhost, which is queried without sudo.
     try folder.write("all: { hosts: { unused: } }", to: "inventory/hosts.yaml")

@@ -7,7 +7,8 @@ import Testing
 
 @Suite("plain output of a run")
 struct RunTextTests {
-  private func end(_ host: String, _ kind: String, _ outcome: StepOutcome) -> RunSummary.StepResult
+  private func stepResult(_ host: String, _ kind: String, _ outcome: StepOutcome)
+    -> RunSummary.StepResult
   {
     let address = ResourceAddress(host: HostName(host), kind: kind)
     return RunSummary.StepResult(
@@ -34,7 +35,7 @@ struct RunTextTests {
   func resources() throws {
     let rollout = try ExampleRollout(nodes: 5)
     var (short, verbose) = (RunText(style: .plain), RunText(style: .plain))
-    short.shorten(rollout.plan)
+    short.enableCondensedOutput(rollout.plan)
     let events = rollout.events().map(\.event)
     let lines = events.flatMap { short.lines($0) }.filter { $0.contains(" done ") }
     #expect(lines.count == 6)
@@ -47,10 +48,10 @@ struct RunTextTests {
   }
 
   @Test("lists only successful hosts on a grouped line, even if the run is interrupted")
-  func partlyShared() throws {
+  func partlySuccessfulGroup() throws {
     let plan = try ExampleRollout(nodes: 3).plan
     var text = RunText(style: .plain)
-    text.shorten(plan)
+    text.enableCondensedOutput(plan)
     let outcomes = [StepOutcome.done, .failed(Diagnostic("no room"))]
     let events = zip(plan.graph.steps, outcomes).flatMap { step, outcome -> [Event] in
       [
@@ -66,9 +67,9 @@ struct RunTextTests {
   }
 
   @Test("lists interrupted steps in the summary, because their nodes may still be cordoned")
-  func interrupted() {
+  func listsInterruptedSteps() {
     let text = RunText(style: .plain).summary(
-      RunSummary(stepResults: [end("master-1", "k3s-service", .interrupted)], seconds: 2),
+      RunSummary(stepResults: [stepResult("master-1", "k3s-service", .interrupted)], seconds: 2),
       record: "runs/one")
     #expect(
       text == """
@@ -90,12 +91,12 @@ struct RunTextTests {
   }
 
   @Test("counts the skipped steps by host after a failure")
-  func skipped() {
+  func countsSkippedSteps() {
     let blame = StepID(ResourceAddress(host: "master-1", kind: "k3s-service"), "start")
     let skipped = ["master-2", "master-2", "worker-1", "worker-2", "worker-3"].map {
-      end($0, "k3s-service", .skipped(blame: blame))
+      stepResult($0, "k3s-service", .skipped(blame: blame))
     }
-    let failed = end("master-1", "k3s-service", .failed(Diagnostic("no room")))
+    let failed = stepResult("master-1", "k3s-service", .failed(Diagnostic("no room")))
     let text = RunText(style: .plain).summary(
       RunSummary(stepResults: [failed] + skipped, seconds: 2), record: "runs/one")
     #expect(

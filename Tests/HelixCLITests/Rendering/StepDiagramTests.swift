@@ -21,7 +21,9 @@ struct StepDiagramTests {
   /// Returns the transitive dependencies between steps.
   ///
   /// `a < b` means that a path leads from a to b. `a ! b` means that every edge on such a path requires success.
-  private func order(_ nodes: [(step: Step, edges: [StepDiagram.Edge])]) -> Set<String> {
+  private func transitiveDependencies(_ nodes: [(step: Step, edges: [StepDiagram.Edge])]) -> Set<
+    String
+  > {
     var earlier: [Set<StepID>] = []
     var succeeded: [Set<StepID>] = []
     var pairs: Set<String> = []
@@ -40,7 +42,7 @@ struct StepDiagramTests {
   @Test(
     "removes all redundant edges from random graphs while preserving the step order",
     arguments: 0..<UInt64(tries(80)))
-  func random(seed: UInt64) throws {
+  func simplifiesRandomGraphs(seed: UInt64) throws {
     var random = SeededGenerator(seed: seed)
     var steps: [Step] = []
     for number in 0..<14 {
@@ -56,12 +58,12 @@ struct StepDiagramTests {
     let complete = StepDiagram(try StepGraph(steps))
     let nodes = complete.simplified.nodes
     let ofWork = { (pairs: Set<String>) in pairs.filter { !$0.contains("marker") } }
-    #expect(ofWork(order(nodes)) == ofWork(order(complete.nodes)))
+    #expect(ofWork(transitiveDependencies(nodes)) == ofWork(transitiveDependencies(complete.nodes)))
     for index in nodes.indices {
       for edge in nodes[index].edges.indices {
         var fewer = nodes
         fewer[index].edges.remove(at: edge)
-        #expect(order(fewer) != order(nodes))
+        #expect(transitiveDependencies(fewer) != transitiveDependencies(nodes))
       }
     }
   }
@@ -69,7 +71,7 @@ struct StepDiagramTests {
   @Test("hides the steps that track hooks")
   func bookkeeping() throws {
     let hook = ResourceAddress(host: "a", kind: "before", name: "restart")
-    let ids = [HookStep.mark(of: hook), HookStep.command(1, of: hook)]
+    let ids = [HookStep.markerStepID(of: hook), HookStep.commandStepID(1, of: hook)]
     let steps = ids.enumerated().map {
       Step($1, title: "", host: "a", after: Array(ids.prefix($0)), instructions: [])
     }

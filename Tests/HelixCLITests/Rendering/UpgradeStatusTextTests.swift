@@ -44,7 +44,7 @@ struct UpgradeStatusTextTests {
   }
 
   @Test("--watch polls until the upgrade completes, even if it is stuck or no server responds")
-  func watching() async throws {
+  func watchPollsUntilComplete() async throws {
     var stuck = try status()
     stuck.state = .stuck
     var done = stuck

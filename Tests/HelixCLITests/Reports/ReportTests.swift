@@ -19,7 +19,7 @@ struct ReportTests {
   /// The browser action that returns the lowest text contrast ratio on the page.
   ///
   /// WCAG 2 requires at least 4.5.
-  private static let contrast = """
+  private static let lowestContrastAction = """
     eval:(() => {
       const channels = (colour) => colour.match(/[\\d.]+/g).map(Number);
       const luminance = (colour) => channels(colour).slice(0, 3).map((value) => value / 255)
@@ -35,7 +35,7 @@ struct ReportTests {
         .map((pair) => (Math.max(...pair) + 0.05) / (Math.min(...pair) + 0.05)));
     })()
     """
-  private static let overflows = "eval:document.documentElement.scrollWidth > innerWidth"
+  private static let overflowCheckAction = "eval:document.documentElement.scrollWidth > innerWidth"
 
   private let folder: ScratchFolder
 
@@ -61,7 +61,7 @@ struct ReportTests {
   }
 
   /// Returns a browser action that reads the visible text of the elements matching `selector`.
-  private func texts(_ selector: String) -> String {
+  private func visibleTextAction(_ selector: String) -> String {
     "eval:[...document.querySelectorAll('\(selector)')].filter((e) => e.checkVisibility()).map((e) => e.textContent).join('|')"
   }
 
@@ -71,10 +71,11 @@ struct ReportTests {
 
   @Test("a plan report shows the summary, interruptions and coloured diffs")
   func plan() throws {
-    try folder.write(ExampleRollout(nodes: 3).saved(), to: "next.plan")
+    try folder.write(ExampleRollout(nodes: 3).savedPlanText(), to: "next.plan")
     let values = try browse(
-      "next.plan", texts("#summary p"), texts("#interruptions li"), texts(".group .name"),
-      texts(".group:first-of-type pre .removed, .group:first-of-type pre .added"),
+      "next.plan", visibleTextAction("#summary p"), visibleTextAction("#interruptions li"),
+      visibleTextAction(".group .name"),
+      visibleTextAction(".group:first-of-type pre .removed, .group:first-of-type pre .added"),
       "eval:new Set(['.added', '.removed', '.content'].map((name) => getComputedStyle(document.querySelector('pre ' + name)).color)).size"
     )
     #expect(
@@ -91,14 +92,16 @@ struct ReportTests {
     arguments: ["next.plan", "run.jsonl"])
   func keyboard(source: String) throws {
     let rollout = try ExampleRollout(nodes: 200)
-    try folder.write(rollout.saved(), to: "next.plan")
+    try folder.write(rollout.savedPlanText(), to: "next.plan")
     try folder.write(ExampleRollout.record(rollout.events()), to: "run.jsonl")
     let tabs = source == "run.jsonl" ? "key:Tab" : "width:1200"
     let values = try browse(
       source, count(".group"), count(".group[open]"), "key:Tab", "type:WORKER-157",
-      texts(".group .name"),
-      texts("#matches"), count(".group[open]"), tabs, "key:Tab", "key:Enter", count(".group[open]"),
-      "eval:document.activeElement.querySelector('.name').textContent", "width:400", Self.overflows)
+      visibleTextAction(".group .name"),
+      visibleTextAction("#matches"), count(".group[open]"), tabs, "key:Tab", "key:Enter",
+      count(".group[open]"),
+      "eval:document.activeElement.querySelector('.name').textContent", "width:400",
+      Self.overflowCheckAction)
     #expect(
       values == ["200", "0", "worker-157", "1 of 200 match", "1", "0", "worker-157", "false"])
   }
@@ -114,9 +117,11 @@ struct ReportTests {
       })()
       """
     let values = try browse(
-      "run.jsonl", texts(".lane .name"), count(".track i.critical"), bar, "key:Tab", "key:Tab",
+      "run.jsonl", visibleTextAction(".lane .name"), count(".track i.critical"), bar, "key:Tab",
+      "key:Tab",
       "key:Enter",
-      texts("#voters tr:nth-child(2) td"), count("#failures"), texts(".level"),
+      visibleTextAction("#voters tr:nth-child(2) td"), count("#failures"),
+      visibleTextAction(".level"),
       "eval:[...document.querySelectorAll('#voters .healthy')].pop().getBoundingClientRect().right > document.querySelector('#voters .track').getBoundingClientRect().right"
     )
     #expect(
@@ -130,15 +135,17 @@ struct ReportTests {
   func hostile() throws {
     let rollout = try ExampleRollout(
       nodes: 4, content: "+\(Self.hostileContent)\u{202E}", suffix: Self.hostile)
-    try folder.write(rollout.saved(), to: "next.plan")
+    try folder.write(rollout.savedPlanText(), to: "next.plan")
     try folder.write(
       ExampleRollout.record(rollout.events(.rollback, log: Self.hostileContent)), to: "run.jsonl")
     for source in ["next.plan", "run.jsonl"] {
       let page = "eval:getComputedStyle(document.body).backgroundColor"
       let values = try browse(
-        source, texts(".group .name"), texts("pre"), count("img, [onerror], main script"),
-        Self.overflows,
-        "scheme:light", page, Self.contrast, "scheme:dark", page, Self.contrast)
+        source, visibleTextAction(".group .name"), visibleTextAction("pre"),
+        count("img, [onerror], main script"),
+        Self.overflowCheckAction,
+        "scheme:light", page, Self.lowestContrastAction, "scheme:dark", page,
+        Self.lowestContrastAction)
       #expect(values[0].hasPrefix("master-1\(Self.hostile)|master-2\(Self.hostile)|"))
       #expect(values[1].contains(Self.hostileContent) && !values[1].contains("\u{202E}"))
       #expect(values[2...3] == ["0", "false"])
@@ -146,26 +153,28 @@ struct ReportTests {
       #expect([values[5], values[7]].allSatisfy { Double($0) ?? 0 >= 4.5 }, "\(values[4...])")
     }
     #expect(
-      try browse("run.jsonl", texts("#failures h3 span"), count(".track .rolled-back")) == [
-        "rolled back at 1m21s", "1",
-      ])
+      try browse("run.jsonl", visibleTextAction("#failures h3 span"), count(".track .rolled-back"))
+        == [
+          "rolled back at 1m21s", "1",
+        ])
   }
 
   @Test("shows the unfinished step of a killed run")
-  func killed() throws {
+  func killedRun() throws {
     let record = try ExampleRollout.record(
       ExampleRollout(nodes: 3).events().filter { $0.time < 90 })
     try folder.write(record + #"{"event":"no"#, to: ".helix-infra/runs/20261121T054532Z-1.jsonl")
     #expect(
-      try browse("last", texts("#summary div:first-child dd"), count(".track .unfinished")) == [
-        "aborted", "1",
-      ])
+      try browse(
+        "last", visibleTextAction("#summary div:first-child dd"), count(".track .unfinished")) == [
+          "aborted", "1",
+        ])
   }
 
   @Test(
     "renders saved plans and run records from earlier releases",
     arguments: [("0.1-06683f4", 2), ("0.1-df6397a0", 7), ("0.1-4621a412", 7)])
-  func released(version: String, hosts: Int) throws {
+  func filesFromEarlierReleases(version: String, hosts: Int) throws {
     let directory = repository.appending(path: "Tests/HelixCLITests/Fixtures/released/\(version)")
       .path
     let names =
@@ -173,10 +182,10 @@ struct ReportTests {
     #expect(
       try browse(
         "\(directory)/run-record.jsonl", names, count(".critical, #voters"),
-        texts("#summary div:first-child dd"))
+        visibleTextAction("#summary div:first-child dd"))
         == ["\(hosts)", "0", "done"])
     #expect(
-      try browse("\(directory)/saved.plan", texts("#interruptions li"))[0].contains(
+      try browse("\(directory)/saved.plan", visibleTextAction("#interruptions li"))[0].contains(
         "restarts k3s on master-"))
   }
 

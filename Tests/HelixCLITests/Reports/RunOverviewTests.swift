@@ -11,7 +11,7 @@ import Testing
 @Suite("the summary of a run")
 struct RunOverviewTests {
   /// Returns the events of a run that rolls back the first of three servers and never reaches the other two.
-  private func rollback() throws -> [(time: Double, event: Event)] {
+  private func rollbackEvents() throws -> [(time: Double, event: Event)] {
     let plan = try ExampleRollout(nodes: 3).plan
     let overview = RunOverview(
       plan, arguments: ["site.yaml"], git: .init(commit: "0123456789abcdef", isDirty: true))
@@ -41,7 +41,7 @@ struct RunOverviewTests {
 
   @Test("lists the user, the commit, the change and the cause of a rollback")
   func list() throws {
-    let run = HistoryText(run: RunExcerpt(started: "T", events: try rollback().map(\.event)))
+    let run = HistoryText(run: RunExcerpt(started: "T", events: try rollbackEvents().map(\.event)))
     #expect(
       HistoryText.list([run], width: 120) == """
         T  partly-done  40 s  apply  alice  master-1 … master-3
@@ -59,7 +59,7 @@ struct RunOverviewTests {
   @Test("history shows the full error details for a single run")
   func oneRun() throws {
     let folder = try ScratchFolder()
-    try folder.write(ExampleRollout.record(rollback()), to: "run.jsonl")
+    try folder.write(ExampleRollout.record(rollbackEvents()), to: "run.jsonl")
     let ran = try run(helixInfra, ["history", folder.file("run.jsonl")])
     #expect(ran.output.contains("commit 0123456789"), "\(ran.all)")
     #expect(ran.output.hasSuffix(" exited\nwhy: bad flag\nfix: correct it\n"), "\(ran.all)")
@@ -67,7 +67,7 @@ struct RunOverviewTests {
 
   @Test("the HTML report shows the result first, followed by the cause and the rollback")
   func report() throws {
-    let lines = try rollback().map { time, event in
+    let lines = try rollbackEvents().map { time, event in
       RunRecord.Line(version: 1, time: UTCTime(milliseconds: Int64(time * 1000)).text, event: event)
     }
     var rest = RunReport(timeline: RunTimeline(lines), isRunning: false).page.html[...]
@@ -101,7 +101,7 @@ struct RunOverviewTests {
   }
 
   @Test("escapes text and tolerates extreme numbers in a summary from a server")
-  func untrusted() {
+  func untrustedSummary() {
     let text = "\u{1B}[31m\r\n\u{202E}"
     var overview = RunOverview(
       arguments: text, git: .init(commit: text, isDirty: false),

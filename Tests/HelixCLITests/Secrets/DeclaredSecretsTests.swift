@@ -66,7 +66,7 @@ private struct CanaryProject {
       "artifacts": ["mirror": "http://192.0.2.11:8000"],
       "server-config": settings(), "environment": ["ANY": secret("variable") ?? "plain"],
       "registries": RegistriesChecks.sections.mapValues {
-        ["docker.io": filled($0, "registries") ?? [:]]
+        ["docker.io": fillingSecrets($0, "registries") ?? [:]]
       },
     ]
     valuesOnHost = Set(secrets.values)
@@ -79,7 +79,7 @@ private struct CanaryProject {
       ("linode", LinodeDocument.schema, linode), ("aws", AWSDocument.schema, nil),
     ]
     for (name, schema, base) in documents {
-      guard let document = filled(schema, name, over: base) else { continue }
+      guard let document = fillingSecrets(schema, name, over: base) else { continue }
       let json = try JSONSerialization.data(
         withJSONObject: document, options: [.sortedKeys, .withoutEscapingSlashes])
       try write(String(decoding: json, as: UTF8.self), to: "inventory/\(name).yaml")
@@ -133,7 +133,7 @@ private struct CanaryProject {
   /// Returns `base` with a secret in every field that accepts secrets.
   ///
   /// Under `registries`, every string field accepts secrets.
-  private mutating func filled(
+  private mutating func fillingSecrets(
     _ schema: Schema, _ path: String, over base: Any? = nil, isRequired: Bool = false
   ) -> Any? {
     switch schema {
@@ -142,14 +142,14 @@ private struct CanaryProject {
         path, prefix: path.hasSuffix("user-data") ? "#!/bin/sh\n" : "", isRequired: isRequired)
     case .text where path.hasPrefix("registries"): return secret(path)
     case .either(let first, let second):
-      return filled(first, path, over: base) ?? filled(second, path)
-    case .list(let inner): return base ?? filled(inner, path).map { [$0] }
+      return fillingSecrets(first, path, over: base) ?? fillingSecrets(second, path)
+    case .list(let inner): return base ?? fillingSecrets(inner, path).map { [$0] }
     case .mapping(let inner):
-      return filled(.fields([.optional("any", inner, "")]), path, over: base)
+      return fillingSecrets(.fields([.optional("any", inner, "")]), path, over: base)
     case .fields(let fields):
       var mapping = base as? [String: Any] ?? [:]
       for field in fields {
-        mapping[field.key] = filled(
+        mapping[field.key] = fillingSecrets(
           field.schema, "\(path).\(field.key)", over: mapping[field.key],
           isRequired: field.isRequired)
       }

@@ -22,7 +22,7 @@ struct PlainSecretsTests {
   @Test(
     "check fails for an untracked, staged or committed plaintext secret",
     arguments: ["secrets/k3s-token", ".helix-infra/fingerprint-key"])
-  func found(path: String) throws {
+  func findsPlaintextSecret(path: String) throws {
     try fixture.write("c4n4ry\n", to: path)
     try expectFound(path)
     try fixture.git("add", path)
@@ -46,7 +46,7 @@ struct PlainSecretsTests {
   }
 
   @Test("check accepts non-secret files in the secrets directory")
-  func accepted() throws {
+  func acceptsNonSecretFiles() throws {
     try fixture.write("One line.\n", to: "secrets/README.md")
     try fixture.write("", to: "secrets/.gitkeep")
     try fixture.write("resources:\n  - a.yaml\n", to: "secrets/kustomization.yaml")

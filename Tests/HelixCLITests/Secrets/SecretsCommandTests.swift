@@ -4,7 +4,7 @@ import Testing
 
 @Suite("the secrets commands")
 struct SecretsCommandTests {
-  private static let plain = """
+  private static let plaintext = """
     # how we reach the database
     db:
       user: 'admin'   # not root
@@ -41,23 +41,23 @@ struct SecretsCommandTests {
   func roundTrip() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
-    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plaintext, at: "secrets/a.yaml")
     let sealed = try fixture.text("secrets/a.yaml")
     #expect(!sealed.contains("hunter2") && sealed.contains("motd_unencrypted: welcome\n"))
     let decrypted = try fixture.secrets("decrypt", "secrets/a.yaml")
     #expect(decrypted.status == 0 && decrypted.errors.isEmpty, "\(decrypted.all)")
-    #expect(decrypted.output == Self.plain)
+    #expect(decrypted.output == Self.plaintext)
     let part = try fixture.secrets("decrypt", "--extract", #"["db"]["password"]"#, "secrets/a.yaml")
     #expect(part.output == "hunter2-hunter2")
     #expect(try fixture.secrets("decrypt", "-i", "secrets/a.yaml").status == 0)
-    #expect(try fixture.text("secrets/a.yaml") == Self.plain)
+    #expect(try fixture.text("secrets/a.yaml") == Self.plaintext)
   }
 
   @Test("uses the same exit codes as sops")
   func exitStatuses() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
-    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plaintext, at: "secrets/a.yaml")
     let sealed = try fixture.text("secrets/a.yaml")
     let decrypt = { try fixture.secrets("decrypt", "secrets/a.yaml").status }
     #expect(
@@ -82,7 +82,7 @@ struct SecretsCommandTests {
   func set() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
-    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plaintext, at: "secrets/a.yaml")
     let before = try fixture.text("secrets/a.yaml").split(separator: "\n")
     let path = #"["db"]["password"]"#
     let set = try fixture.secrets("set", "secrets/a.yaml", path, input: "correct horse\n")
@@ -146,7 +146,7 @@ struct SecretsCommandTests {
   func edit() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
-    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plaintext, at: "secrets/a.yaml")
     let before = try fixture.text("secrets/a.yaml").split(separator: "\n")
     let editor = try fixture.editor(
       #"echo "$1" >"$HOME/where"; sed -i 's/hunter2-hunter2/new/' "$1""#)
@@ -169,7 +169,7 @@ struct SecretsCommandTests {
   func rotate() throws {
     let fixture = try SecretsFixture()
     let first = try fixture.prepare()
-    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plaintext, at: "secrets/a.yaml")
     try fixture.writeEncrypted("token: abc\n", at: "secrets/b.yaml")
     let other = try fixture.secrets("keygen", "-o", "other.key").output
       .trimmingCharacters(in: .newlines)
@@ -195,7 +195,8 @@ struct SecretsCommandTests {
       "SOPS_AGE_KEY_FILE": fixture.folder.appendingPathComponent("other.key").path
     ]
     #expect(
-      try fixture.secrets("decrypt", "secrets/a.yaml", with: otherIdentity).output == Self.plain)
+      try fixture.secrets("decrypt", "secrets/a.yaml", with: otherIdentity).output == Self.plaintext
+    )
     let unknownRecipient = try fixture.secrets(
       "rotate", "--remove-age", first, "secrets/a.yaml", with: otherIdentity)
     #expect(
@@ -213,7 +214,7 @@ struct SecretsCommandTests {
   func updateKeys() throws {
     let fixture = try SecretsFixture()
     let first = try fixture.prepare()
-    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plaintext, at: "secrets/a.yaml")
     let before = try fixture.text("secrets/a.yaml")
     let other = try fixture.secrets("keygen", "-o", "other.key").output
       .trimmingCharacters(in: .newlines)
@@ -284,7 +285,7 @@ struct SecretsCommandTests {
   func check() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
-    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plaintext, at: "secrets/a.yaml")
     try fixture.git("init", "-q")
     try fixture.write("home\ntmp\nstdin\nage.key\n", to: ".gitignore")
     // Jinja templates do not count as plaintext secrets.
@@ -323,7 +324,7 @@ struct SecretsCommandTests {
   }
 
   @Test("check reports only Secrets when using the creation rule from Flux's guide")
-  func checkByKeys() throws {
+  func checkWithEncryptedRegex() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
     try fixture.write(
@@ -350,7 +351,7 @@ struct SecretsCommandTests {
   }
 
   @Test("check reports unreadable files and inspects staged content")
-  func checkStrictly() throws {
+  func checkUnreadableAndStagedFiles() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
     try fixture.git("init", "-q")
@@ -393,7 +394,7 @@ struct SecretsCommandTests {
   }
 
   @Test("check finds a large plaintext file", .long)
-  func large() throws {
+  func largePlaintextFile() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
     let line = "password: \(String(repeating: "x", count: 1 << 20))\n"
@@ -421,7 +422,7 @@ struct SecretsCommandTests {
   }
 
   @Test("refuses to encrypt content that would not decrypt to the same bytes")
-  func refusals() throws {
+  func refusesLossyEncryption() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
     for (name, text, status) in [
@@ -441,12 +442,12 @@ struct SecretsCommandTests {
   func keyProgram() throws {
     let fixture = try SecretsFixture()
     let recipient = try fixture.prepare()
-    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plaintext, at: "secrets/a.yaml")
     let program = "sh -c 'test \"$SOPS_AGE_RECIPIENT\" = \(recipient) && cat age.key'"
     for variable in ["SOPS_AGE_KEY_CMD", "SOPS_AGE_SSH_PRIVATE_KEY_CMD"] {
       let opened = try fixture.secrets(
         "decrypt", "secrets/a.yaml", with: ["SOPS_AGE_KEY_FILE": "", variable: program])
-      #expect(opened.output == Self.plain, "\(opened.all)")
+      #expect(opened.output == Self.plaintext, "\(opened.all)")
     }
   }
 
@@ -454,7 +455,7 @@ struct SecretsCommandTests {
   func encryptedPEMKey() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
-    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plaintext, at: "secrets/a.yaml")
     for (source, name) in [("rsa-pem-locked", "id_rsa"), ("rsa.pub", "id_rsa.pub")] {
       let file: URL = repository.appending(path: "Tests/HelixAgeTests/Fixtures/\(source)")
       try fixture.write(String(contentsOf: file, encoding: .utf8), to: "home/.ssh/\(name)")
@@ -469,7 +470,7 @@ struct SecretsCommandTests {
   func keyInEnvironment() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
-    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plaintext, at: "secrets/a.yaml")
     let opened = try fixture.secrets(
       "decrypt", "secrets/a.yaml",
       with: ["SOPS_AGE_KEY_FILE": "", "SOPS_AGE_KEY": try fixture.text("age.key")])
@@ -484,7 +485,7 @@ struct SecretsCommandTests {
   func doctor() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
-    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plaintext, at: "secrets/a.yaml")
     let healthy = try fixture.secrets("doctor", "--offline", "secrets/a.yaml")
     #expect(healthy.status == 0, "\(healthy.all)")
     #expect(healthy.output.contains("1 scanned, 1 encrypted, 1 of them for an identity"))

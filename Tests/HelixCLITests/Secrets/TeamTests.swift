@@ -81,7 +81,7 @@ struct TeamTests {
   @Test(
     "check rejects a plaintext Secret and suggests commands that encrypt it",
     arguments: ["", "sed -i '4,$d' .sops.yaml", "rm .sops.yaml"])
-  func application(removingRule: String) throws {
+  func encryptsApplicationSecret(removingRule: String) throws {
     try addApplication()
     let check = try shell("\(removingRule)\nhelix-infra secrets check", succeeds: false)
     #expect(!check.contains("canary"))

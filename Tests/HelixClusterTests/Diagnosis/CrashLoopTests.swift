@@ -98,7 +98,7 @@ struct CrashLoopTests {
   }
 
   @Test("does not query the journal if k3s has not exited")
-  func healthy() throws {
+  func skipsJournalWhenHealthy() throws {
     try setUp("0 start, 5 ready", state: "running", now: 9, restarts: 0)
     #expect(try fatalLine == nil)
     #expect(try !host.calls.contains { $0.contains("_PID=1") || $0.contains("SubState") })
@@ -111,7 +111,7 @@ struct CrashLoopTests {
       ([#"level=info msg="Shutdown request received""#, #"level=fatal msg="Error: no cpu""#], 1),
       (["panic: runtime error", "goroutine 1 [running]:"], 0),
     ])
-  func cause(lines: [String], index: Int) throws {
+  func selectsRootCause(lines: [String], index: Int) throws {
     try setUp(Self.twoExits, state: "start", now: 13, output: lines.joined(separator: "\n"))
     #expect(try fatalLine == lines[index])
   }
@@ -149,7 +149,7 @@ struct CrashLoopTests {
       ("F1222 00:28:30.1 1 server.go:1] leaderelection lost", "servers are running", false),
       ("level=fatal something new", "helix-infra logs master-1", false),
     ])
-  func wait(line: String, remedy: String, isFatal: Bool) throws {
+  func crashLoopDuringWait(line: String, remedy: String, isFatal: Bool) throws {
     try setUp(Self.twoActiveRuns, state: "running", now: 65, output: line)
     let output = try host.run(.run(script: JoinDiagnosis.diagnosis.script)).output
     var policy = WaitPolicy(interval: .seconds(1), backsOff: false)
@@ -172,7 +172,7 @@ struct CrashLoopTests {
       ("level=fatal ETCD join failed: etcdserver: too many learner members in cluster", 9, 12),
       ("F1222 00:28:30.1 1 controllermanager.go:234] leaderelection lost", 9, 12),
     ])
-  func restart(line: String, restarts: Int, checks: Int) throws {
+  func crashLoopDuringRestart(line: String, restarts: Int, checks: Int) throws {
     try setUp(Self.twoExits, state: "start", now: 13, restarts: restarts, output: line)
     let known = JoinDiagnosis.afterRestart.knownErrors
     let patterns = [known, known.filter(\.isFatal)].map {
@@ -204,7 +204,7 @@ struct CrashLoopTests {
   // MARK: - Plan
 
   /// The cluster declaration that matches the host profiles.
-  private static let declared = """
+  private static let clusterDeclaration = """
     endpoint 192.0.2.10
     config kubelet-arg [image-gc-high-threshold=55]
     server-config disable [traefik,servicelb]
@@ -215,7 +215,7 @@ struct CrashLoopTests {
     """
 
   private func planWithLoopingAgent(config: String = "") throws -> Plan {
-    let cluster = try K3sCaseCluster("\(Self.declared)\nagent worker-1 agent\n\(config)")
+    let cluster = try K3sCaseCluster("\(Self.clusterDeclaration)\nagent worker-1 agent\n\(config)")
     let state =
       try K3sScenario.profile("agent", "k3s-state")
       + "\ncrash-loop-of-k3s-agent kubelet exited: oops\n"
@@ -236,7 +236,7 @@ struct CrashLoopTests {
   }
 
   @Test("reports a crash loop on a server that has no data yet")
-  func withoutData() throws {
+  func crashLoopWithoutData() throws {
     let cluster = try K3sCaseCluster("server master-1 fresh\nserver master-2 fresh")
     let state = """
       unit k3s activating enabled
@@ -265,7 +265,7 @@ struct CrashLoopTests {
   @Test("runs the join diagnosis on a new agent while waiting for it to become ready")
   func newAgent() throws {
     let cluster = try K3sCaseCluster(
-      "\(Self.declared)\nagent worker-1 fresh\nnode worker-1 gone")
+      "\(Self.clusterDeclaration)\nagent worker-1 fresh\nnode worker-1 gone")
     let result = try planCluster(cluster, cluster.observation { _, _ in nil })
     #expect(diagnosedWaits(of: result).last == "worker-1 is ready, according to its own kubelet")
   }

@@ -28,7 +28,7 @@ struct DirectRequestTests {
 
   @Test(
     "HTTP clients ignore proxies set in the environment or their config files", arguments: clients)
-  func http(client: String) throws {
+  func httpClientsBypassProxy(client: String) throws {
     let host = try ShellHost()
     let script = """
       mkdir "$ROOT/only"
@@ -50,7 +50,7 @@ struct DirectRequestTests {
   }
 
   @Test("every kubectl call on a host sets NO_PROXY")
-  func kubectl() throws {
+  func kubectlBypassesProxy() throws {
     let sources = repository.appending(path: "Sources")
     let call = #/(/k3s|binary\)|binary") kubectl |/kubectl "/#
     // The active-site check is exempt because it is stored on hosts and runs under systemd.

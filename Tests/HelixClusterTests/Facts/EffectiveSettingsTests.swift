@@ -34,7 +34,7 @@ struct EffectiveSettingsTests {
         "tls-san": ["one", "two"], "disable": ["x", "y", "z"], "etcd-arg": ["r", "s"],
         "node-label": ["k=v"],
       ])
-    let declarable = try #require(try host.settings()).declarable
+    let declarable = try #require(try host.settings()).settingsToDeclare
     #expect(declarable["disable"]?.texts == ["x", "y"] && declarable["node-label"] == nil)
   }
 
@@ -112,7 +112,7 @@ struct EffectiveSettingsTests {
   }
 
   @Test("a wrapper script is not mistaken for k3s")
-  func wrapper() {
+  func ignoresWrapperScript() {
     #expect(K3sCommandLine(command: ["/usr/local/bin/k3s-start.sh", "server"]).role == nil)
     #expect(K3sCommandLine(command: ["/opt/k3s-v1.31.2+k3s1", "server"]).role == .server)
   }
@@ -155,7 +155,7 @@ struct EffectiveSettingsTests {
 
   /// The annotation has the form of `Test_UnitSetNodeConfigAnnotations` in pkg/nodeconfig.
   @Test("compares the node-args annotation with the settings on disk")
-  func annotation() throws {
+  func comparesNodeArguments() throws {
     let settings = try #require(
       try K3sInstallation(
         command: "server --token x --disable traefik --kubelet-arg --max-pods=9 --selinux",
@@ -172,7 +172,7 @@ struct EffectiveSettingsTests {
   @Test(
     "detects the node role from the command line, regardless of the unit name",
     arguments: ["k3s", "k3s-agent", "k3s-node"])
-  func role(service: String) throws {
+  func detectsRole(service: String) throws {
     let state = try K3sInstallation(service: service, command: "agent --server https://a")
       .makeHost()
       .ask(K3sHostState.fact)

@@ -25,7 +25,7 @@ struct EtcdAPITests {
 
   private static let master2 = "15450536391773405949"
   private static let master3 = "9940077604900466876"
-  private static let list = "cluster-member-list"
+  private static let memberListCall = "cluster-member-list"
   private static let leaderMarker = "run/helix-infra-etcd-leader"
 
   /// A server with a fake etcd.
@@ -49,7 +49,7 @@ struct EtcdAPITests {
         [ ! -d "$ROOT/after/$call" ] || cp "$ROOT/after/$call"/* "$ROOT/etcd"
         """)
       try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/snap/db")
-      try replay("members", as: EtcdAPITests.list)
+      try replay("members", as: EtcdAPITests.memberListCall)
       try replay("members-after-removal", as: "cluster-member-remove")
       try replay("status", as: "maintenance-status")
       try replay("range", as: "kv-range")
@@ -86,21 +86,24 @@ struct EtcdAPITests {
 
     func run(_ script: String) throws -> ProcessResult { try host.apply([.run(script: script)]) }
 
-    func calls(with text: String) throws -> Int { try host.calls.count { $0.contains(text) } }
+    func callCount(with text: String) throws -> Int { try host.calls.count { $0.contains(text) } }
 
-    func has(_ path: String) -> Bool { FileManager.default.fileExists(atPath: host.path(path)) }
+    func fileExists(_ path: String) -> Bool {
+      FileManager.default.fileExists(atPath: host.path(path))
+    }
   }
 
   @Test("removing a dead member is idempotent", arguments: Variant.allCases)
   func removal(_ variant: Variant) throws {
     let server = try Server(variant)
-    try server.replay("members-after-removal", as: Self.list, after: "cluster-member-remove")
+    try server.replay(
+      "members-after-removal", as: Self.memberListCall, after: "cluster-member-remove")
     for _ in 1...2 {
       let result = try server.run(EtcdAPI.removalScript(ofMember: "master-3"))
       #expect(result.status == 0, "\(result.all)")
-      #expect(try server.host.read("etcd/\(Self.list)").contains(Self.master3) == false)
+      #expect(try server.host.read("etcd/\(Self.memberListCall)").contains(Self.master3) == false)
     }
-    #expect(try server.calls(with: #"{"ID":"\#(Self.master3)"}"#) == (variant == .ipv6 ? 2 : 1))
+    #expect(try server.callCount(with: #"{"ID":"\#(Self.master3)"}"#) == (variant == .ipv6 ? 2 : 1))
   }
 
   @Test("refuses to remove a member that is running", arguments: Variant.allCases)
@@ -111,7 +114,7 @@ struct EtcdAPITests {
       #expect(
         result.status == 1 && result.errors.contains("k3s is running on its host"), "\(result.all)")
     }
-    #expect(try server.calls(with: "member/remove") == 0)
+    #expect(try server.callCount(with: "member/remove") == 0)
   }
 
   @Test("a removal fails if the member is still listed afterwards")
@@ -121,9 +124,10 @@ struct EtcdAPITests {
   }
 
   @Test("retries a removal that etcd has rejected")
-  func repeatedRemoval() throws {
+  func retriesRejectedRemoval() throws {
     let server = try Server()
-    try server.replay("members-after-removal", as: Self.list, after: "cluster-member-remove")
+    try server.replay(
+      "members-after-removal", as: Self.memberListCall, after: "cluster-member-remove")
     try FileManager.default.removeItem(atPath: server.host.path("etcd/cluster-member-remove"))
     try server.host.program("sleep", #"echo '{}' >"$ROOT/etcd/cluster-member-remove""#)
     let result = try server.run(EtcdAPI.removalScript(ofMember: "master-3"))
@@ -133,7 +137,7 @@ struct EtcdAPITests {
   @Test("a removal fails if the response lists no member")
   func unreadableMembers() throws {
     let server = try Server()
-    try server.host.write("{}", to: "etcd/\(Self.list)")
+    try server.host.write("{}", to: "etcd/\(Self.memberListCall)")
     #expect(try server.run(EtcdAPI.removalScript(ofMember: "master-3")).status == 1)
   }
 
@@ -143,35 +147,38 @@ struct EtcdAPITests {
     try server.metrics(leader: 0, after: "maintenance-transfer-leadership")
     #expect(try server.run(EtcdLeadership.transferScript).status == 0)
     #expect(try server.host.read("etcd/metrics").contains("is_leader 0"))
-    #expect(try server.calls(with: Self.master2) == 0 && !server.has(Self.leaderMarker))
+    #expect(try server.callCount(with: Self.master2) == 0 && !server.fileExists(Self.leaderMarker))
   }
 
   @Test("if every leadership transfer fails, the member records that it is still the leader")
   func ineffectiveTransfer() throws {
     let server = try Server()
     #expect(try server.run(EtcdLeadership.transferScript).status == 0)
-    #expect(try server.calls(with: "transfer-leadership") == 2 && server.has(Self.leaderMarker))
+    #expect(
+      try server.callCount(with: "transfer-leadership") == 2 && server.fileExists(Self.leaderMarker)
+    )
   }
 
   @Test("marks the leadership transfer as failed if the members cannot be listed")
   func leaderWithoutAPI() throws {
     let server = try Server()
-    try server.host.remove("etcd/\(Self.list)")
+    try server.host.remove("etcd/\(Self.memberListCall)")
     #expect(try server.run(EtcdLeadership.transferScript).status == 0)
-    #expect(server.has(Self.leaderMarker))
+    #expect(server.fileExists(Self.leaderMarker))
   }
 
-  private func defragmentation() throws -> [Step] {
+  private func defragmentationSteps() throws -> [Step] {
     let fixture = try #require(K3sCase.all.first { $0.name == "defragment" })
     return try planCluster(fixture.cluster, fixture.observation()).graph.steps
   }
 
   private func defragment(_ server: Server) throws -> ProcessResult {
-    try server.host.apply(Array(try #require(try defragmentation().last).instructions.prefix(1)))
+    try server.host.apply(
+      Array(try #require(try defragmentationSteps().last).instructions.prefix(1)))
   }
 
   @Test("defragmentation clears the NOSPACE alarm", arguments: Variant.allCases)
-  func alarm(_ variant: Variant) throws {
+  func clearsNoSpaceAlarm(_ variant: Variant) throws {
     let server = try Server(variant)
     try server.replay("no-alarms", as: "maintenance-alarm", after: "disarm")
     let result = try defragment(server)
@@ -188,7 +195,7 @@ struct EtcdAPITests {
   }
 
   @Test("defragmentation fails if a fragmented database does not shrink", arguments: [true, false])
-  func size(shrinks: Bool) throws {
+  func requiresDatabaseToShrink(shrinks: Bool) throws {
     let server = try Server()
     try server.replay("no-alarms", as: "maintenance-alarm")
     try server.metrics(size: "4.4e+09")
@@ -203,7 +210,7 @@ struct EtcdAPITests {
     try server.host.write(
       #"{"alarms":[{"memberID":"\#(Self.master2)","alarm":"NOSPACE"}]}"#,
       to: "etcd/maintenance-alarm")
-    let steps = try defragmentation()
+    let steps = try defragmentationSteps()
     let first = try server.host.apply(try #require(steps.first).instructions)
     #expect(first.status == 0, "\(first.all)")
     #expect(try server.host.apply(try #require(steps.last).instructions).status == 1)
@@ -221,7 +228,8 @@ struct EtcdAPITests {
     let inventory = try K3sCaseCluster("server master-1 server").inventory
     let cluster = try K3sCluster(
       try #require(inventory.cluster), inventory: inventory, managed: [])
-    let recovery = QuorumRecovery(cluster: cluster, lost: [], location: cluster.version.location)
+    let recovery = QuorumRecovery(
+      cluster: cluster, lostNodeNames: [], location: cluster.version.location)
     let query = try #require(recovery.requiredFacts.first { $0.request.id == "k3s-etcd-revision" })
     #expect(try Server().run(query.request.command).output == "revision 2500000001\n")
   }

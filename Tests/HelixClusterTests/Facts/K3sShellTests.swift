@@ -28,7 +28,7 @@ struct K3sShellTests {
     #expect(try host.ask(K3sHostState.fact).serverCA == nil)
     #expect(try host.ask(NodeList.fact) == nil)
     #expect(try !host.ask(MachineFacts.fact).architecture.isEmpty)
-    #expect(try host.ask(ClockReading.fact).host > 1_700_000_000)
+    #expect(try host.ask(ClockReading.fact).hostTime > 1_700_000_000)
     #expect(try host.ask(PortInUse.fact([1])) == [])
     #expect(try host.ask(EndpointProbe.fact(["127.0.0.1:1"])) == ["127.0.0.1:1": .noCluster])
   }
@@ -122,13 +122,14 @@ struct K3sShellTests {
     var expected = EtcdStatus(
       etcd: .healthy, isLearner: false, isReady: true,
       voters: ["m1": true, "m2": false, "m4": false], upgrading: ["m2"])
-    expected.unhealthy = ["m4"]
+    expected.unhealthyVoters = ["m4"]
     #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: stubs, in: shell)) == expected)
     // If upgrade Jobs cannot be listed, the server is not ready, because a Job could restart any server.
     let hidden = "export HELIX_JOBS=hidden\n\(stubs)"
     let withoutJobs = try #require(
       EtcdStatus(shellOutput(K3sQuorum.script, after: hidden, in: shell)))
-    #expect(!withoutJobs.isReady && withoutJobs.voters?.count == 3 && withoutJobs.upgrading.isEmpty)
+    #expect(
+      !withoutJobs.isReady && withoutJobs.voters?.count == 3 && withoutJobs.upgradingNodes.isEmpty)
     let down = "systemctl() { return 3; }\ncurl() { return 22; }"
     #expect(
       try EtcdStatus(shellOutput(K3sQuorum.script, after: down, in: shell))
@@ -182,7 +183,7 @@ struct K3sShellTests {
 
   #if os(Linux)
     @Test("reports which process is using a required port")
-    func takenPort() throws {
+    func portInUse() throws {
       let listener = try Listener()
       let name = try String(contentsOfFile: "/proc/self/comm", encoding: .utf8)
         .trimmingCharacters(in: .newlines)
@@ -268,10 +269,12 @@ struct K3sShellTests {
     let fingerprint = try fingerprint(of: canary)
     try host.write(canary + "\n", to: "etc/rancher/k3s/token")
     var (answer, raw) = try host.askRaw(TokenFile.fact)
-    #expect(answer?.caHash == nil && answer?.password == fingerprint && !raw.contains(canary))
+    #expect(
+      answer?.caHash == nil && answer?.passwordFingerprint == fingerprint && !raw.contains(canary))
     try host.write("K10\(hash)::server:\(canary)\n", to: "etc/rancher/k3s/token")
     (answer, raw) = try host.askRaw(TokenFile.fact)
-    #expect(answer?.caHash == hash && answer?.password == fingerprint && !raw.contains(canary))
+    #expect(
+      answer?.caHash == hash && answer?.passwordFingerprint == fingerprint && !raw.contains(canary))
   }
 
   @Test("a secret in a unit's flags or environment never leaves the host")
@@ -292,7 +295,7 @@ struct K3sShellTests {
     try host.write("K3S_TOKEN='\(canary)'\n", to: "etc/systemd/system/k3s.service.env")
     let (answer, raw) = try host.askRaw(InstalledUnit.fact(.server))
     #expect(!raw.contains(canary))
-    #expect(answer.variables == ["K3S_TOKEN"])
+    #expect(answer.variableNames == ["K3S_TOKEN"])
     #expect(answer.text == "[Service]\nEnvironment=‹redacted›\nExecStart=‹redacted›\n")
   }
 }

@@ -31,7 +31,7 @@ struct RealEtcdTests {
       try #require(try EtcdMetrics.fact.parse(FactAnswer(status: 0, output: text)))
     }
     #expect(metrics.map(\.hasLeader) == [true, false])
-    #expect(metrics.allSatisfy { !$0.isLearner && $0.fsync99 != nil })
+    #expect(metrics.allSatisfy { !$0.isLearner && $0.fsyncP99Seconds != nil })
     #expect((metrics[0].databaseBytes ?? 0) > 0)
   }
 
@@ -89,7 +89,7 @@ struct RealEtcdTests {
   @Test(
     "supports member removal, alarms, token lookup and defragmentation"
   )
-  func members() throws {
+  func maintenanceOperations() throws {
     let removals = ["a", "b", "c"].map { name in
       "(\(withTestPorts(EtcdAPI.removalScript(ofMember: name)))\n) 2>&1"
     }.joined(separator: "\n")

@@ -26,7 +26,7 @@ struct UnitCacheTests {
       K3sInstallation(service: "k3s-node", command: "agent --data-dir /srv/node"),
       K3sInstallation(service: "unrelated", command: "--version"),
     ])
-  func sameAnswers(_ adopted: K3sInstallation) throws {
+  func cacheDoesNotChangeOutput(_ adopted: K3sInstallation) throws {
     let host = try adopted.makeHost()
     for request in Self.requests {
       let uncached = try output(of: request.command, on: host)
@@ -35,7 +35,7 @@ struct UnitCacheTests {
   }
 
   @Test("reads a unit's settings through its k3s.service alias")
-  func alias() throws {
+  func readsAliasedUnit() throws {
     let host = try K3sInstallation(service: "k3s-server", command: "server --data-dir /srv/k3s")
       .makeHost()
     try host.remove("etc/systemd/system/k3s-server.service")

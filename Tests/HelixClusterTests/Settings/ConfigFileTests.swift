@@ -112,7 +112,7 @@ struct ConfigFileTests {
       host.settings()?.all, host.makeHost().ask(K3sHostState.fact).settings
     )
     for key in ["data-dir", "node-ip"] {
-      #expect(planner?[key]?.plain == scripts[.server, key]?.value)
+      #expect(planner?[key]?.joinedText == scripts[.server, key]?.value)
     }
   }
 }

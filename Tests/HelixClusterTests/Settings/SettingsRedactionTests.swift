@@ -29,10 +29,10 @@ struct SettingsRedactionTests {
       "listen-metrics-urls=http://a,http://canary", "--service-account-issuer=https://canary",
       "--encryption-provider-config=/canary", "feature-gates=canary,b", "--v=7341",
     ])
-  func releasedSecret(value: String) throws {
+  func redactsLegacySecret(value: String) throws {
     let text = "kubelet-arg:\n  - '\(value)'\n  - removed=plain\n\(Self.tokenFileLine)"
     let report = try report(
-      of: releasedHost(text, applied: text.replacing(value, with: "‹secret argument›")),
+      of: legacyInstallation(text, applied: text.replacing(value, with: "‹secret argument›")),
       declaring: "config kubelet-arg [client-id=b,v=2]")
     #expect(
       !report.contains("canary") && !report.contains("v=7341") && !report.contains("unreadable"),
@@ -43,12 +43,12 @@ struct SettingsRedactionTests {
   @Test(
     "shows quoted arguments written by an earlier release if they contain no secrets",
     arguments: [false, true])
-  func releasedPlain(isFirstServer: Bool) throws {
+  func showsLegacyPlainArguments(isFirstServer: Bool) throws {
     let arguments = "kubelet-arg:\n  - 'eviction-hard=a<5%'\n  - '--id=a,b'\n"
     let (named, server) = (
       "etcd-s3-secret-key: '‹secret s3›'\n\(arguments)", "server: https://a:6443\n"
     )
-    let host = releasedHost(
+    let host = legacyInstallation(
       "etcd-s3-secret-key: 'canary'\n\(arguments)\(server)\(Self.tokenFileLine)",
       applied: (isFirstServer ? "cluster-init: true\n" + named : named + server)
         + Self.tokenFileLine)
@@ -58,14 +58,14 @@ struct SettingsRedactionTests {
         && !report.contains("canary"), "\(report)")
   }
 
-  private func releasedHost(_ config: String, applied: String) -> K3sInstallation {
+  private func legacyInstallation(_ config: String, applied: String) -> K3sInstallation {
     let record = "\(shortDigest(applied))\tmaster-1/k3s-config\t\(K3sPaths.config)\n"
     return K3sInstallation(
       command: "server", files: [Self.config: config, "var/lib/helix-infra/applied": record])
   }
 
   @Test("redacts the arguments of an adopted node, except for quantities and tuning options")
-  func adopted() throws {
+  func redactsAdoptedNodeArguments() throws {
     let host = K3sInstallation(
       command:
         "server --kubelet-arg id=canary canary --etcd-s3-proxy=u:canary@p --tokn canary --kubelet-arg=max-pods=110",
@@ -96,7 +96,7 @@ struct SettingsRedactionTests {
   @Test(
     "compares the Node's redacted arguments by their fingerprints",
     arguments: [("x<1", true), ("x<2", false)])
-  func annotation(running: String, isSame: Bool) throws {
+  func comparesRedactedArguments(running: String, isSame: Bool) throws {
     let host = try K3sInstallation(
       command: #"server --kubelet-arg --id=canary"\&x<1 --etcd-arg=id=canary"#
     ).makeHost()
@@ -130,7 +130,7 @@ struct SettingsRedactionTests {
       "https://ops:P@canary@host", "https://ops:canary/canary@host", "ops:canary@host",
       "'https://o:canary #@host'", "ops:canary//x@host",
     ])
-  func endpoint(url: String) throws {
+  func redactsEndpointPassword(url: String) throws {
     let files = [
       "etc/rancher/k3s/registries.yaml": "mirrors:\n  a:\n    endpoint:\n      - \(url)\n"
     ]

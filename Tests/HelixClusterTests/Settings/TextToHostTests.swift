@@ -63,7 +63,7 @@ struct TextToHostTests {
       "etcd-s3-bucket": "1.10", "disable-network-policy": "true", "etcd-snapshot-retention": "5",
       "resolv-conf": "1e3", "node-ip": "0x7F",
     ]
-    #expect(settings.values.mapValues(\.plain) == expected)
+    #expect(settings.values.mapValues(\.joinedText) == expected)
     // Values are quoted if k3s would otherwise parse them as another type.
     let file = try #require(settings.rendered.plain)
     #expect(file.contains("write-kubeconfig-mode: '0640'\n"), "\(file)")

@@ -29,7 +29,7 @@ struct DataDirectoryTests {
   }
 
   @Test("repeated and trailing slashes do not matter")
-  func slashes() {
+  func normalizesSlashes() {
     #expect(K3sDataDirectory("/var/lib//rancher/k3s/") == .standard)
     #expect(K3sDataDirectory("/mnt/ssd-1/k3s_1.0/").problem == nil)
   }
@@ -44,7 +44,7 @@ struct DataDirectoryTests {
         "ExecStart={ argv[]=/usr/local/bin/k3s server -d @ ; ignore_errors=no }"
       ),
     ])
-  func state(file: String, text: String, properties: String) throws {
+  func readsConfiguredDirectory(file: String, text: String, properties: String) throws {
     let host = try ShellHost()
     try host.write(text.replacing("@", with: host.path("disk")), to: file)
     try host.write(properties.replacing("@", with: host.path("disk")), to: "properties")
@@ -100,7 +100,7 @@ struct DataDirectoryTests {
   }
 
   @Test("refuses to create a cluster if a server has unused k3s data in the declared directory")
-  func unselectedData() throws {
+  func refusesUnusedData() throws {
     var scenario = try scenario("fresh", "server master-2 fresh\nlimit master-1")
     scenario.answers["master-2/k3s-data-dir"] = "has-data\nend\n"
     let plan = try scenario.plan()

@@ -11,7 +11,7 @@ struct DeniedAccessTests {
       "ssh-upgrade-while-a-server-is-silent", "server-unreachable-before-the-first-start",
       "quorum-lost-servers-unreachable", "restore-while-a-server-is-silent",
     ])
-  func refusal(_ name: String) throws {
+  func suggestsPasswordFix(_ name: String) throws {
     let fixture = try #require(K3sCase.all.first { $0.name == name })
     var failure = Diagnostic("sudo refused the password of ops", remedy: "correct the password")
     failure.isAccessDenied = true
@@ -25,7 +25,7 @@ struct DeniedAccessTests {
   }
 
   @Test("suggests --lost for an unreachable server")
-  func unreachable() throws {
+  func suggestsLostFlag() throws {
     let name = "ssh-upgrade-while-a-server-is-silent"
     let fixture = try #require(K3sCase.all.first { $0.name == name })
     let refusals = try planCluster(fixture.cluster, fixture.observation()).refusals

@@ -40,7 +40,7 @@ struct NodeNameTests {
   private func titles(_ plan: Plan) -> [String] { plan.graph.steps.map(\.title) }
 
   @Test("plans no changes if node-name matches the registered names")
-  func unchanged() throws {
+  func matchingNamesNeedNoChange() throws {
     let plan = try scenario(Self.names).plan()
     #expect(plan.changedAddresses == [])
     #expect(plan.warnings.map(\.summary) == [])
@@ -49,7 +49,7 @@ struct NodeNameTests {
   @Test("quorum checks and snapshot names use the node name")
   func derivedNames() throws {
     let cluster = try cluster(scenario(Self.names))
-    #expect(cluster.quorumCheck.seats.map(\.node) == ["a", "b", "c"])
+    #expect(cluster.quorumCheck.servers.map(\.node) == ["a", "b", "c"])
     #expect(SnapshotList.pathPrefix("daily", of: cluster, on: "192.0.2.12").hasSuffix("/daily-b-"))
   }
 
@@ -72,10 +72,10 @@ struct NodeNameTests {
   }
 
   @Test("--lost accepts the host name or the node name", arguments: ["c", "192.0.2.13"])
-  func lost(_ name: String) throws {
+  func lostFlagAcceptsEitherName(_ name: String) throws {
     let scenario = try scenario(third: "silent", Self.names, "node c voter", "lost \(name)")
-    #expect(scenario.cluster.inventory.lost.names == ["c"])
-    #expect(scenario.cluster.inventory.lost.servers == ["192.0.2.13"])
+    #expect(scenario.cluster.inventory.lostNodes.names == ["c"])
+    #expect(scenario.cluster.inventory.lostNodes.servers == ["192.0.2.13"])
     let plan = try scenario.plan()
     #expect(plan.refusals == [])
     #expect(titles(plan).contains { $0.hasPrefix("delete node c ") })
@@ -91,7 +91,7 @@ struct NodeNameTests {
   }
 
   @Test("refuses an ambiguous name that matches both a host and a different node")
-  func ambiguous() throws {
+  func refusesAmbiguousName() throws {
     let plan = try scenario(Self.names, "node 192.0.2.21 ready", "remove 192.0.2.21").plan()
     #expect(plan.refusals.map(\.summary) == ["\"192.0.2.21\" is ambiguous"])
   }
@@ -117,7 +117,7 @@ struct NodeNameTests {
     let cluster = try cluster(scenario(lines.joined(separator: "\n")))
     #expect(!cluster.providesNetwork)
     #expect(cluster.agentToken == SecretName("agents"))
-    #expect(cluster.keysFromHosts == ["agent-token", "disable", "etcd-s3", "flannel-backend"])
+    #expect(cluster.keysFromHostConfig == ["agent-token", "disable", "etcd-s3", "flannel-backend"])
     #expect(
       cluster.settings(of: "192.0.2.12", .server)["disable"]?.texts
         == ["traefik", "servicelb", "coredns"])

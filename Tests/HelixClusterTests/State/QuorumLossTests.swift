@@ -14,7 +14,7 @@ struct QuorumLossTests {
   @Test(
     "refuses the plan and suggests the recovery command",
     arguments: ["unreachable", "not-in-inventory", "reinstalled"])
-  func refuses(_ state: String) throws {
+  func suggestsRecoveryCommand(_ state: String) throws {
     let fixture = try #require(K3sCase.all.first { $0.name == "quorum-lost-servers-\(state)" })
     let result = try planCluster(fixture.cluster, fixture.observation())
     let remedies = result.refusals.compactMap(\.remedy)
@@ -26,7 +26,7 @@ struct QuorumLossTests {
   @Test(
     "lists the voting members of a real etcd that restarted without quorum",
     .needsComponent("etcd"))
-  func peers() throws {
+  func listsPeersWithoutQuorum() throws {
     let library = ScriptLibrary.etcdPeers.description.replacing("2380", with: "$1").replacing(
       "2381", with: "$3")
     let result = try ShellHost().run(

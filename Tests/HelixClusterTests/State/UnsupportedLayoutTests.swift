@@ -22,7 +22,7 @@ struct UnsupportedLayoutTests {
   private static let database = "mysql://k3s:\(password)@tcp(db:3306)/k3s"
   private static let environmentFile = "EnvironmentFiles=$ROOT/etc/k3s.env (ignore_errors=yes)\n"
 
-  private static func start(_ flags: String) -> String {
+  private static func execStartProperty(_ flags: String) -> String {
     "ExecStart={ path=/usr/local/bin/k3s ; argv[]=/usr/local/bin/k3s server \(flags) ;"
       + " ignore_errors=no ; start_time=[n/a] ; stop_time=[n/a] ; pid=0 ; code=(null) ; status=0/0 }\n"
   }
@@ -45,13 +45,15 @@ struct UnsupportedLayoutTests {
     Source(
       key: "data-dir", files: ["\(config).d/50-disk.YML": "data-dir: /srv/k3s\n"],
       origin: "50-disk.YML"),
-    inUnit("data-dir", start("-d /srv/k3s")),
-    inUnit("data-dir", start("--data-dir=/srv/k3s")),
-    inUnit("disable-etcd", start("--disable-etcd --server https://192.0.2.11:6443")),
-    inUnit("datastore-endpoint", start("--datastore-endpoint \(database)")),
-    inUnit("config", start("--config /srv/k3s.yaml")),
+    inUnit("data-dir", execStartProperty("-d /srv/k3s")),
+    inUnit("data-dir", execStartProperty("--data-dir=/srv/k3s")),
+    inUnit("disable-etcd", execStartProperty("--disable-etcd --server https://192.0.2.11:6443")),
+    inUnit("datastore-endpoint", execStartProperty("--datastore-endpoint \(database)")),
+    inUnit("config", execStartProperty("--config /srv/k3s.yaml")),
     inUnit("datastore-endpoint", "Environment=A=b K3S_DATASTORE_ENDPOINT=\(database)\n"),
-    inUnit("disable-etcd", start("$FLAGS") + "Environment=\"FLAGS=--debug --disable-etcd\" A=b\n"),
+    inUnit(
+      "disable-etcd",
+      execStartProperty("$FLAGS") + "Environment=\"FLAGS=--debug --disable-etcd\" A=b\n"),
     Source(
       key: "datastore-endpoint", files: ["etc/k3s.env": "K3S_DATASTORE_ENDPOINT='\(database)'\n"],
       properties: environmentFile, origin: "k3s.env"),
@@ -79,7 +81,7 @@ struct UnsupportedLayoutTests {
 
   @Test(
     "refuses a server with an unsupported setting, wherever it is configured", arguments: sources)
-  func refused(source: Source) throws {
+  func refusesUnsupportedSetting(source: Source) throws {
     var scenario = try scenario(source)
     let state = try #require(scenario.answers["master-2/k3s-state"])
     #expect(!state.contains(Self.password))
@@ -106,14 +108,15 @@ struct UnsupportedLayoutTests {
     arguments: [
       inConfig("", "disable-etcd: false\ndatastore-endpoint: ''\n# data-dir: /srv/k3s\n"),
       inConfig("", "data-dir: $ROOT/var/lib/rancher/k3s/\netcd-arg:\n  - data-dir=/srv\n"),
-      inUnit("", start("--config $ROOT/\(config) --kubelet-arg --config=/etc/kubelet.yaml")),
+      inUnit(
+        "", execStartProperty("--config $ROOT/\(config) --kubelet-arg --config=/etc/kubelet.yaml")),
       Source(
         key: "",
         files: [config: "disable-etcd: true\n", "\(config).d/a.yaml": "disable-etcd: no\n"],
         origin: ""),
       Source(key: "", files: ["\(config).d/a.yaml.bak": "disable-etcd: true\n"], origin: ""),
     ])
-  func accepted(source: Source) throws {
+  func acceptsHarmlessSettings(source: Source) throws {
     var scenario = try K3sScenario("server master-1 server")
     try scenario.setConfig(of: "master-1", adding: "node-ip: 192.0.2.11")
     try scenario.setHostFiles(of: "master-1", source.files, properties: source.properties)
@@ -124,8 +127,9 @@ struct UnsupportedLayoutTests {
   func sameDirectory() throws {
     var scenario = try K3sScenario("server master-1 server")
     try scenario.setConfig(of: "master-1", adding: "node-ip: 192.0.2.11")
-    try scenario.setHostFiles(of: "master-1", [:], properties: Self.start("--data-dir $ROOT/disk"))
-    {
+    try scenario.setHostFiles(
+      of: "master-1", [:], properties: Self.execStartProperty("--data-dir $ROOT/disk")
+    ) {
       try FileManager.default.createSymbolicLink(
         atPath: $0.path("disk"), withDestinationPath: $0.path("var/lib/rancher/k3s"))
     }

@@ -91,7 +91,9 @@ struct FailoverProject {
 
   /// Uploads a snapshot with a k3s-style name and the given age; the default hash matches the project's token.
   @discardableResult
-  func save(_ folder: String, hoursAgo: Int, tokenHash: String? = "1f6076e3a47b") throws -> String {
+  func uploadSnapshot(_ folder: String, hoursAgo: Int, tokenHash: String? = "1f6076e3a47b") throws
+    -> String
+  {
     let name = "etcd-snapshot-x-\(now - hoursAgo * 3600)"
     let file = try self.folder.write("snapshot", to: "snapshot")
     let metadata = tokenHash.map { #"{"k3s-token-hash": "\#($0)"}"# } ?? "{}"

@@ -17,7 +17,7 @@ struct FailoverReadinessTests {
   }
 
   @Test("reports a request that the policy does not allow", .long)
-  func denied() throws {
+  func reportsDeniedRequest() throws {
     let policy = project.folder.text(of: "policy.json")
     try project.folder.write(
       policy.replacing("autoscaling:Describe*", with: "autoscaling:DescribePolicies"),

@@ -19,8 +19,8 @@ struct FailoverRecordTests {
 
   @Test("a second failover restores the active target's snapshot, not the primary site's")
   func secondTarget() throws {
-    _ = try project.save("home", hoursAgo: 50)
-    let saved = try project.save("helix-frankfurt", hoursAgo: 2)
+    _ = try project.uploadSnapshot("home", hoursAgo: 50)
+    let saved = try project.uploadSnapshot("helix-frankfurt", hoursAgo: 2)
     try project.write { $0.place = "frankfurt" }
     let planned = try project.helix("failover", "plan", "dublin")
     #expect(planned.status == 0, "\(planned.all)")
@@ -28,14 +28,14 @@ struct FailoverRecordTests {
       planned.output.contains(
         "discard data written after snapshot \(saved), saved at frankfurt 2 h ago"))
     // An older snapshot requires --snapshot, and the outline mentions the newer snapshot.
-    let old = try project.save("home", hoursAgo: 30)
+    let old = try project.uploadSnapshot("home", hoursAgo: 30)
     let typed = try project.helix("failover", "plan", "dublin", "--snapshot", old)
     #expect(typed.output.contains("frankfurt has a newer snapshot, \(saved)"), "\(typed.all)")
   }
 
   @Test("reports in the outline that all hosts of the active site are unreachable", .long)
   func unreachableSite() throws {
-    _ = try project.save("home", hoursAgo: 1)
+    _ = try project.uploadSnapshot("home", hoursAgo: 1)
     try project.write { _ in }
     let planned = try project.helix("failover", "plan", "dublin")
     #expect(planned.output.contains("where no host is reachable"), "\(planned.all)")
@@ -43,7 +43,7 @@ struct FailoverRecordTests {
 
   @Test("refuses drills and primary-site plans while a target is active")
   func inactivePrimarySite() throws {
-    _ = try project.save("home", hoursAgo: 1)
+    _ = try project.uploadSnapshot("home", hoursAgo: 1)
     try project.write { $0.place = "frankfurt" }
     let planned = try project.helix("plan")
     #expect(
@@ -56,7 +56,7 @@ struct FailoverRecordTests {
 
   @Test("refuses a plan during a pending restore, and shows the backup in the failback outline")
   func pendingRestore() throws {
-    let name = try project.save("home", hoursAgo: 1)
+    let name = try project.uploadSnapshot("home", hoursAgo: 1)
     try project.write {
       $0.destination = "home"
       $0.target = "frankfurt"
@@ -87,7 +87,7 @@ struct FailoverRecordTests {
   }
 
   @Test("an unreachable bucket is a warning for a plan, and an error for a failover")
-  func unreachable() throws {
+  func unreachableBucket() throws {
     _ = try project.aws("s3", "rb", "s3://backups")
     let planned = try project.helix("plan")
     #expect(planned.errors.contains("warning: cannot access the cluster record of home"))
@@ -100,7 +100,7 @@ struct FailoverRecordTests {
 
   @Test("refuses an unattended failover while another run holds the lock")
   func heldLock() throws {
-    _ = try project.save("home", hoursAgo: 1)
+    _ = try project.uploadSnapshot("home", hoursAgo: 1)
     try project.write {
       $0.destination = "dublin"
       $0.run = Self.otherRun
@@ -117,8 +117,8 @@ struct FailoverRecordTests {
 
   @Test("resumes an interrupted move with the original command line")
   func resumedMove() throws {
-    let old = try project.save("home", hoursAgo: 30)
-    _ = try project.save("home", hoursAgo: 1)
+    let old = try project.uploadSnapshot("home", hoursAgo: 30)
+    _ = try project.uploadSnapshot("home", hoursAgo: 1)
     try project.aws("s3", "cp", "s3://backups/home/\(old)", "s3://backups/helix-infra/home/")
     let chosen = ClusterRecord.Snapshot(
       name: old, folder: "helix-infra/home", saved: project.now - 30 * 3600, from: "home")

@@ -157,8 +157,8 @@ struct FailoverSafetyTests {
     _ = try run("/usr/bin/ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", key])
     try project.folder.write(
       "ansible_ssh_private_key_file: \(key)", to: "inventory/group_vars/all.yaml")
-    let hashless = try project.save("home", hoursAgo: 2, tokenHash: nil)
-    let foreign = try project.save("home", hoursAgo: 1, tokenHash: "0123456789ab")
+    let hashless = try project.uploadSnapshot("home", hoursAgo: 2, tokenHash: nil)
+    let foreign = try project.uploadSnapshot("home", hoursAgo: 1, tokenHash: "0123456789ab")
     let problems = [
       "cannot decrypt snapshot \(foreign)", "none of this machine's SSH keys",
       "sha256sum-amd64.txt",
@@ -173,7 +173,7 @@ struct FailoverSafetyTests {
         "cannot verify the token of snapshot \(hashless)")
     }
 
-    let own = try project.save("home", hoursAgo: 0)
+    let own = try project.uploadSnapshot("home", hoursAgo: 0)
     try project.folder.write(
       project.folder.text(of: "inventory/aws.yaml").replacing(
         "authorized-keys: [",

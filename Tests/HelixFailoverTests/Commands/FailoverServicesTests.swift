@@ -20,10 +20,12 @@ struct FailoverServicesTests {
     ).trimmingCharacters(in: .newlines)
     _ = try project.folder.write(
       "- { hosts: localhost, roles: [helix.infra.aws_failover] }", to: "playbooks/site.yaml")
-    try declare(image: "nginx:1.27")
+    try writeTarget(image: "nginx:1.27")
   }
 
-  private func declare(image: String, check: String = #"echo "$HELIX_ADDRESSES" >checked"#) throws {
+  private func writeTarget(image: String, check: String = #"echo "$HELIX_ADDRESSES" >checked"#)
+    throws
+  {
     _ = try project.folder.write(
       """
       region: eu-central-1
@@ -84,7 +86,7 @@ struct FailoverServicesTests {
     #expect(
       try helix("failover", "drill", "front", status: 4).errors.contains("may be receiving traffic")
     )
-    try declare(image: "nginx:1.28")
+    try writeTarget(image: "nginx:1.28")
     let applied = try project.helix("apply", "--auto-approve")
     #expect(applied.all.contains("would scale PageService to 0"), "\(applied.all)")
     #expect(try state() == (["2"], addresses))
@@ -102,7 +104,7 @@ struct FailoverServicesTests {
     "stops a drill's tasks if a signal interrupts the health checks",
     .long)
   func interruptedDrill() throws {
-    try declare(
+    try writeTarget(
       image: "nginx:1.27", check: "kill -INT $(cat pid); false")
     let result = try run(
       "/bin/sh",

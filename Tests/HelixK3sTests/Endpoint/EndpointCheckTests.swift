@@ -34,7 +34,7 @@ struct EndpointCheckTests {
   func reachableEndpoint() throws { #expect(try warning(["nothing", Self.ca]) == nil) }
 
   @Test("does not warn if the servers are down or cannot be probed")
-  func inconclusive() throws {
+  func ignoresInconclusiveProbes() throws {
     #expect(try warning(["nothing", "nothing"], own: "nothing") == nil)
     #expect(try warning(["unknown", "unknown"], own: "unknown") == nil)
   }

@@ -9,13 +9,14 @@ import Testing
 @Suite("a virtual IP that cluster.yaml no longer declares")
 struct UndeclaredVirtualIPTests {
   private static let address = "192.0.2.100"
-  private static let running = "address \(address)\nenabled\n"
+  private static let runningKeepalivedOutput = "address \(address)\nenabled\n"
 
   /// Plans a cluster with one agent and two servers that run keepalived.
   ///
   /// `lines` extends the cluster definition. `agent` maps the agent's fact IDs to their output.
   private func plan(
-    _ lines: String = "", servers: String = Self.running, agent: [String: String] = [:]
+    _ lines: String = "", servers: String = Self.runningKeepalivedOutput,
+    agent: [String: String] = [:]
   ) throws -> Plan {
     let cluster = try K3sCaseCluster(
       "server master-1 server\nserver master-2 server\nagent worker-1 agent\n\(lines)")
@@ -41,8 +42,11 @@ struct UndeclaredVirtualIPTests {
     arguments: [
       ("", ""), ("endpoint 192.0.2.10", ""), ("endpoint k3s.example.org", "endpoint other\n"),
     ])
-  func unused(line: String, answer: String) throws {
-    #expect(removals(try plan(line, servers: Self.running + answer)) == ["master-1", "master-2"])
+  func removesUnusedAddress(line: String, answer: String) throws {
+    #expect(
+      removals(try plan(line, servers: Self.runningKeepalivedOutput + answer)) == [
+        "master-1", "master-2",
+      ])
   }
 
   @Test(
@@ -54,8 +58,8 @@ struct UndeclaredVirtualIPTests {
       ("agent worker-2 silent", "", "worker-2 is unreachable"),
       ("node stray ready", "", "stray is not in the inventory"),
     ])
-  func kept(line: String, answer: String, reason: String) throws {
-    expectKept(try plan(line, servers: Self.running + answer), because: reason)
+  func keepsAddressInUse(line: String, answer: String, reason: String) throws {
+    expectKept(try plan(line, servers: Self.runningKeepalivedOutput + answer), because: reason)
   }
 
   @Test("keeps the virtual IP on all servers if any server resolves the endpoint to it")
@@ -64,7 +68,8 @@ struct UndeclaredVirtualIPTests {
       "server master-1 server\nserver master-2 server\nendpoint k3s.example.org")
     let observation = try cluster.observation { host, fact in
       guard fact == "k3s-address-use", host.rawValue.hasPrefix("master") else { return nil }
-      return Self.running + (host == "master-1" ? "endpoint other\n" : "endpoint same\n")
+      return Self.runningKeepalivedOutput
+        + (host == "master-1" ? "endpoint other\n" : "endpoint same\n")
     }
     expectKept(
       try planCluster(cluster, observation), because: "the endpoint k3s.example.org uses")
@@ -73,7 +78,7 @@ struct UndeclaredVirtualIPTests {
   @Test(
     "ignores a keepalived configuration that the user has modified",
     arguments: ["\(address)/24 dev eth0", "\(address) dev eth0\n    192.0.2.101 dev eth0"])
-  func extended(addresses: String) throws {
+  func ignoresModifiedConfig(addresses: String) throws {
     let host = try ShellHost.withSystemd()
     try host.install(
       "# Written by helix-infra: …\nvrrp_instance k3s {\n  virtual_ipaddress {\n    \(addresses)\n  }\n}\n",
@@ -83,7 +88,7 @@ struct UndeclaredVirtualIPTests {
   }
 
   @Test("keeps the virtual IP while an agent may use it", arguments: [address, "old.example.org"])
-  func agent(name: String) throws {
+  func keepsAddressUsedByAgent(name: String) throws {
     let config = "mode 600 root\n|server: https://\(name):6443\nend\n"
     expectKept(try plan(agent: ["k3s-config": config]), because: "worker-1 is configured to join")
     expectKept(
@@ -92,7 +97,9 @@ struct UndeclaredVirtualIPTests {
   }
 
   @Test("keeps the virtual IP if the run does not include all nodes")
-  func limited() throws { #expect(removals(try plan("limit master-1 master-2")).isEmpty) }
+  func keepsAddressInLimitedRun() throws {
+    #expect(removals(try plan("limit master-1 master-2")).isEmpty)
+  }
 
   @Test("removes the keepalived configuration once the user has disabled keepalived")
   func handover() throws {
@@ -102,7 +109,7 @@ struct UndeclaredVirtualIPTests {
 
   @Test(
     "reports and removes only a configuration that helix-infra wrote", arguments: [true, false])
-  func onHost(isOurs: Bool) throws {
+  func removesOnlyManagedConfig(isOurs: Bool) throws {
     let host = try ShellHost.withSystemd()
     let config =
       (isOurs ? "# Written by helix-infra: …\n" : "")

@@ -10,8 +10,8 @@ import Testing
 @Suite("the virtual IP of the API")
 struct VirtualIPTests {
   private static let address = "192.0.2.100"
-  private static let unassigned = "source 192.0.2.1\ninterface eth0\n"
-  private static let assigned = "holds\n\(unassigned)"
+  private static let unassignedOutput = "source 192.0.2.1\ninterface eth0\n"
+  private static let assignedOutput = "holds\n\(unassignedOutput)"
 
   /// Plans three servers with the given fact output; servers not in `answers` report the virtual IP as free.
   private func plan(_ answers: [HostName: String], profile: String = "fresh") throws -> Plan {
@@ -21,7 +21,7 @@ struct VirtualIPTests {
     cluster.usesVirtualIP = true
     let observation = try cluster.observation { host, fact in
       guard "\(fact)".hasPrefix("shared-address") else { return nil }
-      return "\(answers[host] ?? Self.unassigned)whole\n"
+      return "\(answers[host] ?? Self.unassignedOutput)whole\n"
     }
     return try planCluster(cluster, observation)
   }
@@ -38,16 +38,19 @@ struct VirtualIPTests {
   @Test(
     "refuses a virtual IP that is in use or that keepalived cannot manage",
     arguments: [
-      ("answered\n\(unassigned)", "virtual IP \(address) is in use by another machine"),
-      (assigned, "virtual IP \(address) is already assigned to master-2"),
-      ("elsewhere\n\(unassigned)", "virtual IP \(address) is not on the same network as master-2"),
-      ("\(unassigned)uninstallable\n", "cannot install keepalived and curl on master-2"),
+      ("answered\n\(unassignedOutput)", "virtual IP \(address) is in use by another machine"),
+      (assignedOutput, "virtual IP \(address) is already assigned to master-2"),
       (
-        "\(unassigned)config vrrp_instance mine {\n",
+        "elsewhere\n\(unassignedOutput)",
+        "virtual IP \(address) is not on the same network as master-2"
+      ),
+      ("\(unassignedOutput)uninstallable\n", "cannot install keepalived and curl on master-2"),
+      (
+        "\(unassignedOutput)config vrrp_instance mine {\n",
         "master-2 has an unmanaged keepalived configuration"
       ),
     ])
-  func refused(answer: String, summary: String) throws {
+  func refusesUnusableAddress(answer: String, summary: String) throws {
     let refusals = try plan(["master-2": answer]).refusals
     #expect(refusals.map(\.summary).contains(summary), "\(refusals)")
   }
@@ -55,7 +58,7 @@ struct VirtualIPTests {
   /// Returns the fact output of servers that already run keepalived with the planned files.
   ///
   /// `edit` can modify those files first.
-  private func running(
+  private func runningServerOutputs(
     edit: (_ config: inout String, _ check: inout String) -> Void = { _, _ in }
   ) throws -> [HostName: String] {
     let (configs, checks) = (try configurations(plan([:])), try files("k3s-api", plan([:])))
@@ -66,14 +69,14 @@ struct VirtualIPTests {
       let lines =
         config.split(separator: "\n").map { "config \($0)\n" }
         + check.split(separator: "\n").map { "check \($0)\n" }
-      answers[host] = "\(Self.assigned)active\n" + lines.joined()
+      answers[host] = "\(Self.assignedOutput)active\n" + lines.joined()
     }
     return answers
   }
 
   @Test("the plan shows the packages that it installs")
   func packages() throws {
-    let changes = try plan(["master-2": "\(Self.unassigned)missing keepalived\n"]).changes
+    let changes = try plan(["master-2": "\(Self.unassignedOutput)missing keepalived\n"]).changes
     let installing = changes.filter {
       $0.fields.contains(FieldChange("package keepalived", after: "installed"))
     }
@@ -82,7 +85,7 @@ struct VirtualIPTests {
 
   @Test("warns about dropped VRRP traffic if several servers hold the virtual IP")
   func multipleHolders() throws {
-    let plan = try plan(running())
+    let plan = try plan(runningServerOutputs())
     #expect(
       plan.warnings.contains { $0.reason?.contains("dropping VRRP") == true }, "\(plan.warnings)")
   }
@@ -90,8 +93,8 @@ struct VirtualIPTests {
   @Test(
     "updates a legacy health check without restarting k3s",
     arguments: ["", " --noproxy '*'"])
-  func releasedCheck(noProxy: String) throws {
-    let answers = try running { config, check in
+  func updatesLegacyHealthCheck(noProxy: String) throws {
+    let answers = try runningServerOutputs { config, check in
       config = config.replacing("timeout 10", with: "timeout 2")
       check = """
         #!/bin/sh
@@ -103,7 +106,7 @@ struct VirtualIPTests {
     let changes = updated.changes.filter { $0.address.kind == VirtualIP.kind }
     #expect(changes.map(\.action) == [.update, .update, .update])
     #expect(changes.allSatisfy { $0.reason.contains("new health check") && $0.fields.count == 2 })
-    let current = try plan(running(), profile: "server")
+    let current = try plan(runningServerOutputs(), profile: "server")
     let added = Set(updated.graph.steps.map(\.id)).subtracting(current.graph.steps.map(\.id))
     #expect(added.map(\.name) == ["keepalived", "keepalived", "keepalived"])
   }
@@ -121,7 +124,7 @@ struct VirtualIPTests {
       ("hung", "hung", "500", true), ("hung", "200", "500", false),
       ("no-certificate", "no-certificate", "no-certificate", true), ("down", "down", "down", false),
     ])
-  func check(own: String, second: String, third: String, passes: Bool) throws {
+  func healthCheckResult(own: String, second: String, third: String, passes: Bool) throws {
     var answers: [HostName: String] = [:]
     for number in 1...3 {
       answers[HostName("master-\(number)")] = "source 192.0.2.\(number)\ninterface eth0\n"
@@ -159,7 +162,8 @@ struct VirtualIPTests {
     let k3s = try K3sCluster(
       #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
     let resource = VirtualIP(
-      cluster: k3s, member: k3s.servers[0], ipAddress: "2001:db8::100", location: cluster.here)
+      cluster: k3s, member: k3s.servers[0], ipAddress: "2001:db8::100",
+      location: cluster.placeholderLocation)
     var observation = Observation()
     for (index, query) in resource.requiredFacts.enumerated() {
       let output = "source 2001:db8::\(index + 1)\ninterface eth0\nwhole\n"
@@ -176,7 +180,7 @@ struct VirtualIPTests {
   }
 
   @Test("a server reports its own address and interface, whether or not it holds the virtual IP")
-  func fact() throws {
+  func reportsAddressAndInterface() throws {
     let host = try ShellHost()
     for name in ["systemctl", "timeout"] { try host.program(name, "true") }
     for holds in [true, false] {
@@ -192,7 +196,8 @@ struct VirtualIPTests {
         """)
       let holder = try host.ask(VirtualIPState.fact(Self.address))
       #expect(holder.hasVirtualIP == holds && holder.isInUseElsewhere == !holds && holder.isActive)
-      #expect(holder.source == "192.0.2.1" && holder.interface == "eth0" && !holder.isBehindRouter)
+      #expect(
+        holder.sourceAddress == "192.0.2.1" && holder.interface == "eth0" && !holder.isBehindRouter)
     }
   }
 

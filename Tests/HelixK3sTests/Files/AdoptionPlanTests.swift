@@ -66,7 +66,9 @@ struct AdoptionPlanTests {
       ("debug: y", "debug true", "selinux false"),
       ("pause-image: NULL", "debug false", "pause-image NULL"),
     ], cases([config], long: [config + ".d/10.yaml"]))
-  func misimported(value: (line: String, right: String, wrong: String), path: String) throws {
+  func warnsAboutMisimportedValue(value: (line: String, right: String, wrong: String), path: String)
+    throws
+  {
     var server = Self.server
     server.files[path, default: ""] += value.line + "\n"
     let right = try scenario("server-config \(value.right)", server: server).plan()
@@ -94,7 +96,7 @@ struct AdoptionPlanTests {
   }
 
   @Test("replaces a legacy drop-in with a symbolic link without restarting k3s")
-  func releasedDropIn() throws {
+  func linksLegacyDropIn() throws {
     let path = String(dropIn("k3s-node").dropFirst())
     let text = "[Service]\nExecStart=\nExecStart=/usr/local/bin/k3s agent\n"
     let agent = K3sInstallation(service: "k3s-node", command: "agent", files: [path: text])
@@ -175,7 +177,7 @@ struct AdoptionPlanTests {
   }
 
   @Test("tls-san in config.yaml.d does not block an upgrade")
-  func overriddenCorrection() throws {
+  func tlsSANDropInAllowsUpgrade() throws {
     var server = Self.server
     server.command += " --node-ip 192.0.2.111"
     server.files["\(Self.config).d/names.yaml"] = "tls-san: [k3s.example.org]\n"
@@ -268,7 +270,7 @@ struct AdoptionPlanTests {
       result.output == "id flag etcd-snapshot save --etcd-s3 --etcd-s3-bucket=b\n", "\(result.all)")
   }
 
-  struct Obstacle: Sendable, CustomTestStringConvertible {
+  struct RefusedMigrationCase: Sendable, CustomTestStringConvertible {
     var testDescription: String
     var flags = ""
     var files: [String: String] = [:]
@@ -278,19 +280,19 @@ struct AdoptionPlanTests {
   @Test(
     "refuses a migration that would lose a setting, and names the cause",
     arguments: [
-      Obstacle(testDescription: "snapshotter: native", flags: " --snapshotter native"),
-      Obstacle(testDescription: "belongs to no flag", flags: " --debug true"),
-      Obstacle(
+      RefusedMigrationCase(testDescription: "snapshotter: native", flags: " --snapshotter native"),
+      RefusedMigrationCase(testDescription: "belongs to no flag", flags: " --debug true"),
+      RefusedMigrationCase(
         testDescription: "zzz.conf sets ExecStart", files: ["etc/drop-ins/zzz.conf": "ExecStart=\n"]
       ),
-      Obstacle(
+      RefusedMigrationCase(
         testDescription: "a.yaml would override", flags: " --log /flag",
         files: ["\(config).d/a.yaml": "log: /file\n"], extraLines: "agent-config log /flag"),
-      Obstacle(
+      RefusedMigrationCase(
         testDescription: "files have for selinux",
         extraLines: #"node worker-1 ready args=["agent","--selinux"]"#),
     ])
-  func refused(obstacle: Obstacle) throws {
+  func refusesLossyMigration(obstacle: RefusedMigrationCase) throws {
     var agent = Self.agent
     agent.command += obstacle.flags
     agent.files = obstacle.files

@@ -16,11 +16,11 @@ struct ComponentArgumentsTests {
       try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
     let member = role == .server ? k3s.servers[0] : k3s.agents[0]
     return ComponentArguments(
-      K3sNode(cluster: k3s, member: member, role: role, location: cluster.here))
+      K3sNode(cluster: k3s, member: member, role: role, location: cluster.placeholderLocation))
   }
 
   /// The contents of a fake k3s binary, with flag names concatenated as in a real Go binary.
-  private static let program =
+  private static let fakeBinaryContents =
     "\u{0}eviction-max-pod-grace-periodmax-openmax-podsmaximum-dead-containerseviction-hardeviction-softnode-labels\u{0}"
 
   @Test(
@@ -34,7 +34,7 @@ struct ComponentArgumentsTests {
     ])
   func unknownFlag(_ argument: String, _ expected: [String: String]) throws {
     let host = try ShellHost()
-    try host.write(Self.program, to: "var/lib/rancher/k3s/data/current/bin/k3s")
+    try host.write(Self.fakeBinaryContents, to: "var/lib/rancher/k3s/data/current/bin/k3s")
     try host.write("kubelet-arg:\n  - known-before=1\n", to: "etc/rancher/k3s/config.yaml")
     let arguments = try arguments("config kubelet-arg [\(argument)]")
     let found = try host.ask(#require(arguments.unknownFlagsFact))

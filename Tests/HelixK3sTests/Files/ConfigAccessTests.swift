@@ -6,8 +6,8 @@ import Testing
 
 @Suite("the mode of config.yaml")
 struct ConfigAccessTests {
-  private func write(_ scenario: K3sScenario) throws -> FileWrite? {
-    try scenario.write(to: K3sPaths.config, on: "master-1")
+  private func plannedConfigWrite(_ scenario: K3sScenario) throws -> FileWrite? {
+    try scenario.plannedWrite(to: K3sPaths.config, on: "master-1")
   }
 
   private func setMode(_ mode: String, in scenario: inout K3sScenario) {
@@ -21,7 +21,7 @@ struct ConfigAccessTests {
     var scenario = try K3sScenario(
       "server master-1 server", "server-config write-kubeconfig-mode \(kubeconfig)")
     try scenario.setConfig(of: "master-1", adding: "write-kubeconfig-mode: \(kubeconfig)")
-    #expect(try write(scenario)?.mode == mode && scenario.plan().restartedHosts == [])
+    #expect(try plannedConfigWrite(scenario)?.mode == mode && scenario.plan().restartedHosts == [])
     setMode(String((mode ?? "0600").dropFirst()), in: &scenario)
     #expect(try scenario.plan().changedAddresses == [])
   }
@@ -44,11 +44,11 @@ struct ConfigAccessTests {
       "etcd-s3-secret-key {key}", "kubelet-arg {argument}", "etcd-s3-proxy http://u:hunter2@p",
       "etcd-s3-proxy u:hunter2@p", "etcd-arg [a-password=hunter2]",
     ])
-  func credential(setting: String) throws {
+  func staysPrivateWithCredential(setting: String) throws {
     let scenario = try K3sScenario(
       "server master-1 fresh", "server-config write-kubeconfig-mode 0644",
       "server-config \(setting)")
-    #expect(try write(scenario)?.mode == "0600")
+    #expect(try plannedConfigWrite(scenario)?.mode == "0600")
     let plan = try scenario.plan()
     #expect(plan.warnings.contains { $0.summary.hasPrefix("only root can read") })
     #expect(!"\(plan.changes.flatMap(\.fields))".contains("hunter2"))
@@ -57,7 +57,7 @@ struct ConfigAccessTests {
   @Test(
     "an adopted node keeps its config mode during and after migration",
     arguments: [("644", "600"), ("600", "644")])
-  func adopted(mode: String, kubeconfig: String) throws {
+  func adoptedNodeKeepsMode(mode: String, kubeconfig: String) throws {
     var scenario = try K3sScenario(
       "server master-1 server", "config debug true",
       "server-config write-kubeconfig-mode \(kubeconfig)")
@@ -65,7 +65,7 @@ struct ConfigAccessTests {
       "master-1",
       K3sInstallation(command: "server", files: [K3sInstallation.config: "token: k3s-token\n"]))
     setMode(mode, in: &scenario)
-    #expect(try write(scenario)?.mode == "0\(mode)")
+    #expect(try plannedConfigWrite(scenario)?.mode == "0\(mode)")
     try scenario.setConfigFile(
       of: "master-1", to: #require(try scenario.writtenContent(K3sPaths.config, on: "master-1")))
     setMode(mode, in: &scenario)

@@ -11,7 +11,7 @@ import Testing
 struct K3sEnvironmentTests {
   private static let path = K3sPaths.declaredEnvironment
   private static let proxy = #""HTTPS_PROXY":"http://proxy.example:3128""#
-  private static let cluster = "10.42.0.0/16,10.43.0.0/16,.svc,.cluster.local"
+  private static let clusterNoProxyEntries = "10.42.0.0/16,10.43.0.0/16,.svc,.cluster.local"
 
   /// Returns a server and an agent in 192.0.2.0/24 that do not have the environment file yet.
   private func scenario(_ variables: String?, _ extraLines: String = "") throws -> K3sScenario {
@@ -53,7 +53,7 @@ struct K3sEnvironmentTests {
   @Test(
     "adding variables restarts every node with a new environment file and drop-in"
   )
-  func added() throws {
+  func addingVariablesRestartsNodes() throws {
     let scenario = try scenario(#""GOGC":"50""#)
     let plan = try scenario.plan()
     #expect(plan.restartedHosts == ["master-1", "worker-1"] && plan.warnings == [])
@@ -64,7 +64,7 @@ struct K3sEnvironmentTests {
   }
 
   @Test("an installed environment file is unchanged when a node is added")
-  func installed() throws {
+  func addingNodeKeepsExistingFiles() throws {
     let first = try scenario(Self.proxy)
     var next = try scenario(Self.proxy, "agent worker-2 fresh")
     for (name, service) in [("master-1", "k3s"), ("worker-1", "k3s-agent")] {
@@ -97,7 +97,7 @@ struct K3sEnvironmentTests {
     arguments: ["it's \"$HOME\" `id` \\ %n # ;", " two\nlines\\\n", "'", "", "ü\r\n\t"])
   func quoting(text: String) throws {
     var scenario = try scenario(#""SECRET":{"secret":"hidden"}"#)
-    let location = scenario.cluster.here
+    let location = scenario.cluster.placeholderLocation
     scenario.cluster.environment?.set(
       .init(key: "PLAIN", keyLocation: location, value: YAMLNode(.text(text), at: location)))
     scenario.secrets["hidden"] = "canary\(text)"
@@ -108,7 +108,7 @@ struct K3sEnvironmentTests {
   }
 
   @Test("the restart deletes the environment files after the setting is removed")
-  func removed() throws {
+  func removingSettingDeletesFiles() throws {
     var scenario = try scenario(nil)
     let files = [Self.path, K3sPaths.environmentDropIn("k3s-agent")]
     scenario.answers["worker-1/k3s-state"] =
@@ -120,19 +120,20 @@ struct K3sEnvironmentTests {
   }
 
   @Test("uninstalling a node deletes the environment files", .needsRootOrUserNamespace)
-  func uninstalled() throws {
+  func uninstallDeletesFiles() throws {
     let host = try ShellHost.withSystemd()
     let files = [
       Self.path, K3sPaths.environmentDropIn("k3s-agent"), "/var/lib/helix-infra/k3s-service-files",
     ].map { String($0.dropFirst()) }
     for file in files { try host.root.write("text", to: file) }
-    let result = try host.applyIsolated(try #require(NodeScripts.uninstallation(.agent).script))
+    let result = try host.applyIsolated(
+      try #require(NodeScripts.uninstallInstruction(.agent).script))
     #expect(
       result.status == 0 && files.allSatisfy { host.root.text(of: $0) != "text" }, "\(result.all)")
   }
 
   @Test("writes the drop-in under the name of an adopted unit")
-  func adopted() throws {
+  func usesAdoptedUnitName() throws {
     var scenario = try scenario(Self.proxy)
     try scenario.adopt(
       "worker-1",
@@ -142,14 +143,14 @@ struct K3sEnvironmentTests {
   }
 
   @Test("k3s.environment is ignored on failover and drill machines", arguments: ["aws", "home"])
-  func otherSite(site: String) throws {
+  func ignoredOnFailoverSite(site: String) throws {
     let cluster = try scenario(Self.proxy).cluster
     var inventory = cluster.inventory
     #expect(inventory.k3sEnvironment != nil)
     inventory.hosts[0].variables.set(
       .init(
-        key: "helix_place", keyLocation: cluster.here,
-        value: YAMLNode(.text(site), at: cluster.here)))
+        key: "helix_place", keyLocation: cluster.placeholderLocation,
+        value: YAMLNode(.text(site), at: cluster.placeholderLocation)))
     #expect(inventory.k3sEnvironment == nil)
   }
 
@@ -161,7 +162,7 @@ struct K3sEnvironmentTests {
       (#""K3S_CONFIG_FILE":"/c""#, "is a k3s setting"), (#""A":"\u0000""#, "NUL"),
       (#""https_proxy":"me:canary@proxy:3128""#, "plain text"),
     ])
-  func refused(variable: String, summary: String) throws {
+  func rejectsInvalidVariables(variable: String, summary: String) throws {
     var problems: [Diagnostic] = []
     let declared = try #require(try scenario(variable).cluster.inventory.k3sEnvironment)
     _ = EnvironmentFile(declared, &problems)
@@ -173,7 +174,7 @@ struct K3sEnvironmentTests {
 
   @Test("NO_PROXY combines the user's entries, the node's subnet and the cluster networks")
   func derivedNoProxy() throws {
-    let derived = "localhost,127.0.0.0/8,::1,192.0.2.0/24,\(Self.cluster)"
+    let derived = "localhost,127.0.0.0/8,::1,192.0.2.0/24,\(Self.clusterNoProxyEntries)"
     #expect(try value("NO_PROXY", scenario(Self.proxy)) == derived)
     let own = try scenario(
       #"\#(Self.proxy),"no_proxy":".corp, localhost","CONTAINERD_NO_PROXY":{"secret":"list"}"#)
@@ -203,7 +204,7 @@ struct K3sEnvironmentTests {
   }
 
   @Test("warns if the derived NO_PROXY overrides the user's environment file")
-  func overridden() throws {
+  func warnsAboutOverriddenNoProxy() throws {
     var scenario = try scenario(Self.proxy)
     scenario.answers["worker-1/k3s-unit"] =
       try "variable NO_PROXY\n" + K3sScenario.profile("agent", "k3s-unit")

@@ -13,7 +13,7 @@ struct NodeAddressTests {
   private static let dualStack = "server-config cluster-cidr 10.42.0.0/16,2001:db8:42::/56"
 
   /// Returns a running server and agent; `server` and `agent` are appended to their host declarations.
-  private func running(
+  private func runningCluster(
     server: String = "", agent: String = "", _ extraLines: String = ""
   ) throws -> K3sScenario {
     var scenario = try K3sScenario(
@@ -41,8 +41,8 @@ struct NodeAddressTests {
   @Test("honors flannel-iface and cluster-cidr in config.yaml.d")
   func settingsOnHosts() throws {
     let file = "etc/rancher/k3s/config.yaml.d/network.yaml"
-    var scenario = try running("agent worker-2 fresh")
-    #expect(try scenario.writtenConfig(on: "worker-2")?["node-ip"]?.plain == "192.0.2.22")
+    var scenario = try runningCluster("agent worker-2 fresh")
+    #expect(try scenario.writtenConfig(on: "worker-2")?["node-ip"]?.joinedText == "192.0.2.22")
     var dual = scenario
     try scenario.setHostFiles(of: "worker-2", [file: "flannel-iface: eth1\n"])
     #expect(try #require(try scenario.writtenConfig(on: "worker-2"))["node-ip"] == nil)
@@ -84,31 +84,34 @@ struct NodeAddressTests {
     "changing ansible_host neither changes nor removes node-ip",
     arguments: ["at=100.64.0.21 also=100.64.0.21", "at=worker-1.example.org", "at=203.0.113.21"])
   func inventoryChanges(agent: String) throws {
-    #expect(try running(agent: agent).plan().changedAddresses == [])
-    let changed = try running(agent: agent, "agent-config debug true")
-    #expect(try changed.writtenConfig(on: "worker-1")?["node-ip"]?.plain == "192.0.2.21")
+    #expect(try runningCluster(agent: agent).plan().changedAddresses == [])
+    let changed = try runningCluster(agent: agent, "agent-config debug true")
+    #expect(try changed.writtenConfig(on: "worker-1")?["node-ip"]?.joinedText == "192.0.2.21")
   }
 
   @Test("a missing config is recreated with the address of the Node")
   func missingConfig() throws {
-    var scenario = try running(agent: "also=100.64.0.21", "node worker-1 ready ip=100.64.0.21")
+    var scenario = try runningCluster(
+      agent: "also=100.64.0.21", "node worker-1 ready ip=100.64.0.21")
     scenario.answers["worker-1/k3s-config"] = "absent\n"
-    #expect(try scenario.writtenConfig(on: "worker-1")?["node-ip"]?.plain == "100.64.0.21")
+    #expect(try scenario.writtenConfig(on: "worker-1")?["node-ip"]?.joinedText == "100.64.0.21")
   }
 
   @Test("replaces an agent's outdated node-ip with its inventory address")
-  func readdressedHost() throws {
-    var scenario = try running()
+  func replacesOutdatedNodeIP() throws {
+    var scenario = try runningCluster()
     try scenario.setConfig(of: "worker-1", adding: "node-ip: 198.51.100.21")
-    #expect(try scenario.writtenConfig(on: "worker-1")?["node-ip"]?.plain == "192.0.2.21")
+    #expect(try scenario.writtenConfig(on: "worker-1")?["node-ip"]?.joinedText == "192.0.2.21")
   }
 
   @Test("an explicit node-ip can change the address of an agent, but not of an etcd member")
   func explicitNodeIP() throws {
-    let agent = try running(agent: "also=100.64.0.21", "host-config worker-1 node-ip 100.64.0.21")
-    #expect(try agent.writtenConfig(on: "worker-1")?["node-ip"]?.plain == "100.64.0.21")
+    let agent = try runningCluster(
+      agent: "also=100.64.0.21", "host-config worker-1 node-ip 100.64.0.21")
+    #expect(try agent.writtenConfig(on: "worker-1")?["node-ip"]?.joinedText == "100.64.0.21")
     #expect(try agent.plan().restartedHosts == ["worker-1"])
-    var server = try running(server: "also=100.64.0.11", "host-config master-1 node-ip 100.64.0.11")
+    var server = try runningCluster(
+      server: "also=100.64.0.11", "host-config master-1 node-ip 100.64.0.11")
     try server.setConfig(of: "master-1")
     #expect(
       try server.plan().refusals.first?.summary.contains(
@@ -146,8 +149,8 @@ struct NodeAddressTests {
   @Test(
     "warns about a running server only if its certificate lacks its address",
     arguments: [(60, true), (0, false), (7, false)])
-  func warning(curlStatus: Int, isReported: Bool) throws {
-    var scenario = try running(server: "at=master-1.example.org")
+  func warnsAboutMissingCertificateName(curlStatus: Int, isReported: Bool) throws {
+    var scenario = try runningCluster(server: "at=master-1.example.org")
     let requests = try scenario.cluster.desired(hosts: ["master-1"]).requiredFacts["master-1"]
     let request = try #require(requests?.first { $0.id.rawValue == "k3s-certificate-name" })
     let host = try ShellHost()
@@ -160,22 +163,24 @@ struct NodeAddressTests {
   }
 
   @Test("adding an explicit tls-san restarts the server")
-  func explicitName() throws {
-    let scenario = try running(
+  func explicitTLSSANRestartsServer() throws {
+    let scenario = try runningCluster(
       server: "at=master-1.example.org", "server-config tls-san [master-1.example.org]")
     #expect(try scenario.plan().restartedHosts == ["master-1"])
   }
 
   @Test("does not add tls-san when the config is written without a restart")
-  func writtenWithoutRestart() throws {
-    let scenario = try running(server: "at=master-1.example.org", "server-config node-label [a=b]")
+  func omitsTLSSANWithoutRestart() throws {
+    let scenario = try runningCluster(
+      server: "at=master-1.example.org", "server-config node-label [a=b]")
     #expect(try scenario.plan().restartedHosts == [])
     #expect(try #require(try scenario.writtenConfig(on: "master-1"))["tls-san"] == nil)
   }
 
   @Test("accepts an adopted unit whose --tls-san is a subset of the generated list")
   func unitFlag() throws {
-    var scenario = try running(server: "at=master-1.example.org", "server-config tls-san [api]")
+    var scenario = try runningCluster(
+      server: "at=master-1.example.org", "server-config tls-san [api]")
     scenario.answers["master-1/k3s-unit"] = try K3sScenario.profile("installed", "k3s-unit")
       .replacing("k3s server", with: "k3s server --tls-san api")
     #expect(try scenario.plan().refusals == [])

@@ -11,7 +11,7 @@ import Testing
 /// helix-infra at commit 4621a412 generated these files for fresh hosts. Never regenerate them.
 @Suite("clusters built by an earlier helix-infra release")
 struct ReleasedClusterTests {
-  private static let names = ["dns-names", "nat", "flannel-iface", "agent-token"]
+  private static let fixtureNames = ["dns-names", "nat", "flannel-iface", "agent-token"]
 
   private func scenario(_ name: String, _ extraLines: String = "") throws -> K3sScenario {
     let read = { (path: String) in
@@ -33,14 +33,14 @@ struct ReleasedClusterTests {
     return scenario
   }
 
-  @Test("plans no restart and writes neither config nor token", arguments: names)
+  @Test("plans no restart and writes neither config nor token", arguments: fixtureNames)
   func noRestart(name: String) throws {
     let plan = try scenario(name).plan()
     #expect(plan.refusals == [] && plan.restartedHosts == [])
     #expect(plan.changedAddresses == [])
   }
 
-  @Test("warns if a certificate lacks a server's address", arguments: names)
+  @Test("warns if a certificate lacks a server's address", arguments: fixtureNames)
   func warnings(name: String) throws {
     let warnings = try scenario(name).plan().warnings
     #expect(warnings.count == (["dns-names", "nat"].contains(name) ? 2 : 0))
@@ -50,7 +50,7 @@ struct ReleasedClusterTests {
     "applies postponed corrections when k3s restarts for another reason",
     arguments: ["config debug true", "runs v1.28.5+k3s1", "rotate certificates", "newer file"])
   func correctsDuringRestart(reason: String) throws {
-    for name in Self.names {
+    for name in Self.fixtureNames {
       let line = reason == "rotate certificates" ? "\(reason)\nversion v1.30.1+k3s1" : reason
       var scenario = try scenario(name, reason == "newer file" ? "" : line)
       if reason == "newer file" {
@@ -66,7 +66,7 @@ struct ReleasedClusterTests {
       case "dns-names": #expect(server?["tls-san"]?.texts == ["master-2.example.org"])
       case "nat": #expect(server?["tls-san"]?.texts == ["203.0.113.10", "203.0.113.12"])
       // Without node-ip, the node would switch to the address of the flannel interface.
-      case "flannel-iface": #expect(server == nil || server?["node-ip"]?.plain == "192.0.2.12")
+      case "flannel-iface": #expect(server == nil || server?["node-ip"]?.joinedText == "192.0.2.12")
       default: #expect(token?.hasSuffix("::node:agent-secret\n") == true)
       }
       guard reason == "config debug true" else { continue }
@@ -97,7 +97,8 @@ struct ReleasedClusterTests {
       }
       if restarts {
         #expect(
-          try scenario.writtenConfig(on: "master-2")?["write-kubeconfig-mode"]?.plain == "0640")
+          try scenario.writtenConfig(on: "master-2")?["write-kubeconfig-mode"]?.joinedText == "0640"
+        )
       } else {
         #expect(try scenario.plan().changedAddresses == [])
         #expect(try scenario.plan().warnings.count { $0.summary.contains("is 416") } == 2)

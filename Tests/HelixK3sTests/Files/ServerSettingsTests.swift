@@ -24,7 +24,8 @@ struct ServerSettingsTests {
       of: "master-1", to: "node-name: master-1\ntoken-file: \(K3sPaths.token)\n")
     #expect(try scenario.plan().changedAddresses == ["master-1/k3s-config"])
     #expect(
-      try scenario.writtenConfig(on: "master-1")?["server"]?.plain == "https://192.0.2.12:6443")
+      try scenario.writtenConfig(on: "master-1")?["server"]?.joinedText == "https://192.0.2.12:6443"
+    )
   }
 
   @Test(
@@ -44,7 +45,8 @@ struct ServerSettingsTests {
     #expect(try host.apply(plan.graph.steps.flatMap(\.instructions)).status == 0)
     adopted.files[K3sInstallation.config] = try host.read(K3sInstallation.config)
     let settings = try #require(try adopted.settings()).all
-    #expect(settings["server"]?.plain == "https://192.0.2.12:6443" && settings["token-file"] != nil)
+    #expect(
+      settings["server"]?.joinedText == "https://192.0.2.12:6443" && settings["token-file"] != nil)
     #expect(try host.read(K3sInstallation.config).hasPrefix(config ?? ""))
     try scenario.adopt("master-1", adopted)
     #expect(try scenario.plan().changedAddresses == [])
@@ -53,7 +55,7 @@ struct ServerSettingsTests {
   @Test(
     "refuses to remove a protected API server argument written in the legacy quoted form",
     arguments: ["encryption-provider-config", "service-account-issuer"])
-  func guardedArgument(name: String) throws {
+  func refusesRemovingProtectedArgument(name: String) throws {
     let plan = try scenario(installed: "kube-apiserver-arg:\n  - '--\(name)=/a'").plan()
     #expect(plan.refusals.contains { $0.summary.hasPrefix(name) })
   }
@@ -63,7 +65,7 @@ struct ServerSettingsTests {
     arguments: ["encryption-provider-config", "service-account-issuer"],
     [(nil, "/canary"), ("/canary", nil), ("/canary", "/canary2"), ("/canary", "/canary")]
       as [(String?, String?)])
-  func guardedSecret(name: String, value: (old: String?, new: String?)) throws {
+  func refusesChangingProtectedSecret(name: String, value: (old: String?, new: String?)) throws {
     var scenario = try scenario(
       value.new == nil ? "" : "server-config kube-apiserver-arg [{argument}]",
       installed: value.old.map { "kube-apiserver-arg:\n  - \"\(name)=\($0)\" # secret" } ?? "")
@@ -74,7 +76,7 @@ struct ServerSettingsTests {
   }
 
   @Test("accepts a secret service account issuer listed after the default issuer")
-  func stagedSecretIssuer() throws {
+  func acceptsAdditionalSecretIssuer() throws {
     var scenario = try scenario("server-config kube-apiserver-arg [{first},{second}]")
     scenario.secrets["first"] =
       "service-account-issuer=https://kubernetes.default.svc.cluster.local"
@@ -83,7 +85,7 @@ struct ServerSettingsTests {
   }
 
   @Test("warns about a cpu-manager-policy change even if the argument is a secret")
-  func secretPolicy() throws {
+  func warnsAboutSecretCPUPolicy() throws {
     var scenario = try scenario("config kubelet-arg [{argument}]")
     scenario.secrets["argument"] = "cpu-manager-policy=static"
     #expect(try "\(scenario.plan())".contains("changing cpu-manager-policy on master-1"))

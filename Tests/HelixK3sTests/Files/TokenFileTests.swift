@@ -10,7 +10,7 @@ struct TokenFileTests {
   private static let prefix = "K10\(K3sCaseCluster.ca)::"
   private static let agentToken = "server-config agent-token {agent-secret}"
 
-  private func running(_ lines: String, serverConfig: String = "") throws -> K3sScenario {
+  private func runningCluster(_ lines: String, serverConfig: String = "") throws -> K3sScenario {
     var scenario = try K3sScenario("server master-1 server", "agent worker-1 agent", lines)
     try scenario.setConfig(of: "master-1", adding: "node-ip: 192.0.2.11", serverConfig)
     try scenario.setConfig(of: "worker-1", adding: "node-ip: 192.0.2.21")
@@ -18,7 +18,7 @@ struct TokenFileTests {
   }
 
   private func withAgentToken(_ lines: String = "") throws -> K3sScenario {
-    try running("\(Self.agentToken)\n\(lines)", serverConfig: "agent-token: agent-secret")
+    try runningCluster("\(Self.agentToken)\n\(lines)", serverConfig: "agent-token: agent-secret")
   }
 
   @Test("with agent-token, agents get the agent token and servers get the cluster token")
@@ -50,8 +50,8 @@ struct TokenFileTests {
     try changed.setTokenFile(of: "worker-1", to: "\(Self.prefix)node:agent-secret\n")
     #expect(try changed.plan().changedAddresses == [])
     changed.secrets["agent-secret"] = "new"
-    let added = try running(Self.agentToken)
-    let removed = try running("", serverConfig: "agent-token: agent-secret")
+    let added = try runningCluster(Self.agentToken)
+    let removed = try runningCluster("", serverConfig: "agent-token: agent-secret")
     for scenario in [changed, added, removed] {
       let refusal = try scenario.plan().refusals.first
       #expect(refusal?.summary.contains("cannot change agent-token") == true)
@@ -61,7 +61,7 @@ struct TokenFileTests {
 
   @Test("restarts agents with an outdated agent token")
   func newAgentToken() throws {
-    var scenario = try running(Self.agentToken, serverConfig: "agent-token: new")
+    var scenario = try runningCluster(Self.agentToken, serverConfig: "agent-token: new")
     try scenario.setTokenFile(of: "worker-1", to: "\(Self.prefix)node:agent-secret\n")
     scenario.secrets["agent-secret"] = "new"
     #expect(try scenario.plan().restartedHosts == ["worker-1"])
@@ -82,7 +82,7 @@ struct TokenFileTests {
       "var/lib/rancher/k3s/server/agent-token": "\(Self.prefix)node:agent-secret\n",
     ]
     for isDeclared in [false, true] {
-      var scenario = try running(
+      var scenario = try runningCluster(
         "server master-2 server\nagent worker-2 fresh\n\(isDeclared ? Self.agentToken : "")")
       try scenario.setConfig(of: "master-2", adding: "node-ip: 192.0.2.12")
       for server in ["master-1", "master-2"] {
@@ -104,7 +104,7 @@ struct TokenFileTests {
   }
 
   @Test("a new cluster gets the token without surrounding whitespace")
-  func trimmed() throws {
+  func trimsTokenForNewCluster() throws {
     var scenario = try K3sScenario("server master-1 fresh", "agent worker-1 fresh")
     scenario.secrets["k3s-token"] = " pasted \t"
     #expect(try scenario.writtenContent(K3sPaths.token, on: "master-1") == "pasted\n")
@@ -116,8 +116,8 @@ struct TokenFileTests {
   @Test(
     "ignores trailing whitespace when comparing token files with the secret",
     arguments: [" ", "\t", "\u{A0}"], [true, false])
-  func builtWithWhitespace(blank: String, isInSecret: Bool) throws {
-    var scenario = try running("")
+  func ignoresTrailingWhitespace(blank: String, isInSecret: Bool) throws {
+    var scenario = try runningCluster("")
     scenario.secrets["k3s-token"] = "k3s-token" + (isInSecret ? blank : "")
     try scenario.setTokenFile(of: "master-1", to: "k3s-token\(blank)\n")
     try scenario.setTokenFile(of: "worker-1", to: "\(Self.prefix)server:k3s-token\(blank)\n")

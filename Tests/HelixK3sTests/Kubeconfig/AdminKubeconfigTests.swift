@@ -6,7 +6,7 @@ import Testing
 
 @Suite("the plan of the kubeconfig command")
 struct AdminKubeconfigTests {
-  private func planned(
+  private func makePlan(
     _ profiles: [String], endpoint: String? = nil, answers: [String: String] = [:]
   ) throws -> Plan {
     let servers = profiles.enumerated().map { "server master-\($0.offset + 1) \($0.element)" }
@@ -31,7 +31,7 @@ struct AdminKubeconfigTests {
   @Test("fetches from the first server, even if the local file is current")
   func fetchesDespiteCurrentFile() throws {
     let local = "mode 600\n" + (try K3sScenario.profile("server", "k3s-kubeconfig"))
-    let plan = try planned(
+    let plan = try makePlan(
       ["server"], answers: ["kubeconfig": local.replacing("{name}", with: "master-1")])
     try expectFetch(plan, from: "master-1", address: "192.0.2.11")
   }
@@ -41,19 +41,19 @@ struct AdminKubeconfigTests {
     arguments: ["silent", "stopped-server"])
   func firstServerDown(profile: String) throws {
     try expectFetch(
-      try planned([profile, "server", "server"]), from: "master-2", address: "192.0.2.12")
+      try makePlan([profile, "server", "server"]), from: "master-2", address: "192.0.2.12")
   }
 
   @Test("keeps using a responsive endpoint if the first server is down")
   func endpoint() throws {
     try expectFetch(
-      try planned(["silent", "server", "server"], endpoint: "192.0.2.10"), from: "master-2",
+      try makePlan(["silent", "server", "server"], endpoint: "192.0.2.10"), from: "master-2",
       address: "192.0.2.10")
   }
 
   @Test("skips the endpoint if it points to an unreachable server")
   func endpointDown() throws {
-    let plan = try planned(
+    let plan = try makePlan(
       ["silent", "server", "server"], endpoint: "192.0.2.11",
       answers: [
         "k3s-served": "192.0.2.11:6443 nothing\n192.0.2.12:6443 {ca}\n192.0.2.13:6443 {ca}\n"
@@ -62,8 +62,8 @@ struct AdminKubeconfigTests {
   }
 
   @Test("fetches from a stopped cluster")
-  func stopped() throws {
-    try expectFetch(try planned(["stopped-server"]), from: "master-1", address: "192.0.2.11")
+  func fetchesFromStoppedCluster() throws {
+    try expectFetch(try makePlan(["stopped-server"]), from: "master-1", address: "192.0.2.11")
   }
 
   @Test(
@@ -71,7 +71,7 @@ struct AdminKubeconfigTests {
     arguments: [
       ("fresh", "cluster helix has no kubeconfig yet"), ("silent", "master-1 does not answer"),
     ])
-  func refused(profile: String, summary: String) throws {
-    #expect(try planned([profile]).refusals.map(\.summary) == [summary])
+  func explainsMissingKubeconfig(profile: String, summary: String) throws {
+    #expect(try makePlan([profile]).refusals.map(\.summary) == [summary])
   }
 }

@@ -46,8 +46,8 @@ struct KubeconfigRewriteTests {
     try host.write(text, to: "kept")
     let path = host.path("kept")
     let kept = try #require(try host.ask(KubeconfigContent.localFact(at: path, name: "helix")))
-    #expect(kept.values == served.values && kept.values.count == 3)
-    #expect(kept.hasOwnEntry && kept.clusterCount == 1)
+    #expect(kept.valueFingerprints == served.valueFingerprints && kept.valueFingerprints.count == 3)
+    #expect(kept.hasEntryForCluster && kept.clusterCount == 1)
   }
 
   @Test(
@@ -83,6 +83,6 @@ struct KubeconfigRewriteTests {
     #expect(result.status == 0, "\(result.errors)")
     #expect(result.output.contains(#""current-context": "\#(name)""#))
     let kept = try host.ask(KubeconfigContent.localFact(at: path, name: name))
-    #expect(kept?.hasOwnEntry == true)
+    #expect(kept?.hasEntryForCluster == true)
   }
 }

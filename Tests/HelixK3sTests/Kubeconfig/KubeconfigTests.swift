@@ -47,7 +47,7 @@ struct KubeconfigTests {
     """
   }
 
-  private func planned(merge: Bool = true) throws -> (Change, [Instruction], Plan) {
+  private func planKubeconfig(merge: Bool = true) throws -> (Change, [Instruction], Plan) {
     let cluster = try K3sCaseCluster(
       """
       endpoint 192.0.2.10
@@ -75,7 +75,7 @@ struct KubeconfigTests {
   /// Also asserts that planning again finds no change.
   @discardableResult
   private func apply(merge: Bool = true) throws -> [String] {
-    let (change, instructions, plan) = try planned(merge: merge)
+    let (change, instructions, plan) = try planKubeconfig(merge: merge)
     #expect(change.action != .none)
     for instruction in instructions {
       guard case .fetch(let fetch) = instruction else {
@@ -86,7 +86,7 @@ struct KubeconfigTests {
       let merged = try KubeconfigMerger().merge(text, into: folder.text(of: "config"))
       try folder.write(fetch.disposal == .replace ? text : merged, to: "config")
     }
-    #expect(try planned(merge: merge).0.action == .none)
+    #expect(try planKubeconfig(merge: merge).0.action == .none)
     return plan.warnings.map(\.summary).filter { $0.contains(path) }
   }
 
@@ -124,7 +124,7 @@ struct KubeconfigTests {
             server: https://192.0.2.8:6443
       """,
     ])
-  func anotherCluster(existing: String) throws {
+  func backsUpConflictingCluster(existing: String) throws {
     try folder.write(existing, to: "config")
     #expect(try apply().count == 1)
     let backup = try #require(backups.first)
@@ -133,7 +133,7 @@ struct KubeconfigTests {
   }
 
   @Test("makes a backup before overwriting another cluster with the same name when merge is off")
-  func replaced() throws {
+  func backsUpWithoutMerge() throws {
     try folder.write(
       Self.config(named: "helix", server: "https://192.0.2.8:6443", ca: "b3RoZXI="), to: "config")
     #expect(try apply(merge: false).count == 1)
@@ -159,7 +159,7 @@ struct KubeconfigTests {
   func keepsNamespace(merge: Bool) throws {
     try apply(merge: merge)
     try kubectl("set-context", "helix", "--namespace", "media")
-    #expect(try planned(merge: merge).0.action == .none)
+    #expect(try planKubeconfig(merge: merge).0.action == .none)
     try host.write(Self.config(named: "default", key: "bmV3"), to: "etc/rancher/k3s/k3s.yaml")
     #expect(try apply(merge: merge) == [])
     #expect(try namespace() == "media")
@@ -169,11 +169,11 @@ struct KubeconfigTests {
   func json() throws {
     try apply()
     try folder.write(try kubectl("view", "--raw", "-o", "json"), to: "config")
-    #expect(try planned().0.action == .none)
+    #expect(try planKubeconfig().0.action == .none)
   }
 
   @Test("renames the entries to the cluster name even if write-kubeconfig-name is set")
-  func writtenName() throws {
+  func replacesCustomEntryName() throws {
     try host.write(Self.config(named: "site-a"), to: "etc/rancher/k3s/k3s.yaml")
     try apply(merge: false)
     #expect(folder.text(of: "config") == Self.config(named: "helix", server: Self.address))

@@ -24,7 +24,7 @@ struct LabelsAndTaintsShellTests {
   @Test(
     "updates the tracking annotation before and after changing labels and taints",
     arguments: ["sh", "busybox sh"])
-  func order(shell: String) throws {
+  func annotationUpdateOrder(shell: String) throws {
     let kubectl = try #require(kubectl)
     try kubectl.answer("get", "node.kubernetes.io/unreachable:NoExecute\ngone:NoSchedule\n")
     let script = try #require(try fixtureScripts("node-marks-differ").first)
@@ -43,7 +43,7 @@ struct LabelsAndTaintsShellTests {
   }
 
   @Test("a taint that is already gone is not removed again")
-  func taintGone() throws {
+  func skipsAlreadyRemovedTaint() throws {
     let kubectl = try #require(kubectl)
     try kubectl.answer("get", "node.kubernetes.io/unreachable:NoExecute\n")
     let result = try kubectl.perform(try #require(try fixtureScripts("node-marks-differ").first))
@@ -86,8 +86,8 @@ struct LabelsAndTaintsShellTests {
     let read = try fact.parse(
       FactAnswer(status: 0, output: "\(row)\n\(other)\nanswered\n"))
     #expect(read?.keys.sorted() == ["n"])
-    #expect(read?["n"]?.managed.labels == ["a": "0", "b": "2"])
-    #expect(read?["n"]?.managed.taints == [:])
+    #expect(read?["n"]?.managedEntries.labels == ["a": "0", "b": "2"])
+    #expect(read?["n"]?.managedEntries.taints == [:])
     #expect(try fact.parse(FactAnswer(status: 0, output: "silent\n")) == nil)
     #expect(throws: Diagnostic.self) { try fact.parse(FactAnswer(status: 0, output: row + "\n")) }
   }

@@ -12,7 +12,7 @@ struct NodeLabelTests {
   @Test(
     "splits legacy comma-separated labels without a restart",
     arguments: ["node-label:\n  - rack=a1,disk=ssd", "node-label: rack=a1,disk=ssd"])
-  func splitsReleasedLabels(written: String) throws {
+  func splitsLegacyLabels(written: String) throws {
     var scenario = try K3sScenario(
       "server master-1 server", "agent worker-1 agent", "config node-label rack=a1,disk=ssd")
     let hosts: [HostName] = ["master-1", "worker-1"]
@@ -28,7 +28,7 @@ struct NodeLabelTests {
   }
 
   @Test("warns about comma-separated labels written by another tool")
-  func adopted() throws {
+  func warnsAboutAdoptedLabels() throws {
     var scenario = try K3sScenario("server master-1 server")
     try scenario.adopt("master-1", K3sInstallation(command: "server --node-label a=1,b=2"))
     let plan = try scenario.plan()
@@ -37,7 +37,7 @@ struct NodeLabelTests {
   }
 
   @Test("splits per-host labels and taints, and sets a role label only through the API")
-  func role() throws {
+  func setsRoleLabelThroughAPI() throws {
     let scenario = try K3sScenario(
       "server master-1 fresh", "config node-label gpu",
       "host-config master-1 node-label+ node-role.kubernetes.io/worker=true,zone=a",
@@ -65,7 +65,7 @@ struct NodeLabelTests {
   }
 
   @Test("splits the labels of pool machines without changing the template digest")
-  func pool() throws {
+  func splitsPoolLabels() throws {
     let split = try template("config node-label rack=a1,disk=ssd")
     #expect(split.script.settings.words(of: "node-label").starts(with: ["rack=a1", "disk=ssd"]))
     // The digest must use the unsplit label, to match the digests of earlier releases.

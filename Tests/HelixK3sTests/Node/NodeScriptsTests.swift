@@ -32,6 +32,6 @@ struct NodeScriptsTests {
     try host.write(NodeScripts.kill, to: "usr/local/bin/k3s-killall.sh")
     let answer = try host.ask(InstalledUnit.fact(.agent))
     #expect(answer.isManaged)
-    #expect(answer.scripts.count == 1 && answer.scripts.values.first?.count == 64)
+    #expect(answer.scriptChecksums.count == 1 && answer.scriptChecksums.values.first?.count == 64)
   }
 }

@@ -9,7 +9,7 @@ import Testing
 @Suite("taints of nodes")
 struct NodeTaintTests {
   private static let hosts = ["master-1", "master-2", "worker-1", "worker-2"]
-  private static let cilium = "node.cilium.io/agent-not-ready"
+  private static let ciliumTaintKey = "node.cilium.io/agent-not-ready"
 
   /// Returns a cluster in which a taint is declared but missing from every node.
   private func scenario(
@@ -43,7 +43,8 @@ struct NodeTaintTests {
   @Test(
     "does not re-add a NoExecute or startup taint after it was removed",
     arguments: [
-      "\(cilium):NoExecute", "\(cilium):NoSchedule", "example.org/starting:NoExecute",
+      "\(ciliumTaintKey):NoExecute", "\(ciliumTaintKey):NoSchedule",
+      "example.org/starting:NoExecute",
       "node.cloudprovider.kubernetes.io/uninitialized:NoSchedule",
       "agent.datadoghq.com/not-ready:NoSchedule",
     ])
@@ -56,8 +57,8 @@ struct NodeTaintTests {
   }
 
   @Test("does not re-add a startup taint set in an adopted node's flags or config.yaml.d")
-  func adopted() throws {
-    let taint = "\(Self.cilium)=true:NoExecute"
+  func skipsTaintOnAdoptedNode() throws {
+    let taint = "\(Self.ciliumTaintKey)=true:NoExecute"
     let dropIn = ["\(K3sInstallation.config).d/a.yaml": "node-taint+: ['\(taint)']\n"]
     for host in [
       K3sInstallation(command: "server --token k3s-token --node-taint \(taint)"),
@@ -80,8 +81,8 @@ struct NodeTaintTests {
   }
 
   @Test("records a new node's startup taint in the annotation without reapplying it")
-  func registering() throws {
-    let taint = "\(Self.cilium):NoExecute"
+  func recordsTaintOfNewNode() throws {
+    let taint = "\(Self.ciliumTaintKey):NoExecute"
     let scenario = try K3sScenario("server master-1 fresh", "config node-taint [\(taint)]")
     #expect(try scenario.writtenConfig(on: "master-1")?["node-taint"]?.texts == [taint])
     #expect(
@@ -122,7 +123,7 @@ struct NodeTaintTests {
   }
 
   @Test("fails if evicted pods have no ready replacements", arguments: ["True", "False"])
-  func replacements(ready: String) throws {
+  func requiresReadyReplacementPods(ready: String) throws {
     let host = try ShellHost()
     try host.write(
       "master-1|shop|ReplicaSet|web|True|\nmaster-1|shop|DaemonSet|logs|True|\n", to: "pods")

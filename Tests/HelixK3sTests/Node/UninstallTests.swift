@@ -13,7 +13,7 @@ struct UninstallTests {
   enum Scripts: CaseIterable { case released, current, missing }
 
   private let host: ShellHost
-  private static let data = "/var/lib/rancher/k3s"
+  private static let defaultDataPath = "/var/lib/rancher/k3s"
   private static let uninstallScript = K3sPaths.uninstallScript(.agent)
 
   init() throws {
@@ -45,7 +45,8 @@ struct UninstallTests {
   }
 
   private func uninstall(after setup: String) throws -> ProcessResult {
-    try host.applyIsolated("\(setup)\n\(try #require(NodeScripts.uninstallation(.agent).script))")
+    try host.applyIsolated(
+      "\(setup)\n\(try #require(NodeScripts.uninstallInstruction(.agent).script))")
   }
 
   private var isShareIntact: Bool { host.root.text(of: "share/keep") == "precious" }
@@ -55,7 +56,8 @@ struct UninstallTests {
     "reports a mount under a k3s directory and deletes nothing",
     arguments: Scripts.allCases,
     [
-      "\(data)/storage/shared", "\(data)/storage/my share", "\(data)/server/db/snapshots",
+      "\(defaultDataPath)/storage/shared", "\(defaultDataPath)/storage/my share",
+      "\(defaultDataPath)/server/db/snapshots",
       "/etc/rancher/k3s/certs", "/etc/rancher/node/a", "/run/flannel/a", "/var/lib/cni/a",
       "/var/lib/kubelet/a",
     ])
@@ -72,7 +74,7 @@ struct UninstallTests {
     let result = try uninstall(
       after: """
         mv /var/lib/rancher 'big disk'; ln -s "$PWD/big disk" /var/lib/rancher
-        \(mount(at: "\(Self.data)/storage/shared"))
+        \(mount(at: "\(Self.defaultDataPath)/storage/shared"))
         """)
     #expect(result.status != 0 && isShareIntact, "\(result.all)")
   }
@@ -118,7 +120,7 @@ struct UninstallTests {
   func manualRun() throws {
     try install(.current)
     let result = try host.applyIsolated(
-      "\(mount(at: "\(Self.data)/storage/shared"))\n\(Self.uninstallScript)")
+      "\(mount(at: "\(Self.defaultDataPath)/storage/shared"))\n\(Self.uninstallScript)")
     #expect(result.status != 0 && isShareIntact && isInstalled, "\(result.all)")
   }
 
@@ -166,7 +168,7 @@ struct UninstallTests {
       "tmpmounts/containerd-mount1",
       "io.containerd.snapshotter.v1.stargz/snapshotter/snapshots/1/fs",
     ]
-    .map { mount(at: "\(Self.data)/agent/containerd/\($0)") }
+    .map { mount(at: "\(Self.defaultDataPath)/agent/containerd/\($0)") }
     let result = try uninstall(after: mounts.joined(separator: "\n"))
     #expect(result.status == 0 && isShareIntact && !isInstalled, "\(result.all)")
   }
@@ -177,15 +179,17 @@ struct UninstallTests {
   func dedicatedDisk(_ scripts: Scripts) throws {
     try install(scripts)
     let result = try uninstall(
-      after: "mount --bind \(Self.data) \(Self.data)\n\(mount(at: "\(Self.data)-backups"))")
+      after:
+        "mount --bind \(Self.defaultDataPath) \(Self.defaultDataPath)\n\(mount(at: "\(Self.defaultDataPath)-backups"))"
+    )
     #expect(result.status == 0 && isShareIntact && !isInstalled, "\(result.all)")
   }
 
-  private static let custom = "/var/lib/disk"
+  private static let customDataPath = "/var/lib/disk"
 
   /// Creates a custom data directory that also contains a user's file.
   private func useCustomDirectory() throws {
-    try host.install("data-dir: \(Self.custom)\n", at: K3sPaths.config)
+    try host.install("data-dir: \(Self.customDataPath)\n", at: K3sPaths.config)
     for entry in [
       "agent", "data/\(String(repeating: "0f", count: 32))", "data/cni", "server/cred",
       "server-before-restore-1", "storage/pvc-1_default_a", "photos",
@@ -202,21 +206,21 @@ struct UninstallTests {
 
   @Test(
     "deletes only k3s files from a custom data directory",
-    arguments: ["true", "mount --bind \(custom) \(data)"])
+    arguments: ["true", "mount --bind \(customDataPath) \(defaultDataPath)"])
   func customDirectory(setup: String) throws {
     try useCustomDirectory()
-    try host.install("#!/bin/sh\nrm -rf \(Self.custom)\n", at: Self.uninstallScript)
+    try host.install("#!/bin/sh\nrm -rf \(Self.customDataPath)\n", at: Self.uninstallScript)
     let result = try uninstall(after: setup)
     #expect(result.status == 0, "\(result.all)")
     #expect(try customEntries == ["photos"])
   }
 
   @Test("keeps user files in directories that share a name with a k3s directory")
-  func sharedNames() throws {
+  func keepsUserFilesInK3sDirectories() throws {
     try useCustomDirectory()
     let files = ["data/2024/a", "data/current/a", "storage/films/a", "server/world/a"]
     for file in files { try host.root.write("mine", to: "var/lib/disk/\(file)") }
-    let result = try uninstall(after: "rm -r \(Self.custom)/server/cred")
+    let result = try uninstall(after: "rm -r \(Self.customDataPath)/server/cred")
     #expect(result.status == 0, "\(result.all)")
     #expect(files.filter { host.root.text(of: "var/lib/disk/\($0)") != "mine" } == [])
     #expect(host.root.text(of: "var/lib/disk/data/cni/file").isEmpty)
@@ -225,10 +229,10 @@ struct UninstallTests {
 
   @Test("a link in a custom data directory is not followed")
   func linkedStorage() throws {
-    try host.install("data-dir: \(Self.custom)\n", at: K3sPaths.config)
+    try host.install("data-dir: \(Self.customDataPath)\n", at: K3sPaths.config)
     try host.root.write("mine", to: "share/pvc-of-another-node/a")
     let result = try uninstall(
-      after: "mkdir -p \(Self.custom); ln -s \"$PWD/share\" \(Self.custom)/storage")
+      after: "mkdir -p \(Self.customDataPath); ln -s \"$PWD/share\" \(Self.customDataPath)/storage")
     #expect(result.status == 0, "\(result.all)")
     #expect(host.root.text(of: "share/pvc-of-another-node/a") == "mine")
   }
@@ -238,7 +242,7 @@ struct UninstallTests {
     arguments: ["storage", "storage/shared", "server/db/snapshots"])
   func mountInCustomDirectory(entry: String) throws {
     try useCustomDirectory()
-    let result = try uninstall(after: mount(at: "\(Self.custom)/\(entry)"))
+    let result = try uninstall(after: mount(at: "\(Self.customDataPath)/\(entry)"))
     #expect(result.status == 78 && result.errors.contains(entry), "\(result.all)")
     #expect(try customEntries.count == 6 && isShareIntact)
   }
@@ -246,11 +250,11 @@ struct UninstallTests {
   @Test("the installed scripts unmount only containerd mounts in a custom data directory")
   func storedCustomScripts() throws {
     try useCustomDirectory()
-    let data = K3sDataDirectory(Self.custom)
+    let data = K3sDataDirectory(Self.customDataPath)
     try host.install(NodeScripts.kill(in: data), at: K3sPaths.killScript)
     try host.install(NodeScripts.uninstall(.agent, in: data), at: Self.uninstallScript)
     let mounts = ["photos", "agent/containerd/tmpmounts/a"].map {
-      mount(at: "\(Self.custom)/\($0)")
+      mount(at: "\(Self.customDataPath)/\($0)")
     }
     let result = try host.applyIsolated((mounts + [Self.uninstallScript]).joined(separator: "\n"))
     #expect(result.status == 0 && isShareIntact, "\(result.all)")
@@ -260,7 +264,7 @@ struct UninstallTests {
   @Test("uses the iptables bundled with k3s if the host has none")
   func bundledIptables() throws {
     try install(.current)
-    let tools = "\(Self.data)/data/0123/bin/aux"
+    let tools = "\(Self.defaultDataPath)/data/0123/bin/aux"
     try host.install(
       "#!/bin/sh\nprintf '%s\\n' '-A INPUT -j KUBE-FIREWALL' '-A INPUT -j own'\n",
       at: "\(tools)/iptables-save")

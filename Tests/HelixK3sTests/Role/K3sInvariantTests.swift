@@ -30,7 +30,7 @@ struct K3sInvariantTests {
     let hosts = Self.clusters[seed]
     let plan = try hosts.plan.get()
     for step in plan.graph.steps where step.title.hasPrefix("restart k3s on master") {
-      #expect(step.spends != nil)
+      #expect(step.quorumCost != nil)
       #expect(step.isSerialized(in: plan.graph), "\(step.id)")
     }
   }

@@ -11,7 +11,7 @@ import Testing
 /// Tests the k3s role across several plays, on hosts outside the cluster, and in targeted plans.
 @Suite("k3s plays")
 struct K3sPlaysTests {
-  private static let fresh = """
+  private static let freshCluster = """
     version v1.29.1+k3s2
     endpoint 192.0.2.10
     server master-1 fresh
@@ -22,7 +22,7 @@ struct K3sPlaysTests {
 
   @Test("separate plays for servers and agents produce the same steps as one play")
   func serversThenAgents() throws {
-    let cluster = try K3sCaseCluster(Self.fresh)
+    let cluster = try K3sCaseCluster(Self.freshCluster)
     let together = try plan(cluster, [["master-1", "master-2", "master-3", "worker-1"]])
     let apart = try plan(cluster, [["master-1", "master-2", "master-3"], ["worker-1"]])
     let steps = { (plan: Plan) in Set(plan.graph.steps.filter { $0.host != nil }.map(\.id)) }
@@ -32,10 +32,10 @@ struct K3sPlaysTests {
 
   @Test("defers agents if their play runs before the servers' play")
   func agentsThenServers() throws {
-    let cluster = try K3sCaseCluster(Self.fresh)
+    let cluster = try K3sCaseCluster(Self.freshCluster)
     let plan = try plan(cluster, [["worker-1"], ["master-1", "master-2", "master-3"]])
     #expect(Set(plan.deferred.compactMap(\.address.host)) == ["worker-1"])
-    let joins = plan.graph.steps.filter { $0.spends == .membership }
+    let joins = plan.graph.steps.filter { $0.quorumCost == .membership }
     #expect(joins.map(\.host) == ["master-1", "master-2", "master-3"])
     for (join, before) in zip(joins.dropFirst(), joins) {
       #expect(join.after.contains { $0.address == before.id.address })
@@ -44,9 +44,10 @@ struct K3sPlaysTests {
 
   @Test("reports a host that is neither a server nor an agent")
   func hostOutsideCluster() throws {
-    let cluster = try K3sCaseCluster(Self.fresh)
+    let cluster = try K3sCaseCluster(Self.freshCluster)
     let call = RoleCall(
-      role: K3sRole.role.name, hosts: ["master-1", "balancer-1"], location: cluster.here)
+      role: K3sRole.role.name, hosts: ["master-1", "balancer-1"],
+      location: cluster.placeholderLocation)
     let problems = #expect(throws: Diagnostics.self) {
       try Catalogue.core.resources(for: call, inventory: cluster.inventory)
     }
@@ -55,7 +56,7 @@ struct K3sPlaysTests {
 
   @Test("targeting an agent includes the servers that it joins through")
   func targetedAgent() throws {
-    let cluster = try K3sCaseCluster(Self.fresh)
+    let cluster = try K3sCaseCluster(Self.freshCluster)
     let hosts: [HostName] = ["master-1", "master-2", "master-3", "worker-1"]
     let whole = try plan(cluster, [hosts])
     let targeted = try plan(cluster, [hosts], targets: ["worker-1/*"])
@@ -64,7 +65,7 @@ struct K3sPlaysTests {
     #expect(Set(first.graph.steps.map(\.host)) == ["master-1"])
   }
 
-  private static let withHooks = """
+  private static let clusterWithHooks = """
     version v1.29.1+k3s2
     upgrade ssh
     endpoint 192.0.2.10
@@ -79,26 +80,26 @@ struct K3sPlaysTests {
 
   @Test("targeted plans include hooks, and run-wide hooks run only once across plays")
   func hooks() throws {
-    let cluster = try K3sCaseCluster(Self.withHooks)
+    let cluster = try K3sCaseCluster(Self.clusterWithHooks)
     let targeted = try plan(cluster, [["master-1", "worker-1"]], targets: ["worker-1/k3s-config"])
-    let kinds = targeted.pending.map(\.address.kind)
+    let kinds = targeted.pendingChanges.map(\.address.kind)
     #expect(kinds.first == "before-all" && kinds.last == "after-all", "\(kinds)")
     #expect(kinds.contains("after"))
     let plays = try plan(cluster, [["master-1"], ["worker-1", "worker-2"]])
-    let both = plays.pending.map(\.address.kind)
+    let both = plays.pendingChanges.map(\.address.kind)
     #expect(both.filter { $0.hasSuffix("-all") } == ["before-all", "after-all"], "\(both)")
     #expect(both.first == "before-all" && both.last == "after-all", "\(both)")
   }
 
   @Test("warns that hooks do not run during a restore from a snapshot")
-  func fromSnapshot() throws {
+  func restoreSkipsHooks() throws {
     var cluster = try K3sCaseCluster(
-      Self.withHooks.replacingOccurrences(of: "master-1 server", with: "master-1 fresh")
+      Self.clusterWithHooks.replacingOccurrences(of: "master-1 server", with: "master-1 fresh")
         .replacingOccurrences(of: " agent\n", with: " fresh\n"))
     cluster.operation = RestoreSiteData(
       snapshot: ClusterRecord.Snapshot(name: "on-demand-1", folder: "home", saved: 0, from: "home"))
     let plan = try planCluster(cluster, cluster.observation { _, _ in nil })
-    #expect(plan.refusals.isEmpty && plan.pending.contains { $0.address.kind == "restore" })
+    #expect(plan.refusals.isEmpty && plan.pendingChanges.contains { $0.address.kind == "restore" })
     #expect(plan.warnings.contains { $0.summary.hasSuffix("do not run during a restore") })
   }
 
@@ -110,8 +111,8 @@ struct K3sPlaysTests {
       var call = RoleCall(
         role: K3sRole.role.name, hosts: hosts,
         earlier: number == 0 ? [:] : [K3sRole.role.name: plays[..<number].flatMap(\.self)],
-        location: cluster.here)
-      call.later = number == plays.count - 1 ? [] : [K3sRole.role.name]
+        location: cluster.placeholderLocation)
+      call.laterRoles = number == plays.count - 1 ? [] : [K3sRole.role.name]
       let resources = try Catalogue.core.resources(for: call, inventory: cluster.inventory)
       stages.append(Stage(title: "play", items: [Stage.Item(resources: resources)]))
     }

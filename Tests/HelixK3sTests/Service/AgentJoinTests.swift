@@ -6,7 +6,7 @@ import Testing
 @Suite("the order in which agents join")
 struct AgentJoinTests {
   /// Returns, for each agent, the agents that must finish before its service starts.
-  private func waits(
+  private func agentDependencies(
     server: String, agents: [String], argument: String = "image-gc-high-threshold=55"
   ) throws -> [Set<String>] {
     let names = agents.indices.map { "worker-\($0 + 1)" }
@@ -26,13 +26,14 @@ struct AgentJoinTests {
   }
 
   @Test("new agents join in parallel", arguments: ["fresh", "server"])
-  func parallel(server: String) throws {
-    #expect(try waits(server: server, agents: ["fresh", "fresh", "fresh"]) == [[], [], []])
+  func joinsInParallel(server: String) throws {
+    #expect(
+      try agentDependencies(server: server, agents: ["fresh", "fresh", "fresh"]) == [[], [], []])
   }
 
   @Test("new agents wait only for the canary, while running agents restart one at a time")
-  func duringRollout() throws {
-    let waits = try waits(
+  func joinsDuringRollout() throws {
+    let waits = try agentDependencies(
       server: "server", agents: ["fresh", "agent", "agent", "agent", "fresh"],
       argument: "max-pods=99")
     #expect(waits[0] == ["worker-2"] && waits[4] == ["worker-2"])

@@ -19,12 +19,12 @@ struct ComponentCheckTests {
     server master-3 server
     agent worker-1 agent
     """
-  private static let check = "master-2/k3s-components#check"
+  private static let checkStepID = "master-2/k3s-components#check"
 
   /// Plans a run after the component check on master-2 has failed.
   ///
   /// The hosts in `behind` still run the old version.
-  private func afterFailure(behind: [String], adding line: String = "") throws -> Plan {
+  private func planAfterFailedCheck(behind: [String], adding line: String = "") throws -> Plan {
     let old = "v1.29.1+k3s2"
     let nodes = behind.map {
       "node \($0) ready runs=\(old)\($0.hasPrefix("master") ? " voter" : "")"
@@ -49,8 +49,8 @@ struct ComponentCheckTests {
     let plan = try planCluster(cluster, cluster.observation { _, _ in nil })
     #expect(
       try plan.runs("master-2/k3s-drain#drain", after: "master-2/k3s-component-baseline#record"))
-    #expect(try plan.requireStep(Self.check).follows.contains { $0.name == "uncordon" })
-    #expect(try plan.runs("master-3/k3s-drain#drain", after: Self.check))
+    #expect(try plan.requireStep(Self.checkStepID).follows.contains { $0.name == "uncordon" })
+    #expect(try plan.runs("master-3/k3s-drain#drain", after: Self.checkStepID))
     #expect(try plan.runs("worker-1/k3s-service#restart", after: "master-3/k3s-components#check"))
   }
 
@@ -58,30 +58,30 @@ struct ComponentCheckTests {
     "repeats a failed component check before upgrading more nodes",
     arguments: [[], ["worker-1"], ["master-1", "worker-1"]] as [[String]])
   func repeatsFailedCheck(behind: [String]) throws {
-    let plan = try afterFailure(behind: behind)
-    let earlier = try plan.requireStep(Self.check).after.map(\.description)
+    let plan = try planAfterFailedCheck(behind: behind)
+    let earlier = try plan.requireStep(Self.checkStepID).after.map(\.description)
     #expect(earlier == (behind.contains("master-1") ? ["cluster/snapshot#save"] : []))
     #expect(plan.restartedHosts == behind)
     for host in behind {
-      #expect(try plan.runs("\(host)/k3s-service#restart", after: Self.check))
+      #expect(try plan.runs("\(host)/k3s-service#restart", after: Self.checkStepID))
       #expect(try plan.requireStep("\(host)/k3s-service#restart").watch == 60)
     }
   }
 
   @Test("applies a config change to the failed server before repeating the check")
   func configRepair() throws {
-    let plan = try afterFailure(
+    let plan = try planAfterFailedCheck(
       behind: ["master-1", "worker-1"], adding: "server-config system-default-registry example.org")
-    #expect(try plan.runs(Self.check, after: "master-2/k3s-service#restart"))
-    #expect(try plan.runs("master-1/k3s-service#restart", after: Self.check))
+    #expect(try plan.runs(Self.checkStepID, after: "master-2/k3s-service#restart"))
+    #expect(try plan.runs("master-1/k3s-service#restart", after: Self.checkStepID))
   }
 
   @Test("applies a new registry mirror to all nodes before repeating the check")
   func imageRepair() throws {
-    let plan = try afterFailure(
+    let plan = try planAfterFailedCheck(
       behind: ["master-1", "worker-1"],
       adding: #"registries {"mirrors": {"docker.io": {"endpoint": ["https://example.org"]}}}"#)
-    #expect(try plan.runs(Self.check, after: "worker-1/k3s-service#restart"))
+    #expect(try plan.runs(Self.checkStepID, after: "worker-1/k3s-service#restart"))
     #expect(plan.graph.steps.filter { $0.id.address.kind == ComponentCheck.kind }.count == 1)
     #expect(plan.warnings.contains { $0.summary.hasPrefix("the remaining nodes are upgraded") })
   }

@@ -6,8 +6,8 @@ import TestSupport
 /// Labels are stored per inode, so renames and hard links preserve a label but copies do not.
 struct FakeSELinux {
   /// The label of a new file.
-  static let inherited = "unconfined_u:object_r:etc_t:s0"
-  static let k3s = "system_u:object_r:container_runtime_exec_t:s0"
+  static let inheritedLabel = "unconfined_u:object_r:etc_t:s0"
+  static let k3sBinaryLabel = "system_u:object_r:container_runtime_exec_t:s0"
   private let folder: ScratchFolder
 
   /// Creates the stub programs.
@@ -21,7 +21,7 @@ struct FakeSELinux {
       "stat": """
       [ "$2" = %C ] || exec /usr/bin/stat "$@"
       [ "$1 $3 $#" = '-c -- 4' ] && inode=$(/usr/bin/stat -c %i "$4") || exit 1
-      cat \(labels)/$inode 2>/dev/null || echo \(Self.inherited)
+      cat \(labels)/$inode 2>/dev/null || echo \(Self.inheritedLabel)
       """,
       // The hard link keeps the inode from being reused.
       "chcon": """

@@ -17,8 +17,9 @@ struct K3sRestartTests {
   private static let config = "etc/rancher/k3s/config.yaml"
   private static let registries = "etc/rancher/k3s/registries.yaml"
   private static let binary = "usr/local/bin/k3s"
-  private static let trialMarker = "var/lib/helix-infra/k3s-trial"
-  private static let healthy = "case \"$*\" in \(StartedKubelet.k3s) *) echo ready=True ;; esac"
+  private static let unverifiedChangeMarker = "var/lib/helix-infra/k3s-trial"
+  private static let healthyK3sStub =
+    "case \"$*\" in \(StartedKubelet.k3s) *) echo ready=True ;; esac"
   private let host: ShellHost
 
   init() throws {
@@ -38,7 +39,7 @@ struct K3sRestartTests {
     try host.program(
       "journalctl", "echo 'kubelet exited: failed to parse kubelet flag: unknown flag: --bad'")
     try host.program("sleep", "true")
-    try host.program("k3s", Self.healthy)
+    try host.program("k3s", Self.healthyK3sStub)
     try host.write("kubeconfig", to: "var/lib/rancher/k3s/agent/kubelet.kubeconfig")
     try host.write("old\n", to: Self.config)
   }
@@ -50,7 +51,7 @@ struct K3sRestartTests {
     var k3s = try K3sCluster(
       try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
     k3s.rotation = rotation
-    return k3s.node(k3s.members(role)[0], role, at: cluster.here)
+    return k3s.node(k3s.members(role)[0], role, at: cluster.placeholderLocation)
   }
 
   private func restart(
@@ -60,10 +61,10 @@ struct K3sRestartTests {
     for (path, text) in files { try host.write(text, to: "\(path).next") }
     let node = try node ?? self.node()
     return K3sRestart(
-      node: node, service: node.role.service, release: release,
+      node: node, service: node.role.service, expectedVersion: release,
       files: files.sorted { $0.key < $1.key }.map {
         StagedFile(path: "/\($0.key)", fingerprint: $0.value)
-      }, canRollBack: canRollBack, watch: watch
+      }, canRollBack: canRollBack, watchSeconds: watch
     ).instruction
   }
 
@@ -77,7 +78,7 @@ struct K3sRestartTests {
     try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/wal")
     try host.write("", to: "var/lib/rancher/k3s/server/tls/server-ca.crt")
     try host.program("curl", #"echo '{"health":"true"}'"#)
-    try host.program("k3s", Self.healthy.replacing("ready=True", with: status))
+    try host.program("k3s", Self.healthyK3sStub.replacing("ready=True", with: status))
   }
 
   /// The contents of the k3s and helix-infra files on the host, by path.
@@ -113,7 +114,7 @@ struct K3sRestartTests {
   @Test(
     "skips the restart if an interrupted run just completed the same restart",
     arguments: EarlierRun.allCases)
-  func afterEarlierLaunch(earlier: EarlierRun) throws {
+  func skipsDuplicateRestart(earlier: EarlierRun) throws {
     try host.write("", to: "run/exists")
     try #require(try run(restart(with: [:])).status == 0)
     if earlier == .failed {
@@ -196,7 +197,7 @@ struct K3sRestartTests {
     #expect(throws: (any Error).self) { try host.read(Self.registries) }
     let state = try host.ask(K3sHostState.fact)
     #expect(!state.hasUnverifiedFiles)
-    let change = try #require(state.rolledBack)
+    let change = try #require(state.rolledBackChange)
     let node = try node()
     let same = [(Self.config, "bad\n"), (Self.registries, "mirrors\n")].map {
       StagedFile(path: "/\($0.0)", fingerprint: $0.1)
@@ -212,9 +213,9 @@ struct K3sRestartTests {
     try host.write(config, to: "\(Self.config).next")
     let result = try run(
       K3sRestart(
-        node: try node(), service: "k3s-agent", release: nil,
+        node: try node(), service: "k3s-agent", expectedVersion: nil,
         files: [StagedFile(path: K3sPaths.config, fingerprint: config), .removal("/\(file)")],
-        canRollBack: true, watch: 0
+        canRollBack: true, watchSeconds: 0
       ).instruction)
     #expect(result.status == (config == "good\n" ? 0 : 81), "\(result.all)")
     #expect(
@@ -227,7 +228,7 @@ struct K3sRestartTests {
     let result = try run(restart(with: [Self.registries: "mirrors\n"]))
     #expect(result.status == 82, "\(result.all)")
     #expect(throws: (any Error).self) { try host.read(Self.registries) }
-    #expect(try host.ask(K3sHostState.fact).rolledBack == nil)
+    #expect(try host.ask(K3sHostState.fact).rolledBackChange == nil)
   }
 
   @Test("does not roll back if no file changed or rollback is disabled")
@@ -245,13 +246,13 @@ struct K3sRestartTests {
     let old = try host.read(Self.binary)
     try host.setModificationTime(of: Self.binary, to: "2001-01-01")
     let restart = try restart(with: [Self.binary: "new"])
-    try host.program("k3s.next", Self.healthy + " # new")
+    try host.program("k3s.next", Self.healthyK3sStub + " # new")
     let new = try host.read("\(Self.binary).next")
     let good = try run(restart)
     #expect(good.status == 0, "\(good.all)")
     #expect(try host.read("\(Self.binary).prev") == old && host.read(Self.binary) == new)
     // Simulate an older helix-infra that was killed after installing the binary and recording its version.
-    try host.write("v1.29.15+k3s1\n", to: Self.trialMarker)
+    try host.write("v1.29.15+k3s1\n", to: Self.unverifiedChangeMarker)
     #expect(try host.ask(K3sHostState.fact).hasUnverifiedFiles)
     try host.write("bad\n", to: Self.config)
     let bad = try run(self.restart(with: [:]))
@@ -263,7 +264,7 @@ struct K3sRestartTests {
   func previousBinary(config: String) throws {
     let old = try host.read(Self.binary)
     let restart = try restart(with: [Self.binary: "new", Self.config: config], canRollBack: false)
-    try host.program("k3s.next", Self.healthy + " # new")
+    try host.program("k3s.next", Self.healthyK3sStub + " # new")
     // Run the step twice, as happens after a reboot.
     for _ in 1...2 { #expect(try run(restart).status == (config == "good\n" ? 0 : 84)) }
     #expect(try host.read("\(Self.binary).prev") == old && host.read(Self.binary) != old)
@@ -274,7 +275,7 @@ struct K3sRestartTests {
     try host.program(
       "sync",
       """
-      grep -qsx back "$ROOT/\(Self.trialMarker)" || exit 0
+      grep -qsx back "$ROOT/\(Self.unverifiedChangeMarker)" || exit 0
       echo "${1##*/} $(cat "$ROOT/\(Self.config)")" >>"$ROOT/synced"
       """)
     #expect(try run(restart(with: [Self.config: "bad\n"])).status == 81)
@@ -310,7 +311,7 @@ struct K3sRestartTests {
       try host.write("bad\n", to: Self.config)
       try host.write("old\n", to: "\(Self.config).old")
       // The script records absolute paths, which include the test's root directory.
-      try host.write("old \(host.path(Self.config))\nback\n", to: Self.trialMarker)
+      try host.write("old \(host.path(Self.config))\nback\n", to: Self.unverifiedChangeMarker)
       let result = try run(restart(with: files))
       #expect(result.status == status, "\(result.all)")
       #expect(try host.read(Self.config) == config)
@@ -321,15 +322,15 @@ struct K3sRestartTests {
   @Test(
     "the restart script runs the same health checks as HealthGate",
     arguments: K3sNodeRole.allCases, [nil, "v1.30.8+k3s1"])
-  func sameChecks(_ role: K3sNodeRole, _ version: String?) throws {
+  func matchesHealthGateChecks(_ role: K3sNodeRole, _ version: String?) throws {
     try makeServer()
     let (node, release) = (try node(role), version.flatMap { K3sVersion($0) })
     let gate = HealthGate(node: node, release: release)
     #expect(try host.apply(gate.localChecks.map { .wait($0) }).status == 0)
-    let expected = try actions
+    let expected = try callsWithoutLookups
     try host.remove("calls")
     #expect(try run(restart(node, with: [:], release: release)).status == 0)
-    let checks = try actions.drop { !$0.hasPrefix("--no-block restart") }.dropFirst()
+    let checks = try callsWithoutLookups.drop { !$0.hasPrefix("--no-block restart") }.dropFirst()
       .prefix { !$0.hasPrefix("show -p InvocationID") }
     #expect(Array(checks.prefix { !$0.contains("ExecMainStartTimestamp") }) == expected)
     #expect(checks.contains { $0.contains("get lease \(node.name)") })
@@ -405,26 +406,28 @@ struct K3sRestartTests {
   }
 
   @Test("commits an interrupted change without restarting if no baseline was recorded")
-  func commit() throws {
+  func commitsInterruptedChange() throws {
     try host.write("older\n", to: "\(Self.config).old")
-    try host.write("old \(host.path(Self.config))\n", to: Self.trialMarker)
+    try host.write("old \(host.path(Self.config))\n", to: Self.unverifiedChangeMarker)
     let resume = K3sRestart.resume(on: try node(), service: "k3s-agent")
     for _ in 1...2 { #expect(try run(resume).status == 0) }
     #expect(
       try files.keys.filter { !$0.hasSuffix(".lock") }.sorted() == [Self.config, Self.binary])
     #expect(try host.read(Self.config) == "old\n")
-    #expect(try actions == [])
+    #expect(try callsWithoutLookups == [])
   }
 
   /// The recorded calls, excluding data directory lookups.
-  private var actions: [String] {
+  private var callsWithoutLookups: [String] {
     get throws { try host.calls.filter { !$0.hasPrefix("show -p ExecStart ") } }
   }
 
   @Test("the canary check fails when k3s exits")
   func canary() throws {
-    let watch = ChangeVerification(node: try node(), watch: 2).aroundOSUpdate(service: "k3s-agent")
-      .after
+    let watch = ChangeVerification(node: try node(), watch: 2).osUpdateInstructions(
+      service: "k3s-agent"
+    )
+    .after
     #expect(try run(watch).status == 0)
     try host.write("bad\n", to: Self.config)
     let result = try run(watch)

@@ -9,8 +9,10 @@ struct KubeletStartTests {
   /// k3s starts at second 0. The API returns each lease renewal time in order, and then keeps returning the last time.
   /// After a rollback, the kubelet is healthy.
   private func restart(renewals: [Int], ready: String, year: Int = 2001) throws -> Int32 {
-    let scenario = try RestartScenario(before: RestartScenario.healthy)
-    for restart in 1...2 { try scenario.report(RestartScenario.healthy, afterRestart: restart) }
+    let scenario = try RestartScenario(before: RestartScenario.healthyConditions)
+    for restart in 1...2 {
+      try scenario.setAPIState(RestartScenario.healthyConditions, afterRestart: restart)
+    }
     let times = renewals.map { "\(year)-01-01T00:00:0\($0).500000Z\n" }
     try scenario.host.write(times.joined(), to: "renewals")
     try scenario.host.program(
@@ -24,7 +26,7 @@ struct KubeletStartTests {
       fi
       \(try scenario.host.read("usr/local/bin/k3s"))
       """)
-    return try scenario.change().status
+    return try scenario.applyConfigChange().status
   }
 
   @Test(
@@ -33,12 +35,12 @@ struct KubeletStartTests {
       ([1], "True 2001-01-01T00:00:01Z"), ([1, 1, 9], "True 2000-12-31T23:58:00Z"),
       ([1, 9], "False 2001-01-01T00:00:01Z"),
     ])
-  func started(renewals: [Int], ready: String) throws {
+  func acceptsStartedKubelet(renewals: [Int], ready: String) throws {
     #expect(try restart(renewals: renewals, ready: ready) == 0)
   }
 
   @Test("requires repeated lease renewals after the clock was set back", arguments: [2, 3])
-  func clockStep(count: Int) throws {
+  func clockSetBack(count: Int) throws {
     let status = try restart(
       renewals: Array(1...count), ready: "True 2000-01-01T00:00:01Z", year: 2000)
     #expect(status == (count == 3 ? 0 : 81))
@@ -50,7 +52,7 @@ struct KubeletStartTests {
       ([1], "True 2000-12-31T23:58:00Z"), ([0, 1], "True 2001-01-01T00:00:00Z"),
       ([1], "False 2001-01-01T00:00:01Z"), ([0], "True 2001-01-01T00:00:01Z"),
     ])
-  func exited(renewals: [Int], ready: String) throws {
+  func rollsBackExitedKubelet(renewals: [Int], ready: String) throws {
     #expect(try restart(renewals: renewals, ready: ready) == 81)
   }
 }

@@ -5,16 +5,17 @@ import HelixSpec
 import TestSupport
 import Testing
 
-private let healthy = RestartScenario.healthy
-private let notReady = RestartScenario.healthy.replacing("Ready|True", with: "Ready|False")
+private let healthy = RestartScenario.healthyConditions
+private let notReady = RestartScenario.healthyConditions.replacing(
+  "Ready|True", with: "Ready|False")
 
 @Suite("node health checks after a restart")
 struct NodeCheckTests {
-  private func scenarioWithOwnPlugin() throws -> RestartScenario {
+  private func scenarioWithCustomCNI() throws -> RestartScenario {
     var scenario = try RestartScenario(before: healthy)
     scenario.node.cluster.serverSettings["flannel-backend"] = .text("none")
-    try scenario.report(notReady)
-    try scenario.report(healthy, afterRestart: 2)
+    try scenario.setAPIState(notReady)
+    try scenario.setAPIState(healthy, afterRestart: 2)
     return scenario
   }
 
@@ -22,52 +23,55 @@ struct NodeCheckTests {
     "rolls back a NotReady node before Kubernetes evicts its pods",
     arguments: [("False", 0), ("False", 600), ("Unknown", 0)])
   func staysNotReady(status: String, watch: Int) throws {
-    let scenario = try scenarioWithOwnPlugin()
-    try scenario.report(healthy.replacing("Ready|True", with: "Ready|\(status)"), from: 5)
+    let scenario = try scenarioWithCustomCNI()
+    try scenario.setAPIState(healthy.replacing("Ready|True", with: "Ready|\(status)"), from: 5)
     // The node recovers at 250 s, so a check that waits too long would pass.
-    try scenario.report(healthy, from: 250)
-    let result = try scenario.change(watch: watch)
+    try scenario.setAPIState(healthy, from: 250)
+    let result = try scenario.applyConfigChange(watch: watch)
     #expect(
       result.status == 81 && result.output.contains("worker-1 is no longer Ready"), "\(result.all)")
     #expect(try scenario.activeConfig == "old\n")
   }
 
   @Test("waits for a network plugin that restarts")
-  func recovers() throws {
-    let scenario = try scenarioWithOwnPlugin()
-    try scenario.report(healthy, from: 120)
-    #expect(try scenario.change().status == 0)
+  func waitsForNetworkPlugin() throws {
+    let scenario = try scenarioWithCustomCNI()
+    try scenario.setAPIState(healthy, from: 120)
+    #expect(try scenario.applyConfigChange().status == 0)
   }
 
   @Test("reports a rollback as failed if the node is still not Ready")
   func failedRollback() throws {
-    let scenario = try scenarioWithOwnPlugin()
-    try scenario.report(notReady, afterRestart: 2)
-    #expect(try scenario.change().status == 82)
+    let scenario = try scenarioWithCustomCNI()
+    try scenario.setAPIState(notReady, afterRestart: 2)
+    #expect(try scenario.applyConfigChange().status == 82)
   }
 
   @Test("does not require Ready from a node that migrates away from flannel")
   func migration() throws {
-    let scenario = try scenarioWithOwnPlugin()
+    let scenario = try scenarioWithCustomCNI()
     let config = "var/lib/rancher/k3s/agent/etc/containerd/config.toml"
     try scenario.host.write(
       "  conf_dir = \"/var/lib/rancher/k3s/agent/etc/cni/net.d\"\n", to: config)
     try scenario.intercept("systemctl", #"[ "$count" = 0 ] || : >"$ROOT/\#(config)""#)
-    #expect(try scenario.change().status == 0)
+    #expect(try scenario.applyConfigChange().status == 0)
   }
 
   @Test(
     "rolls back after a k3s crash, even without pods or a baseline",
-    arguments: [RestartScenario.healthy + RestartScenario.web, RestartScenario.healthy, ""])
+    arguments: [
+      RestartScenario.healthyConditions + RestartScenario.readyPod,
+      RestartScenario.healthyConditions, "",
+    ])
   func crash(before: String) throws {
     let scenario = try RestartScenario(before: before)
     for restart in 1...2 {
-      try scenario.report(healthy + RestartScenario.web, afterRestart: restart)
+      try scenario.setAPIState(healthy + RestartScenario.readyPod, afterRestart: restart)
     }
     try scenario.intercept(
       "systemctl",
       #"case "$count $*" in 1*NRestarts*) echo "NRestarts=$((age > 20))"; exit ;; esac"#)
-    let result = try scenario.change()
+    let result = try scenario.applyConfigChange()
     #expect(result.status == 81 && result.output.contains("k3s exited during"), "\(result.all)")
   }
 
@@ -78,7 +82,7 @@ struct NodeCheckTests {
     ])
   func stalledPeer(answer: String, isStalled: Bool) throws {
     let scenario = try RestartScenario(.server, before: healthy)
-    try scenario.report(healthy)
+    try scenario.setAPIState(healthy)
     try scenario.runEtcd(voters: 3, connected: 2)
     let members = try scenario.host.read("members")
     try scenario.host.write(
@@ -86,7 +90,7 @@ struct NodeCheckTests {
       to: "members")
     try scenario.intercept(
       "curl", "case \"$*\" in *' https://[fd00::3]:2379/etcdserverpb.KV/Range') \(answer) ;; esac")
-    let result = try scenario.change()
+    let result = try scenario.applyConfigChange()
     #expect(result.status == (isStalled ? 87 : 0), "\(result.all)")
     #expect(result.output.contains("hung disk: master-3-") == isStalled, "\(result.all)")
   }

@@ -21,13 +21,13 @@ struct RolledBackChangeTests {
     #expect(restarts.count > 1)
     for restart in restarts {
       let next = try Planner.plan(
-        desired, observation: rollingBack(restart, in: observation),
+        desired, observation: recordingRollback(restart, in: observation),
         fingerprints: PlainFingerprints(), isUnattended: true)
       let deferred = next.deferred.map(\.address).filter { $0.kind == K3sService.kind }
       #expect(deferred.contains(restart.id.address))
       let hosts = Set(deferred.map(\.host))
       let kinds = [BeforeHook.kind, AfterHook.kind, K3sDrain.kind, K3sUncordon.kind]
-      let orphans = next.pending.map(\.address).filter {
+      let orphans = next.pendingChanges.map(\.address).filter {
         hosts.contains($0.host) && kinds.contains($0.kind)
       }
       #expect(orphans == [])
@@ -35,7 +35,8 @@ struct RolledBackChangeTests {
   }
 
   /// Adds the record that the restart script writes on its host after a rollback.
-  private func rollingBack(_ restart: Step, in observation: Observation) throws -> Observation {
+  private func recordingRollback(_ restart: Step, in observation: Observation) throws -> Observation
+  {
     let script = restart.instructions.compactMap(\.script).joined()
     let digest = try #require(script.firstMatch(of: /\ndigest=(\w+)\n/)).1
     let host = try #require(restart.host)

@@ -11,7 +11,7 @@ import Testing
 
 @Suite("SELinux labels of replaced files")
 struct SELinuxLabelTests {
-  private static let special = "system_u:object_r:special_t:s0"
+  private static let customLabel = "system_u:object_r:special_t:s0"
   private static let config = "etc/rancher/k3s/config.yaml"
   private static let binary = "usr/local/bin/k3s"
   private let host: ShellHost
@@ -42,9 +42,9 @@ struct SELinuxLabelTests {
   func existingFile(_ writer: Writer) throws {
     let selinux = try FakeSELinux()
     try host.write("old\n", to: "shadow")
-    try selinux.setLabel(Self.special, of: host.path("shadow"))
+    try selinux.setLabel(Self.customLabel, of: host.path("shadow"))
     try replace("shadow", by: writer, selinux)
-    #expect(try selinux.label(of: host.path("shadow")) == Self.special)
+    #expect(try selinux.label(of: host.path("shadow")) == Self.customLabel)
   }
 
   @Test(
@@ -55,7 +55,7 @@ struct SELinuxLabelTests {
     let selinux = try FakeSELinux()
     for name in ["shadow", "other"] { try replace(name, by: writer, selinux) }
     #expect(try selinux.label(of: host.path("shadow")) == "system_u:object_r:shadow_t:s0")
-    #expect(try selinux.label(of: host.path("other")) == FakeSELinux.inherited)
+    #expect(try selinux.label(of: host.path("other")) == FakeSELinux.inheritedLabel)
   }
 
   @Test(
@@ -64,7 +64,7 @@ struct SELinuxLabelTests {
   func noLabels(isEnabled: Bool, types: String) throws {
     let selinux = try FakeSELinux(isEnabled: isEnabled, types: types)
     for _ in 1...2 { try replace("shadow", by: .install, selinux) }
-    #expect(try selinux.label(of: host.path("shadow")) == FakeSELinux.inherited)
+    #expect(try selinux.label(of: host.path("shadow")) == FakeSELinux.inheritedLabel)
   }
 
   @Test("a symbolic link gets the policy's default link label")
@@ -102,15 +102,16 @@ struct SELinuxLabelTests {
     try host.write("kubeconfig", to: "var/lib/rancher/k3s/agent/kubelet.kubeconfig")
     try host.write("old\n", to: Self.config)
     try host.write(config, to: "\(Self.config).next")
-    try selinux.setLabel(Self.special, of: host.path(Self.config))
+    try selinux.setLabel(Self.customLabel, of: host.path(Self.config))
 
     let cluster = try K3sCaseCluster("server master-1 server\nagent worker-1 agent")
     let k3s = try K3sCluster(
       #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
     let restart = K3sRestart(
-      node: k3s.node(k3s.agents[0], .agent, at: cluster.here), service: "k3s-agent", release: nil,
+      node: k3s.node(k3s.agents[0], .agent, at: cluster.placeholderLocation), service: "k3s-agent",
+      expectedVersion: nil,
       files: [Self.config, Self.binary].map { StagedFile(path: "/\($0)", fingerprint: "new") },
-      canRollBack: true, watch: 0)
+      canRollBack: true, watchSeconds: 0)
     let script = try #require(restart.instruction.script)
       .replacing("/usr/share/selinux/packages/k3s.pp", with: host.path("k3s.pp"))
     return Int(try host.apply([.run(script: selinux.enabled(in: script))]).status)
@@ -122,8 +123,8 @@ struct SELinuxLabelTests {
   func restart(config: String, status: Int) throws {
     let selinux = try FakeSELinux()
     #expect(try upgrade(config: config, selinux) == status)
-    #expect(try selinux.label(of: host.path(Self.binary)) == FakeSELinux.k3s)
-    #expect(try selinux.label(of: host.path(Self.config)) == Self.special)
+    #expect(try selinux.label(of: host.path(Self.binary)) == FakeSELinux.k3sBinaryLabel)
+    #expect(try selinux.label(of: host.path(Self.config)) == Self.customLabel)
   }
 
   @Test(
@@ -142,6 +143,6 @@ struct SELinuxLabelTests {
     try host.program("k3s", "true")
     let script = selinux.enabled(in: try #require(SELinuxState.labelBinary.script))
     #expect(try host.apply([.run(script: script)]).status == 0)
-    #expect(try selinux.label(of: host.path(Self.binary)) == FakeSELinux.k3s)
+    #expect(try selinux.label(of: host.path(Self.binary)) == FakeSELinux.k3sBinaryLabel)
   }
 }

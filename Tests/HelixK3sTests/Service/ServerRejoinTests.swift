@@ -32,7 +32,7 @@ struct ServerRejoinTests {
   }
 
   @Test("replaces the Node if its machine ID or address differs")
-  func replaced() throws {
+  func replacesMismatchedNode() throws {
     #expect(try scripts(member: "master-3", node: "machine=0123").contains("delete node"))
     #expect(try scripts(member: nil, node: "ip=192.0.2.77").contains("delete node"))
   }

@@ -38,25 +38,25 @@ struct ServiceFilesTests {
   @discardableResult
   private func record() throws -> Bool {
     let answer = FactAnswer(status: 0, output: try host.askRaw(K3sHostState.fact).1)
-    let scripts = ServiceFiles.missingRecords(
+    let scripts = ServiceFiles.pendingRecordScripts(
       in: Observation(hosts: ["master-1": .answered([K3sHostState.fact.request.id: answer])]))
     let result = try host.apply(scripts.values.map { .run(script: $0) })
     #expect(result.status == 0, "\(result.all)")
     return !scripts.isEmpty
   }
 
-  private func changed() throws -> [String] {
+  private func changedFiles() throws -> [String] {
     let (state, output) = try host.askRaw(K3sHostState.fact)
     #expect(!output.contains("canary") && !output.contains(/[0-9a-f]{64}/))
-    return state.newerFiles
+    return state.filesChangedSinceStart
   }
 
   @Test("detects changes only after apply has recorded a baseline")
-  func firstRecord() throws {
-    #expect(try changed() == [] && host.files(below: ["var/lib/helix-infra"]) == [:])
-    #expect(try record() && !record() && changed() == [])
+  func requiresBaseline() throws {
+    #expect(try changedFiles() == [] && host.files(below: ["var/lib/helix-infra"]) == [:])
+    #expect(try record() && !record() && changedFiles() == [])
     try host.write("K3S_TOKEN=canary\nA=1\n", to: Self.file)
-    #expect(try !record() && changed() == [Self.file])
+    #expect(try !record() && changedFiles() == [Self.file])
   }
 
   @Test("ignores unchanged content, empty files, staged files and helix-place.conf")
@@ -67,15 +67,15 @@ struct ServiceFilesTests {
     for name in ["helix-place.conf", "a.conf.next"] {
       try host.write("[Service]\n", to: "\(Self.directory)/\(name)")
     }
-    #expect(try changed() == [])
+    #expect(try changedFiles() == [])
   }
 
   @Test("detects added and removed files")
-  func addedAndRemoved() throws {
+  func detectsAddedAndRemovedFiles() throws {
     try record()
     try host.write("[Service]\n", to: "\(Self.directory)/a.conf")
     try host.remove(Self.file)
-    #expect(try changed() == ["\(Self.directory)/a.conf", Self.file])
+    #expect(try changedFiles() == ["\(Self.directory)/a.conf", Self.file])
   }
 
   @Test(
@@ -85,7 +85,7 @@ struct ServiceFilesTests {
     try host.write("A=1\n", to: Self.file)
     try restart(id: "second", at: day)
     let isApplied = day.hasPrefix("2101")
-    #expect(try changed() == (isApplied ? [] : [Self.file]) && record() == isApplied)
+    #expect(try changedFiles() == (isApplied ? [] : [Self.file]) && record() == isApplied)
   }
 
   @Test(

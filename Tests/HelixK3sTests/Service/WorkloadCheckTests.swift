@@ -9,18 +9,18 @@ import HelixSpec
 import TestSupport
 import Testing
 
-private let healthy = RestartScenario.healthy
-private let pressure = RestartScenario.pressure
-private let web = RestartScenario.web
-private let unreadyWeb = RestartScenario.unreadyWeb
-private let evictedWeb = RestartScenario.evictedWeb
+private let healthy = RestartScenario.healthyConditions
+private let pressure = RestartScenario.diskPressureConditions
+private let readyPod = RestartScenario.readyPod
+private let unreadyPod = RestartScenario.unreadyPod
+private let evictedPod = RestartScenario.evictedPod
 
 @Suite("workload health checks after a restart")
 struct WorkloadCheckTests {
   private static let failures: [(String, String)] = [
-    (pressure + web, "new condition on worker-1: DiskPressure"),
+    (pressure + readyPod, "new condition on worker-1: DiskPressure"),
     (
-      healthy + evictedWeb,
+      healthy + evictedPod,
       "pods that the kubelet evicted: default/web\n  Evicted: Pod was rejected"
     ),
     (healthy + "pod|9417afae|default/web|Failed|False|| |OutOfpods|\n", "default/web\n  OutOfpods"),
@@ -28,17 +28,17 @@ struct WorkloadCheckTests {
       healthy + "pod|9417afae|default/web|Failed|False|2026-12-27T11:10:20Z| |Evicted|\n",
       "pods that the kubelet evicted: default/web"
     ),
-    (healthy + unreadyWeb, "pods that are no longer ready: default/web"),
-    (healthy + "condition|NetworkUnavailable|True\n" + web, "worker-1: NetworkUnavailable"),
+    (healthy + unreadyPod, "pods that are no longer ready: default/web"),
+    (healthy + "condition|NetworkUnavailable|True\n" + readyPod, "worker-1: NetworkUnavailable"),
   ]
 
   @Test("rolls back if workloads fail shortly after the node becomes ready", arguments: failures)
   func rollsBack(state: String, evidence: String) throws {
     let scenario = try RestartScenario()
-    try scenario.report(healthy + web)
-    try scenario.report(state, from: 20)
-    try scenario.report(healthy + evictedWeb, afterRestart: 2)
-    let result = try scenario.change()
+    try scenario.setAPIState(healthy + readyPod)
+    try scenario.setAPIState(state, from: 20)
+    try scenario.setAPIState(healthy + evictedPod, afterRestart: 2)
+    let result = try scenario.applyConfigChange()
     #expect(result.status == 81 && result.output.contains(evidence), "\(result.all)")
     #expect(try scenario.activeConfig == "old\n")
     let leftovers = try scenario.host.files(below: ["var/lib/helix-infra"]).keys
@@ -49,57 +49,60 @@ struct WorkloadCheckTests {
   @Test("detects an eviction in the kubelet's log after the pod was deleted")
   func deletedAfterEviction() throws {
     let scenario = try RestartScenario()
-    try scenario.report(healthy)
-    try scenario.report(healthy, afterRestart: 2)
+    try scenario.setAPIState(healthy)
+    try scenario.setAPIState(healthy, afterRestart: 2)
     try scenario.host.write(RestartScenario.evictionLog + "\n", to: "journal")
-    let result = try scenario.change()
+    let result = try scenario.applyConfigChange()
     #expect(result.status == 81 && result.output.contains("evicted: default/web"), "\(result.all)")
   }
 
   private static let withoutNetwork = healthy.replacing("Ready|True", with: "Ready|False")
-  private static let harmless: [String: [String]] = [
-    "a pod that was not ready": [healthy + unreadyWeb, healthy + unreadyWeb],
+  private static let unrelatedFailures: [String: [String]] = [
+    "a pod that was not ready": [healthy + unreadyPod, healthy + unreadyPod],
     "a crash-looping pod that was ready for a moment": [
       healthy + "pod|9417afae|default/web|Running|True||2101-12-27T11:08:17Z ||\n",
-      healthy + unreadyWeb,
+      healthy + unreadyPod,
     ],
     "a pod that is replaced by an unready one of the same name": [
-      healthy + web, healthy + unreadyWeb.replacing("9417afae", with: "2e1f6628"),
+      healthy + readyPod, healthy + unreadyPod.replacing("9417afae", with: "2e1f6628"),
     ],
     "a terminating pod": [
-      healthy + web, healthy + "pod|9417afae|default/web|Running|False|2026-12-27T11:10:20Z| ||\n",
+      healthy + readyPod,
+      healthy + "pod|9417afae|default/web|Running|False|2026-12-27T11:10:20Z| ||\n",
     ],
-    "a finished pod": [healthy + web, healthy + "pod|9417afae|default/web|Succeeded|False|| ||\n"],
-    "a failed Job": [healthy + web, healthy + "pod|9417afae|default/web|Failed|False|| ||\n"],
+    "a finished pod": [
+      healthy + readyPod, healthy + "pod|9417afae|default/web|Succeeded|False|| ||\n",
+    ],
+    "a failed Job": [healthy + readyPod, healthy + "pod|9417afae|default/web|Failed|False|| ||\n"],
     "a node shutdown": [
-      healthy + web, healthy + "pod|9417afae|default/web|Failed|False|| |Terminated|\n",
+      healthy + readyPod, healthy + "pod|9417afae|default/web|Failed|False|| |Terminated|\n",
     ],
     "a pod whose node has lost a label": [
-      healthy + web, healthy + "pod|9417afae|default/web|Failed|False|| |NodeAffinity|\n",
+      healthy + readyPod, healthy + "pod|9417afae|default/web|Failed|False|| |NodeAffinity|\n",
     ],
     "a device plugin that has not registered yet": [
-      healthy + web,
+      healthy + readyPod,
       healthy + "pod|9417afae|default/web|Failed|False|| |UnexpectedAdmissionError|"
         + "Allocate failed due to no healthy devices present\n",
     ],
-    "an earlier eviction": [healthy + evictedWeb, healthy + evictedWeb],
-    "earlier pressure, with its evictions": [pressure + web, pressure + evictedWeb],
-    "an API that was unreachable": ["", pressure + evictedWeb],
+    "an earlier eviction": [healthy + evictedPod, healthy + evictedPod],
+    "earlier pressure, with its evictions": [pressure + readyPod, pressure + evictedPod],
+    "an API that was unreachable": ["", pressure + evictedPod],
     "a kubelet that was down": [
-      healthy.replacing(/True|False/, with: "Unknown") + web, pressure + unreadyWeb,
+      healthy.replacing(/True|False/, with: "Unknown") + readyPod, pressure + unreadyPod,
     ],
-    "no network plugin": [withoutNetwork + unreadyWeb, withoutNetwork + unreadyWeb],
+    "no network plugin": [withoutNetwork + unreadyPod, withoutNetwork + unreadyPod],
   ]
 
-  @Test("keeps the change despite unrelated failures", arguments: harmless.keys.sorted())
+  @Test("keeps the change despite unrelated failures", arguments: unrelatedFailures.keys.sorted())
   func ignoresUnrelatedFailures(situation: String) throws {
-    let states = try #require(Self.harmless[situation])
+    let states = try #require(Self.unrelatedFailures[situation])
     var scenario = try RestartScenario(before: states[0])
     if situation == "no network plugin" {
       scenario.node.cluster.serverSettings["flannel-backend"] = .text("none")
     }
-    try scenario.report(states[1])
-    let result = try scenario.change(watch: 10)
+    try scenario.setAPIState(states[1])
+    let result = try scenario.applyConfigChange(watch: 10)
     #expect(result.status == 0, "\(result.all)")
     #expect(try scenario.activeConfig == "new\n")
   }
@@ -107,20 +110,20 @@ struct WorkloadCheckTests {
   @Test("waits for a slow pod, a restarting network plugin and an unreachable API")
   func slowNode() throws {
     let scenario = try RestartScenario()
-    try scenario.report(healthy + "condition|NetworkUnavailable|True\n" + unreadyWeb)
-    try scenario.report("", from: 5)
-    try scenario.report(healthy + unreadyWeb, from: 100)
-    try scenario.report(healthy + web, from: 300)
-    let result = try scenario.change(watch: 10)
+    try scenario.setAPIState(healthy + "condition|NetworkUnavailable|True\n" + unreadyPod)
+    try scenario.setAPIState("", from: 5)
+    try scenario.setAPIState(healthy + unreadyPod, from: 100)
+    try scenario.setAPIState(healthy + readyPod, from: 300)
+    let result = try scenario.applyConfigChange(watch: 10)
     #expect(result.status == 0, "\(result.all)")
   }
 
   @Test("neither commits nor rolls back while the API stays unreachable", arguments: [0, 10])
   func unreachableAPI(watch: Int) throws {
     let scenario = try RestartScenario()
-    try scenario.report(healthy + web)
-    try scenario.report("", from: 5)
-    let result = try scenario.change(watch: watch)
+    try scenario.setAPIState(healthy + readyPod)
+    try scenario.setAPIState("", from: 5)
+    let result = try scenario.applyConfigChange(watch: watch)
     #expect(result.status == 86, "\(result.all)")
     #expect(
       try scenario.activeConfig == "new\n"
@@ -133,8 +136,8 @@ struct WorkloadCheckTests {
     scenario.node.cluster.rollout.checks = [
       HookCommand("echo connection refused; grep -q \(passingConfig) \(K3sPaths.config)")
     ]
-    for restart in 1...2 { try scenario.report(healthy + web, afterRestart: restart) }
-    let result = try scenario.change(watch: 10)
+    for restart in 1...2 { try scenario.setAPIState(healthy + readyPod, afterRestart: restart) }
+    let result = try scenario.applyConfigChange(watch: 10)
     #expect(result.status == (passingConfig == "old" ? 81 : 0), "\(result.all)")
     #expect(
       result.output.contains("in a row: exit status 1\n> connection refused")
@@ -149,20 +152,20 @@ struct WorkloadCheckTests {
         "\(K3sPaths.binary) kubectl --kubeconfig kubelet.kubeconfig get pods --all-namespaces"
           + " --field-selector spec.nodeName=worker-1 -o jsonpath | grep -q 'Running|True'")
     ]
-    try scenario.report(healthy + web)
-    try scenario.report(healthy + unreadyWeb, from: 5)
-    try scenario.report(healthy + web, from: 90)
-    let result = try scenario.change(watch: 10)
+    try scenario.setAPIState(healthy + readyPod)
+    try scenario.setAPIState(healthy + unreadyPod, from: 5)
+    try scenario.setAPIState(healthy + readyPod, from: 90)
+    let result = try scenario.applyConfigChange(watch: 10)
     #expect(result.status == 0 && !result.all.contains("is ignored"), "\(result.all)")
   }
 
   @Test("stops an OS update if the canary reports a new pressure condition")
   func osUpdate() throws {
     let scenario = try RestartScenario()
-    let canary = ChangeVerification(node: scenario.node, watch: 10).aroundOSUpdate(
+    let canary = ChangeVerification(node: scenario.node, watch: 10).osUpdateInstructions(
       service: "k3s-agent")
     #expect(try scenario.run(canary.before).status == 0)
-    try scenario.report(pressure + web, afterRestart: 0)
+    try scenario.setAPIState(pressure + readyPod, afterRestart: 0)
     let result = try scenario.run(canary.after)
     #expect(
       result.status == 1 && result.output.hasSuffix("worker-1: DiskPressure\n"), "\(result.all)")
@@ -174,9 +177,9 @@ struct WorkloadCheckTests {
 extension WorkloadCheckTests {
   private func serverUnderPressure() throws -> RestartScenario {
     let scenario = try RestartScenario(.server, before: healthy)
-    try scenario.report(healthy)
-    try scenario.report(pressure, from: 20)
-    try scenario.report(healthy, afterRestart: 2)
+    try scenario.setAPIState(healthy)
+    try scenario.setAPIState(pressure, from: 20)
+    try scenario.setAPIState(healthy, afterRestart: 2)
     return scenario
   }
 
@@ -189,7 +192,7 @@ extension WorkloadCheckTests {
   func quorum(voters: Int, connected: Int, isAllowed: Bool) throws {
     let scenario = try serverUnderPressure()
     try scenario.runEtcd(voters: voters, connected: connected)
-    let result = try scenario.change(watch: 5)
+    let result = try scenario.applyConfigChange(watch: 5)
     #expect(result.status == (isAllowed ? 81 : 83), "\(result.all)")
     #expect(result.output.contains("new condition on master-1: DiskPressure"), "\(result.all)")
     #expect(
@@ -200,14 +203,14 @@ extension WorkloadCheckTests {
   @Test("does not restart a server if a peer fails just before the restart")
   func peerFailsBeforeRestart() throws {
     let scenario = try RestartScenario(.server)
-    try scenario.report(healthy + web)
+    try scenario.setAPIState(healthy + readyPod)
     try scenario.runEtcd(voters: 3, connected: 1, fromRestart: 0)
-    let refused = try scenario.change()
+    let refused = try scenario.applyConfigChange()
     #expect(refused.status == 87 && refused.output.contains("a restart needs 2"), "\(refused.all)")
     #expect(try scenario.activeConfig == "old\n")
     #expect(try !scenario.host.calls.contains { $0.contains("block restart") })
     try scenario.runEtcd(voters: 3, connected: 2)
-    #expect(try scenario.change().status == 0)
+    #expect(try scenario.applyConfigChange().status == 0)
     #expect(try scenario.activeConfig == "new\n")
   }
 
@@ -219,7 +222,7 @@ extension WorkloadCheckTests {
       try scenario.host.read("bin/systemctl"), try scenario.host.read("bin/curl")
     )
     try scenario.host.program("systemctl", systemctl.replacing("NRestarts=0", with: "NRestarts=1"))
-    let afterCrash = try scenario.change(watch: 5)
+    let afterCrash = try scenario.applyConfigChange(watch: 5)
     #expect(afterCrash.status == 83, "\(afterCrash.all)")
     // Simulate an election by failing the health probe once on each loopback address.
     try scenario.host.program(
@@ -251,7 +254,7 @@ extension WorkloadCheckTests {
   func deferredRollback() throws {
     let scenario = try serverUnderPressure()
     try scenario.runEtcd(voters: 3, connected: 1)
-    #expect(try scenario.change(watch: 5).status == 83)
+    #expect(try scenario.applyConfigChange(watch: 5).status == 83)
     #expect(try scenario.resume().status == 83)
     try scenario.runEtcd(voters: 3, connected: 2, leads: true)
     let result = try scenario.resume()
@@ -269,11 +272,11 @@ extension WorkloadCheckTests {
 
 extension WorkloadCheckTests {
   @Test("verifies an interrupted change against its original baseline")
-  func resumed() throws {
+  func verifiesInterruptedChange() throws {
     let scenario = try RestartScenario()
     try scenario.interruptChange()
-    try scenario.report(pressure + evictedWeb)
-    try scenario.report(healthy + evictedWeb, afterRestart: 2)
+    try scenario.setAPIState(pressure + evictedPod)
+    try scenario.setAPIState(healthy + evictedPod, afterRestart: 2)
     let result = try scenario.resume()
     #expect(result.status == 81 && result.output.contains("DiskPressure"), "\(result.all)")
     let digest = RolledBackChange.digest(of: try scenario.restart().files)
@@ -283,9 +286,9 @@ extension WorkloadCheckTests {
   @Test("stops the rollout if an interrupted run rolled back after the plan was made")
   func rolledBackSincePlan() throws {
     let scenario = try RestartScenario()
-    try scenario.report(pressure + web)
-    try scenario.report(healthy + web, afterRestart: 2)
-    #expect(try scenario.change().status == 81)
+    try scenario.setAPIState(pressure + readyPod)
+    try scenario.setAPIState(healthy + readyPod, afterRestart: 2)
+    #expect(try scenario.applyConfigChange().status == 81)
     let result = try scenario.resume()
     #expect(
       result.status == 81 && result.output.contains("worker-1: DiskPressure"), "\(result.all)")
@@ -302,7 +305,7 @@ extension WorkloadCheckTests {
     let baseline = try scenario.host.read(RestartScenario.baseline)
     try scenario.host.write(
       baseline.replacing(/saved\|\d+/, with: "saved|1000000000"), to: RestartScenario.baseline)
-    try scenario.report(pressure + evictedWeb)
+    try scenario.setAPIState(pressure + evictedPod)
     #expect(try scenario.resume().status == 0)
     #expect(try scenario.activeConfig == "new\n")
   }
@@ -310,14 +313,14 @@ extension WorkloadCheckTests {
   @Test(
     "a fix for an interrupted change is kept only if it clears the node pressure",
     arguments: [true, false])
-  func correction(removesPressure: Bool) throws {
+  func followUpMustClearPressure(removesPressure: Bool) throws {
     let scenario = try RestartScenario()
     try scenario.interruptChange()
-    try scenario.report(pressure + evictedWeb)
-    try scenario.report(pressure + evictedWeb, afterRestart: 2)
-    if removesPressure { try scenario.report(healthy + evictedWeb, afterRestart: 2, from: 10) }
-    try scenario.report(healthy + evictedWeb, afterRestart: 3)
-    let result = try scenario.change(to: "corrected\n")
+    try scenario.setAPIState(pressure + evictedPod)
+    try scenario.setAPIState(pressure + evictedPod, afterRestart: 2)
+    if removesPressure { try scenario.setAPIState(healthy + evictedPod, afterRestart: 2, from: 10) }
+    try scenario.setAPIState(healthy + evictedPod, afterRestart: 3)
+    let result = try scenario.applyConfigChange(to: "corrected\n")
     #expect(result.status == (removesPressure ? 0 : 81), "\(result.all)")
     #expect(try scenario.activeConfig == (removesPressure ? "corrected\n" : "old\n"))
   }
@@ -325,10 +328,10 @@ extension WorkloadCheckTests {
   @Test("reports a rollback as failed if disk pressure returns")
   func pressureReturns() throws {
     let scenario = try RestartScenario()
-    try scenario.report(pressure + web)
-    try scenario.report(healthy + web, afterRestart: 2)
-    try scenario.report(pressure + web, afterRestart: 2, from: 20)
-    let result = try scenario.change()
+    try scenario.setAPIState(pressure + readyPod)
+    try scenario.setAPIState(healthy + readyPod, afterRestart: 2)
+    try scenario.setAPIState(pressure + readyPod, afterRestart: 2, from: 20)
+    let result = try scenario.applyConfigChange()
     #expect(result.status == 82, "\(result.all)")
     #expect(
       result.output.hasSuffix("after the rollback:\nnew condition on worker-1: DiskPressure\n"))

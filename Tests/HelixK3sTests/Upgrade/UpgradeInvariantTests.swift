@@ -83,7 +83,7 @@ struct UpgradeInvariantTests {
   }
 
   @Test("cordoned nodes are uncordoned, even if the restart fails", arguments: upgrades)
-  func cordons(_ upgrade: Upgrade) throws {
+  func uncordonsAllNodes(_ upgrade: Upgrade) throws {
     let steps = try upgrade.plan().graph.steps
     let cordons = steps.filter { $0.id.address.kind == K3sDrain.kind }
     let uncordons = steps.filter { $0.id.address.kind == K3sUncordon.kind }

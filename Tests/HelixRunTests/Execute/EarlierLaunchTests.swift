@@ -16,8 +16,8 @@ struct EarlierLaunchTests {
     exit "$(cat exit-status)"
     """
   private static let newScript = "echo new >>/var/lib/helix-infra/events"
-  private static let started = "released started\n"
-  private static let ended = started + "released ended\n"
+  private static let startedLog = "released started\n"
+  private static let endedLog = startedLog + "released ended\n"
 
   /// Starts `web-1/test#only` with the exact input that commit 4621a412 sends to `sh -s`.
   private func hostWithReleasedStep(in scratch: borrowing ScratchFolder) async throws -> FakeHost {
@@ -25,7 +25,7 @@ struct EarlierLaunchTests {
     let bytes = try #require(try contents(of: fixture("launch-4621a412.txt")))
     _ = try await machine.run(
       Command("sh -s", input: .text(String(decoding: bytes, as: UTF8.self))))
-    try #require(await eventually { machine.text(of: "state/events") == Self.started })
+    try #require(await eventually { machine.text(of: "state/events") == Self.startedLog })
     return machine
   }
 
@@ -46,16 +46,16 @@ struct EarlierLaunchTests {
   }
 
   @Test("waits for an earlier version's script before running the new script", arguments: [0, 7])
-  func waits(status: Int) async throws {
+  func waitsForEarlierLaunch(status: Int) async throws {
     let scratch = try ScratchFolder()
     let machine = try await hostWithReleasedStep(in: scratch)
     let run = TestRun(shells: [machine], clock: SystemClock())
     let performing = Task { try await run.perform(launch()) }
     await waitUntilAttached(run, to: machine)
-    #expect(machine.text(of: "state/events") == Self.started)
+    #expect(machine.text(of: "state/events") == Self.startedLog)
     try machine.put("\(status)\n", in: "state/exit-status")
     try await performing.value
-    #expect(machine.text(of: "state/events") == Self.ended + "new\n")
+    #expect(machine.text(of: "state/events") == Self.endedLog + "new\n")
     #expect(
       run.log.notes == [
         "still running, started 0 s ago by run released (bob on laptop)",
@@ -75,7 +75,7 @@ struct EarlierLaunchTests {
     try machine.put("0\n", in: "state/exit-status")
     try await performing.value
     try await TestRun(shells: [machine], identity: runIdentity("run-2")).perform(script)
-    #expect(machine.text(of: "state/events") == Self.ended + "true\nno\n")
+    #expect(machine.text(of: "state/events") == Self.endedLog + "true\nno\n")
   }
 
   @Test("reuses an earlier launch's result if the script is identical")
@@ -87,11 +87,11 @@ struct EarlierLaunchTests {
     await waitUntilAttached(run, to: machine)
     try machine.put("0\n", in: "state/exit-status")
     try await performing.value
-    #expect(machine.text(of: "state/events") == Self.ended)
+    #expect(machine.text(of: "state/events") == Self.endedLog)
   }
 
   @Test("does not retry a change rolled back by the earlier launch")
-  func rolledBack() async throws {
+  func earlierLaunchRolledBack() async throws {
     let scratch = try ScratchFolder()
     let machine = try await hostWithReleasedStep(in: scratch)
     let run = TestRun(shells: [machine], clock: SystemClock())
@@ -100,10 +100,10 @@ struct EarlierLaunchTests {
     try machine.put("81\n", in: "state/exit-status")
     let error = await #expect(throws: Diagnostic.self) { try await performing.value }
     #expect(error?.summary == "the change was rolled back")
-    #expect(machine.text(of: "state/events") == Self.ended)
+    #expect(machine.text(of: "state/events") == Self.endedLog)
     // The finished record does not affect the next run.
     try await TestRun(shells: [machine], identity: runIdentity("run-2")).perform(launch())
-    #expect(machine.text(of: "state/events") == Self.ended + "new\n")
+    #expect(machine.text(of: "state/events") == Self.endedLog + "new\n")
   }
 
   @Test("after timing out on the earlier launch, runs the new script on the next attempt")
@@ -118,11 +118,11 @@ struct EarlierLaunchTests {
     #expect(
       error?.remedy
         == "check it with: helix-infra exec --become web-1 -- systemctl status helix-step-\(name)")
-    #expect(machine.text(of: "state/events") == Self.started)
+    #expect(machine.text(of: "state/events") == Self.startedLog)
     try machine.put("0\n", in: "state/exit-status")
     #expect(await eventually { machine.text(of: "state/steps/\(name)/status") != nil })
     try await run.perform(launch())
-    #expect(machine.text(of: "state/events") == Self.ended + "new\n")
+    #expect(machine.text(of: "state/events") == Self.endedLog + "new\n")
   }
 
   @Test(
@@ -136,11 +136,11 @@ struct EarlierLaunchTests {
       run: runIdentity("run-0"))
     _ = try await machine.run(
       Command("sh -s", input: .text(ShellScript(other.begin, .stopsOnFailure).text)))
-    try #require(await eventually { machine.text(of: "state/events") == Self.started })
+    try #require(await eventually { machine.text(of: "state/events") == Self.startedLog })
     let run = TestRun(shells: [machine], clock: SystemClock())
     let performing = Task { try await run.perform(launch()) }
     if isAwaited { await waitUntilAttached(run, to: machine) } else { try await performing.value }
-    #expect(machine.text(of: "state/events") == Self.started + (isAwaited ? "" : "new\n"))
+    #expect(machine.text(of: "state/events") == Self.startedLog + (isAwaited ? "" : "new\n"))
     try machine.put("0\n", in: "state/exit-status")
     try await performing.value
     #expect(await eventually { machine.text(of: "state/steps/\(other.key)/status") != nil })

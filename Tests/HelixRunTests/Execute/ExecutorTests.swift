@@ -56,7 +56,7 @@ struct ExecutorTests {
   }
 
   @Test("fails a step on an unknown host and suggests a similar name")
-  func unreachable() async throws {
+  func unknownHost() async throws {
     let run = TestRun(shells: [ScriptedShell("web-2")])
     let summary = try await run.apply([step("a")])
     #expect(failure(summary, "a")?.summary == "unknown host \"web-1\"")
@@ -112,7 +112,7 @@ struct ExecutorTests {
       let isServer = { (number: Int) in number % 3 == 0 }
       let name = { (number: Int) in (isServer(number) ? "q" : "p") + String(number) }
       return step(
-        name(number), follows: earlier.map(name), spends: isServer(number) ? .membership : nil)
+        name(number), follows: earlier.map(name), quorumCost: isServer(number) ? .membership : nil)
     }
     let summary = try await run.apply(steps)
     #expect(summary.verdict == .done)
@@ -196,7 +196,7 @@ struct ExecutorTests {
   }
 
   @Test("interrupts running steps when the task is cancelled")
-  func cancelled() async throws {
+  func taskCancellation() async throws {
     let clock = ManualClock()
     let run = slowRun(clock)
     let applying = Task { try await run.apply([step("a"), step("b")]) }

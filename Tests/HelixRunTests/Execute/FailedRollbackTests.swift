@@ -13,7 +13,7 @@ struct FailedRollbackTests {
       ("invalid downgrade", "restored"), ("port in use", "a port is taken; restored"),
       ("> port in use", "restored"),
     ])
-  func cause(secondFailure: String, reason: String) async throws {
+  func diagnosesRollbackError(secondFailure: String, reason: String) async throws {
     let scratch = try ScratchFolder()
     var run = TestRun(shells: [try FakeHost("web-1", in: scratch)], clock: SystemClock())
     run.diagnoses["k3s"] = TimeoutDiagnosis(

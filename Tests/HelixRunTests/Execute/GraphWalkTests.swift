@@ -15,7 +15,7 @@ struct GraphWalkTests {
       return step(
         "\(number)", after: needed.map(String.init),
         follows: earlier.filter { !needed.contains($0) }.map(String.init),
-        spends: Int.random(in: 0..<3, using: &generator) == 0 ? .membership : nil)
+        quorumCost: Int.random(in: 0..<3, using: &generator) == 0 ? .membership : nil)
     }
   }
 
@@ -36,7 +36,7 @@ struct GraphWalkTests {
         #expect(step.follows.allSatisfy { outcomes[$0] != nil })
       }
       #expect(running.count <= parallelism)
-      #expect(running.count { steps[$0]?.spends != nil } <= 1)
+      #expect(running.count { steps[$0]?.quorumCost != nil } <= 1)
       guard let ended = running.sorted().randomElement(using: &generator) else { break }
       running.remove(ended)
       let fails = Int.random(in: 0..<5, using: &generator) == 0
@@ -70,7 +70,8 @@ struct GraphWalkTests {
   func quorumQueue() throws {
     var walk = GraphWalk(
       try StepGraph([
-        step("server-1", spends: .membership), step("server-2", spends: .membership), step("agent"),
+        step("server-1", quorumCost: .membership), step("server-2", quorumCost: .membership),
+        step("agent"),
       ]))
     let first = walk.begin(atMost: 9).started.map(\.id)
     let meanwhile = walk.begin(atMost: 9).started.map(\.id)
@@ -80,7 +81,7 @@ struct GraphWalkTests {
   }
 
   @Test("starts no further steps after a stop request")
-  func stopped() throws {
+  func stopRequest() throws {
     var walk = GraphWalk(try StepGraph([step("a"), step("b", after: ["a"])]))
     let begun = walk.begin(atMost: 1).started
     let modeChanges = [walk.stop(.afterRunning), walk.stop(.afterRunning), walk.stop(.atOnce)]

@@ -24,11 +24,12 @@ struct HookOutputTests {
   @Test(
     "reports a successful hook's output without secrets or escape sequences",
     arguments: [false, true])
-  func reported(isOnNode: Bool) async throws {
+  func reportsHookOutput(isOnNode: Bool) async throws {
     let scratch = try ScratchFolder()
     let script = "printf '\\033[2Jdrained\\007\\n\\n'; printf 'with \(Self.secret)' >&2"
     let notes = try await notes(
-      of: HookStep.command(1, of: ResourceAddress(host: "web-1", kind: "before", name: "restart")),
+      of: HookStep.commandStepID(
+        1, of: ResourceAddress(host: "web-1", kind: "before", name: "restart")),
       isOnNode
         ? .launch(BackgroundScript("hook", script: script, timeout: 60)) : .run(script: script),
       on: FakeHost("web-1", in: scratch))
@@ -74,20 +75,24 @@ struct PendingHooksTests {
         id, title: "\(id)", host: "web-1", after: after, follows: follows,
         instructions: [.run(script: "\(id);")])
     }
-    let (markAll, mark) = (HookStep.mark(of: beforeAll), HookStep.mark(of: before))
-    let (checkAll, check) = (HookStep.check(of: afterAll), HookStep.check(of: after))
+    let (markAll, mark) = (HookStep.markerStepID(of: beforeAll), HookStep.markerStepID(of: before))
+    let (checkAll, check) = (
+      HookStep.readinessStepID(of: afterAll), HookStep.readinessStepID(of: after)
+    )
     return [
       step(markAll), step(mark, after: [markAll]), step(id("restart"), after: [mark]),
       step(check, after: isResumed ? [] : [mark], follows: [id("restart")]),
-      step(HookStep.command(1, of: after), after: [check]),
-      step(HookStep.command(2, of: after), after: [HookStep.command(1, of: after)]),
-      step(checkAll, after: isResumed ? [] : [markAll], follows: [HookStep.command(2, of: after)]),
-      step(HookStep.command(1, of: afterAll), after: [checkAll]),
+      step(HookStep.commandStepID(1, of: after), after: [check]),
+      step(HookStep.commandStepID(2, of: after), after: [HookStep.commandStepID(1, of: after)]),
+      step(
+        checkAll, after: isResumed ? [] : [markAll], follows: [HookStep.commandStepID(2, of: after)]
+      ),
+      step(HookStep.commandStepID(1, of: afterAll), after: [checkAll]),
     ]
   }
 
   @Test("a run that is interrupted between hooks lists the pending hooks")
-  func interrupted() async throws {
+  func interruptedRun() async throws {
     let stop = StopRequest()
     let shell = ScriptedShell(
       "web-1",
@@ -115,7 +120,7 @@ struct PendingHooksTests {
       ("after:restart#back;", ["after (web-1)"]), ("after:restart#run-2;", ["after (web-1)"]),
       ("#back;", ["after (web-1)", "after-all"]),
     ])
-  func failed(failing: String, pending: [String]) async throws {
+  func failedRun(failing: String, pending: [String]) async throws {
     let answer: ScriptedShell.Answer = {
       CommandOutput(status: $0.wholeText.contains(failing) ? 1 : 0)
     }
@@ -129,7 +134,7 @@ struct PendingHooksTests {
   @Test(
     "keeps an earlier run's hooks pending even if no step starts",
     arguments: [false, true])
-  func resumed(isResumed: Bool) {
+  func resumedRun(isResumed: Bool) {
     let pending = HookStep.pending(in: rollout(isResumed: isResumed).map { ($0, .notStarted) })
     #expect(pending.map(\.description) == (isResumed ? ["after (web-1)", "after-all"] : []))
   }

@@ -216,7 +216,7 @@ struct ArtifactInstallTests {
   }
 
   @Test("removes a corrupt upload and keeps the old file")
-  func damaged() async throws {
+  func corruptUpload() async throws {
     let scratch = try ScratchFolder()
     try scratch.write("old program\n", to: "bin/k3s")
     try scratch.write("new prog", to: "damaged")
@@ -239,7 +239,7 @@ struct ArtifactInstallTests {
   @Test(
     "replaces a file without affecting processes that have it open",
     .needsRootOrUserNamespace)
-  func running() async throws {
+  func replacesOpenFile() async throws {
     let scratch = try ScratchFolder()
     try scratch.write("old program\n", to: "bin/k3s")
     let old = open(scratch("bin/k3s"), O_RDONLY)

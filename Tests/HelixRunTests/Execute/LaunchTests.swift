@@ -34,7 +34,7 @@ struct LaunchTests {
   }
 
   @Test("runs to completion, with a root-only record and no script in argv")
-  func runs() async throws {
+  func runsToCompletion() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     let run = run(machine)
@@ -50,7 +50,7 @@ struct LaunchTests {
   }
 
   @Test("reports a failed script's status and output, and reruns it next time")
-  func fails() async throws {
+  func scriptFailure() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     let script = "echo x >>\(scratch("count")); echo no space left >&2; exit 7"
@@ -110,7 +110,7 @@ struct LaunchTests {
   @Test(
     "after a disconnect, the next run reuses the result only with keepsResult",
     arguments: [true, false])
-  func disconnected(_ keepsResult: Bool) async throws {
+  func resultAfterDisconnect(_ keepsResult: Bool) async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     let script = """
@@ -145,7 +145,7 @@ struct LaunchTests {
   }
 
   @Test("reattaches after a lost connection")
-  func reattached() async throws {
+  func reattachesAfterDisconnect() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     let script = """
@@ -164,7 +164,7 @@ struct LaunchTests {
   }
 
   @Test("does not reuse an expired successful result")
-  func stale() async throws {
+  func expiredResult() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     let script = "echo x >>\(scratch("count"))"
@@ -179,7 +179,7 @@ struct LaunchTests {
   }
 
   @Test("the next run restarts a step that was killed or interrupted by a reboot")
-  func rebooted() async throws {
+  func rebootBetweenRuns() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     let script = "echo x >>\(scratch("count"))"
@@ -194,7 +194,7 @@ struct LaunchTests {
   }
 
   @Test("restarts a step interrupted by a reboot")
-  func rebootedMeanwhile() async throws {
+  func rebootDuringStep() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     let script = """
@@ -218,7 +218,7 @@ struct LaunchTests {
   }
 
   @Test("fails if the step is killed on the host")
-  func killed() async throws {
+  func killedOnHost() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     // The runner is the script's grandparent, because timeout(1) is its parent.
@@ -266,7 +266,7 @@ struct LaunchTests {
   }
 
   @Test("keeps running after cancellation, and reports the command to check its status")
-  func interrupted() async throws {
+  func continuesAfterCancellation() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     let script = """
@@ -289,7 +289,7 @@ struct LaunchTests {
   }
 
   @Test("prunes old step records")
-  func pruned() async throws {
+  func prunesOldRecords() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     for number in 10..<40 { try machine.put("0 1\n", in: "state/steps/old-\(number)/status") }
@@ -300,7 +300,7 @@ struct LaunchTests {
   }
 
   @Test("on the controller, runs the script in the foreground and refuses to reboot")
-  func local() async throws {
+  func runsOnController() async throws {
     let scratch = try ScratchFolder()
     let shell = ScriptedShell(.controller, [("do-it", { _ in CommandOutput(status: 0) })])
     let log = EventLog()
@@ -310,7 +310,7 @@ struct LaunchTests {
       diagnoses: [:], home: scratch.path)
     func perform(_ instruction: Instruction) async throws {
       try await InstructionRunner(
-        context: context, learned: LearnedValues(), events: log, step: step("only"),
+        context: context, learnedValues: LearnedValues(), events: log, step: step("only"),
         instruction: instruction, host: .controller, deadline: .seconds(60)
       ).perform()
     }
@@ -382,7 +382,7 @@ struct RebootTests {
   }
 
   @Test("times out if the host does not come back online")
-  func lost() async throws {
+  func hostStaysOffline() async throws {
     let scratch = try ScratchFolder()
     let machine = try machine(scratch)
     let run = TestRun(shells: [machine], clock: EagerClock())

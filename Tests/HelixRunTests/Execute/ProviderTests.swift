@@ -17,7 +17,7 @@ struct ProviderTests {
     AnyProviderChange(Upload(text: "key=\(secret: SecretName("key"))")))
 
   @Test("passes the change to its handler, which can fill in secrets")
-  func handled() async throws {
+  func callsHandler() async throws {
     let received = Mutex<[UInt8]>([])
     var run = TestRun(shells: [ScriptedShell("web-1")])
     run.secrets = FixedSecrets(values: ["key": "horse"])
@@ -32,7 +32,7 @@ struct ProviderTests {
   }
 
   @Test("fails if the provider has no handler")
-  func unhandled() async {
+  func missingHandler() async {
     let run = TestRun(shells: [ScriptedShell("web-1")])
     let error = await #expect(throws: Diagnostic.self) { try await run.perform(upload) }
     #expect(error?.summary == "unknown provider \"cloud\" in the plan")

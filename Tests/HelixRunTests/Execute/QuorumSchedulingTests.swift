@@ -28,17 +28,17 @@ struct QuorumSchedulingTests {
     }
   }
 
-  private func quorum(_ count: Int, patience: Int = 60) -> QuorumCheck {
+  private func quorum(_ count: Int, timeoutSeconds: Int = 60) -> QuorumCheck {
     QuorumCheck(
-      seats: (1...count).map { .init(host: HostName("m\($0)"), node: "m\($0)") },
-      script: "count-votes", patience: patience)
+      servers: (1...count).map { .init(host: HostName("m\($0)"), node: "m\($0)") },
+      script: "count-votes", timeoutSeconds: timeoutSeconds)
   }
 
   private func restart(_ number: Int) -> Step {
     let host = HostName("m\(number)")
     return Step(
       id("m\(number)"), title: "restart m\(number)", host: host,
-      instructions: [.run(script: "do-m\(number);")], spends: .voter(host))
+      instructions: [.run(script: "do-m\(number);")], quorumCost: .voter(host))
   }
 
   private func apply(
@@ -49,7 +49,7 @@ struct QuorumSchedulingTests {
       .run(plan, stop: stop)
   }
 
-  private func waits(_ run: TestRun) -> [String] {
+  private func waitReasons(_ run: TestRun) -> [String] {
     run.log.events.compactMap { event in
       guard case .stepWaiting(let waiting) = event else { return nil }
       return "\(waiting.step.name): \(waiting.words)"
@@ -74,7 +74,7 @@ struct QuorumSchedulingTests {
     let summary = try await apply(run, (1...5).map(restart), quorum(5))
     #expect(summary.verdict == .done)
     #expect(gauge.peak <= 2)
-    #expect(waits(run).contains("m3: \"restart m1\" must finish first"))
+    #expect(waitReasons(run).contains("m3: \"restart m1\" must finish first"))
   }
 
   @Test(
@@ -124,7 +124,7 @@ struct QuorumSchedulingTests {
   }
 
   @Test("runs other steps while a restart waits for a server to recover")
-  func waitsUntilBack() async throws {
+  func waitsForRecovery() async throws {
     let queryCount = Atomic(0)
     let shells = servers(
       3, down: { queryCount.add(1, ordering: .relaxed).newValue > 6 ? [] : [2] },
@@ -136,7 +136,7 @@ struct QuorumSchedulingTests {
     #expect(summary.verdict == .done)
     #expect(run.log.startedSteps == [id("other"), id("m1")].map(\.description))
     #expect(
-      waits(run).first
+      waitReasons(run).first
         == "m1: 2 of 3 etcd members are healthy (not healthy: m2); stopping m1 would leave 1, but quorum requires 2"
     )
   }
@@ -146,7 +146,7 @@ struct QuorumSchedulingTests {
     let run = TestRun(shells: servers(3, down: { [2] }), clock: NoTimeoutClock())
     var next = step("next", after: ["m1"])
     next.host = "m3"
-    let summary = try await apply(run, [restart(1), next], quorum(3, patience: 20))
+    let summary = try await apply(run, [restart(1), next], quorum(3, timeoutSeconds: 20))
     let diagnostic = failure(summary, "m1")
     #expect(
       diagnostic?.summary
@@ -163,7 +163,7 @@ struct QuorumSchedulingTests {
     let stop = StopRequest()
     let run = TestRun(shells: servers(3, down: { [2] }), clock: clock)
     let applying = Task { try await apply(run, [restart(1)], quorum(3), stop: stop) }
-    #expect(await eventually { !waits(run).isEmpty })
+    #expect(await eventually { !waitReasons(run).isEmpty })
     stop.request()
     #expect(try await applying.value.stepResults.map(\.outcome) == [.notStarted])
   }
@@ -171,7 +171,7 @@ struct QuorumSchedulingTests {
   @Test("an unreachable server counts as unhealthy")
   func unreachableServer() async throws {
     let run = TestRun(shells: Array(servers(3).prefix(2)), clock: NoTimeoutClock())
-    let summary = try await apply(run, [restart(1)], quorum(3, patience: 10))
+    let summary = try await apply(run, [restart(1)], quorum(3, timeoutSeconds: 10))
     #expect(failure(summary, "m1")?.reason?.contains("not healthy: m3") == true)
   }
 
@@ -189,7 +189,9 @@ struct QuorumSchedulingTests {
     }
   }
 
-  private func failing(for queries: Int, clock: any RunClock = NoTimeoutClock()) -> FailingRestart {
+  private func failingRestart(for queries: Int, clock: any RunClock = NoTimeoutClock())
+    -> FailingRestart
+  {
     let hasFailed = Atomic(false)
     let queryCount = Atomic(0)
     let fails: ScriptedShell.Answer = { _ in
@@ -210,12 +212,12 @@ struct QuorumSchedulingTests {
 
   @Test("delays the rollback of a restart until the other servers have quorum")
   func undoWaits() async throws {
-    let failing = failing(for: 9)
+    let failing = failingRestart(for: 9)
     let summary = try await apply(failing.run, [failing.step], quorum(3))
     #expect(failure(summary, "m1")?.reason == "the step was rolled back")
     #expect(failing.commands.count == 2)
     #expect(
-      waits(failing.run) == [
+      waitReasons(failing.run) == [
         "m1: the step failed, and its rollback is on hold: 2 of 3 etcd members are healthy"
           + " (not healthy: m3); stopping m1 would leave 1, but quorum requires 2"
       ])
@@ -223,8 +225,8 @@ struct QuorumSchedulingTests {
 
   @Test("skips a rollback that could lose quorum, and reports why")
   func rollbackWithoutQuorum() async throws {
-    let failing = failing(for: .max)
-    let summary = try await apply(failing.run, [failing.step], quorum(3, patience: 20))
+    let failing = failingRestart(for: .max)
+    let summary = try await apply(failing.run, [failing.step], quorum(3, timeoutSeconds: 20))
     let diagnostic = failure(summary, "m1")
     let why = "the step was not rolled back because etcd could lose quorum: "
     #expect(diagnostic?.reason?.hasPrefix(why) == true)
@@ -236,10 +238,10 @@ struct QuorumSchedulingTests {
     "skips and reports pending rollbacks after a second Ctrl-C or cancellation",
     arguments: [true, false])
   func stoppedBeforeUndo(usesCtrlC: Bool) async throws {
-    let failing = failing(for: .max, clock: ManualClock())
+    let failing = failingRestart(for: .max, clock: ManualClock())
     let stop = StopRequest()
     let applying = Task { try await apply(failing.run, [failing.step], quorum(3), stop: stop) }
-    #expect(await eventually { !waits(failing.run).isEmpty })
+    #expect(await eventually { !waitReasons(failing.run).isEmpty })
     if usesCtrlC {
       stop.request()
       stop.request()

@@ -55,7 +55,7 @@ struct RedactionTests {
   }
 
   @Test("a value is redacted line by line and in common encodings")
-  func forms() {
+  func commonEncodings() {
     let redactor = Redactor(values: [("key", SecretValue("first line\nsecond+line\n"))])
     #expect(redactor.redacted("x second+line y") == "x ‹secret key› y")
     #expect(redactor.redacted("q=second%2Bline") == "q=‹secret key›")
@@ -64,7 +64,7 @@ struct RedactionTests {
   }
 
   @Test("a value is redacted inside longer base64, URLs, JSON and shell words")
-  func embedded() {
+  func embeddedSecret() {
     let value = "pä$$ w/rd+'x\"\ny"
     let redactor = Redactor(values: [("key", SecretValue(value))])
     for before in ["", "u", "us", "use"] {
@@ -89,7 +89,7 @@ struct RedactionTests {
   }
 
   @Test("base64 with line breaks is redacted")
-  func brokenLines() {
+  func wrappedBase64() {
     let value = String(repeating: "0123456789abcdef", count: 12)
     let redactor = Redactor(values: [("key", SecretValue(value))])
     let coded = Base64.encode(Array(value.utf8))
@@ -102,7 +102,7 @@ struct RedactionTests {
   }
 
   @Test("redacts the whole encoded value if it contains a secret", .needsRootOrUserNamespace)
-  func composite() async throws {
+  func encodedTextWithSecret() async throws {
     let scratch = try ScratchFolder()
     let run = TestRun(shells: [SpyShell()], secrets: FixedSecrets(values: ["token": "ab"]))
     let pair: TemplateText = "someone:\(secret: SecretName("token"))"
@@ -118,7 +118,7 @@ struct RedactionTests {
   }
 
   @Test("fully redacts a secret that contains another secret")
-  func nested() {
+  func nestedSecrets() {
     let redactor = Redactor(
       values: [("short", SecretValue("abcdef")), ("long", SecretValue("abcdefghi"))])
     #expect(redactor.redacted("abcdefghi abcdef") == "‹secret long› ‹secret short›")

@@ -9,7 +9,7 @@ struct TruncatedSecretTests {
   private static let secret = "c4n4ry-0123456789-abcdefghij-t41l"
   /// A line in which the secret crosses the width limit.
   private static let line = String(repeating: "x", count: 380) + secret + "\n"
-  private static let redacted = String(repeating: "x", count: 380) + "‹secret token›"
+  private static let redactedLine = String(repeating: "x", count: 380) + "‹secret token›"
 
   /// Applies one step with a registered secret, and returns the failure's last lines and all reported text.
   private func apply(
@@ -42,12 +42,12 @@ struct TruncatedSecretTests {
   func width(instruction: Instruction) async throws {
     let output = CommandOutput(status: 1, output: Self.line, errors: Self.line)
     let (lines, everything) = try await apply(instruction, on: shell(output))
-    #expect(lines?.last == Self.redacted)
+    #expect(lines?.last == Self.redactedLine)
     #expect(!everything.contains("c4n4ry"))
   }
 
   @Test("redacts a secret that is longer than the width limit")
-  func long() async throws {
+  func longSecret() async throws {
     let token = String(repeating: "eyJhbGciOi", count: 90)
     let output = CommandOutput(status: 1, errors: "invalid token \(token)\n")
     let (lines, _) = try await apply(.run(script: "it"), on: shell(output), secret: token)
@@ -115,7 +115,7 @@ struct TruncatedSecretTests {
       CommandOutput(status: 0, output: "helix-step finished 1 1 run-1 alice\n" + Self.line))
     let (lines, everything) = try await apply(
       .launch(BackgroundScript("it", script: "it", timeout: 60)), on: outputs)
-    #expect(lines == [Self.redacted])
+    #expect(lines == [Self.redactedLine])
     #expect(!everything.contains("c4n4ry"))
   }
 

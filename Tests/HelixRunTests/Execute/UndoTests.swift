@@ -9,17 +9,17 @@ private let fails: ScriptedShell.Answer = { _ in CommandOutput(status: 7, errors
 
 @Suite("rollback of failed steps")
 struct UndoTests {
-  private func undoable(_ scripts: String...) -> Step {
+  private func stepWithUndo(_ scripts: String...) -> Step {
     var step = step("a")
     step.undo = scripts.map { .run(script: $0) }
     return step
   }
 
   @Test("runs the undo instructions in order and still reports the step as failed")
-  func rolledBack() async throws {
+  func successfulRollback() async throws {
     let shell = ScriptedShell("web-1", [("do-a;", fails), ("undo-", succeeds)])
     let run = TestRun(shells: [shell])
-    let summary = try await run.apply([undoable("undo-1;", "undo-2;")])
+    let summary = try await run.apply([stepWithUndo("undo-1;", "undo-2;")])
     #expect(summary.stepResults.map(\.outcome.name) == ["failed"])
     #expect(failure(summary, "a")?.reason == "the step was rolled back")
     #expect(failure(summary, "a")?.evidence?.status == 7)
@@ -42,18 +42,19 @@ struct UndoTests {
         ),
       ])
     let run = TestRun(shells: [shell], clock: NoTimeoutClock())
-    var step = undoable("undo-1;")
+    var step = stepWithUndo("undo-1;")
     step.instructions.append(.wait(Wait("ready", script: "is-ready;", timeout: 3)))
     #expect(try await run.apply([step]).verdict == .done)
     #expect(run.log.notes == ["the condition is now met; no rollback is needed"])
   }
 
   @Test("a failed rollback lists the remaining manual steps")
-  func notRolledBack() async throws {
+  func failedRollback() async throws {
     let shell = ScriptedShell(
       "web-1", [("do-a;", fails), ("undo-2;", fails), ("undo-", succeeds)])
     let run = TestRun(shells: [shell])
-    let diagnostic = failure(try await run.apply([undoable("undo-1;", "undo-2;", "undo-3;")]), "a")
+    let diagnostic = failure(
+      try await run.apply([stepWithUndo("undo-1;", "undo-2;", "undo-3;")]), "a")
     #expect(
       diagnostic?.reason
         == "the rollback also failed: step \"do a\" failed with exit status 7")
@@ -64,12 +65,13 @@ struct UndoTests {
   }
 
   @Test("a failed rollback is reported with its cause")
-  func cause() async throws {
+  func rollbackFailureCause() async throws {
     let disconnects: ScriptedShell.Answer = { _ in
       throw Diagnostic("line cut", reason: "broken pipe")
     }
     let shell = ScriptedShell("web-1", [("do-a;", fails), ("undo-1;", disconnects)])
-    let diagnostic = failure(try await TestRun(shells: [shell]).apply([undoable("undo-1;")]), "a")
+    let diagnostic = failure(
+      try await TestRun(shells: [shell]).apply([stepWithUndo("undo-1;")]), "a")
     #expect(
       diagnostic?.reason?.hasSuffix("also failed: line cut: broken pipe") == true,
       "\(diagnostic as Any)")
@@ -97,13 +99,13 @@ struct UndoTests {
       return CommandOutput(status: 0)
     }
     let run = TestRun(shells: [ScriptedShell("web-1", [("do-a;", slow)])], clock: clock)
-    let applying = Task { try await run.apply([undoable("undo-1;")], stop: stop) }
+    let applying = Task { try await run.apply([stepWithUndo("undo-1;")], stop: stop) }
     await clock.waitForSleepers(2)
     stop.request()
     stop.request()
     #expect(try await applying.value.stepResults.map(\.outcome) == [.interrupted])
     #expect(run.log.notes.isEmpty)
     let other = TestRun(shells: [ScriptedShell("web-1", [("do-a;", succeeds)])])
-    #expect(try await other.apply([undoable("undo-1;")]).verdict == .done)
+    #expect(try await other.apply([stepWithUndo("undo-1;")]).verdict == .done)
   }
 }

@@ -7,12 +7,12 @@ import Testing
 private let notReady = CommandOutput(status: 1, output: "NotReady\n")
 private let ready = CommandOutput(status: 0)
 
-private let joining = TimeoutDiagnosis(
+private let joinDiagnosis = TimeoutDiagnosis(
   name: "joining", script: "read-journal;",
   knownErrors: [
     .init("token mismatch", cause: "the token is another cluster's", remedy: "fix it", fatal: true),
     .init("connection refused", cause: "the server is not up", remedy: "look at the server"),
-    .init("loop", cause: "it loops", remedy: "see \(TimeoutDiagnosis.KnownError.host)"),
+    .init("loop", cause: "it loops", remedy: "see \(TimeoutDiagnosis.KnownError.hostPlaceholder)"),
   ], urgentPrefix: "loop: ")
 
 @Suite("wait instructions")
@@ -23,7 +23,7 @@ struct WaitTests {
     _ rules: [(String, ScriptedShell.Answer)], timeout: Int = 60, diagnosis: String? = "joining"
   ) async throws -> TestRun {
     let run = TestRun(
-      shells: [ScriptedShell("web-1", rules)], diagnoses: ["joining": joining], clock: clock)
+      shells: [ScriptedShell("web-1", rules)], diagnoses: ["joining": joinDiagnosis], clock: clock)
     try await run.perform(
       .wait(
         Wait(
@@ -69,8 +69,9 @@ struct WaitTests {
     func run(_ answers: [CommandOutput?]) async throws {
       let shell = ScriptedShell(
         "web-1", [("is-ready;", respondInOrder(answers)), ("read-journal;", fatal)])
-      try await TestRun(shells: [shell], diagnoses: ["joining": joining], clock: clock).perform(
-        .wait(wait))
+      try await TestRun(shells: [shell], diagnoses: ["joining": joinDiagnosis], clock: clock)
+        .perform(
+          .wait(wait))
     }
     try await run([notReady, notReady, ready])
     #expect(clock.now == .milliseconds(400))
@@ -86,7 +87,7 @@ struct WaitTests {
         ("is-ready;", respondInOrder([notReady, notReady, notReady, notReady, notReady, ready])),
         ("read-journal;", { _ in CommandOutput(status: 0) }),
       ])
-    let run = TestRun(shells: [shell], diagnoses: ["joining": joining], clock: clock)
+    let run = TestRun(shells: [shell], diagnoses: ["joining": joinDiagnosis], clock: clock)
     try await run.perform(
       .wait(Wait("ready", script: "is-ready;", timeout: 60, diagnosis: "joining")))
     #expect(shell.commands.count == 7)
@@ -112,9 +113,9 @@ struct WaitTests {
 
   @Test("passes arguments to a diagnosis script as positional parameters")
   func subject() {
-    #expect(joining.script(of: nil) == "read-journal;")
+    #expect(joinDiagnosis.script(of: nil) == "read-journal;")
     #expect(
-      joining.script(of: ["server-plan", "it's"]) == #"""
+      joinDiagnosis.script(of: ["server-plan", "it's"]) == #"""
         set -- server-plan 'it'\''s'
         read-journal;
         """#)
@@ -133,7 +134,7 @@ struct WaitTests {
               respondInOrder([CommandOutput(status: 0, output: "token mismatch")])
             ),
           ])
-      ], diagnoses: ["joining": joining], clock: clock)
+      ], diagnoses: ["joining": joinDiagnosis], clock: clock)
     let error = await #expect(throws: Diagnostic.self) {
       try await run.perform(
         .wait(
@@ -153,7 +154,7 @@ struct WaitTests {
   }
 
   @Test("stops waiting after the same fatal error is diagnosed twice in a row")
-  func fatal() async throws {
+  func persistentFatalError() async throws {
     let journal = CommandOutput(status: 0, output: "level=fatal token mismatch\n")
     let error = await failure(
       [("is-ready;", respondInOrder([notReady])), ("read-journal;", respondInOrder([journal]))],

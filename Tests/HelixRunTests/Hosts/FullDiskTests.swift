@@ -38,7 +38,7 @@ struct FullDiskTests {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     try fill("fence.new", on: machine)
-    let fence = Fence(number: 1, who: "alice", cluster: "helix", members: ["web-1"])
+    let fence = Fence(number: 1, runOwner: "alice", cluster: "helix", members: ["web-1"])
     let summary = try await TestRun(shells: [machine], fence: fence)
       .apply([step("first", instructions: [.run(script: "true")])])
     expectFullDisk(failure(summary, "first"))

@@ -25,7 +25,7 @@ struct LocalShellTests {
   }
 
   @Test("writes large input while reading output")
-  func large() async throws {
+  func largeInput() async throws {
     let text = String(repeating: "0123456789abcde\n", count: 200_000)
     let output = try await run("cat", input: .text(text))
     #expect(output.output == text)
@@ -43,7 +43,7 @@ struct LocalShellTests {
   }
 
   @Test("a command that does not read stdin exits normally")
-  func unread() async throws {
+  func unreadStdin() async throws {
     let text = String(repeating: "x", count: 1_000_000)
     #expect(try await run("exec <&-; echo done", input: .text(text)).output == "done\n")
   }
@@ -69,7 +69,7 @@ struct LocalShellTests {
   }
 
   @Test("kills the command when the task is cancelled")
-  func cancelled() async throws {
+  func taskCancellation() async throws {
     let scratch = try ScratchFolder()
     let path = scratch("pid")
     let task = Task { try await run("echo $$ >\(path); exec sleep 300") }
@@ -189,14 +189,14 @@ struct LocalShellTests {
 @Suite("readable output lines")
 struct PlainLinesTests {
   @Test("escapes, control characters and trailing blank lines are removed")
-  func plain() {
+  func stripsControlCharacters() {
     let text =
       "\u{1B}[1;31mred\u{1B}[0m \u{1B}]0;title\u{7}x\u{1B}]8;;u\u{1B}\\y\r\n10%\r20%\n\tz\u{0}\n\n \n"
     #expect(plainLines(text) == ["red xy", "", "10%", "20%", " z"])
   }
 
   @Test("does not truncate long output")
-  func complete() {
+  func noTruncation() {
     let lines = (1...50).map { String(repeating: "x", count: 10 * $0) }
     #expect(plainLines(lines.joined(separator: "\n")) == lines)
     #expect(plainLines("").isEmpty)

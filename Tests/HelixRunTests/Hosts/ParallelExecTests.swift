@@ -41,7 +41,7 @@ struct ParallelExecTests {
 
   @Test(
     "runs on every host within the parallelism limit", arguments: [1, 3, 40])
-  func bounded(parallelism: Int) async {
+  func parallelismLimit(parallelism: Int) async {
     let gauge = ConcurrencyCounter()
     let shells = (1...25).map { number in
       ScriptedShell(
@@ -62,7 +62,7 @@ struct ParallelExecTests {
   }
 
   @Test("Ctrl-C cancels unfinished commands and keeps completed results")
-  func stopped() async {
+  func stopRequest() async {
     let clock = ManualClock()
     let waiting: ScriptedShell.Answer = { _ in
       try await clock.sleep(for: .seconds(60))

@@ -11,7 +11,7 @@ struct SudoPasswordsTests {
     method: .sudo, user: "root", password: SecretValue("horse"))
 
   /// Simulates a command on a host where sudo asks for a password, and returns any problem.
-  private func use(
+  private func runWithSudo(
     _ passwords: SudoPasswords, on host: HostName, check: @escaping SudoPasswords.Check
   ) async throws -> BecomeProblem? {
     let result: Result<Bool, BecomeProblem> = try await passwords.run(
@@ -25,9 +25,9 @@ struct SudoPasswordsTests {
   func lostHost() async throws {
     let passwords = SudoPasswords()
     await #expect(throws: Diagnostic.self) {
-      try await use(passwords, on: "a") { throw Diagnostic("lost the connection") }
+      try await runWithSudo(passwords, on: "a") { throw Diagnostic("lost the connection") }
     }
-    #expect(try await use(passwords, on: "b") { nil } == nil)
+    #expect(try await runWithSudo(passwords, on: "b") { nil } == nil)
   }
 
   @Test("prevents Ansible from using a rejected sudo password")
@@ -42,7 +42,7 @@ struct SudoPasswordsTests {
       hosts: hosts, remote: ScriptedProvider([]),
       ansible: ExtraEnvironment(files: [HostShells.becomePasswordFile: SecretValue("horse")]),
       sudoPasswords: passwords)
-    #expect(try await use(passwords, on: "a") { .passwordRefused } == .passwordRefused)
+    #expect(try await runWithSudo(passwords, on: "a") { .passwordRefused } == .passwordRefused)
     await shells.checkSudoPasswords(on: ["b", "c"])
     let output = try await shells.shell(to: .ansible).run(
       Command(#"echo "${ANSIBLE_BECOME_PASSWORD_FILE-none}:$HELIX_WITHOUT_SUDO""#, become: .never))

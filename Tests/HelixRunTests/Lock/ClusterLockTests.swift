@@ -123,7 +123,7 @@ struct ClusterLockTests {
     #expect(
       servers.machines[0].text(of: "state/lock/holder")?.contains(
         "number \(held.fence.number)\n") == true)
-    #expect(await held.loss == nil)
+    #expect(await held.lossReason == nil)
   }
 
   @Test("overrides a lock whose local holder process has exited")
@@ -213,7 +213,7 @@ struct ClusterLockTests {
   }
 
   @Test("acquires the lock without waiting for a slow server, and locks that server later")
-  func slow() async throws {
+  func slowServer() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
     servers.machines[2].isHanging = true
@@ -233,11 +233,11 @@ struct ClusterLockTests {
       clock.advance(by: .seconds(10))
     }
     #expect(await eventually { servers.holders().last == "first" })
-    #expect(await held.loss == nil)
+    #expect(await held.lossReason == nil)
   }
 
   @Test("tries the next server if a server cannot write the lock file")
-  func broken() async throws {
+  func unwritableServer() async throws {
     let servers = try LockServers(3)
     try servers.machines[0].put("", in: "state")
     let held = try await servers.lock(runIdentity("first")).acquire()
@@ -252,7 +252,7 @@ struct ClusterLockTests {
   }
 
   @Test("chooses a run number higher than any server or agent has seen")
-  func numbers() async throws {
+  func runNumberSelection() async throws {
     let servers = try LockServers(3)
     let agent = try FakeHost("worker-1", in: servers.scratch)
     try agent.put("41 bob on desk\n", in: "state/fence")

@@ -5,7 +5,7 @@ import Testing
 @testable import HelixRun
 
 private func fence(_ number: Int, _ who: String = "alice on laptop") -> Fence {
-  Fence(number: number, who: who, cluster: "helix", members: ["web-1"])
+  Fence(number: number, runOwner: who, cluster: "helix", members: ["web-1"])
 }
 
 @Suite("fencing")
@@ -15,7 +15,7 @@ struct FenceTests {
   }
 
   @Test("a host stores the highest run number and rejects lower ones")
-  func refused() async throws {
+  func rejectsOlderRun() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     try await run(machine, 12).perform(.run(script: "echo 12 >>\(scratch("done"))"))

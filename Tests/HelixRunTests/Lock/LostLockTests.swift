@@ -10,7 +10,7 @@ import Testing
 @Suite("losing the lock of a cluster")
 struct LostLockTests {
   @Test("stops the run and reports the new holder after the lock expires")
-  func stolen() async throws {
+  func lockTakenOver() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
     let held = try await servers.acquire(runIdentity("first"), clock: clock)
@@ -21,16 +21,16 @@ struct LostLockTests {
     #expect(!stop.isRequested)
     await servers.tick(clock)
     #expect(stop.isRequested)
-    let loss = await held.loss
+    let loss = await held.lossReason
     #expect(loss?.summary == "lost the lock on cluster helix; no further steps were started")
     #expect(loss?.reason?.hasPrefix("bob on laptop (apply") == true, "\(loss?.reason ?? "")")
     await held.release()
     #expect(servers.holders() == ["second", "second", "second"])
-    #expect(await second.loss == nil)
+    #expect(await second.lossReason == nil)
   }
 
   @Test("reports the suspension and the new holder after the machine has slept")
-  func slept() async throws {
+  func machineSuspended() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
     let held = try await servers.acquire(runIdentity("first"), clock: clock)
@@ -40,19 +40,20 @@ struct LostLockTests {
     clock.advance(by: .seconds(70))
     #expect(await eventually { stop.isRequested })
     #expect(
-      await held.loss?.reason?.hasPrefix("this machine or the process was suspended for 70 s")
+      await held.lossReason?.reason?.hasPrefix("this machine or the process was suspended for 70 s")
         == true)
     for machine in servers.machines { machine.isDisconnected = false }
     await held.recheck(after: [])
-    #expect(await held.loss?.reason?.hasPrefix("this machine or the process was suspended") == true)
+    #expect(
+      await held.lossReason?.reason?.hasPrefix("this machine or the process was suspended") == true)
     try servers.setElapsedTime(100)
     _ = try await servers.acquire(runIdentity("second", user: "bob"))
     await held.recheck(after: [])
-    #expect(await held.loss?.reason?.hasPrefix("bob on laptop (apply") == true)
+    #expect(await held.lossReason?.reason?.hasPrefix("bob on laptop (apply") == true)
   }
 
   @Test("loses the lock only when a majority of the servers stays unreachable")
-  func unreachable() async throws {
+  func majorityUnreachable() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
     let held = try await servers.acquire(runIdentity("first"), clock: clock)
@@ -60,15 +61,15 @@ struct LostLockTests {
     await held.onLoss { stop.request() }
     servers.machines[0].isDisconnected = true
     for _ in 1...8 { await servers.tick(clock) }
-    #expect(await held.loss == nil)
+    #expect(await held.lossReason == nil)
     servers.machines[1].isDisconnected = true
     for _ in 1...5 { await servers.tick(clock) }
-    #expect(await held.loss == nil)
+    #expect(await held.lossReason == nil)
     // The loss is detected at the expiry time, before the next renewal.
     clock.advance(by: .seconds(5))
     #expect(await eventually { stop.isRequested })
     #expect(
-      await held.loss?.reason
+      await held.lossReason?.reason
         == "the servers were unreachable for renewal; the lock requires 2 of 3 servers, and "
         + "this run holds it only on master-3")
   }
@@ -85,14 +86,14 @@ struct LostLockTests {
   }
 
   @Test("detects a manually removed lock, and fences off its run number")
-  func unlocked() async throws {
+  func manualUnlock() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
     let held = try await servers.acquire(runIdentity("first"), clock: clock)
     try await unlock(servers)
     #expect(servers.machines[0].text(of: "state/fence") == "9 bob on laptop, who unlocked\n")
     await servers.tick(clock)
-    #expect(await held.loss?.reason?.hasPrefix("the lock was removed on master-") == true)
+    #expect(await held.lossReason?.reason?.hasPrefix("the lock was removed on master-") == true)
     let next = try await servers.lock(runIdentity("next")).acquire()
     #expect(next.fence.number == 10)
   }
@@ -109,20 +110,20 @@ struct LostLockTests {
   }
 
   @Test("detects a lost lock as soon as a fence rejects a command")
-  func refused() async throws {
+  func fenceRejection() async throws {
     let servers = try LockServers(3)
     let held = try await servers.acquire(runIdentity("first"))
     try await unlock(servers)
     var failure = Diagnostic("it failed")
     await held.recheck(after: [failure])
-    #expect(await held.loss == nil)
+    #expect(await held.lossReason == nil)
     failure.evidence = .init(command: "do", status: Fence.rejectedStatus, lastLines: [])
     await held.recheck(after: [failure])
-    #expect(await held.loss?.reason?.hasPrefix("the lock was removed on master-") == true)
+    #expect(await held.lossReason?.reason?.hasPrefix("the lock was removed on master-") == true)
   }
 
   @Test("does not remove the lock if its holder has changed")
-  func changed() async throws {
+  func holderChanged() async throws {
     let servers = try LockServers(1)
     _ = try await servers.acquire(runIdentity("first"))
     let script = LockScripts.remove(holder: "other", number: 9, by: runIdentity("unlock"))

@@ -61,7 +61,7 @@ struct ObservationScriptTests {
   }
 
   @Test("preserves each fact's output byte for byte", arguments: shells)
-  func exact(shell: String) async throws {
+  func exactOutput(shell: String) async throws {
     let answers = try await gatherFacts(
       [
         "printf 'no newline'", "printf 'two\\n\\n'", "true", "printf '\\nfirst is empty'", "exit 3",
@@ -87,7 +87,7 @@ struct ObservationScriptTests {
   }
 
   @Test("output of the login shell is ignored, with or without a newline", arguments: shells)
-  func noise(shell: String) async throws {
+  func loginBanner(shell: String) async throws {
     let motd = "Welcome\\nn0nce of anything\\n\\nlast login: yesterday"
     #expect(try await gatherFacts(["echo so"], in: shell, noise: motd).first??.output == "so\n")
   }
@@ -104,14 +104,14 @@ struct ObservationScriptTests {
   }
 
   @Test("preserves output that resembles a frame marker", arguments: shells)
-  func lookalike(shell: String) async throws {
+  func fakeFrameMarker(shell: String) async throws {
     let text = "guess end 0 0\nguess begin 1\nguess done\n"
     let answers = try await gatherFacts(["printf '\(text)'", "echo two"], in: shell)
     #expect(answers.map { $0?.output } == [text, "two\n"])
   }
 
   @Test("a failing fact does not affect other facts", arguments: shells)
-  func broken(shell: String) async throws {
+  func failingFact(shell: String) async throws {
     let commands = [
       "echo 'unclosed", "if then fi", "cat; echo read nothing", "echo hidden >&2; kill -9 0x",
       "no-such-program-here", "set -e; false; echo not reached", "echo well",
@@ -128,7 +128,7 @@ struct ObservationScriptTests {
   }
 
   @Test("stops a fact with endless output and names it in the error", arguments: shells)
-  func endless(shell: String) async throws {
+  func endlessOutput(shell: String) async throws {
     for endless in ["while :; do echo more; done", "yes"] {
       let error = await #expect(throws: Diagnostic.self) {
         try await gatherFacts(["echo well", endless, "echo late"], in: shell, limit: 64 * 1024)
@@ -158,7 +158,7 @@ struct ObservationScriptTests {
   }
 
   @Test("rejects truncated output", arguments: [0.2, 0.6, 0.99])
-  func truncated(share: Double) throws {
+  func truncatedOutput(share: Double) throws {
     let script = ObservationScript(
       ["a", "b"].map { FactRequest(id: FactID($0), command: $0) }, nonce: "n0nce")
     let whole =

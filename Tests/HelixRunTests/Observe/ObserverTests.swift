@@ -115,7 +115,7 @@ struct ObserverTests {
   }
 
   @Test("reports no host errors when cancelled")
-  func cancelled() async throws {
+  func taskCancellation() async throws {
     let clock = ManualClock()
     let shell = ScriptedShell(
       "web-1",

@@ -50,7 +50,7 @@ final class ClusterHistoryTests {
   }
 
   @Test("merges the histories of servers that missed a run or a phase")
-  func merged() async throws {
+  func mergesHistories() async throws {
     let user = "bob'\n$(exit 1) \\n %s"
     await store("1", phase())
     servers[0].isDisconnected = true
@@ -80,7 +80,7 @@ final class ClusterHistoryTests {
   }
 
   @Test("keeps the summaries of runs that end at the same time")
-  func concurrent() async {
+  func concurrentRuns() async {
     let (history, events) = (history, phase())
     let ids = (10..<30).map { "\($0)" }
     await withTaskGroup { group in
@@ -99,7 +99,7 @@ final class ClusterHistoryTests {
   }
 
   @Test("distinguishes an empty history from unreachable servers")
-  func unreachable() async {
+  func unreachableServers() async {
     #expect(await history.read().runs == [])
     for server in servers { server.isDisconnected = true }
     let reading = await history.read()
@@ -107,7 +107,7 @@ final class ClusterHistoryTests {
   }
 
   @Test("stores a redacted, size-limited history readable only by its owner")
-  func bounded() async throws {
+  func sizeLimits() async throws {
     try servers[0].put(String(repeating: "damaged\n", count: 300), in: "state/history")
     let line = String(repeating: ".", count: 390) + "hunter2-hunter2"
     let why = Diagnostic("no", evidence: .init(command: "", status: 1, lastLines: [line]))
@@ -128,7 +128,7 @@ final class ClusterHistoryTests {
   }
 
   @Test("deletes the history on an uninstalled server")
-  func removed() async {
+  func uninstalledServer() async {
     await store("1", phase())
     unlink("\(servers[0].folder)/state/k3s")
     await store("2", phase())
@@ -137,7 +137,7 @@ final class ClusterHistoryTests {
   }
 
   @Test("does not wait for a server that hangs", .timeLimit(.minutes(5)))
-  func hanging() async {
+  func hangingServer() async {
     for server in servers { server.isHanging = true }
     let advancing = Task { [clock] in
       await clock.waitForSleepers(1)
@@ -157,6 +157,7 @@ final class ClusterHistoryTests {
     ])
   func cause(status: Int, lines: [String], index: Int) {
     #expect(
-      Diagnostic.Evidence(command: "", status: status, lastLines: lines).cause == lines[index])
+      Diagnostic.Evidence(command: "", status: status, lastLines: lines).likelyCause == lines[index]
+    )
   }
 }

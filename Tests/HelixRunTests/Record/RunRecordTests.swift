@@ -9,9 +9,9 @@ import Testing
 @Suite("the run record")
 struct RunRecordTests {
   private static let everyEvent: [Event] = [
-    .hostAsked(.init(host: "web-1", facts: 3)),
-    .hostAnswered(.init(host: "web-1", seconds: 0.25)),
-    .hostSilent(
+    .factGatheringStarted(.init(host: "web-1", facts: 3)),
+    .factGatheringFinished(.init(host: "web-1", seconds: 0.25)),
+    .factGatheringFailed(
       .init(host: "web-1", diagnostic: Diagnostic("no", at: .host("web-1", address: "x")))),
     .runStarted(.init(changes: ["create": 2], steps: 4, parallelism: 10)),
     .stepStarted(.init(step: id("a"), title: "do a", host: "web-1")),
@@ -75,7 +75,7 @@ struct RunRecordTests {
   }
 
   @Test("writes every event to the file before the run continues")
-  func flushed() async throws {
+  func flushesEveryEvent() async throws {
     let scratch = try ScratchFolder()
     let record = try RunRecord(in: scratch("state"), clock: ManualClock())
     let path = record.path
@@ -100,7 +100,7 @@ struct RunRecordTests {
   }
 
   @Test("ignores an incomplete last line but rejects other invalid lines")
-  func truncated() async throws {
+  func truncatedRecord() async throws {
     let scratch = try ScratchFolder()
     let record = try RunRecord(in: scratch("state"), clock: ManualClock())
     for event in Self.everyEvent.prefix(3) { await record.report(event) }
@@ -131,7 +131,7 @@ struct RunRecordTests {
   }
 
   @Test("rejects a record with a newer format version")
-  func newer() throws {
+  func newerFormat() throws {
     let scratch = try ScratchFolder()
     try scratch.write(#"{"version":2,"time":"x","event":"new"}"# + "\n", to: "new.jsonl")
     let error = #expect(throws: Diagnostic.self) { try RunHistory.read(scratch("new.jsonl")) }
@@ -166,7 +166,7 @@ struct RunRecordTests {
 @Suite("the run lock")
 struct RunLockTests {
   @Test("refuses a second run until the first run releases the lock")
-  func second() async throws {
+  func secondRun() async throws {
     let scratch = try ScratchFolder()
     let folder = scratch("state")
     let clock = ManualClock()
@@ -183,20 +183,20 @@ struct RunLockTests {
   }
 
   @Test("distinguishes the record of an active run from incomplete records")
-  func running() async throws {
+  func activeRun() async throws {
     let scratch = try ScratchFolder()
     let folder = scratch("state")
     let clock = ManualClock()
     // An old record can have the same PID, because PIDs are reused.
     try scratch.write("", to: "state/runs/20261120T000000Z-\(getpid()).jsonl")
-    #expect(RunHistory.running(in: folder) == [])
+    #expect(RunHistory.activeRuns(in: folder) == [])
     let path = try await RunLock.withLock(in: folder, clock: clock) {
-      #expect(RunHistory.running(in: folder) == [])
+      #expect(RunHistory.activeRuns(in: folder) == [])
       let record = try RunRecord(in: folder, clock: clock)
-      #expect(RunHistory.running(in: folder).map(\.path) == [record.path])
+      #expect(RunHistory.activeRuns(in: folder).map(\.path) == [record.path])
       return record.path
     }
-    #expect(RunHistory.running(in: folder) == [])
+    #expect(RunHistory.activeRuns(in: folder) == [])
     let name = "20261121T054532Z-\(getpid())"
     for text in ["20261121T054532Z", name, "\(name).jsonl", path] {
       #expect(try RunHistory.find(text, in: folder).path == path)
@@ -222,7 +222,7 @@ struct RunLockTests {
       #expect(!reading.isComplete && RunTimeline(reading.lines).end == nil)
       #expect(await record.excerpt.end == nil)
     }
-    #expect(RunHistory.running(in: folder).map(\.path) == [record.path])
+    #expect(RunHistory.activeRuns(in: folder).map(\.path) == [record.path])
     await record.endPhases(verdict)
     let run = RunExcerpt(started: "", events: try RunHistory.read(record.path).lines.map(\.event))
     #expect(run.end?.verdict == verdict && run.seconds == 2)
@@ -246,7 +246,7 @@ struct RunLockTests {
   }
 
   @Test("the lock is released when the work fails")
-  func failing() async throws {
+  func releaseAfterFailure() async throws {
     let scratch = try ScratchFolder()
     let folder = scratch("state")
     await #expect(throws: Diagnostic.self) {

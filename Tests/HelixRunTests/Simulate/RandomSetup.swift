@@ -10,7 +10,7 @@ enum RandomSetup {
   private static let ids: [StepID] = (0..<40).map { id("\($0)") }
 
   /// Returns a random setup; `timeoutSeconds` is the quorum timeout, or nil for a random timeout.
-  static func make(_ random: inout SplitMix64, patience: Int? = nil) -> SimulationSetup {
+  static func make(_ random: inout SplitMix64, timeoutSeconds: Int? = nil) -> SimulationSetup {
     let count = random.number(1...7)
     let servers = Array(hosts.prefix(count))
     // Existing members come first and joining servers last; a new cluster has no members.
@@ -32,8 +32,8 @@ enum RandomSetup {
       add(nil, on: agents[random.number(0...9)], to: &steps, &random)
     }
     let quorum = QuorumCheck(
-      seats: servers.map { .init(host: $0, node: $0.rawValue) }, script: "",
-      patience: patience ?? random.number(0...90))
+      servers: servers.map { .init(host: $0, node: $0.rawValue) }, script: "",
+      timeoutSeconds: timeoutSeconds ?? random.number(0...90))
     let graph = (try? StepGraph(steps)) ?? .empty
     return SimulationSetup(graph, quorum: quorum, additions: additions, gone: gone)
   }
@@ -49,7 +49,7 @@ enum RandomSetup {
       Step(
         ids[steps.count], title: "a step", host: host, after: after, follows: follows,
         instructions: [], undo: random.once(in: 2) ? [.run(script: "undo")] : [],
-        spends: cost, brings: cost == .voter(host) ? host : nil))
+        quorumCost: cost, healthyVoterOnSuccess: cost == .voter(host) ? host : nil))
   }
 
   /// Marks random members as down before the run, and adds steps that start some of them.
@@ -60,7 +60,7 @@ enum RandomSetup {
     for server in servers where random.once(in: 3) {
       guard gone.insert(server).inserted, random.once(in: 2) else { continue }
       add(nil, on: server, to: &steps, &random)
-      steps[steps.count - 1].brings = server
+      steps[steps.count - 1].healthyVoterOnSuccess = server
     }
   }
 
@@ -70,8 +70,8 @@ enum RandomSetup {
     let id = StepID(ResourceAddress(host: host, kind: "test"), "join")
     steps.append(
       Step(
-        id, title: "a step", host: host, after: after, instructions: [], spends: .membership,
-        brings: host))
+        id, title: "a step", host: host, after: after, instructions: [], quorumCost: .membership,
+        healthyVoterOnSuccess: host))
     additions.insert(id)
   }
 
@@ -79,7 +79,8 @@ enum RandomSetup {
     _ host: HostName, _ steps: inout [Step], _ additions: inout Set<StepID>
   ) {
     let id = StepID(ResourceAddress(host: host, kind: "test"), "forget")
-    steps.append(Step(id, title: "a step", host: hosts[0], instructions: [], spends: .membership))
+    steps.append(
+      Step(id, title: "a step", host: hosts[0], instructions: [], quorumCost: .membership))
     join(host, after: [id], &steps, &additions)
   }
 }

@@ -33,12 +33,14 @@ struct SimulationTests {
     for number in 0..<1000 {
       let seed = UInt64(batch * 1000 + number)
       var random = SplitMix64(seed: seed)
-      let setup = RandomSetup.make(&random, patience: 600)
+      let setup = RandomSetup.make(&random, timeoutSeconds: 600)
       // Skip clusters without quorum, where the health of the members is unknown.
       let cluster = SimulatedCluster(setup)
-      guard cluster.voters == 0 || cluster.up >= cluster.majority else { continue }
-      var votes = QuorumTracker(seats: try #require(setup.quorum).seats)
-      votes.record(cluster.answers(at: 0), at: .zero)
+      guard cluster.voterCount == 0 || cluster.runningVoterCount >= cluster.majority else {
+        continue
+      }
+      var votes = QuorumTracker(servers: try #require(setup.quorum).servers)
+      votes.record(cluster.etcdStatuses(at: 0), at: .zero)
       let refusals = Set(QuorumForecast(setup.graph, votes: votes).refusals.map(\.step.id))
       if refusals.isEmpty { passed += 1 } else { refused += 1 }
       var simulation = Simulation(
@@ -79,10 +81,10 @@ struct SimulationTests {
       Step(
         StepID(ResourceAddress(host: HostName("server-\(number)"), kind: "test"), "restart"),
         title: "restart \(number)", host: HostName("server-\(number)"), instructions: [],
-        spends: .voter(HostName("server-\(number)")))
+        quorumCost: .voter(HostName("server-\(number)")))
     }
     let quorum = QuorumCheck(
-      seats: steps.map { .init(host: $0.host ?? "", node: $0.host?.rawValue ?? "") }, script: "")
+      servers: steps.map { .init(host: $0.host ?? "", node: $0.host?.rawValue ?? "") }, script: "")
     let setup = SimulationSetup(try StepGraph(steps), quorum: quorum, additions: [])
     var simulation = Simulation(
       setup, parallelism: 10, seed: 7, faults: [SimulatedFault(.broken, step: steps[0].id)],

@@ -64,11 +64,11 @@ struct AppendingKubeconfigs: KubeconfigMerging {
 
 /// Records every event in order.
 final class EventLog: EventSink {
-  private let received = Mutex<[Event]>([])
+  private let receivedEvents = Mutex<[Event]>([])
 
-  var events: [Event] { received.withLock { $0 } }
+  var events: [Event] { receivedEvents.withLock { $0 } }
 
-  func report(_ event: Event) async { received.withLock { $0.append(event) } }
+  func report(_ event: Event) async { receivedEvents.withLock { $0.append(event) } }
 
   /// The outcomes of the steps, in order of completion.
   var stepOutcomes: [(step: String, word: String)] {
@@ -112,14 +112,14 @@ final class ConcurrencyCounter: Sendable {
 
 /// Suspends tasks until the expected number of them has arrived.
 actor Barrier {
-  private var missing: Int
-  private var present: [CheckedContinuation<Void, Never>] = []
+  private var remainingCount: Int
+  private var waiters: [CheckedContinuation<Void, Never>] = []
 
-  init(of count: Int) { missing = count }
+  init(of count: Int) { remainingCount = count }
 
   func join() async {
-    missing -= 1
-    guard missing == 0 else { return await withCheckedContinuation { present.append($0) } }
-    for continuation in present { continuation.resume() }
+    remainingCount -= 1
+    guard remainingCount == 0 else { return await withCheckedContinuation { waiters.append($0) } }
+    for continuation in waiters { continuation.resume() }
   }
 }

@@ -44,7 +44,7 @@ struct TestRun {
   func perform(_ instruction: Instruction, timeout: Int = 600) async throws {
     let step = step("only", instructions: [instruction])
     let runner = InstructionRunner(
-      context: context, learned: LearnedValues(), events: log, step: step,
+      context: context, learnedValues: LearnedValues(), events: log, step: step,
       instruction: instruction, host: shells.first?.host ?? .controller,
       deadline: clock.now + .seconds(timeout))
     try await runner.perform()
@@ -57,12 +57,12 @@ func id(_ name: String) -> StepID { StepID(ResourceAddress(host: "web-1", kind: 
 /// Returns a step on `web-1` that runs the script `do-NAME;` by default.
 func step(
   _ name: String, after: [String] = [], follows: [String] = [],
-  instructions: [Instruction]? = nil, spends: QuorumCost? = nil, timeout: Int = 120
+  instructions: [Instruction]? = nil, quorumCost: QuorumCost? = nil, timeout: Int = 120
 ) -> Step {
   Step(
     id(name), title: "do \(name)", host: "web-1", after: after.map(id),
     follows: follows.map(id), instructions: instructions ?? [.run(script: "do-\(name);")],
-    spends: spends, timeout: timeout)
+    quorumCost: quorumCost, timeout: timeout)
 }
 
 /// Returns the diagnostic of a failed step.

@@ -10,7 +10,7 @@ final class ScriptedShell: Shell {
 
   let host: HostName
   private let rules: [(text: String, answer: Answer)]
-  private let received = Mutex<[Command]>([])
+  private let receivedCommands = Mutex<[Command]>([])
 
   /// Creates a shell that responds with the first rule whose text occurs in the command line or stdin.
   init(_ host: HostName = "web-1", _ rules: [(String, Answer)] = []) {
@@ -19,10 +19,10 @@ final class ScriptedShell: Shell {
   }
 
   /// The commands received, in order.
-  var commands: [Command] { received.withLock { $0 } }
+  var commands: [Command] { receivedCommands.withLock { $0 } }
 
   func run(_ command: Command) async throws -> CommandOutput {
-    received.withLock { $0.append(command) }
+    receivedCommands.withLock { $0.append(command) }
     let text = command.wholeText
     guard let rule = rules.first(where: { text.contains($0.text) }) else {
       Issue.record("unexpected command on \(host): \(text)")
@@ -56,7 +56,7 @@ final class SpyShell: Shell {
   let host: HostName
   private let modifyCommand: @Sendable (Command) -> Command
   private let modifyTransfer: @Sendable (FileTransfer) -> FileTransfer
-  private let received = Mutex<[Command]>([])
+  private let receivedCommands = Mutex<[Command]>([])
   private let receivedTransfers = Mutex<[FileTransfer]>([])
 
   init(
@@ -68,10 +68,10 @@ final class SpyShell: Shell {
     self.modifyTransfer = modifyTransfer
   }
 
-  var commands: [Command] { received.withLock { $0 } }
+  var commands: [Command] { receivedCommands.withLock { $0 } }
 
   func run(_ command: Command) async throws -> CommandOutput {
-    received.withLock { $0.append(command) }
+    receivedCommands.withLock { $0.append(command) }
     return try await LocalHost.shell.run(modifyCommand(command))
   }
 

@@ -74,14 +74,14 @@ struct GPGTests {
   @Test(
     "rejects key identifiers that are not fingerprints",
     arguments: ["", "--help", "me@example.org", "ABCD"])
-  func names(name: String) {
+  func rejectsNonFingerprints(name: String) {
     #expect(throws: PGPProblem.notFingerprint(name)) {
       try GPGProgram(environment: [:]).encrypt([1], for: name)
     }
   }
 
   @Test("runs the program in SOPS_GPG_EXEC without passing secrets as arguments")
-  func otherProgram() throws {
+  func runsCustomProgram() throws {
     let folder = FileManager.default.temporaryDirectory
       .appendingPathComponent("helix-gpg-\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
@@ -109,7 +109,7 @@ struct GPGTests {
   }
 
   @Test("reports a missing gpg")
-  func noProgram() {
+  func reportsMissingProgram() {
     let program = GPGProgram(environment: ["SOPS_GPG_EXEC": "/nowhere/gpg"])
     #expect(throws: PGPProblem.cannotStart(program: "/nowhere/gpg")) { try program.decrypt("x") }
   }

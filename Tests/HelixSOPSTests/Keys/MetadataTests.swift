@@ -22,7 +22,7 @@ struct MetadataTests {
   private typealias Field = MetadataValue.Field
 
   @Test("parses numbers and Booleans stored as strings")
-  func flat() throws {
+  func parsesStringEncodedValues() throws {
     let metadata = try SOPSMetadata(
       .block([
         Field("shamir_threshold", .text("2.000000")), Field("mac_only_encrypted", .text("true")),
@@ -43,7 +43,7 @@ struct MetadataTests {
   }
 
   @Test("identifies master keys of every type")
-  func kinds() throws {
+  func identifiesKeyTypes() throws {
     func list(_ name: String, _ fields: [(String, String)]) -> Field {
       Field(name, .list([.fields(fields.map { Field($0.0, .text($0.1)) })]))
     }
@@ -68,7 +68,7 @@ struct MetadataTests {
   }
 
   @Test("rejects invalid metadata")
-  func refused() {
+  func rejectsInvalidMetadata() {
     let cases: [(MetadataValue, MetadataProblem)] = [
       (.text(""), .notFields), (.fields([]), .field("lastmodified")),
       (.fields([Field("lastmodified", .text("now"))]), .field("lastmodified")),
@@ -110,7 +110,7 @@ struct MetadataTests {
   }
 
   @Test("moves keys into groups and back")
-  func groups() throws {
+  func convertsKeyGroups() throws {
     var metadata = try SOPSMetadata(.block([]))
     let one = metadata.groups[0]
     metadata.setGroups([one, [.age("age1b", wrapped: "x")]], threshold: nil)
@@ -123,7 +123,7 @@ struct MetadataTests {
   }
 
   @Test("keeps a valid version and replaces an invalid one")
-  func version() throws {
+  func replacesInvalidVersion() throws {
     for (text, kept) in [
       ("3.7.3", "3.7.3"), ("3.14.0-rc.1", "3.14.0-rc.1"), ("", "3.11.0"), ("x", "3.11.0"),
     ] {
@@ -134,7 +134,7 @@ struct MetadataTests {
   }
 
   @Test("treats different notations of a key as equal")
-  func canonical() {
+  func normalizesKeys() {
     #expect(MasterKey.pgp("ab cd").canonical == MasterKey.pgp("ABCD").canonical)
     #expect(
       MasterKey.age("ssh-ed25519 AAAA me@here").canonical

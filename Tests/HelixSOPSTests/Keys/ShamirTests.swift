@@ -14,7 +14,7 @@ struct ShamirTests {
   @Test(
     "combines shares from an independent implementation",
     arguments: [[0, 1, 2], [4, 0, 3], [0, 1, 2, 3, 4]])
-  func vector(places: [Int]) {
+  func combinesReferenceShares(places: [Int]) {
     #expect(Shamir.combine(places.map { Self.shares[$0] }) == Array("Shamir".utf8))
   }
 
@@ -34,7 +34,7 @@ struct ShamirTests {
   }
 
   @Test("rejects invalid parameters and malformed shares")
-  func numbers() {
+  func rejectsInvalidInput() {
     var random = SplitMixGenerator()
     for (count, threshold) in [(1, 1), (2, 1), (2, 3), (256, 2), (0, 0)] {
       #expect(Shamir.split([1], into: count, threshold: threshold, random: &random) == nil)

@@ -19,7 +19,7 @@ struct WrappedKeysTests {
   }
 
   @Test("unwraps a data key only with the matching identity")
-  func opens() throws {
+  func unwrapsWithMatchingIdentity() throws {
     let recipient = try text("recipient-x25519.txt").trimmingCharacters(in: .newlines)
     let entry = SOPSMetadata.Entry.age(recipient, wrapped: try text("enc-x25519.age"))
     let opened = Keyring().unwrap(

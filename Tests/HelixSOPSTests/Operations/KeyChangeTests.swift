@@ -10,7 +10,7 @@ struct KeyChangeTests {
   private let text = "a: one\nb: [two, 3]\nc_unencrypted: 4\n"
 
   @Test("adds and removes recipients without changing the data key or values")
-  func update() throws {
+  func addsAndRemovesRecipients() throws {
     let keys = try (1..<4).map { try TestKey(seed: $0) }
     let bytes = try keys[0].encrypt(text, .yaml)
     let document = try keys[0].open(bytes, .yaml)
@@ -37,7 +37,7 @@ struct KeyChangeTests {
   }
 
   @Test("converts between a single key list and key groups")
-  func groups() throws {
+  func convertsKeyGroups() throws {
     let keys = try (1..<4).map { try TestKey(seed: $0) }
     let document = try keys[0].open(try keys[0].encrypt(text, .yaml), .yaml)
     var random = SplitMixGenerator(seed: 5)
@@ -49,7 +49,7 @@ struct KeyChangeTests {
       Issue.record("\(String(describing: problem))")
       return
     }
-    #expect(search.needed == 2 && search.found == 1)
+    #expect(search.requiredGroupCount == 2 && search.decryptedGroupCount == 1)
     #expect(search.attempts.map { $0.map(\.outcome) } == [[.opened], [.noIdentity], [.noIdentity]])
     let two = Keyring(identities: [keys[2].identity, keys[0].identity])
     let encrypted = try EncryptedDocument(grouped, format: .yaml, file: "test")
@@ -87,7 +87,7 @@ struct KeyChangeTests {
   }
 
   @Test("supports age, hybrid and PGP keys in one file and preserves a KMS entry")
-  func mixed() throws {
+  func supportsMixedKeyTypes() throws {
     let home = try PGPHome()
     let program = GPGProgram(environment: home.environment)
     let hybrid = try TestKey(seed: 1, .hybrid)
@@ -125,7 +125,7 @@ struct KeyChangeTests {
   }
 
   @Test("reports the result for each key when decryption fails")
-  func attempts() throws {
+  func reportsEachKeyAttempt() throws {
     let bytes = String(decoding: try TestKey(seed: 1).encrypt(text, .yaml), as: UTF8.self)
     let more =
       "    pgp:\n        - fp: ABCDEF0123456789\n          enc: x\n"

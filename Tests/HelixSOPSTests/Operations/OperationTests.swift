@@ -78,7 +78,7 @@ struct OperationTests {
   }
 
   @Test("setting or editing a value changes only its line, the timestamp and the MAC")
-  func smallChanges() throws {
+  func changesOnlyAffectedLines() throws {
     for (format, text, _) in Self.samples {
       let key = try TestKey(seed: 1)
       let bytes = try key.encrypt(text, format)
@@ -104,7 +104,7 @@ struct OperationTests {
   }
 
   @Test("extracts values and subtrees by path")
-  func extracts() throws {
+  func extractsByPath() throws {
     let key = try TestKey(seed: 1)
     let yaml = try key.open(
       try key.encrypt(
@@ -136,7 +136,7 @@ struct OperationTests {
       ("", 92), (" \n", 92), ("a: 1\nsops:\n  mac: x\n", 203), ("a_unencrypted: 1\n", 23),
       ("a: ''\nb: null\n", 23), ("a: 1\nb: !x 2\n", 23), ("a: [\n", 1),
     ] as [(String, Int32)])
-  func refusals(text: String, status: Int32) throws {
+  func matchesSOPSExitStatus(text: String, status: Int32) throws {
     let problem = #expect(throws: SOPSProblem.self) { try TestKey(seed: 1).encrypt(text, .yaml) }
     #expect(problem?.exitCode == status)
     for diagnostic in problem?.diagnostics ?? [] { #expect(diagnostic.location?.file == "test") }

@@ -20,8 +20,8 @@ struct PublishedFile: Decodable, Sendable, CustomTestStringConvertible {
 
   var testDescription: String { file }
 
-  static let good = read("manifest.json")
-  static let bad = read("negative/manifest.json")
+  static let validFiles = read("manifest.json")
+  static let invalidFiles = read("negative/manifest.json")
 
   private static func read(_ name: String) -> [PublishedFile] {
     guard let data = try? Data(contentsOf: folder.appendingPathComponent(name)) else { return [] }
@@ -29,7 +29,7 @@ struct PublishedFile: Decodable, Sendable, CustomTestStringConvertible {
   }
 
   /// The expected exit status.
-  var status: Int32 {
+  var expectedStatus: Int32 {
     switch file {
     // Unlike SOPS, deliberately accept an unquoted timestamp. Other tools, and SOPS before 3.13, write it unquoted.
     case "negative/lastmodified-unquoted.yaml": 0
@@ -93,28 +93,29 @@ struct CanonicalValue: Equatable {
 @Suite("SOPS files published by other projects", .needsPublicData(.sops))
 struct PublishedFilesTests {
   @Test(
-    "decrypts or rejects each file as SOPS does", arguments: PublishedFile.good + PublishedFile.bad)
-  func outcome(file: PublishedFile) throws {
+    "decrypts or rejects each file as SOPS does",
+    arguments: PublishedFile.validFiles + PublishedFile.invalidFiles)
+  func matchesSOPSResult(file: PublishedFile) throws {
     do {
       _ = try file.open()
-      #expect(file.status == 0)
+      #expect(file.expectedStatus == 0)
     } catch let problem as SOPSProblem {
-      #expect(problem.exitCode == file.status, "\(problem)")
+      #expect(problem.exitCode == file.expectedStatus, "\(problem)")
       #expect(!problem.diagnostics.isEmpty)
     }
   }
 
-  @Test("decrypts to the published plaintext", arguments: PublishedFile.good)
-  func plainText(file: PublishedFile) throws {
-    guard let plain = file.plain, file.plain_drift == nil, file.status == 0 else { return }
+  @Test("decrypts to the published plaintext", arguments: PublishedFile.validFiles)
+  func matchesPublishedPlaintext(file: PublishedFile) throws {
+    guard let plain = file.plain, file.plain_drift == nil, file.expectedStatus == 0 else { return }
     let expected = try SOPSText.parse(
       try file.bytes(of: plain), format: try file.sopsFormat(), file: plain)
     #expect(try file.open().canonicalValues == expected.canonicalValues)
   }
 
-  @Test("the decrypted text parses to the same values", arguments: PublishedFile.good)
-  func decrypted(file: PublishedFile) throws {
-    guard file.status == 0 else { return }
+  @Test("the decrypted text parses to the same values", arguments: PublishedFile.validFiles)
+  func decryptedTextRoundTrips(file: PublishedFile) throws {
+    guard file.expectedStatus == 0 else { return }
     let document = try file.open()
     let plain = try SOPSText.parse(
       try document.decrypted(), format: try file.sopsFormat(), file: file.file)
@@ -122,9 +123,9 @@ struct PublishedFilesTests {
     #expect(plain.canonicalValues == document.canonicalValues)
   }
 
-  @Test("keeps all other ciphertexts when one value is edited", arguments: PublishedFile.good)
-  func edited(file: PublishedFile) throws {
-    guard file.status == 0, let document = Optional(try file.open()),
+  @Test("keeps all other ciphertexts when one value is edited", arguments: PublishedFile.validFiles)
+  func editKeepsOtherCiphertexts(file: PublishedFile) throws {
+    guard file.expectedStatus == 0, let document = Optional(try file.open()),
       document.encrypted.text.unsupportedContent.isEmpty
     else { return }
     let tools = EncryptionTools(now: Timestamp(secondsSince1970: 1_800_000_000))

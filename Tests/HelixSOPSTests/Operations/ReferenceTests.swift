@@ -124,7 +124,7 @@ struct ReferenceTests {
   @Test(
     "the reference implementation decrypts files after edits, key changes and rotation",
     arguments: documents.indices)
-  func afterChanges(document: Int) throws {
+  func decryptsModifiedFiles(document: Int) throws {
     let (format, text) = Self.documents[document]
     let keys = try (10..<13).map { try TestKey(seed: $0) }
     var random = SplitMixGenerator()
@@ -152,7 +152,7 @@ struct ReferenceTests {
   @Test(
     "the reference implementation combines the shares of several key groups",
     arguments: documents.indices)
-  func groups(document: Int) throws {
+  func combinesKeyGroupShares(document: Int) throws {
     let (format, text) = Self.documents[document]
     let keys = try (20..<23).map { try TestKey(seed: $0) }
     var random = SplitMixGenerator()

@@ -153,7 +153,7 @@ struct RoundTripTests {
   @Test(
     "keeps the ciphertext of unedited values and never reuses an IV",
     arguments: SOPSFormat.allCases, 0..<tries(20))
-  func edit(format: SOPSFormat, seed: Int) throws {
+  func editReusesUnchangedCiphertexts(format: SOPSFormat, seed: Int) throws {
     let key = try TestKey(seed: 1)
     // Prepend a known value, so that every generated document has something to encrypt and to edit.
     let generated = GeneratedText.make(format, seed: UInt64(seed))
@@ -184,7 +184,7 @@ struct RoundTripTests {
     var plainOfIV: [[UInt8]: [UInt8]] = [:]
     for leaf in document.leaves + after.leaves {
       guard let text = leaf.ciphertext, let cipher = CipherText(Array(text.utf8)) else { continue }
-      let plain = leaf.binding + (leaf.value.canonicalBytes ?? [])
+      let plain = leaf.additionalData + (leaf.value.canonicalBytes ?? [])
       #expect(
         plainOfIV.updateValue(plain, forKey: cipher.iv) ?? plain == plain, "an IV was used twice")
     }

@@ -118,7 +118,7 @@ struct SOPSOracleTests {
   /// Returns the values followed by the comments.
   ///
   /// The comments are sorted, because parsers put them in different positions.
-  private func content(_ text: String) throws -> [String] {
+  private func valuesAndComments(_ text: String) throws -> [String] {
     let parsed = try SOPSText.parse(text)
     return parsed.typedValues
       + parsed.items.compactMap { item in
@@ -138,7 +138,8 @@ struct SOPSOracleTests {
     let changed = try key.open(encrypted, .yaml)
       .setting([.key("last")], to: .integer(6432), tools: .test, random: &random)
     let read = try RealSOPS.run(["decrypt"], on: try #require(changed), key: key).printed
-    #expect(try content(read) == content(text + "last: 6432\n"), "\(text)\n\(read)")
+    #expect(
+      try valuesAndComments(read) == valuesAndComments(text + "last: 6432\n"), "\(text)\n\(read)")
   }
 
   @Test(
@@ -157,6 +158,6 @@ struct SOPSOracleTests {
     let read = String(decoding: try opened.decrypted(), as: UTF8.self)
     #expect(read.hasSuffix("last: 6432\n"))
     let theirs = try RealSOPS.run(["decrypt"], on: changed, key: key).printed
-    #expect(try content(read) == content(theirs), "\(read)\n\(theirs)")
+    #expect(try valuesAndComments(read) == valuesAndComments(theirs), "\(read)\n\(theirs)")
   }
 }

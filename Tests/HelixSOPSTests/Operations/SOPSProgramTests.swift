@@ -30,7 +30,7 @@ struct SOPSProgramTests {
   }
 
   @Test("accepts the same YAML as sops and decrypts it to the same values")
-  func yaml() throws {
+  func matchesSOPSOnRandomYAML() throws {
     var random = SeededGenerator(seed: 17)
     for _ in 0..<tries(40) {
       let text = RandomYAML.document(&random)
@@ -61,7 +61,7 @@ struct SOPSProgramTests {
 
 /// Generates random documents with realistic values.
 private enum RandomYAML {
-  private static let plain = [
+  private static let plainScalars = [
     "x", "a b", "0644", "0o17", "0x1F", "12_345", "1e3", "1.50", ".5", "1:20", "yes", "No", "on",
     "true", "~", "null", "", ".inf", "-.nan", "- 1", "10.0.0.1", "a: b", "a #b", "é", "*", "&a x",
     "!!str 12", "[1, two, {three: 3}]", "{a: 1, b: [x]}", "[]", "{}", "2001-01-02",
@@ -99,7 +99,7 @@ private enum RandomYAML {
         + (0..<Int.random(in: 1...3, using: &random)).map { _ in
           "\(inner)-" + value(depth: depth + 1, indent: inner, &random)
         }.joined()
-    default: return " \(plain.randomElement(using: &random) ?? "")\n"
+    default: return " \(plainScalars.randomElement(using: &random) ?? "")\n"
     }
   }
 }

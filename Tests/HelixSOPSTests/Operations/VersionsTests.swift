@@ -30,12 +30,12 @@ extension SOPSDocument.Leaf {
 
 @Suite("file formats of different SOPS versions")
 struct VersionsTests {
-  private static let names = [
+  private static let fixtureNames = [
     "3.7.yaml", "3.8.env", "3.9.json", "3.9-mac-only.yaml", "3.10.ini", "3.10.yaml", "3.11.bin",
     "3.12.yaml", "3.13.yaml", "3.13.json", "rops.yaml",
   ]
 
-  @Test("decrypts to the expected values", arguments: names)
+  @Test("decrypts to the expected values", arguments: fixtureNames)
   func values(name: String) throws {
     let expected = try #require(try HelixSOPSTests.values()[name])
     let leaves = try document(name).leaves.filter { leaf in
@@ -53,8 +53,8 @@ struct VersionsTests {
     }
   }
 
-  @Test("the decrypted text parses to the same values", arguments: names)
-  func plainText(name: String) throws {
+  @Test("the decrypted text parses to the same values", arguments: fixtureNames)
+  func decryptedTextRoundTrips(name: String) throws {
     let document = try document(name)
     let plain = try SOPSText.parse(
       try document.decrypted(), format: SOPSFormat(path: name), file: name)
@@ -62,8 +62,8 @@ struct VersionsTests {
     #expect(plain.canonicalValues == document.canonicalValues)
   }
 
-  @Test("supports setting a value and rotating to other recipients", arguments: names)
-  func writing(name: String) throws {
+  @Test("supports setting a value and rotating to other recipients", arguments: fixtureNames)
+  func setsValueAndRotates(name: String) throws {
     let document = try document(name)
     let tools = EncryptionTools(now: Timestamp(secondsSince1970: 1_800_000_000))
     var random = SplitMixGenerator()
@@ -89,7 +89,7 @@ struct VersionsTests {
 
   /// The list in `3.12.yaml` starts with a comment, which SOPS stores as a separate list item.
   @Test("list indices skip encrypted comments when reading and writing")
-  func listItems() throws {
+  func indicesSkipEncryptedComments() throws {
     var document = try document("3.12.yaml")
     let tools = EncryptionTools(now: Timestamp(secondsSince1970: 1_800_000_000))
     var random = SplitMixGenerator()
@@ -111,7 +111,7 @@ struct VersionsTests {
   @Test(
     "preserves the formatting and order of the sops block when a value is edited",
     arguments: ["3.8.env", "3.9.json", "3.9-mac-only.yaml", "3.13.yaml"])
-  func editing(name: String) throws {
+  func editPreservesMetadataLayout(name: String) throws {
     let document = try document(name)
     let tools = EncryptionTools(now: Timestamp(secondsSince1970: 1_800_000_000))
     var random = SplitMixGenerator()

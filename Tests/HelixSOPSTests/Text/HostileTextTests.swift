@@ -6,14 +6,14 @@ import Testing
 
 @Suite("malformed input")
 struct HostileTextTests {
-  private func exercise(_ bytes: [UInt8], _ format: SOPSFormat) {
+  private func parseAndEdit(_ bytes: [UInt8], _ format: SOPSFormat) {
     guard let text = try? SOPSText.parse(bytes, format: format, file: "x") else { return }
     var edits: [Int: Replacement] = [:]
     for index in text.items.indices.prefix(50) {
       edits[index] =
         index % 2 == 0 ? .ciphertext(ciphertext(index)) : .value(.text(Array("a\n b".utf8)))
     }
-    _ = text.items.prefix(50).map { ($0.path, $0.comments, $0.containers) }
+    _ = text.items.prefix(50).map { ($0.path, $0.comments, $0.candidateParentPaths) }
     #expect(
       (try? text.replacing([:], metadata: text.metadata)) == bytes || format == .binary
         || text.documentCount != 1)
@@ -34,7 +34,7 @@ struct HostileTextTests {
     let alphabet = Array(" \n\n\t:-#'\"[]{},&*!|>?%@`~ab1\\.\r=;sop_".utf8)
     for _ in 0..<tries(800) {
       let count = Int.random(in: 0..<80, using: &random)
-      exercise(
+      parseAndEdit(
         (0..<count).map { _ in
           Int.random(in: 0..<40, using: &random) == 0
             ? UInt8.random(in: 0...255, using: &random)
@@ -44,7 +44,7 @@ struct HostileTextTests {
   }
 
   @Test("handles mutated files without crashing", arguments: SOPSFormat.allCases)
-  func mutations(format: SOPSFormat) {
+  func survivesMutatedFiles(format: SOPSFormat) {
     var random = SeededGenerator(seed: UInt64(90 + format.rawValue.utf8.count))
     let published = PublishedFiles.files(in: "files").filter { $0.format == format }.map(\.bytes)
     for number in 0..<200 {
@@ -61,7 +61,7 @@ struct HostileTextTests {
         default: bytes.removeSubrange(place..<min(place + 20, bytes.count))
         }
       }
-      exercise(bytes, format)
+      parseAndEdit(bytes, format)
     }
   }
 
@@ -71,18 +71,18 @@ struct HostileTextTests {
       ("", "[", SOPSFormat.yaml), ("", "- ", .yaml), ("", "{a: ", .yaml), ("", "? ", .yaml),
       ("", "{\"a\":", .json), ("{\"a\":", "[", .json), ("sops_a=1\nsops_a", "__map_b", .dotenv),
     ])
-  func nesting(start: String, level: String, format: SOPSFormat) {
+  func rejectsExcessiveNesting(start: String, level: String, format: SOPSFormat) {
     let text = start + String(repeating: level, count: 50_000) + (format == .dotenv ? "=1" : "")
     #expect(throws: Diagnostic.self) { try SOPSText.parse(text, format) }
   }
 
   @Test("parses nearly 200 levels of nesting")
-  func deep() throws {
+  func parsesDeepNesting() throws {
     let depth = 198
     let text =
       "a: " + String(repeating: "[", count: depth) + "1" + String(repeating: "]", count: depth)
     #expect(try SOPSText.parse(text).items.first?.path.count == depth + 1)
-    exercise(Array(text.utf8), .yaml)
+    parseAndEdit(Array(text.utf8), .yaml)
   }
 
   @Test(
@@ -93,12 +93,12 @@ struct HostileTextTests {
       "a: 1 # c\n", "---\n", "a:\n #x\n", "- - ", "[a, b] # c\n", "é", "a\n\n\n", "\t", "%", "*a ",
       "x=1\n", "[s]\n", "; c\n", "x = `\n", "\"a\":1,", "\\u00",
     ])
-  func repetition(_ part: String) {
+  func handlesRepetitiveInput(_ part: String) {
     let bytes = Array(String(repeating: part, count: tries(20_000) / part.utf8.count).utf8)
     for format in SOPSFormat.allCases {
-      exercise(bytes, format)
-      exercise(Array("k:\n  - ".utf8) + bytes, format)
-      exercise(Array("{\"k\": [".utf8) + bytes + Array("1]}".utf8), format)
+      parseAndEdit(bytes, format)
+      parseAndEdit(Array("k:\n  - ".utf8) + bytes, format)
+      parseAndEdit(Array("{\"k\": [".utf8) + bytes + Array("1]}".utf8), format)
     }
   }
 
@@ -112,7 +112,7 @@ struct HostileTextTests {
   }
 
   @Test("rejects a file with too many values", .long)
-  func tooMany() {
+  func rejectsTooManyValues() {
     let text = "{\"a\": [" + String(repeating: "1,", count: 200_000) + "1]}"
     #expect(throws: Diagnostic.self) { try SOPSText.parse(text, .json) }
     #expect(throws: Diagnostic.self) { try SOPSText.parse(text, .yaml) }

@@ -6,12 +6,12 @@ import Testing
 
 @Suite("JSON and binary files")
 struct JSONTextTests {
-  private let block = MetadataValue.fields([
+  private let sampleMetadata = MetadataValue.fields([
     .init("mac", .text("ENC[m]")), .init("age", .list([.fields([.init("enc", .text("a\nb\n"))])])),
   ])
 
   @Test("parses values of every type in document order")
-  func items() throws {
+  func parsesAllValueTypes() throws {
     let text = try SOPSText.parse(
       #"{"a":[1,-2.5,1e3,true,null,{"b":"\u00e9\ud83d\ude42\n\/"}],"c":{},"d":9007199254740993,"e":-0}"#,
       .json)
@@ -40,16 +40,16 @@ struct JSONTextTests {
         "{\"a\":1, \"sops\": {\"age\": [{\"enc\": \"a\\nb\\n\"}], \"mac\": \"ENC[m]\"}}"
       ),
     ])
-  func metadata(before: String, after: String) throws {
-    #expect(try SOPSText.parse(before, .json).replacing([:], keeping: block) == after)
+  func appendsMetadata(before: String, after: String) throws {
+    #expect(try SOPSText.parse(before, .json).replacing([:], keeping: sampleMetadata) == after)
     let encrypted = try SOPSText.parse(after, .json)
-    #expect(encrypted.metadata == block.sorted)
+    #expect(encrypted.metadata == sampleMetadata.sorted)
     #expect(encrypted.items.count == 1)
     #expect(try encrypted.replacing([:], keeping: nil) == before)
   }
 
   @Test("removes or updates metadata at any position")
-  func removing() throws {
+  func removesOrUpdatesMetadata() throws {
     #expect(
       try SOPSText.parse(#"{"sops": {"mac": ""}, "a": 1}"#, .json).replacing([:], keeping: nil)
         == #"{"a": 1}"#)
@@ -64,7 +64,7 @@ struct JSONTextTests {
   }
 
   @Test("replaces values and preserves whitespace")
-  func values() throws {
+  func replacesValues() throws {
     let text = try SOPSText.parse("{ \"a\" :  1.50 , \"b\":[ \"x\" ] }", .json)
     #expect(
       try text.replacing([0: .ciphertext("ENC[x]"), 1: .value(.number(2))], keeping: nil)
@@ -78,7 +78,7 @@ struct JSONTextTests {
   }
 
   @Test("round-trips random Unicode strings")
-  func strings() throws {
+  func roundTripsRandomStrings() throws {
     var random = SeededGenerator(seed: 5)
     for _ in 0..<500 {
       var text = String.UnicodeScalarView()
@@ -94,7 +94,7 @@ struct JSONTextTests {
   }
 
   @Test("treats a binary file as one value and wraps it in JSON when encrypted")
-  func binary() throws {
+  func wrapsBinaryInJSON() throws {
     let bytes: [UInt8] = [0x7B, 0xFF, 0x00, 0x0A]
     let plain = try SOPSText.parse(bytes, format: .binary, file: "f")
     #expect(plain.items.map(\.value) == [.text(bytes)])

@@ -5,14 +5,14 @@ import Testing
 
 @Suite("dotenv and INI")
 struct LinesTextTests {
-  private let block = MetadataValue.fields([
+  private let sampleMetadata = MetadataValue.fields([
     .init("version", .text("3.11.0")), .init("shamir_threshold", .integer(2)),
     .init(
       "age", .list([.fields([.init("recipient", .text("r")), .init("enc", .text("a\nb\n"))])])),
     .init("kms", .list([])), .init("mac_only_encrypted", .boolean(true)),
   ])
   /// The same metadata after flattening: all values are strings and empty lists are dropped.
-  private let flat = MetadataValue.fields([
+  private let flattenedMetadata = MetadataValue.fields([
     .init(
       "age", .list([.fields([.init("enc", .text("a\nb\n")), .init("recipient", .text("r"))])])),
     .init("mac_only_encrypted", .text("true")), .init("shamir_threshold", .text("2")),
@@ -20,7 +20,7 @@ struct LinesTextTests {
   ])
 
   @Test("parses dotenv without trimming or unquoting")
-  func dotenv() throws {
+  func parsesDotenv() throws {
     let text = try SOPSText.parse(
       "# c\n\nfoo =1\nB=\"x\"\nexport A=a=b\nE=\nN=a\\nb\r\nfoo =2", .dotenv)
     let items = text.items.map { item in
@@ -39,7 +39,7 @@ struct LinesTextTests {
     "appends and removes dotenv metadata without changing other lines",
     arguments: ["# c\nA=1\n\nB=2\n", "A=1", "A=1\r\nB=2\r\n", "A=1\n\n", ""])
   func dotenvMetadata(text: String) throws {
-    let encrypted = try SOPSText.parse(text, .dotenv).replacing([:], keeping: block)
+    let encrypted = try SOPSText.parse(text, .dotenv).replacing([:], keeping: sampleMetadata)
     let lines = """
       sops_age__list_0__map_enc=a\\nb\\n
       sops_age__list_0__map_recipient=r
@@ -51,7 +51,7 @@ struct LinesTextTests {
     let gap = text.isEmpty || text.hasSuffix("\n") || text.hasSuffix("\r\n") ? "" : "\n"
     #expect(encrypted == text + gap + (gap.isEmpty ? lines : String(lines.dropLast())))
     let back = try SOPSText.parse(encrypted, .dotenv)
-    #expect(back.metadata == flat)
+    #expect(back.metadata == flattenedMetadata)
     #expect(try back.replacing([:], keeping: nil) == text)
     #expect(try back.replacing([:], keeping: back.metadata) == encrypted)
   }
@@ -81,7 +81,7 @@ struct LinesTextTests {
   }
 
   @Test("parses INI quotes, comments and multi-line values as go-ini does")
-  func ini() throws {
+  func parsesINI() throws {
     let text = try SOPSText.parse(
       "a = 1\n; one\n# two\n\n[x y]\n\"k\" : \"v\"\nl = 'it'\nm = `a;b`\nn = \"\"\"p\nq\"\"\"\no =\n",
       .ini)
@@ -92,12 +92,12 @@ struct LinesTextTests {
       items == [
         "DEFAULT/a 1", "x y one\n# two", "x y/k v", "x y/l it", "x y/m a;b", "x y/n p\nq", "x y/o ",
       ])
-    #expect(text.items[1].containers == [[.key("x y")], []])
+    #expect(text.items[1].candidateParentPaths == [[.key("x y")], []])
     #expect(text.items[2].comments == [Array("one\n# two".utf8)])
   }
 
   @Test("preserves an inline INI comment without treating it as part of the value")
-  func iniInline() throws {
+  func preservesInlineINIComment() throws {
     let text = try SOPSText.parse("c = a ; b\n", .ini)
     #expect(text.items.map(\.value) == [.text([0x61])])
     #expect(try text.replacing([0: .ciphertext("ENC[1]")], keeping: nil) == "c = ENC[1] ; b\n")
@@ -134,7 +134,7 @@ struct LinesTextTests {
     "adds and removes INI metadata as a separate section",
     arguments: ["[a]\nb = 1\n", "[a]\nb = 1", "b = 1\r\n", "[a]\nb = 1\n\n"])
   func iniMetadata(text: String) throws {
-    let encrypted = try SOPSText.parse(text, .ini).replacing([:], keeping: block)
+    let encrypted = try SOPSText.parse(text, .ini).replacing([:], keeping: sampleMetadata)
     let section = """
 
       [sops]
@@ -150,7 +150,7 @@ struct LinesTextTests {
       encrypted == text + (hasBreak ? "" : "\n") + section.replacing("\n", with: ending)
         + (hasBreak ? ending : ""))
     let back = try SOPSText.parse(encrypted, .ini)
-    #expect(back.metadata == flat)
+    #expect(back.metadata == flattenedMetadata)
     #expect(back.items.count == 1)
     #expect(try back.replacing([:], keeping: nil) == text)
     #expect(

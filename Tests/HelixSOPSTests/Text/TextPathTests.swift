@@ -22,7 +22,7 @@ struct TextPathTests {
   }
 
   @Test("extracts strings verbatim and collections as separate documents")
-  func excerpts() throws {
+  func extractsByPath() throws {
     let text =
       "a:\n  b: \"x\\ny\"\n  # c\n  d:\n    - 1\n    - e: |\n        two\n  f: {g: 1}\nh: true\n"
     #expect(try excerpt(text, [.key("a"), .key("b")]) == "x\ny")
@@ -61,12 +61,12 @@ struct TextPathTests {
       ("a: # c\nb: 2\n", "[]", "a: [] # c\nb: 2\n"),
       ("a: |\n  x\n  y\nb: 2\n", "{}", "a: {}\nb: 2\n"),
     ])
-  func replacing(before: String, value: String, after: String) throws {
+  func replacesExistingValue(before: String, value: String, after: String) throws {
     #expect(try set(before, [.key("a")], value) == after)
   }
 
   @Test("missing keys are added after existing ones")
-  func adding() throws {
+  func appendsMissingKeys() throws {
     #expect(
       try set("a: 1\n\n# end\n", [.key("b"), .key("c")], "2") == "a: 1\nb:\n    c: 2\n\n# end\n")
     #expect(
@@ -90,7 +90,7 @@ struct TextPathTests {
   }
 
   @Test("preserves JSON formatting when setting a value")
-  func json() throws {
+  func preservesJSONFormatting() throws {
     #expect(
       try set("{\n\t\"a\": 1\n}\n", [.key("b")], "{\"c\": 1}", .json)
         == "{\n\t\"a\": 1,\n\t\"b\": {\n\t\t\"c\": 1\n\t}\n}\n")
@@ -112,7 +112,7 @@ struct TextPathTests {
       ([.key("sops_x")], .dotenv), ([.key("x=y")], .dotenv), ([.key("a")], .ini),
       ([.key("data")], .binary),
     ])
-  func refused(path: [PathStep], format: SOPSFormat) {
+  func rejectsInvalidPaths(path: [PathStep], format: SOPSFormat) {
     let text = format == .yaml ? "a: 1\n" : "a=1\n"
     #expect(throws: Diagnostic.self) { try set(text, path, "1", format) }
   }

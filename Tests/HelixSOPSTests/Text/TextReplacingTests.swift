@@ -11,7 +11,7 @@ struct TextReplacingTests {
     "an empty edit leaves published files unchanged",
     .needsPublicData(.sops),
     arguments: ["files", "plain", "negative"])
-  func identity(part: String) throws {
+  func emptyEditChangesNothing(part: String) throws {
     for file in PublishedFiles.files(in: part) {
       let text: SOPSText
       do {
@@ -68,9 +68,9 @@ struct TextReplacingTests {
       encrypted.metadata == block.sorted,
       "\(name)\n\(text)\n\(String(decoding: bytes, as: UTF8.self))")
     #expect(
-      plain.untouched(but: edits)
+      plain.textOutsideEdits(but: edits)
         == (try SOPSText.parse(plain.replacing(edits, metadata: nil), format: .yaml, file: name))
-        .untouched(but: edits), "\(name)\n\(text)")
+        .textOutsideEdits(but: edits), "\(name)\n\(text)")
     guard encrypted.items.count == plain.items.count else {
       Issue.record(
         "\(name): \(plain.items.count) became \(encrypted.items.count)\n\(text)\n\(String(decoding: bytes, as: UTF8.self))"
@@ -101,7 +101,7 @@ struct TextReplacingTests {
 
 extension SOPSText {
   /// Returns the text with the edited items removed.
-  func untouched(but edits: [Int: Replacement]) -> String {
+  func textOutsideEdits(but edits: [Int: Replacement]) -> String {
     guard case .tree(let body) = body else { return "" }
     let layout = TextLayout(bytes)
     var ranges: [Range<Int>] = []
@@ -119,7 +119,7 @@ extension SOPSText {
         }
         let header = bytes[node.start...].prefix { Array("|>+-123456789".utf8).contains($0) }
         ranges.append(header.startIndex..<header.endIndex)
-        let content = layout.beforeBreak(extras.contentStart)
+        let content = layout.offsetBeforeLineBreak(extras.contentStart)
         if node.end > content { ranges.append(content..<node.end) }
       }
     }

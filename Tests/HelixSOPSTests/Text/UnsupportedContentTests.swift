@@ -18,7 +18,7 @@ struct UnsupportedContentTests {
       ("a: !custom\n  b: 1\n", "a custom tag cannot be encrypted", 2),
       ("a: &k b\n*k : 1\n", "an alias is used as a key", 2),
     ])
-  func yaml(text: String, summary: String, line: Int) throws {
+  func reportsUnsupportedYAML(text: String, summary: String, line: Int) throws {
     let read = try SOPSText.parse(text)
     #expect(read.unsupportedContent.map(\.summary) == [summary])
     #expect(read.unsupportedContent.first?.location?.line == line)
@@ -32,7 +32,7 @@ struct UnsupportedContentTests {
       (#"{"a": 1e999}"#, "a number is too large for SOPS"),
       (#"{"a": "x\ud800y"}"#, "a string contains an unpaired UTF-16 surrogate"),
     ])
-  func json(text: String, summary: String) throws {
+  func reportsUnsupportedJSON(text: String, summary: String) throws {
     #expect(try SOPSText.parse(text, .json).unsupportedContent.map(\.summary) == [summary])
   }
 
@@ -48,7 +48,7 @@ struct UnsupportedContentTests {
       ("[x] ; y\na = 1\n", "unexpected text after a section header"),
       ("a = `x` y\n", "unexpected text after a quoted value"),
     ])
-  func ini(text: String, summary: String) throws {
+  func reportsUnsupportedINI(text: String, summary: String) throws {
     #expect(try SOPSText.parse(text, .ini).unsupportedContent.map(\.summary) == [summary])
   }
 
@@ -59,7 +59,7 @@ struct UnsupportedContentTests {
       (#"{"a": [1, 2.5, null, "é\ud83d\ude42"]}"#, .json), ("# c\nA=1\nB=\n", .dotenv),
       ("; c\n[a]\nb = 1\n# d\nc: \"2\"\nd = `a;b`\n", .ini),
     ])
-  func plain(text: String, format: SOPSFormat) throws {
+  func acceptsCommonSyntax(text: String, format: SOPSFormat) throws {
     #expect(try SOPSText.parse(text, format).unsupportedContent.isEmpty)
   }
 
@@ -76,7 +76,7 @@ struct UnsupportedContentTests {
       ("hunter2\n", .ini, 1, 1), ("[hunter2\n", .ini, 1, 1), ("a = `x\n", .ini, 1, 5),
       ("sops_a=1\nsops_a=2\n", .dotenv, 2, 1), ("sops_a=1\nsops_a__map_b=2\n", .dotenv, 1, 1),
     ])
-  func refused(text: String, format: SOPSFormat, line: Int, column: Int) throws {
+  func locatesSyntaxErrors(text: String, format: SOPSFormat, line: Int, column: Int) throws {
     let problem = try #require(throws: Diagnostic.self) { try SOPSText.parse(text, format) }
     #expect(problem.location?.line == line && problem.location?.column == column, "\(problem)")
     #expect(!"\(problem)".contains("hunter2"))

@@ -37,14 +37,14 @@ struct YAMLCommentTests {
   }
 
   @Test("lists every possible parent of a comment")
-  func candidates() throws {
+  func listsPossibleParents() throws {
     let item = try #require(
       try SOPSText.parse("a:\n  b:\n    c: 1\n# x\nd: 1\n").items.first(where: \.isComment))
-    #expect(item.containers == [[], [.key("a"), .key("b")], [.key("a")]])
+    #expect(item.candidateParentPaths == [[], [.key("a"), .key("b")], [.key("a")]])
   }
 
   @Test("visits an inline comment before its value")
-  func order() throws {
+  func visitsInlineCommentFirst() throws {
     let values = try SOPSText.parse("a: 1 # c\nb: # d\n  e: 2\n").items.map(\.value)
     #expect(
       values == [
@@ -53,7 +53,7 @@ struct YAMLCommentTests {
   }
 
   @Test("a comment applies to the next node and its descendants")
-  func rules() throws {
+  func appliesToNextNode() throws {
     let text = """
       # one
       # two
@@ -82,12 +82,12 @@ struct YAMLCommentTests {
   }
 
   @Test("does not treat # inside a string as a comment")
-  func text() throws {
+  func ignoresHashInStrings() throws {
     #expect(try comments("a: |\n  # no\nb: \"# no\"\nc: x#no\nd: 'a\n  # no'\n").isEmpty)
   }
 
   @Test("skips comments in the sops block")
-  func metadata() throws {
+  func skipsMetadataComments() throws {
     #expect(try comments("a: 1\nsops: # x\n  mac: y # z\n  # w\n  age: []\n") == [])
   }
 }

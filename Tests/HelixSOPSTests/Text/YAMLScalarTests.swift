@@ -5,7 +5,7 @@ import Testing
 
 @Suite("go-yaml scalar type resolution")
 struct YAMLScalarTests {
-  static let texts = [
+  static let stringScalars = [
     "yes", "no", "on", "off", "y", "n", "Yes", "NO", "12:30:45", "190:20:30", "1.2.3",
     "2001-13-45", "2001-02-30", "2001-1", "12-30-45", "_1", "tRUE", "nulL", "1e", "e1",
     ".", "-", "+", ".e5", "._5", "0x", "0b", "0b2", "0o", "0o8", "0xg", "1e400", ".1e999", "1_e",
@@ -14,8 +14,8 @@ struct YAMLScalarTests {
     "2001-01-02 01:02:03 +00:00", "02001-01-02", "2001-01-02T01:02:03+0100",
   ]
 
-  @Test("resolves words, versions and malformed numbers as strings", arguments: texts)
-  func text(_ scalar: String) {
+  @Test("resolves words, versions and malformed numbers as strings", arguments: stringScalars)
+  func resolvesStrings(_ scalar: String) {
     #expect(YAMLResolver.resolve(Array(scalar.utf8)) == .text(Array(scalar.utf8)))
   }
 
@@ -52,7 +52,7 @@ struct YAMLScalarTests {
       ("-9223372036854775809", -9.223372036854775809e18),
       ("1e-400", 0), (".inf", .infinity), ("+.INF", .infinity), ("-.Inf", -.infinity),
     ] as [(String, Double)])
-  func numbers(scalar: String, value: Double) {
+  func resolvesFloats(scalar: String, value: Double) {
     #expect(YAMLResolver.resolve(Array(scalar.utf8)) == .number(value))
   }
 
@@ -81,14 +81,14 @@ struct YAMLScalarTests {
       ("2004-02-29", "2004-02-29T00:00:00Z"),
       ("2001-01-02T01:02:03+01:60", "2001-01-02T01:02:03+02:00"),
     ])
-  func times(scalar: String, value: String) {
+  func normalizesTimestamps(scalar: String, value: String) {
     #expect(YAMLResolver.resolve(Array(scalar.utf8)) == .time(value))
   }
 
   @Test(
     "rejects integers that fit only in UInt64",
     arguments: ["9223372036854775808", "18446744073709551615", "0xFFFFFFFFFFFFFFFF"])
-  func unsigned(_ scalar: String) {
+  func rejectsUInt64OnlyIntegers(_ scalar: String) {
     #expect(YAMLResolver.resolve(Array(scalar.utf8)) == nil)
   }
 
@@ -103,7 +103,7 @@ struct YAMLScalarTests {
       ("!!timestamp \"2001-01-02\"", .time("2001-01-02T00:00:00Z")), ("!!str", .text([])),
       ("!<tag:yaml.org,2002:int> '0x10'", .integer(16)),
     ])
-  func tagged(scalar: String, value: SOPSValue) throws {
+  func resolvesQuotedAndTaggedScalars(scalar: String, value: SOPSValue) throws {
     #expect(try SOPSText.parse("k: \(scalar)").items.map(\.value) == [value])
   }
 

@@ -12,7 +12,7 @@ struct YAMLSpliceTests {
   }
 
   private func text(_ text: String) -> Replacement { .value(.text(Array(text.utf8))) }
-  private let sealed = Replacement.ciphertext("ENC[x,data:y]")
+  private let sampleCiphertext = Replacement.ciphertext("ENC[x,data:y]")
 
   @Test(
     "replaces a value with ciphertext, preserving quotes, comments and whitespace",
@@ -35,16 +35,16 @@ struct YAMLSpliceTests {
       ("a: x # c\n", "a: x #ENC[x,data:y]\n", 0),
     ])
   func insertsCiphertext(before: String, after: String, item: Int) throws {
-    #expect(try edit(before, [item: sealed]) == after)
+    #expect(try edit(before, [item: sampleCiphertext]) == after)
   }
 
   @Test("expands a scalar alias when its anchor changes")
-  func aliases() throws {
+  func expandsScalarAliases() throws {
     let text = "a: &n x\nb: *n\nc: [*n]\nd: x\n"
     #expect(
-      try edit(text, [0: sealed]) == "a: &n ENC[x,data:y]\nb: x\nc: [x]\nd: x\n")
+      try edit(text, [0: sampleCiphertext]) == "a: &n ENC[x,data:y]\nb: x\nc: [x]\nd: x\n")
     #expect(
-      try edit(text, [1: sealed, 2: sealed])
+      try edit(text, [1: sampleCiphertext, 2: sampleCiphertext])
         == "a: &n x\nb: ENC[x,data:y]\nc: ['ENC[x,data:y]']\nd: x\n")
     #expect(try edit(text, [:]) == text)
   }
@@ -54,9 +54,9 @@ struct YAMLSpliceTests {
     let text = "a: &n\n  x: 1\nb: *n\nc: 2\n"
     #expect(
       try SOPSText.parse(text).items.map(\.path).map(\.last) == [.key("x"), .key("x"), .key("c")])
-    #expect(throws: Diagnostic.self) { try edit(text, [0: sealed]) }
-    #expect(throws: Diagnostic.self) { try edit(text, [1: sealed]) }
-    #expect(try edit(text, [2: sealed]) == "a: &n\n  x: 1\nb: *n\nc: ENC[x,data:y]\n")
+    #expect(throws: Diagnostic.self) { try edit(text, [0: sampleCiphertext]) }
+    #expect(throws: Diagnostic.self) { try edit(text, [1: sampleCiphertext]) }
+    #expect(try edit(text, [2: sampleCiphertext]) == "a: &n\n  x: 1\nb: *n\nc: ENC[x,data:y]\n")
   }
 
   @Test("preserves the type of each written value")
@@ -84,7 +84,7 @@ struct YAMLSpliceTests {
       ("a: [\"ENC[1]\"]\n", "x\ny", "a: [\"x\\ny\"]\n"),
       ("a: |-\n   ENC[1]\nb: 1\n", "x\ny\n", "a: |\n   x\n   y\nb: 1\n"),
     ])
-  func blocks(before: String, value: String, after: String) throws {
+  func writesBlockScalars(before: String, value: String, after: String) throws {
     let index = try #require(try SOPSText.parse(before).items.firstIndex { !$0.isComment })
     #expect(try edit(before, [index: text(value)]) == after)
   }
@@ -102,7 +102,7 @@ struct YAMLSpliceTests {
     #expect(throws: Diagnostic.self) { try edit("a:\n- - ENC[1]\n", [0: comment]) }
   }
 
-  static let block = MetadataValue.fields([
+  static let sampleMetadata = MetadataValue.fields([
     .init("version", .text("3.11.0")),
     .init("lastmodified", .text("2026-01-02T03:04:05Z")),
     .init(
@@ -120,7 +120,7 @@ struct YAMLSpliceTests {
     .init("pgp", .list([])), .init("mac", .text("ENC[m,data:x]")),
   ])
 
-  static let written = """
+  static let serializedMetadata = """
     sops:
         key_groups:
             - age:
@@ -138,17 +138,22 @@ struct YAMLSpliceTests {
     """
 
   @Test("appends metadata to every document in the SOPS 3.13 layout")
-  func appending() throws {
-    #expect(try edit("a: 1\n", [:], Self.block) == "a: 1\n" + Self.written)
+  func appendsMetadata() throws {
+    #expect(try edit("a: 1\n", [:], Self.sampleMetadata) == "a: 1\n" + Self.serializedMetadata)
     #expect(
-      try edit("a: 1\n---\nb: 1\n# end\n", [:], Self.block)
-        == "a: 1\n" + Self.written + "---\nb: 1\n# end\n" + Self.written)
-    #expect(try edit("---\n...\n", [:], Self.block) == "---\n" + Self.written + "...\n")
+      try edit("a: 1\n---\nb: 1\n# end\n", [:], Self.sampleMetadata)
+        == "a: 1\n" + Self.serializedMetadata + "---\nb: 1\n# end\n" + Self.serializedMetadata)
     #expect(
-      try edit("a: 1\r\n", [:], Self.block)
-        == "a: 1\r\n" + Self.written.replacing("\n", with: "\r\n"))
-    #expect(try edit("a: 1", [:], Self.block) == "a: 1\n" + Self.written.dropLast())
-    #expect(try edit("a: |\n  x", [:], Self.block) == "a: |-\n  x\n" + Self.written.dropLast())
+      try edit("---\n...\n", [:], Self.sampleMetadata) == "---\n" + Self.serializedMetadata
+        + "...\n")
+    #expect(
+      try edit("a: 1\r\n", [:], Self.sampleMetadata)
+        == "a: 1\r\n" + Self.serializedMetadata.replacing("\n", with: "\r\n"))
+    #expect(
+      try edit("a: 1", [:], Self.sampleMetadata) == "a: 1\n" + Self.serializedMetadata.dropLast())
+    #expect(
+      try edit("a: |\n  x", [:], Self.sampleMetadata) == "a: |-\n  x\n"
+        + Self.serializedMetadata.dropLast())
     #expect(
       try edit("  a: 1\n  b: 2\n", [:], .fields([.init("mac", .text("x"))]))
         == "  a: 1\n  b: 2\n  sops:\n      mac: x\n")
@@ -164,14 +169,14 @@ struct YAMLSpliceTests {
       "{a: 1}\n", "{}\n",
       "a: 1\n---\nb: 2\n", "---\na: 1\n...\n---\nb:\n- c\n", "  a: 1\n",
     ])
-  func removing(_ text: String) throws {
-    let with = try edit(text, [:], Self.block)
-    #expect(try SOPSText.parse(with).metadata == Self.block.sorted)
+  func removesMetadata(_ text: String) throws {
+    let with = try edit(text, [:], Self.sampleMetadata)
+    #expect(try SOPSText.parse(with).metadata == Self.sampleMetadata.sorted)
     #expect(try edit(with, [:]) == text)
   }
 
   @Test("rewrites only the changed values if the metadata fields are the same")
-  func updating() throws {
+  func updatesMetadataValues() throws {
     let text =
       "a: 1\nsops: # ours\n  mac: 'x'\n  # note\n  age:\n  - recipient: r\n    enc: |\n      a\n      b\n  lastmodified: 2026-01-02T03:04:05Z\n"
     let block = MetadataValue.fields([
@@ -186,7 +191,7 @@ struct YAMLSpliceTests {
   }
 
   @Test("rewrites the sops block in place if its fields change")
-  func rewriting() throws {
+  func rewritesMetadataBlock() throws {
     let text = "a: 1\nsops:\n  mac: x\n  pgp: []\nb: 2\n"
     #expect(
       try edit(text, [:], .fields([.init("mac", .text("z"))]))
@@ -196,6 +201,6 @@ struct YAMLSpliceTests {
 
   @Test("refuses to add metadata to a null document")
   func rejectsNullDocument() {
-    #expect(throws: Diagnostic.self) { try edit("--- null\n", [:], Self.block) }
+    #expect(throws: Diagnostic.self) { try edit("--- null\n", [:], Self.sampleMetadata) }
   }
 }

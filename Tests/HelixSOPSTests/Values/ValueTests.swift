@@ -70,7 +70,7 @@ struct ValueTests {
   ]
 
   @Test("decrypts ciphertexts from an independent implementation", arguments: vectors.indices)
-  func vector(index: Int) throws {
+  func decryptsReferenceVectors(index: Int) throws {
     let (fields, place, value) = Self.vectors[index]
     let cipher = ValueCipher(key: try .vectorKey)
     let text = Array("ENC[AES256_GCM,\(fields)]".utf8)
@@ -100,7 +100,7 @@ struct ValueTests {
   }
 
   @Test("does not encrypt empty values", arguments: [SOPSValue.null, .text([]), .comment([])])
-  func empty(value: SOPSValue) throws {
+  func skipsEmptyValues(value: SOPSValue) throws {
     var random = SplitMixGenerator()
     #expect(ValueCipher(key: try .vectorKey).seal(value, at: [58], random: &random) == nil)
     #expect(try ValueCipher(key: try .vectorKey).open([], at: [58]) == .text([]))
@@ -114,13 +114,13 @@ struct ValueTests {
       "ENC[AES256_GCM,data:AA==,iv:AA==,tag:AA==,type:str", " ENC[AES256_GCM,data:AA==",
       "ENC[AES256_GCM,data:AA==,iv:AA==,tag:\nAA==,type:str]",
     ])
-  func malformed(text: String) throws {
+  func rejectsMalformedCiphertext(text: String) throws {
     let cipher = ValueCipher(key: try .vectorKey)
     #expect(throws: ValueProblem.notEncrypted) { try cipher.open(Array(text.utf8), at: []) }
   }
 
   @Test("reports an unknown type or a plaintext of the wrong type")
-  func wrongContent() throws {
+  func reportsTypeErrors() throws {
     let cipher = ValueCipher(key: try .vectorKey)
     var random = SplitMixGenerator()
     for (type, problem) in [
@@ -147,7 +147,7 @@ struct CanonicalTests {
       (9007199254740992, "9007199254740992"),
       (-12.50, "-12.5"), (100, "100"),
     ])
-  func numbers(number: Double, text: String) {
+  func formatsWithoutExponent(number: Double, text: String) {
     #expect(number.plainDecimal == text)
   }
 
@@ -186,7 +186,7 @@ struct TimestampTests {
       ("2023-12-25T10:31:01.000+00:00", "2023-12-25T10:31:01Z", "2023-12-25T10:31:01Z"),
       ("2023-12-25T10:31:01-05:30", "2023-12-25T10:31:01-05:30", "2023-12-25T10:31:01-05:30"),
     ])
-  func texts(text: String, seconds: String, nanoseconds: String) throws {
+  func parsesAndFormatsRFC3339(text: String, seconds: String, nanoseconds: String) throws {
     let moment = try #require(Timestamp(text))
     #expect(moment.rfc3339 == seconds)
     #expect(moment.rfc3339Nano == nanoseconds)
@@ -210,7 +210,7 @@ struct TimestampTests {
       (951_782_400, "2000-02-29T00:00:00Z"), (1_703_500_261, "2023-12-25T10:31:01Z"),
       (-1, "1969-12-31T23:59:59Z"), (253_402_300_799, "9999-12-31T23:59:59Z"),
     ])
-  func calendar(seconds: Int, text: String) {
+  func convertsUnixTime(seconds: Int, text: String) {
     #expect(Timestamp(secondsSince1970: seconds).rfc3339 == text)
   }
 }

@@ -51,7 +51,7 @@ final class FaultRelay: Sendable {
   let port: Int
   private let listener: Int32
   private let isStopped = Lock(false)
-  private let tally = Lock(Traffic())
+  private let trafficTotals = Lock(Traffic())
 
   /// - Parameters:
   ///   - address: The server's address.
@@ -63,28 +63,28 @@ final class FaultRelay: Sendable {
     self.listener = listener.descriptor
     self.port = listener.port
     let work = FaultRelayWorker(listener: listener, server: (address, port), fault)
-    Thread.detachNewThread { [isStopped, tally] in
-      work.run(until: { isStopped.withLock { $0 } }, tally)
+    Thread.detachNewThread { [isStopped, trafficTotals] in
+      work.run(until: { isStopped.withLock { $0 } }, trafficTotals)
     }
   }
 
   deinit { stop() }
 
-  var traffic: Traffic { tally.withLock { $0 } }
+  var traffic: Traffic { trafficTotals.withLock { $0 } }
 
   /// Asks the relay thread to close all connections and exit.
   func stop() { isStopped.withLock { $0 = true } }
 }
 
 /// One direction of a connection, with its queued data and delivery times.
-private struct Lane {
+private struct RelayStream {
   private static let bufferLimit = 1024 * 1024
 
   let direction: FaultRelay.Direction
   let source: Int32
   let target: Int32
   var queue: [(due: ContinuousClock.Instant, bytes: ArraySlice<UInt8>)] = []
-  var taken = 0
+  var receivedByteCount = 0
   var hasEnded = false
 
   var mayRead: Bool { !hasEnded && queue.reduce(0) { $0 + $1.bytes.count } < Self.bufferLimit }
@@ -96,15 +96,15 @@ private struct Lane {
     -> Bool
   {
     var bytes = bytes[...]
-    let start = taken
-    taken += bytes.count
+    let start = receivedByteCount
+    receivedByteCount += bytes.count
     switch fault {
     case .stall(direction, let limit):
       bytes = bytes.prefix(max(0, limit - start))
-    case .cut(direction, let limit) where taken >= limit:
+    case .cut(direction, let limit) where receivedByteCount >= limit:
       queue.append((now, bytes.prefix(limit - start)))
       return false
-    case .corrupt(direction, let offset) where start <= offset && offset < taken:
+    case .corrupt(direction, let offset) where start <= offset && offset < receivedByteCount:
       bytes[offset - start] ^= 0x10
     case .delay(let delay):
       queue.append((now + delay, bytes))
@@ -119,7 +119,9 @@ private struct Lane {
   }
 
   /// Sends the data that is due; returns false if this direction is closed.
-  mutating func pass(now: ContinuousClock.Instant, _ note: (ArraySlice<UInt8>) -> Void) -> Bool {
+  mutating func sendDueData(now: ContinuousClock.Instant, _ note: (ArraySlice<UInt8>) -> Void)
+    -> Bool
+  {
     while isDue(now), let bytes = queue.first?.bytes {
       let sent = bytes.withUnsafeBytes {
         send(target, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL) | Int32(MSG_DONTWAIT))
@@ -139,7 +141,7 @@ private final class FaultRelayWorker: @unchecked Sendable {
   private let listener: Listener
   private let server: (address: String, port: Int)
   private let fault: FaultRelay.Fault
-  private var pairs: [[Lane]] = []
+  private var streamPairs: [[RelayStream]] = []
   private var buffer = [UInt8](repeating: 0, count: 64 * 1024)
 
   init(listener: Listener, server: (String, Int), _ fault: FaultRelay.Fault) {
@@ -153,9 +155,9 @@ private final class FaultRelayWorker: @unchecked Sendable {
       waitForEvents()
       acceptConnection(tally)
       let now = ContinuousClock.now
-      pairs = pairs.compactMap { serve($0, now, tally) }
+      streamPairs = streamPairs.compactMap { serve($0, now, tally) }
     }
-    for pair in pairs { end(pair) }
+    for pair in streamPairs { end(pair) }
     listener.stop()
   }
 
@@ -164,7 +166,7 @@ private final class FaultRelayWorker: @unchecked Sendable {
     let now = ContinuousClock.now
     var ends = [pollfd(fd: listener.descriptor, events: Int16(POLLIN), revents: 0)]
     var pause = Duration.milliseconds(50)
-    for lane in pairs.joined() {
+    for lane in streamPairs.joined() {
       if lane.mayRead { ends.append(pollfd(fd: lane.source, events: Int16(POLLIN), revents: 0)) }
       if lane.isDue(now) {
         ends.append(pollfd(fd: lane.target, events: Int16(POLLOUT), revents: 0))
@@ -186,22 +188,22 @@ private final class FaultRelayWorker: @unchecked Sendable {
       return
     }
     tally.withLock { $0.connections += 1 }
-    pairs.append([
-      Lane(direction: .toServer, source: client, target: far),
-      Lane(direction: .toClient, source: far, target: client),
+    streamPairs.append([
+      RelayStream(direction: .toServer, source: client, target: far),
+      RelayStream(direction: .toClient, source: far, target: client),
     ])
   }
 
   /// Forwards a connection's data; returns nil if the connection has closed.
   private func serve(
-    _ pair: [Lane], _ now: ContinuousClock.Instant, _ tally: Lock<FaultRelay.Traffic>
-  ) -> [Lane]? {
+    _ pair: [RelayStream], _ now: ContinuousClock.Instant, _ tally: Lock<FaultRelay.Traffic>
+  ) -> [RelayStream]? {
     var pair = pair
     var isOpen = true
     for index in pair.indices {
       isOpen = read(&pair[index], now) && isOpen
       let direction = pair[index].direction
-      let passed = pair[index].pass(now: now) { bytes in
+      let passed = pair[index].sendDueData(now: now) { bytes in
         tally.withLock {
           direction == .toServer ? $0.recordToServer(bytes) : $0.recordToClient(bytes)
         }
@@ -214,7 +216,7 @@ private final class FaultRelayWorker: @unchecked Sendable {
   }
 
   /// Reads the available data; returns false if the connection must close.
-  private func read(_ lane: inout Lane, _ now: ContinuousClock.Instant) -> Bool {
+  private func read(_ lane: inout RelayStream, _ now: ContinuousClock.Instant) -> Bool {
     guard lane.mayRead else { return true }
     let count = recv(lane.source, &buffer, buffer.count, Int32(MSG_DONTWAIT))
     if count > 0 { return lane.accept(Array(buffer[..<count]), fault, now: now) }
@@ -223,7 +225,7 @@ private final class FaultRelayWorker: @unchecked Sendable {
     return true
   }
 
-  private func end(_ pair: [Lane]) {
+  private func end(_ pair: [RelayStream]) {
     for lane in pair {
       // Shut down explicitly, because a child process may have inherited the descriptor.
       shutdown(lane.source, Int32(SHUT_RDWR))

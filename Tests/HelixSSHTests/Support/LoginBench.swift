@@ -64,7 +64,7 @@ struct LoginBench {
   }
 
   /// Returns the login error, or nil if the login succeeds.
-  func refusal(_ settings: SSHSettings) async throws -> SSHError? {
+  func loginError(_ settings: SSHSettings) async throws -> SSHError? {
     do {
       _ = try await logIn(settings)
       return nil
@@ -84,7 +84,7 @@ func runBlocking<Value: Sendable>(
 /// Answers prompts from a list and records the prompts.
 final class ScriptedPrompter: Prompter {
   private let answers: Lock<[String]>
-  private let asked = Lock<[String]>([])
+  private let recordedPrompts = Lock<[String]>([])
   private let delay: Duration
 
   init(_ answers: [String], delay: Duration = .zero) {
@@ -92,10 +92,10 @@ final class ScriptedPrompter: Prompter {
     self.delay = delay
   }
 
-  var questions: [String] { asked.withLock { $0 } }
+  var questions: [String] { recordedPrompts.withLock { $0 } }
 
   func ask(_ question: String) async throws(PromptFailure) -> SecretValue {
-    asked.withLock { $0.append(question) }
+    recordedPrompts.withLock { $0.append(question) }
     if delay > .zero { try? await Task.sleep(for: delay) }
     if Task.isCancelled { throw .declined }
     let answer = answers.withLock { $0.isEmpty ? nil : $0.removeFirst() }

@@ -6,25 +6,30 @@ import TestSupport
 
 /// Simulates runs that share persistent connections in a temporary runtime directory.
 final class PersistentRuns: Sendable {
-  let runtime: String
+  let runtimeDirectory: String
   let events = EventLog()
 
   init() throws {
     // Keep the path short, because socket paths have a length limit.
-    runtime = "/tmp/helix-run-\(UUID().uuidString.prefix(8))"
+    runtimeDirectory = "/tmp/helix-run-\(UUID().uuidString.prefix(8))"
     try FileManager.default.createDirectory(
-      atPath: runtime, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o700])
+      atPath: runtimeDirectory, withIntermediateDirectories: false,
+      attributes: [.posixPermissions: 0o700])
   }
 
-  deinit { try? FileManager.default.removeItem(atPath: runtime) }
+  deinit { try? FileManager.default.removeItem(atPath: runtimeDirectory) }
 
-  var directory: String { "\(runtime)/helix-infra" }
-  var sockets: [String] { names.filter { $0.hasSuffix(".mux") }.map { "\(directory)/\($0)" } }
-  var names: [String] { (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [] }
+  var directory: String { "\(runtimeDirectory)/helix-infra" }
+  var sockets: [String] { fileNames.filter { $0.hasSuffix(".mux") }.map { "\(directory)/\($0)" } }
+  var fileNames: [String] {
+    (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+  }
 
   func connections(path: String = "/usr/bin:/bin") -> PersistentConnections {
     PersistentConnections(
-      environment: OpenSSHEnvironment(lines: ["XDG_RUNTIME_DIR=\(runtime)", "PATH=\(path)"]))
+      environment: OpenSSHEnvironment(lines: [
+        "XDG_RUNTIME_DIR=\(runtimeDirectory)", "PATH=\(path)",
+      ]))
   }
 
   /// Returns the shell provider for a new run.
@@ -55,7 +60,7 @@ final class PersistentRuns: Sendable {
   }
 
   /// Returns the PIDs of the masters, from `ssh -O check`.
-  func masters() throws -> [pid_t] {
+  func masterPIDs() throws -> [pid_t] {
     try sockets.compactMap { socket in
       let answer = try runLocally(SSHClient.program, "-F", "none", "-S", socket, "-O", "check", "h")
       return answer.firstMatch(of: /pid=(\d+)/).flatMap { pid_t($0.1) }

@@ -9,7 +9,9 @@ struct ResolvedConfig {
   private static let place = SourceLocation(file: "hosts.yaml", line: 1, column: 1)
   /// OpenSSH's default settings and supported algorithms.
   private static let defaults = try? SSHClient.effectiveConfig(["-F", "none", "h"])
-  private static let known = ["kexalgorithms", "ciphers", "macs", "hostkeyalgorithms"].reduce(
+  private static let supportedAlgorithms = [
+    "kexalgorithms", "ciphers", "macs", "hostkeyalgorithms",
+  ].reduce(
     into: [String: [String]]()
   ) { $0[$1] = try? SSHClient.algorithms($1 == "hostkeyalgorithms" ? "HostKeyAlgorithms" : $1) }
 
@@ -20,11 +22,12 @@ struct ResolvedConfig {
     let host = Host(
       name: "h1", connection: Connection(address: destination, sshArguments: arguments),
       groups: [], variables: Mapping(), location: Self.place)
-    let resolver = SettingsResolver(local: SSHClient.local, policy: .strict, files: ConfigFiles())
+    let resolver = SettingsResolver(
+      local: SSHClient.local, policy: .strict, files: ConfigFileCache())
     do {
       let call = try SSHCommandLine(host, SSHClient.local)
       let (options, address) = try resolver.resolve(call)
-      let settings = try resolver.direct("h1", address, options, call)
+      let settings = try resolver.settingsWithoutJumps("h1", address, options, call)
       if case .jump(let route) = options.proxy {
         try resolver.checkRoute(route, from: settings, [destination])
       }
@@ -97,7 +100,8 @@ struct ResolvedConfig {
     ]
     for (keyword, list) in lists {
       let defaults = Self.defaults?[keyword]?.first?.split(separator: ",").map(String.init) ?? []
-      let chosen = list?.applied(to: defaults, known: Self.known[keyword] ?? []) ?? defaults
+      let chosen =
+        list?.applied(to: defaults, known: Self.supportedAlgorithms[keyword] ?? []) ?? defaults
       values[keyword] = [chosen.joined(separator: ",")]
     }
   }

@@ -17,7 +17,7 @@ struct K3sCase: CustomTestStringConvertible, Sendable {
       String(contentsOf: folder.appending(path: "cluster.txt"), encoding: .utf8))
     let manifests = folder.appending(path: "manifests.json")
     if let text = try? String(contentsOf: manifests, encoding: .utf8) {
-      cluster.objects = try Self.objects(text, at: cluster.here)
+      cluster.objects = try Self.objects(text, at: cluster.placeholderLocation)
     }
   }
 

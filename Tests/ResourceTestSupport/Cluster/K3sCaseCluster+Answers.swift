@@ -48,7 +48,7 @@ extension K3sCaseCluster {
     let items = try roles.map { role in
       let call = RoleCall(
         role: role, hosts: hosts, earlier: role == roles[0] ? [:] : [roles[0]: hosts],
-        given: additionalRoles.union(roles), location: here)
+        given: additionalRoles.union(roles), location: placeholderLocation)
       return Stage.Item(
         resources: try Catalogue.core.resources(for: call, inventory: inventory))
     }
@@ -87,7 +87,7 @@ extension K3sCaseCluster {
     let digest = words.first { $0.hasPrefix("template=") }?.replacing("template=", with: "")
     return LinodeMachine(
       id: Int(words[0]) ?? 0, name: words[1], pool: String(words[1].split(separator: "-")[0]),
-      cluster: mark, template: words.contains("old") ? "old" : digest ?? Self.template,
+      cluster: mark, template: words.contains("old") ? "old" : digest ?? Self.templateDigest,
       status: words.contains("deleting") ? "deleting" : "running",
       created: Self.now - (Int(words[2]) ?? 0))
   }
@@ -95,7 +95,7 @@ extension K3sCaseCluster {
   /// The current Unix time on the servers.
   private static let now = 1_700_000_000
   /// The digest of the pools' current machine template.
-  private static let template = "763d618a309fb04e"
+  private static let templateDigest = "763d618a309fb04e"
 
   private func answer(
     _ fact: FactID, on host: HostName, _ override: (HostName, FactID) -> String?
@@ -131,10 +131,11 @@ extension K3sCaseCluster {
     if text.contains("{nodes}") { values["nodes"] = nodeRows }
     if text.contains("{marks}") { values["marks"] = labelAndTaintRows }
     let text = values.reduce(text) { $0.replacingBytes("{\($1.key)}", with: $1.value) }
-    return text.contains("{unit}") || text.contains("{killall}") ? withUnit(text, role) : text
+    return text.contains("{unit}") || text.contains("{killall}")
+      ? expandingUnitPlaceholders(text, role) : text
   }
 
-  private func withUnit(_ text: String, _ role: K3sNodeRole) -> String {
+  private func expandingUnitPlaceholders(_ text: String, _ role: K3sNodeRole) -> String {
     let digest = { (text: String) in PlainFingerprints().digest(of: text) }
     let unit = NodeScripts.unit(role).split(separator: "\n", omittingEmptySubsequences: false)
       .dropLast().map { "|\($0)" }.joined(separator: "\n")

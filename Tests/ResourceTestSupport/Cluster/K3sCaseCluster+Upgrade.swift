@@ -9,11 +9,11 @@ extension K3sCaseCluster {
     switch word {
     case "upgrade": spec.strategy = UpgradeSpec.Strategy(rawValue: rest[0]) ?? .ssh
     case "through":
-      spec.through = try rest.map { text in
+      spec.intermediateVersions = try rest.map { text in
         guard let version = K3sVersion(text) else {
           throw Diagnostic("invalid k3s version \"\(text)\"")
         }
-        return Located(version, at: here)
+        return Located(version, at: placeholderLocation)
       }
     case "upgrade-servers": spec.servers = plan(rest)
     default: spec.agents = plan(rest)
@@ -24,13 +24,14 @@ extension K3sCaseCluster {
   private var defaultUpgrade: UpgradeSpec {
     UpgradeSpec(
       strategy: .ssh,
-      controller: UpgradeSpec.Controller(version: Located("v0.13.4", at: here)),
-      servers: UpgradeSpec.PlanSpec(location: here), agents: UpgradeSpec.PlanSpec(location: here),
-      location: here)
+      controller: UpgradeSpec.Controller(version: Located("v0.13.4", at: placeholderLocation)),
+      servers: UpgradeSpec.PlanSpec(location: placeholderLocation),
+      agents: UpgradeSpec.PlanSpec(location: placeholderLocation),
+      location: placeholderLocation)
   }
 
   private func plan(_ words: [String]) -> UpgradeSpec.PlanSpec {
-    var plan = UpgradeSpec.PlanSpec(location: here)
+    var plan = UpgradeSpec.PlanSpec(location: placeholderLocation)
     for word in words {
       let halves = word.split(separator: "=").map(String.init)
       switch (halves[0], halves.last) {
@@ -59,7 +60,7 @@ extension K3sCaseCluster {
     var problems: [Diagnostic] = []
     guard let registries,
       let text = try? PlainFingerprints().fingerprint(
-        of: RegistriesFile(Located(registries, at: here), &problems).content)
+        of: RegistriesFile(Located(registries, at: placeholderLocation), &problems).content)
     else { return "none" }
     return text
   }

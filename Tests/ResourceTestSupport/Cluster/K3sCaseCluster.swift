@@ -96,7 +96,7 @@ struct K3sCaseCluster: Sendable {
   var labelsAndTaints: [String: [String]] = [:]
   /// Kubernetes objects to apply.
   var objects: [ManifestObject]?
-  var prunes = true
+  var prunesObjects = true
   var phases: [[String]] = []
   /// The readiness checks of the last phase.
   var checks: [ReadyCheck] = []
@@ -110,7 +110,7 @@ struct K3sCaseCluster: Sendable {
   /// The variable `helix_place` of all hosts: a failover target, or `home` in a drill.
   var site: String?
 
-  let here = SourceLocation(file: "playbooks/k3s.yaml", line: 3, column: 5)
+  let placeholderLocation = SourceLocation(file: "playbooks/k3s.yaml", line: 3, column: 5)
 
   init(_ text: String) throws {
     for line in text.split(separator: "\n") where !line.hasPrefix("#") {
@@ -147,10 +147,12 @@ struct K3sCaseCluster: Sendable {
       operation = RestoreSnapshot(
         name: rest[0], sha256: rest.dropFirst().first, allowsNewerVersion: false)
     case "kubeconfig":
-      kubeconfig = KubeconfigSpec(path: Located(rest[0], at: here), merge: rest.contains("merge"))
+      kubeconfig = KubeconfigSpec(
+        path: Located(rest[0], at: placeholderLocation), merge: rest.contains("merge"))
     case "bootstrap":
       bootstrap = BootstrapSpec(
-        namespace: Located(rest[0], at: here), name: Located(rest[1], at: here))
+        namespace: Located(rest[0], at: placeholderLocation),
+        name: Located(rest[1], at: placeholderLocation))
     case "manifest":
       let manifest = manifest(rest)
       bootstrap?.manifests.append(manifest)
@@ -166,7 +168,7 @@ struct K3sCaseCluster: Sendable {
     case "images": images = rest
     case "node": nodes.append((rest[0], Array(rest.dropFirst())))
     case "marks": labelsAndTaints[rest[0]] = Array(rest.dropFirst())
-    case "prune": prunes = rest[0] == "true"
+    case "prune": prunesObjects = rest[0] == "true"
     case "phase": phases.append(rest)
     case "pool": pools.append(pool(rest))
     case "machine": machines.append(rest)
@@ -213,14 +215,17 @@ struct K3sCaseCluster: Sendable {
 
   private func pool(_ words: [String]) -> LinodeSpec.Pool {
     LinodeSpec.Pool(
-      name: Located(words[0], at: here), region: Located("eu-central", at: here),
-      type: Located("g6-nanode-1", at: here), image: Located("linode/debian12", at: here),
+      name: Located(words[0], at: placeholderLocation),
+      region: Located("eu-central", at: placeholderLocation),
+      type: Located("g6-nanode-1", at: placeholderLocation),
+      image: Located("linode/debian12", at: placeholderLocation),
       minimum: Int(words[1]) ?? 0, maximum: Int(words[2]) ?? 0,
       taints: ["example.org/burst=true:NoSchedule"])
   }
 
   private func manifest(_ words: [String]) -> SecretManifest {
-    var manifest = SecretManifest(namespace: words[0], name: words[1], data: [], location: here)
+    var manifest = SecretManifest(
+      namespace: words[0], name: words[1], data: [], location: placeholderLocation)
     for word in words.dropFirst(2) {
       let parts = word.split(separator: "=", maxSplits: 1).map(String.init)
       switch parts[0] {
@@ -245,7 +250,7 @@ struct K3sCaseCluster: Sendable {
   }
 
   private func entry(_ key: String, _ text: String) -> Mapping.Entry {
-    let node = { (value: Value) in YAMLNode(value, at: here) }
+    let node = { (value: Value) in YAMLNode(value, at: placeholderLocation) }
     let value: Value
     if text.hasPrefix("["), text.hasSuffix("]") {
       let parts = text.dropFirst().dropLast().split(separator: ",")
@@ -253,12 +258,13 @@ struct K3sCaseCluster: Sendable {
       value = .list(items.map { $0.hasPrefix("{") ? entry(key, $0).value : node(.text($0)) })
     } else if text.hasPrefix("{") {
       let secret = Mapping.Entry(
-        key: "secret", keyLocation: here, value: node(.text(String(text.dropFirst().dropLast()))))
+        key: "secret", keyLocation: placeholderLocation,
+        value: node(.text(String(text.dropFirst().dropLast()))))
       value = .mapping(Mapping([secret]))
     } else {
       value = text == "true" || text == "false" ? .bool(text == "true") : .text(text)
     }
-    return Mapping.Entry(key: key, keyLocation: here, value: node(value))
+    return Mapping.Entry(key: key, keyLocation: placeholderLocation, value: node(value))
   }
 
   var inventory: Inventory {
@@ -266,10 +272,10 @@ struct K3sCaseCluster: Sendable {
     let hosts = hosts.map { host in
       Host(
         name: host.name, connection: Connection(address: host.inventoryAddress), groups: [],
-        variables: variables, location: here)
+        variables: variables, location: placeholderLocation)
     }
     let linode = LinodeSpec(
-      token: Located(SecretName("linode-token"), at: here), pools: pools,
+      token: Located(SecretName("linode-token"), at: placeholderLocation), pools: pools,
       allowedNetworks: ["203.0.113.0/24"])
     var inventory = Inventory(
       hosts: hosts, groups: [], cluster: spec, linode: pools.isEmpty ? nil : linode)
@@ -281,27 +287,28 @@ struct K3sCaseCluster: Sendable {
   private var spec: ClusterSpec? {
     guard let release = K3sVersion(version) else { return nil }
     var k3s = K3sSpec(
-      version: Located(release, at: here),
+      version: Located(release, at: placeholderLocation),
       servers: hosts.filter(\.isServer).map(\.name),
       agents: hosts.filter { !$0.isServer }.map(\.name),
-      endpoint: endpoint.map { Located($0, at: here) },
-      token: Located(SecretName("k3s-token"), at: here))
+      endpoint: endpoint.map { Located($0, at: placeholderLocation) },
+      token: Located(SecretName("k3s-token"), at: placeholderLocation))
     k3s.config = Mapping(settings["config"] ?? [])
     k3s.serverConfig = Mapping(settings["server-config"] ?? [])
     k3s.agentConfig = Mapping(settings["agent-config"] ?? [])
     k3s.images = images
-    k3s.registries = registries.map { Located($0, at: here) }
-    k3s.environment = environment.map { Located($0, at: here) }
+    k3s.registries = registries.map { Located($0, at: placeholderLocation) }
+    k3s.environment = environment.map { Located($0, at: placeholderLocation) }
     k3s.hostConfig = hostSettings.mapValues { Mapping($0) }
     k3s.usesVirtualIP = usesVirtualIP
-    var cluster = ClusterSpec(name: Located("helix", at: here), k3s: k3s, location: here)
+    var cluster = ClusterSpec(
+      name: Located("helix", at: placeholderLocation), k3s: k3s, location: placeholderLocation)
     cluster.kubeconfig = kubeconfig
     cluster.upgrade = upgrade
     cluster.osUpdate = osUpdate
     cluster.rollout = rollout
     cluster.secrets = bootstrap.map { SecretsSpec(bootstrap: $0) }
     cluster.manifests = objects.map {
-      ManifestsSpec(phases: phases(of: $0), prune: prunes, location: here)
+      ManifestsSpec(phases: phases(of: $0), prune: prunesObjects, location: placeholderLocation)
     }
     return cluster
   }

@@ -53,7 +53,8 @@ struct K3sInstallation {
   func settings(_ role: K3sNodeRole = .server) throws -> EffectiveSettings? {
     let host = try makeHost()
     return EffectiveSettings(
-      try host.ask(InstalledConfig.withSecrets), try host.ask(InstalledUnit.withSecrets(role)), role
+      try host.ask(InstalledConfig.unredactedFact),
+      try host.ask(InstalledUnit.unredactedFact(role)), role
     )
   }
 }

@@ -91,10 +91,12 @@ struct K3sScenario {
 
   /// Returns the content that the plan writes or stages for a path, if any.
   func writtenContent(_ path: String, on host: HostName) throws -> String? {
-    try write(to: path, on: host).map { ValueFingerprints(values: secrets).filled($0.content) }
+    try plannedWrite(to: path, on: host).map {
+      ValueFingerprints(values: secrets).renderedText($0.content)
+    }
   }
 
-  func write(to path: String, on host: HostName) throws -> FileWrite? {
+  func plannedWrite(to path: String, on host: HostName) throws -> FileWrite? {
     let instructions = try plan().graph.steps.filter { $0.host == host }.flatMap(\.instructions)
     let files = instructions.compactMap { if case .write(let file) = $0 { file } else { nil } }
     return files.last { [path, K3sPaths.stagedPath(path)].contains($0.path) }
@@ -124,19 +126,21 @@ private struct ValueFingerprints: Fingerprinter {
   let key = SecretValue("key")
   let values: [String: String]
 
-  func fingerprint(of text: TemplateText) throws(Diagnostic) -> String? { "fp-\(filled(text))" }
+  func fingerprint(of text: TemplateText) throws(Diagnostic) -> String? {
+    "fp-\(renderedText(text))"
+  }
   func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String? {
     value(of: name).hasPrefix(prefix) ? "fp-\(value(of: name).dropFirst(prefix.count))" : nil
   }
   func digest(of bytes: [UInt8]) -> String { PlainFingerprints().digest(of: bytes) }
 
-  func filled(_ text: TemplateText) -> String {
+  func renderedText(_ text: TemplateText) -> String {
     text.parts.map { part -> String in
       switch part {
       case .literal(let literal): literal
       case .secret(let name): value(of: name)
       case .learned: K3sCaseCluster.ca
-      case .coded(let inner, let coding): coding.applied(to: filled(inner)) ?? ""
+      case .coded(let inner, let coding): coding.applied(to: renderedText(inner)) ?? ""
       }
     }.joined()
   }

@@ -58,8 +58,8 @@ struct ObservedHost {
       (K3sHostState.fact.request, reportsState ? state + [unit, "\(role.rawValue)-ca abc"] : []),
       (MachineFacts.fact.request, machine),
       (InstalledBinary.fact.request, ["sha256 0", "version v1.31.13+k3s1"]),
-      (InstalledConfig.withSecrets.request, configLines ?? ["absent"]),
-      (InstalledUnit.withSecrets(role).request, unitLines),
+      (InstalledConfig.unredactedFact.request, configLines ?? ["absent"]),
+      (InstalledUnit.unredactedFact(role).request, unitLines),
       (NodeFiles.fact(role, .standard).request, files + ["token canary-token", "end"]),
       (NodeList.fact.request, nodes + ["answered"]),
     ]

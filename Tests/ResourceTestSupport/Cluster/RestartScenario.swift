@@ -15,17 +15,18 @@ struct RestartScenario {
   static let config = "etc/rancher/k3s/config.yaml"
   static let baseline = "var/lib/helix-infra/k3s-trial.baseline"
 
-  static let healthy = """
+  static let healthyConditions = """
     condition|MemoryPressure|False
     condition|DiskPressure|False
     condition|PIDPressure|False
     condition|Ready|True
 
     """
-  static let pressure = healthy.replacing("DiskPressure|False", with: "DiskPressure|True")
-  static let web = "pod|9417afae|default/web|Running|True|| ||\n"
-  static let unreadyWeb = "pod|9417afae|default/web|Running|False|| ||\n"
-  static let evictedWeb =
+  static let diskPressureConditions = healthyConditions.replacing(
+    "DiskPressure|False", with: "DiskPressure|True")
+  static let readyPod = "pod|9417afae|default/web|Running|True|| ||\n"
+  static let unreadyPod = "pod|9417afae|default/web|Running|False|| ||\n"
+  static let evictedPod =
     "pod|9417afae|default/web|Failed|False|| |Evicted|Pod was rejected: The node had condition: [DiskPressure]. \n"
   static let evictionLog =
     #"I1227 11:10:19.276546    2995 eviction_manager.go:616] "Eviction manager: pod is evicted successfully" pod="default/web""#
@@ -33,19 +34,19 @@ struct RestartScenario {
   let host: ShellHost
   var node: K3sNode
 
-  init(_ role: K3sNodeRole = .agent, before: String = healthy + web) throws {
+  init(_ role: K3sNodeRole = .agent, before: String = healthyConditions + readyPod) throws {
     host = try ShellHost()
     let inventory = try K3sCaseCluster("server master-1 server\nagent worker-1 agent")
     let cluster = try K3sCluster(
       try #require(inventory.inventory.cluster), inventory: inventory.inventory, managed: [])
-    node = cluster.node(cluster.members(role)[0], role, at: inventory.here)
+    node = cluster.node(cluster.members(role)[0], role, at: inventory.placeholderLocation)
     for (path, text) in [
       Self.config: "old\n", "var/lib/rancher/k3s/agent/kubelet.kubeconfig": "kubeconfig",
       "uptime": "1000.00 0\n", "restarts": "0 1000\n", "journal": "",
     ] {
       try host.write(text, to: path)
     }
-    try report(before, afterRestart: 0)
+    try setAPIState(before, afterRestart: 0)
     // Each `sleep` adds five extra seconds to the clock, so that polling loops finish in fewer iterations.
     try host.program(
       "sleep",
@@ -87,7 +88,7 @@ struct RestartScenario {
   /// Sets the state that the API reports, starting `seconds` after the given restart.
   ///
   /// An empty state makes the API unreachable.
-  func report(_ state: String, afterRestart restart: Int = 1, from seconds: Int = 0) throws {
+  func setAPIState(_ state: String, afterRestart restart: Int = 1, from seconds: Int = 0) throws {
     try host.write(state, to: "api/\(restart)-\(String(10000 + seconds).dropFirst())")
   }
 
@@ -146,8 +147,9 @@ struct RestartScenario {
   func restart(to text: String = "new\n", watch: Int = 0) throws -> K3sRestart {
     try host.write(text, to: "\(Self.config).next")
     return K3sRestart(
-      node: node, service: node.role.service, release: nil,
-      files: [StagedFile(path: K3sPaths.config, fingerprint: text)], canRollBack: true, watch: watch
+      node: node, service: node.role.service, expectedVersion: nil,
+      files: [StagedFile(path: K3sPaths.config, fingerprint: text)], canRollBack: true,
+      watchSeconds: watch
     )
   }
 
@@ -156,7 +158,7 @@ struct RestartScenario {
     return try host.apply(script.replacing("/proc/uptime", with: host.path("uptime")))
   }
 
-  func change(to text: String = "new\n", watch: Int = 0) throws -> ProcessResult {
+  func applyConfigChange(to text: String = "new\n", watch: Int = 0) throws -> ProcessResult {
     try run(restart(to: text, watch: watch).instruction)
   }
 
@@ -164,8 +166,8 @@ struct RestartScenario {
   func interruptChange() throws {
     let sleep = try host.read("bin/sleep")
     try host.program("sleep", #"kill -9 "$PPID""#)
-    try report("")
-    _ = try change()
+    try setAPIState("")
+    _ = try applyConfigChange()
     try host.program("sleep", sleep)
   }
 

@@ -52,10 +52,10 @@ package struct StatusCase: CustomTestStringConvertible, Sendable {
   /// Whether the server behind the endpoint returns its CA certificate but fails API requests.
   private var endpointLacksEtcd = false
   /// The server that becomes unreachable when it is asked for the nodes.
-  private var disconnects: HostName?
+  private var disconnectingHost: HostName?
   private var limit: [HostName]?
   private var nodes: [String: [String]] = [:]
-  private var done: [String: [String]] = [:]
+  private var completedPlanHashes: [String: [String]] = [:]
   private var pods: [[String]] = []
   private var plans: [[String]] = []
   private var locks: [String: [String]] = [:]
@@ -101,10 +101,10 @@ package struct StatusCase: CustomTestStringConvertible, Sendable {
     case "endpoint": endpoint = rest[0]
     case "endpoint-down": endpointIsDown = true
     case "endpoint-without-etcd": endpointLacksEtcd = true
-    case "disconnects": disconnects = HostName(rest[0])
+    case "disconnects": disconnectingHost = HostName(rest[0])
     case "limit": limit = rest.map { HostName($0) }
     case "node": nodes[rest[0]] = Array(rest.dropFirst())
-    case "done": done[rest[0]] = Array(rest.dropFirst())
+    case "done": completedPlanHashes[rest[0]] = Array(rest.dropFirst())
     case "pod": pods.append(rest)
     case "plan": plans.append(rest)
     case "snapshot": snapshot = rest
@@ -144,7 +144,7 @@ package struct StatusCase: CustomTestStringConvertible, Sendable {
       var target = AWSSpec.Target(
         name: Located("pilot-light", at: location), region: Located("eu-central-1", at: location),
         instanceType: Located("t3.large", at: location), servers: 1, agents: 0)
-      target.recoveryPoint = Int(snapshot[1])
+      target.recoveryPointObjective = Int(snapshot[1])
       inventory.aws = AWSSpec(targets: [target])
     }
     if !pools.isEmpty {
@@ -200,7 +200,7 @@ extension StatusCase {
   private func answers(
     to requests: [FactRequest], of host: CaseHost
   ) throws -> Observation.HostAnswers {
-    let isLost = disconnects == host.name && requests.contains { $0.id == "k3s-nodes" }
+    let isLost = disconnectingHost == host.name && requests.contains { $0.id == "k3s-nodes" }
     guard host.profile != "silent", !isLost else {
       return .unreachable(
         Diagnostic(
@@ -228,7 +228,8 @@ extension StatusCase {
     let text = try String(contentsOf: isOwn ? own : shared, encoding: .utf8)
     let leader = hosts.first { $0.isServer && $0.profile != "silent" }
     let values = [
-      "version": Self.release, "ca": Self.ca, "served": served, "nodes": nodeRows, "api": api,
+      "version": Self.release, "ca": Self.ca, "served": endpointProbeRows, "nodes": nodeRows,
+      "api": apiResponse,
       "leader": host.name == leader?.name ? "1" : "0", "lock": lock(host.name.rawValue),
     ]
     return FactAnswer(
@@ -236,7 +237,7 @@ extension StatusCase {
       output: values.reduce(text) { $0.replacingOccurrences(of: "{\($1.key)}", with: $1.value) })
   }
 
-  private var served: String {
+  private var endpointProbeRows: String {
     let own = hosts.filter(\.isServer).map { host in
       "\(host.address):6443 \(host.profile == "server" ? Self.ca : "nothing")"
     }
@@ -290,12 +291,14 @@ extension StatusCase {
     }.joined(separator: "\n")
   }
 
-  private var api: String {
+  private var apiResponse: String {
     let rows = members.map { name, isServer, words in
       let note = words.first { $0.hasPrefix("note=") }.map { String($0.dropFirst(5)) } ?? ""
       let why =
         words.contains("not-ready") ? Array(words.drop { $0 != "not-ready" }.dropFirst()) : []
-      let hashes = (done[name] ?? []).map { $0.replacingOccurrences(of: "=", with: ":") + " " }
+      let hashes = (completedPlanHashes[name] ?? []).map {
+        $0.replacingOccurrences(of: "=", with: ":") + " "
+      }
       return [
         "node", isServer ? "server" : "agent", name, words.contains("cordoned") ? "true" : "",
         hashes.joined(), note, "False", "False", "False", "False", why.first ?? "KubeletReady",

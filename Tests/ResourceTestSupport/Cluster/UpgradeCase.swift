@@ -69,7 +69,8 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
 
   private func first(_ word: String) -> [String]? { rows(word).first }
   private var isFresh: Bool { first("fresh") != nil }
-  private let here = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
+  private let placeholderLocation = SourceLocation(
+    file: "inventory/cluster.yaml", line: 9, column: 3)
 
   // MARK: - Desired state
 
@@ -89,10 +90,10 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     }
   }
 
-  private func located(_ text: String) -> Located<String> { Located(text, at: here) }
+  private func located(_ text: String) -> Located<String> { Located(text, at: placeholderLocation) }
 
   private func plan(_ words: [String]) -> UpgradeSpec.PlanSpec {
-    var plan = UpgradeSpec.PlanSpec(location: here)
+    var plan = UpgradeSpec.PlanSpec(location: placeholderLocation)
     for word in words {
       let parts = word.split(separator: "=", maxSplits: 1).map(String.init)
       switch parts[0] {
@@ -107,7 +108,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
         let draft: ManifestValue = [
           "key": .text(taint[0]), "operator": "Exists", "effect": .text(taint[1]),
         ]
-        plan.tolerations = (plan.tolerations ?? []) + [draft.node(at: here)]
+        plan.tolerations = (plan.tolerations ?? []) + [draft.node(at: placeholderLocation)]
       default: Issue.record("unknown plan setting \"\(word)\"")
       }
     }
@@ -117,10 +118,13 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
   private var upgrade: UpgradeSpec {
     UpgradeSpec(
       strategy: first("strategy").flatMap { .init(rawValue: $0[0]) } ?? .controller,
-      through: rows("through").compactMap { K3sVersion($0[0]) }.map { Located($0, at: here) },
+      through: rows("through").compactMap { K3sVersion($0[0]) }.map {
+        Located($0, at: placeholderLocation)
+      },
       channel: first("channel").map { located($0[0]) },
       controller: .init(version: located(first("release")?[0] ?? "v0.13.4")),
-      servers: plan(first("servers") ?? []), agents: plan(first("agents") ?? []), location: here)
+      servers: plan(first("servers") ?? []), agents: plan(first("agents") ?? []),
+      location: placeholderLocation)
   }
 
   var inventory: Inventory {
@@ -139,7 +143,8 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     let hosts = inventory.hosts.map(\.name)
     let given: Set = [K3sRole.role.name, SystemUpgradeRole.role.name]
     let call = { (role: String, earlier: [String: [HostName]]) in
-      RoleCall(role: role, hosts: hosts, earlier: earlier, given: given, location: here)
+      RoleCall(
+        role: role, hosts: hosts, earlier: earlier, given: given, location: placeholderLocation)
     }
     let k3s = try Catalogue.core.resources(for: call(K3sRole.role.name, [:]), inventory: inventory)
     let upgrade = try Catalogue.core.resources(
@@ -311,12 +316,12 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
         ]
       ],
     ]
-    var body = wanted.object.body["spec"] ?? YAMLNode(.null, at: here)
+    var body = wanted.object.body["spec"] ?? YAMLNode(.null, at: placeholderLocation)
     if words.contains("extra") {
       var fields = try #require(body.mapping)
-      let more = YAMLNode(.bool(true), at: here)
-      fields.set(.init(key: "exclusive", keyLocation: here, value: more))
-      body = YAMLNode(.mapping(fields), at: here)
+      let more = YAMLNode(.bool(true), at: placeholderLocation)
+      fields.set(.init(key: "exclusive", keyLocation: placeholderLocation, value: more))
+      body = YAMLNode(.mapping(fields), at: placeholderLocation)
     }
     return [
       "plan system-upgrade", words[0], Self.json(.node(body)), Self.json(status),

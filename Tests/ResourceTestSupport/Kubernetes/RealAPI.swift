@@ -78,7 +78,7 @@ struct RealAPI {
     var manifest = ManifestObject(
       apiVersion: try #require(body["apiVersion"]?.text), kind: try #require(body["kind"]?.text),
       namespace: nil, name: try #require(body["metadata"]?.mapping?["name"]?.text), body: body,
-      location: cluster.here)
+      location: cluster.placeholderLocation)
     if KindScope.of(group: manifest.group, kind: manifest.kind) != .cluster {
       manifest.namespace = namespace
     }
@@ -157,13 +157,14 @@ private struct ControlPlane: Sendable {
 
   private static let lock = NSLock()
   // Only accessed under `lock`.
-  nonisolated(unsafe) private static var started: [String: Result<ControlPlane, any Error>] = [:]
+  nonisolated(unsafe) private static var instancesByVersion:
+    [String: Result<ControlPlane, any Error>] = [:]
 
   static func shared(_ version: String) throws -> ControlPlane {
     lock.lock()
     defer { lock.unlock() }
-    let result = started[version] ?? Result { try ControlPlane(version) }
-    started[version] = result
+    let result = instancesByVersion[version] ?? Result { try ControlPlane(version) }
+    instancesByVersion[version] = result
     return try result.get()
   }
 

@@ -27,12 +27,13 @@ package struct ExampleRollout: Sendable {
         service, title: "restart k3s on \(name) and wait until it is healthy", host: host,
         after: [config] + restarts.prefix(servers.count + 1),
         instructions: [.launch(BackgroundScript("restart", script: ":", timeout: 600))],
-        spends: isServer ? .voter(host) : nil, brings: isServer ? host : nil, timeout: 720)
+        quorumCost: isServer ? .voter(host) : nil, healthyVoterOnSuccess: isServer ? host : nil,
+        timeout: 720)
       steps += [
         Step(
           config, title: "write the k3s config on \(name)", host: host,
           instructions: [.run(script: ":")]),
-        restart.watching(for: index == 0 || index == servers.count ? 60 : 0),
+        restart.withCanaryWatch(for: index == 0 || index == servers.count ? 60 : 0),
       ]
       restarts.append(service)
       let diff = "@@ -1,2 +1,2 @@\n kubelet-arg:\n-  - max-pods=110\n\(content)"
@@ -65,7 +66,7 @@ package struct ExampleRollout: Sendable {
       user: "alice on laptop", hosts: plan.changedScopes, cluster: plan.cluster)
     var events: [(time: Double, event: Event)] = [(0, .runStarted(start))]
     var voters: Event.Voters {
-      let changing = running.count { $0.step.spends != nil }
+      let changing = running.count { $0.step.quorumCost != nil }
       return .init(healthy: servers.count - changing, changing: changing, total: servers.count)
     }
     while true {
@@ -73,7 +74,8 @@ package struct ExampleRollout: Sendable {
         let isRestart = step.id.name == "restart"
         running.append((step, now, now + (isRestart ? 20 : 1) + Double(step.watch ?? 0)))
         let started = Event.StepStarted(
-          step: step.id, title: step.title, host: step.host, after: step.after, spends: step.spends,
+          step: step.id, title: step.title, host: step.host, after: step.after,
+          spends: step.quorumCost,
           watch: step.watch, voters: isRestart ? voters : nil)
         events += [
           (now, .stepStarted(started)),
@@ -87,15 +89,15 @@ package struct ExampleRollout: Sendable {
       guard let next = running.indices.min(by: { running[$0].end < running[$1].end }) else { break }
       let (step, startTime, end) = running.remove(at: next)
       var outcome = StepOutcome.done
-      if ending == .rollback, step.spends != nil { outcome = .failed(Self.rollback(step, log)) }
-      if ending == .interruption, step.spends != nil, step.watch == nil {
+      if ending == .rollback, step.quorumCost != nil { outcome = .failed(Self.rollback(step, log)) }
+      if ending == .interruption, step.quorumCost != nil, step.watch == nil {
         events.append((startTime + 5, .runStopping(.init(running: [step.id], atOnce: true))))
         outcome = .interrupted
       }
       now = end
       let ended = Event.StepEnded(
         step: step.id, outcome: outcome, seconds: end - startTime,
-        voters: step.spends.map { _ in voters })
+        voters: step.quorumCost.map { _ in voters })
       events.append((now, .stepEnded(ended)))
       for (skipped, blame) in walk.end(step.id, outcome) ?? [] {
         events.append(
@@ -123,7 +125,7 @@ package struct ExampleRollout: Sendable {
   }
 
   /// Returns the text of the saved plan.
-  package func saved() throws -> String {
+  package func savedPlanText() throws -> String {
     struct NoSecrets: SecretStore {
       func value(of name: SecretName) throws -> SecretValue { throw Diagnostic("no secrets") }
     }

@@ -50,7 +50,7 @@ private func fixtureText(of step: Step) -> String {
   let follows = step.follows.map(\.description).sorted()
   let ordering = follows.isEmpty ? "" : "\n      once ended \(follows.joined(separator: ", "))"
   let undo = step.undo.isEmpty ? "" : "\n      undone when it fails"
-  let budget = step.spends.map { " (\($0))" } ?? ""
+  let budget = step.quorumCost.map { " (\($0))" } ?? ""
   return "  \(step.id): \(step.title)\(budget)\(dependencies)\(ordering)\(undo)"
 }
 

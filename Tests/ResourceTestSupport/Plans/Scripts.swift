@@ -19,11 +19,11 @@ extension Instruction {
 extension FactRequest {
   /// A standalone script that runs this fact request and prints its output.
   var script: String {
-    guard let together else { return (setup + [command]).joined(separator: "\n") }
+    guard let batchScript else { return (setup + [command]).joined(separator: "\n") }
     return """
       helix_begin() { :; }
       helix_end() { :; }
-      printf '0\\t%s\\n' \(shellQuoted(command)) | (eval \(shellQuoted(together)))
+      printf '0\\t%s\\n' \(shellQuoted(command)) | (eval \(shellQuoted(batchScript)))
       """
   }
 }

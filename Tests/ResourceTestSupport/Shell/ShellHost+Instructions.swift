@@ -25,10 +25,10 @@ extension ShellHost {
       case .launch(let launch): script = launch.script
       case .wait(let wait): script = wait.script
       case .write(let file):
-        try write(filled(file.content), to: String(file.path.dropFirst()))
+        try write(renderedText(file.content), to: String(file.path.dropFirst()))
         continue
       case .feed(let feed):
-        try write(filled(feed.input), to: "stdin")
+        try write(renderedText(feed.input), to: "stdin")
         script = "exec <\"$ROOT/stdin\"\n\(feed.script)"
       default: throw Diagnostic("the instruction has no script")
       }
@@ -37,12 +37,12 @@ extension ShellHost {
     return result
   }
 
-  private func filled(_ text: TemplateText) throws -> String {
+  private func renderedText(_ text: TemplateText) throws -> String {
     try text.parts.map { part -> String in
       switch part {
       case .literal(let literal): literal
       case .secret(let name): "\(name.withoutCodings.rawValue)-value"
-      case .coded(let inner, let coding): coding.applied(to: try filled(inner)) ?? ""
+      case .coded(let inner, let coding): coding.applied(to: try renderedText(inner)) ?? ""
       case .learned: throw Diagnostic("the text has a part that cannot be filled in")
       }
     }.joined()

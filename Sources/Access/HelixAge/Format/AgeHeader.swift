@@ -10,7 +10,7 @@ struct AgeHeader: Sendable {
   static let versionLine = Array("age-encryption.org/v1\n".utf8)
   private static let footer = Array("---".utf8)
   /// The maximum header size, enough for over 1,000 recipients of the largest type.
-  private static let limit = 4 << 20
+  private static let maxHeaderSize = 4 << 20
   private static let maxStanzas = 1 << 16
   static let bodyColumns = 64
 
@@ -33,7 +33,7 @@ struct AgeHeader: Sendable {
   /// - Throws: an `AgeProblem`, or an error from the reader.
   init(_ reader: BufferedReader) throws {
     (stanzas, mac, authenticatedBytes) = ([], [], [])
-    guard try takeLine(reader, { Array($0) == Self.versionLine.dropLast() }) else {
+    guard try readAuthenticatedLine(reader, { Array($0) == Self.versionLine.dropLast() }) else {
       throw AgeProblem.header("the file does not start with an age version line")
     }
     while try !reader.peek(3).elementsEqual(Self.footer) {
@@ -53,11 +53,11 @@ struct AgeHeader: Sendable {
   }
 
   private mutating func stanza(_ reader: BufferedReader) throws -> AgeStanza {
-    guard var stanza = try takeLine(reader, { AgeStanza(opening: $0) }) else {
+    guard var stanza = try readAuthenticatedLine(reader, { AgeStanza(opening: $0) }) else {
       throw AgeProblem.header("a recipient's first line is malformed")
     }
     while true {
-      let line = try takeLine(reader) { line in
+      let line = try readAuthenticatedLine(reader) { line in
         guard line.count <= Self.bodyColumns else { return ([UInt8], Int)?.none }
         return Base64.decode(line, isPadded: false).map { ($0, line.count) }
       }
@@ -70,7 +70,7 @@ struct AgeHeader: Sendable {
   }
 
   /// Reads a line and appends it to `authenticatedBytes`.
-  private mutating func takeLine<Result>(
+  private mutating func readAuthenticatedLine<Result>(
     _ reader: BufferedReader, _ read: (UnsafeRawBufferPointer) -> Result
   ) throws -> Result {
     var line: [UInt8] = []
@@ -87,7 +87,9 @@ struct AgeHeader: Sendable {
     _ reader: BufferedReader, _ read: (UnsafeRawBufferPointer) -> Result
   ) throws -> Result {
     let tooLong = AgeProblem.header("the header is too long")
-    let result = try reader.line(limit: Self.limit - authenticatedBytes.count, problem: tooLong) {
+    let result = try reader.line(
+      limit: Self.maxHeaderSize - authenticatedBytes.count, problem: tooLong
+    ) {
       line, hasLineFeed in
       guard hasLineFeed else { throw AgeProblem.header("the file is truncated") }
       return read(line)

@@ -5,7 +5,7 @@ enum Armor {
   static let begin = Array("-----BEGIN AGE ENCRYPTED FILE-----".utf8)
   static let end = Array("-----END AGE ENCRYPTED FILE-----".utf8)
   static let columns = 64
-  static let lineBytes = 48
+  static let bytesPerLine = 48
   /// The maximum number of whitespace bytes before or after the armor.
   static let maxWhitespace = 1024
 
@@ -41,11 +41,11 @@ final class ArmorReader {
       return count
     }
     var count = 0
-    while state == .lines, memory.count - count >= Armor.lineBytes {
+    while state == .lines, memory.count - count >= Armor.bytesPerLine {
       count += try line(into: UnsafeMutableRawBufferPointer(rebasing: memory[count...]))
     }
     guard count == 0, state == .lines else { return count }
-    try withUnsafeTemporaryAllocation(byteCount: Armor.lineBytes, alignment: 1) { line in
+    try withUnsafeTemporaryAllocation(byteCount: Armor.bytesPerLine, alignment: 1) { line in
       let decodedCount = try self.line(into: line)
       count = min(decodedCount, memory.count)
       memory.copyMemory(from: UnsafeRawBufferPointer(rebasing: line[..<count]))
@@ -93,7 +93,7 @@ final class ArmorReader {
       }
       return count
     }
-    if !isLast, count < Armor.lineBytes {
+    if !isLast, count < Armor.bytesPerLine {
       guard try takeLine({ $0.elementsEqual(Armor.end) }) else {
         throw AgeProblem.armor("the last line is not the age END marker")
       }
@@ -131,7 +131,7 @@ final class ArmorWriter {
 
   private let write: Write
   /// Buffered bytes that do not fill a line yet.
-  private var pending: [UInt8] = []
+  private var pendingBytes: [UInt8] = []
   private var text: [UInt8]
 
   init(_ write: @escaping Write) {
@@ -141,24 +141,24 @@ final class ArmorWriter {
 
   func append(_ bytes: UnsafeRawBufferPointer) throws {
     var rest = bytes[...]
-    if !pending.isEmpty {
-      let missing = rest.prefix(Armor.lineBytes - pending.count)
-      pending += missing
+    if !pendingBytes.isEmpty {
+      let missing = rest.prefix(Armor.bytesPerLine - pendingBytes.count)
+      pendingBytes += missing
       rest = rest.dropFirst(missing.count)
-      guard pending.count == Armor.lineBytes else { return }
-      pending.withUnsafeBytes { line($0[...]) }
-      pending = []
+      guard pendingBytes.count == Armor.bytesPerLine else { return }
+      pendingBytes.withUnsafeBytes { line($0[...]) }
+      pendingBytes = []
     }
-    while rest.count >= Armor.lineBytes {
-      line(rest.prefix(Armor.lineBytes))
-      rest = rest.dropFirst(Armor.lineBytes)
+    while rest.count >= Armor.bytesPerLine {
+      line(rest.prefix(Armor.bytesPerLine))
+      rest = rest.dropFirst(Armor.bytesPerLine)
     }
-    pending += rest
+    pendingBytes += rest
     try flush()
   }
 
   func finish() throws {
-    if !pending.isEmpty { pending.withUnsafeBytes { line($0[...]) } }
+    if !pendingBytes.isEmpty { pendingBytes.withUnsafeBytes { line($0[...]) } }
     text += Armor.end + [0x0a]
     try flush()
   }

@@ -61,7 +61,7 @@ final class BufferedReader {
   ) throws -> Result? {
     var seen = 0
     while true {
-      if let length = lineFeed(from: seen) {
+      if let length = lineFeedOffset(from: seen) {
         let line = UnsafeRawBufferPointer(rebasing: memory[start..<start + length])
         start += length + 1
         return try body(line, true)
@@ -76,7 +76,7 @@ final class BufferedReader {
     return try body(line, false)
   }
 
-  private func lineFeed(from seen: Int) -> Int? {
+  private func lineFeedOffset(from seen: Int) -> Int? {
     guard let base = memory.baseAddress, start + seen < end,
       let found = memchr(base + start + seen, 0x0a, end - start - seen)
     else { return nil }

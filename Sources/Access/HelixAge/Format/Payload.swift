@@ -6,7 +6,7 @@ struct Payload: Sendable {
   static let nonceSize = 16
   static let chunkSize = 1 << 16
   static let tagSize = 16
-  static let sealedSize = chunkSize + tagSize
+  static let encryptedChunkSize = chunkSize + tagSize
   /// The number of bytes reserved for the nonce in front of each chunk.
   ///
   /// The reserved space allows decrypting the chunk without copying it.

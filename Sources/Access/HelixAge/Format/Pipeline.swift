@@ -6,7 +6,7 @@ import Foundation
 // `writeCondition` guards the fields declared after it.
 final class Pipeline: @unchecked Sendable {
   /// The state of the input after a batch.
-  enum Ending {
+  enum InputState {
     /// More input follows.
     case more
     case endOfInput
@@ -20,7 +20,7 @@ final class Pipeline: @unchecked Sendable {
     let count: Int
     /// The number of the first chunk.
     let number: UInt64
-    let ending: Ending
+    let ending: InputState
     fileprivate let ticket: Int
 
     var bytes: UnsafeMutableRawBufferPointer {
@@ -39,7 +39,7 @@ final class Pipeline: @unchecked Sendable {
   typealias Write = (inout Data) throws -> Void
 
   private static let chunksPerBatch = 4
-  private static let workers = min(4, ProcessInfo.processInfo.activeProcessorCount)
+  private static let workerCount = min(4, ProcessInfo.processInfo.activeProcessorCount)
 
   private let chunkSize: Int
   private let capacity: Int
@@ -70,15 +70,15 @@ final class Pipeline: @unchecked Sendable {
   ///
   /// - Throws: the first error in input order, after all earlier output has been written.
   func run() throws {
-    withMemory { memory in
+    withBatchBuffer { memory in
       guard let first = read(memory) else { return }
       guard case .more = first.ending else { return handle(first) }
       Self.raiseMmapThreshold()
       // A worker may never get a thread. In that case, the remaining workers process all batches.
-      DispatchQueue.concurrentPerform(iterations: Self.workers) { worker in
-        guard worker == 0 else { return withMemory { loop($0) } }
+      DispatchQueue.concurrentPerform(iterations: Self.workerCount) { worker in
+        guard worker == 0 else { return withBatchBuffer { processRemainingBatches($0) } }
         handle(first)
-        loop(first.memory)
+        processRemainingBatches(first.memory)
       }
     }
     if let problem { throw problem }
@@ -96,14 +96,14 @@ final class Pipeline: @unchecked Sendable {
   }
 
   /// Calls `body` with a batch buffer, then wipes the buffer because it may contain plaintext.
-  private func withMemory(_ body: (UnsafeMutableRawBufferPointer) -> Void) {
+  private func withBatchBuffer(_ body: (UnsafeMutableRawBufferPointer) -> Void) {
     let memory = UnsafeMutableRawBufferPointer.allocate(byteCount: capacity, alignment: 16)
     body(memory)
     AgeSecret.wipe(memory)
     memory.deallocate()
   }
 
-  private func loop(_ memory: UnsafeMutableRawBufferPointer) {
+  private func processRemainingBatches(_ memory: UnsafeMutableRawBufferPointer) {
     while let batch = read(memory) { handle(batch) }
   }
 
@@ -117,7 +117,7 @@ final class Pipeline: @unchecked Sendable {
       target[0] = lookahead
       count = 1
     }
-    var ending = Ending.endOfInput
+    var ending = InputState.endOfInput
     do {
       count += try reader.fill(UnsafeMutableRawBufferPointer(rebasing: target[count...]))
       if count == target.count {

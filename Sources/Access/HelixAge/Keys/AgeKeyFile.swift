@@ -15,7 +15,7 @@ extension AgeKeys {
     let bytes = text.reveal()
     let start = bytes.drop(while: Armor.isBlank)
     if bytes.starts(with: AgeHeader.versionLine.dropLast()) || start.starts(with: Armor.begin) {
-      return [try encryptedFile(bytes, path: path)]
+      return [try identityFromEncryptedFile(bytes, path: path)]
     }
     if start.starts(with: Array("-----BEGIN ".utf8)) {
       return [try sshKey(text, path: path, publicKey: publicKey)]
@@ -60,7 +60,7 @@ extension AgeKeys {
 // MARK: - Encrypted key files
 
 extension AgeKeys {
-  private func encryptedFile(
+  private func identityFromEncryptedFile(
     _ file: [UInt8], path: String
   ) throws(Diagnostic) -> any AgeIdentity {
     let place = Diagnostic.Place.source(SourceLocation(file: path, line: 1, column: 1))
@@ -76,7 +76,7 @@ extension AgeKeys {
         reason: "an encrypted key file is supported only if it uses a passphrase",
         remedy: "decrypt the key file first, or encrypt it with a passphrase", at: place)
     }
-    guard let passphrase else { throw noPassphrase(place) }
+    guard let passphrase else { throw cannotPromptError(place) }
     return LockedIdentity(
       purpose: "the key file \(path)", knownRecipients: [], passphrase: passphrase
     ) { answer in
@@ -93,7 +93,7 @@ extension AgeKeys {
     }
   }
 
-  private func noPassphrase(_ place: Diagnostic.Place) -> Diagnostic {
+  private func cannotPromptError(_ place: Diagnostic.Place) -> Diagnostic {
     Diagnostic(
       "the key file is encrypted with a passphrase",
       reason: "this command cannot prompt for the passphrase", at: place)
@@ -107,8 +107,8 @@ extension AgeKeys {
     do {
       let key = try ssh.read(text)
       guard key.isLocked else { return try Self.identity(key.key(passphrase: nil)) }
-      guard let passphrase else { throw noPassphrase(place) }
-      return try Self.locked(
+      guard let passphrase else { throw cannotPromptError(place) }
+      return try Self.lockedIdentity(
         key, fallbackPublicKey: publicKey.flatMap { SSHPublicKey($0) }, path: path, passphrase)
     } catch let refusal as SSHKeyError {
       throw Diagnostic("the key file cannot be used", reason: refusal.reason, at: place)
@@ -120,9 +120,9 @@ extension AgeKeys {
   }
 
   /// Returns an identity that prompts for its passphrase only if a file has a matching stanza.
-  private static func locked(
+  private static func lockedIdentity(
     _ key: any ParsedSSHKey, fallbackPublicKey: SSHPublicKey?, path: String,
-    _ passphrase: @escaping AgePassphrase
+    _ passphrase: @escaping AgePassphrasePrompt
   ) throws -> any AgeIdentity {
     guard let publicKey = key.publicBlob.flatMap({ SSHPublicKey(blob: $0) }) ?? fallbackPublicKey
     else {

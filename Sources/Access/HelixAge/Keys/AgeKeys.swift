@@ -3,12 +3,12 @@ package import HelixModel
 /// Parses age recipients and identities.
 package struct AgeKeys: Sendable {
   let ssh: (any SSHKeys)?
-  let passphrase: AgePassphrase?
+  let passphrase: AgePassphrasePrompt?
 
   /// - Parameters:
   ///   - ssh: The SSH key implementation. If nil, SSH support is limited to ed25519 recipients.
   ///   - passphrase: The prompt for encrypted keys. If nil, encrypted keys are rejected.
-  package init(ssh: (any SSHKeys)? = nil, passphrase: AgePassphrase? = nil) {
+  package init(ssh: (any SSHKeys)? = nil, passphrase: AgePassphrasePrompt? = nil) {
     (self.ssh, self.passphrase) = (ssh, passphrase)
   }
 

@@ -10,13 +10,13 @@ enum Bech32 {
 
   private static let alphabet = Array("qpzry9x8gf2tvdw0s3jn54khce6mua7l".utf8)
   private static let separator = UInt8(ascii: "1")
-  private static let checksumCount = 6
+  private static let checksumLength = 6
 
   static func encode(prefix: String, _ bytes: [UInt8]) -> String {
     let low = Array(prefix.lowercased().utf8)
     var values = regroup(bytes, from: 8, to: 5) ?? []
-    let sum = polynomial(expand(low) + values + [UInt8](repeating: 0, count: checksumCount)) ^ 1
-    values += (0..<checksumCount).map { UInt8(sum >> UInt32(5 * (5 - $0)) & 31) }
+    let sum = polynomial(expand(low) + values + [UInt8](repeating: 0, count: checksumLength)) ^ 1
+    values += (0..<checksumLength).map { UInt8(sum >> UInt32(5 * (5 - $0)) & 31) }
     let text = String(
       decoding: low + [separator] + values.map { alphabet[Int($0)] }, as: UTF8.self)
     return prefix == prefix.uppercased() ? text.uppercased() : text
@@ -37,14 +37,14 @@ enum Bech32 {
     }
     let low = isUpper ? bytes.map { (0x41...0x5a).contains($0) ? $0 | 0x20 : $0 } : bytes
     let positions = low[(separatorIndex + 1)...].map { alphabet.firstIndex(of: $0) }
-    guard positions.count >= checksumCount, !positions.contains(nil) else {
+    guard positions.count >= checksumLength, !positions.contains(nil) else {
       throw .key("the key is truncated or contains an invalid character")
     }
     let values = positions.map { UInt8($0 ?? 0) }
     guard polynomial(expand(low[..<separatorIndex]) + values) == 1 else {
       throw .key("invalid key checksum: a character is missing or mistyped")
     }
-    guard let content = regroup(values.dropLast(checksumCount), from: 5, to: 8) else {
+    guard let content = regroup(values.dropLast(checksumLength), from: 5, to: 8) else {
       throw .key("the key ends in invalid padding bits")
     }
     return Decoded(

@@ -5,7 +5,7 @@ import HelixModel
 // @unchecked: `lock` guards `cachedResult` and also prevents concurrent prompts.
 final class LockedIdentity: AgeIdentity, @unchecked Sendable {
   /// The result of trying a passphrase.
-  enum Attempt {
+  enum UnlockResult {
     case identities([any AgeIdentity])
     case wrongPassphrase
     case problem(AgeProblem)
@@ -17,8 +17,8 @@ final class LockedIdentity: AgeIdentity, @unchecked Sendable {
   private let purpose: String
   private let knownRecipients: [String]
   private let canMatch: @Sendable ([AgeStanza]) -> Bool
-  private let unlock: @Sendable (SecretValue) -> Attempt
-  private let passphrase: AgePassphrase
+  private let unlock: @Sendable (SecretValue) -> UnlockResult
+  private let passphrase: AgePassphrasePrompt
   private let lock = NSLock()
   private var cachedResult: Result<[any AgeIdentity], AgeProblem>?
 
@@ -29,9 +29,9 @@ final class LockedIdentity: AgeIdentity, @unchecked Sendable {
   ///   - canMatch: Returns whether the identities could match a file's stanzas.
   ///   - unlock: Tries a passphrase.
   init(
-    purpose: String, knownRecipients: [String], passphrase: @escaping AgePassphrase,
+    purpose: String, knownRecipients: [String], passphrase: @escaping AgePassphrasePrompt,
     canMatch: @escaping @Sendable ([AgeStanza]) -> Bool = { _ in true },
-    unlock: @escaping @Sendable (SecretValue) -> Attempt
+    unlock: @escaping @Sendable (SecretValue) -> UnlockResult
   ) {
     (self.purpose, self.knownRecipients, self.passphrase) = (purpose, knownRecipients, passphrase)
     (self.canMatch, self.unlock) = (canMatch, unlock)
@@ -59,12 +59,12 @@ final class LockedIdentity: AgeIdentity, @unchecked Sendable {
     lock.lock()
     defer { lock.unlock() }
     if let cachedResult { return cachedResult }
-    let result = open()
+    let result = promptAndUnlock()
     cachedResult = result
     return result
   }
 
-  private func open() -> Result<[any AgeIdentity], AgeProblem> {
+  private func promptAndUnlock() -> Result<[any AgeIdentity], AgeProblem> {
     var last: SecretValue?
     for _ in 0..<Self.maxAttempts {
       guard let answer = passphrase(purpose) else {

@@ -7,7 +7,7 @@ enum EdwardsPoint {
   /// Returns the X25519 public key for an ed25519 public key, or nil if the key is not on the curve.
   ///
   /// The sign of x is ignored, and y may be outside the range `0..<p`.
-  static func montgomery(_ key: [UInt8]) -> [UInt8]? {
+  static func x25519PublicKey(_ key: [UInt8]) -> [UInt8]? {
     guard key.count == 32, let context = BN_CTX_new() else { return nil }
     defer { BN_CTX_free(context) }
     BN_CTX_start(context)

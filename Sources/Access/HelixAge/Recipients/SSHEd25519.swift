@@ -11,7 +11,7 @@ struct SSHEd25519Recipient: AgeRecipient {
   private let key: Curve25519.KeyAgreement.PublicKey
 
   init(_ publicKey: SSHPublicKey) throws(AgeProblem) {
-    guard let point = publicKey.point, let bytes = EdwardsPoint.montgomery(point),
+    guard let point = publicKey.point, let bytes = EdwardsPoint.x25519PublicKey(point),
       let key = try? Curve25519.KeyAgreement.PublicKey(rawRepresentation: bytes)
     else { throw .key("the value is not a valid ed25519 key") }
     (self.publicKey, self.key) = (publicKey, key)

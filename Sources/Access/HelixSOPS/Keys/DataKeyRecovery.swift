@@ -7,11 +7,11 @@ internal import HelixAge
 struct DataKeyRecovery {
   private let keyring: Keyring
   private let groups: [[SOPSMetadata.Entry]]
-  private let needed: Int
+  private let requiredGroupCount: Int
   private var outcomes: [[MasterKeyAttempt.Outcome?]]
   private var parts: [[UInt8]?]
   /// The number of groups whose share has been decrypted.
-  private var found = 0
+  private var decryptedGroupCount = 0
 
   /// Decrypts a file's data key.
   ///
@@ -27,7 +27,7 @@ struct DataKeyRecovery {
   private init(_ metadata: SOPSMetadata, _ keyring: Keyring) {
     self.keyring = keyring
     groups = metadata.groups
-    needed = metadata.groups.count > 1 ? max(2, metadata.neededGroups) : 1
+    requiredGroupCount = metadata.groups.count > 1 ? max(2, metadata.requiredGroupCount) : 1
     outcomes = metadata.groups.map { $0.map { _ in nil } }
     parts = metadata.groups.map { _ in nil }
   }
@@ -41,15 +41,19 @@ struct DataKeyRecovery {
     attemptByRecipient()
     attempt { $0.kind == "pgp" }
     attempt { _ in true }
-    guard found >= needed, var key = combined(), let dataKey = DataKey(wiping: &key) else {
-      throw DataKeyProblem(attempts: attempts, needed: needed, found: found)
+    guard decryptedGroupCount >= requiredGroupCount, var key = combinedShares(),
+      let dataKey = DataKey(wiping: &key)
+    else {
+      throw DataKeyProblem(
+        attempts: attempts, requiredGroupCount: requiredGroupCount,
+        decryptedGroupCount: decryptedGroupCount)
     }
     return dataKey
   }
 
   private mutating func attemptByRecipient() {
     guard let identities = keyring.identitiesOfRecipient else { return }
-    for entry in groups.joined() where found < needed {
+    for entry in groups.joined() where decryptedGroupCount < requiredGroupCount {
       guard case .age(let recipient) = entry.key else { continue }
       attempt(identities(recipient)) { $0 == entry.key }
     }
@@ -63,18 +67,20 @@ struct DataKeyRecovery {
       for (index, entry) in groups[group].enumerated() where isCandidate(entry.key) {
         let previous = outcomes[group][index]
         let shouldTry = previous == nil || previous == .noIdentity && !identities.isEmpty
-        guard found < needed, parts[group] == nil, shouldTry else { continue }
+        guard decryptedGroupCount < requiredGroupCount, parts[group] == nil, shouldTry else {
+          continue
+        }
         let length = groups.count > 1 ? DataKey.length + 1 : DataKey.length
         let (part, outcome) = keyring.unwrap(
           entry, length: length, identities: identities)
         outcomes[group][index] = outcome
         parts[group] = part
-        if part != nil { found += 1 }
+        if part != nil { decryptedGroupCount += 1 }
       }
     }
   }
 
-  private func combined() -> [UInt8]? {
+  private func combinedShares() -> [UInt8]? {
     let parts = parts.compactMap { $0 }
     return groups.count > 1 ? Shamir.combine(parts) : parts.first
   }
@@ -95,6 +101,6 @@ package struct DataKeyProblem: Error, Hashable, Sendable {
   /// The decryption attempts, by key group.
   package var attempts: [[MasterKeyAttempt]]
   /// The number of key groups required to recover the data key.
-  package var needed: Int
-  package var found: Int
+  package var requiredGroupCount: Int
+  package var decryptedGroupCount: Int
 }

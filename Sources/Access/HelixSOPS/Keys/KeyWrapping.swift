@@ -35,7 +35,7 @@ extension EncryptionTools {
     var entries: [[SOPSMetadata.Entry]] = []
     for (group, part) in zip(groups, parts) {
       entries.append(
-        try group.distinct.map { key throws(WrapProblem) in try entry(part, for: key) })
+        try group.uniqueKeys.map { key throws(WrapProblem) in try entry(part, for: key) })
     }
     return entries
   }
@@ -67,10 +67,10 @@ extension EncryptionTools {
 
 extension KeyGroup {
   /// The group's keys without duplicates.
-  var distinct: [MasterKey] {
+  var uniqueKeys: [MasterKey] {
     var seen: Set<MasterKey> = []
     return keys.filter { seen.insert($0.canonical).inserted }
   }
 
-  var canonical: Set<MasterKey> { Set(keys.map(\.canonical)) }
+  var canonicalKeys: Set<MasterKey> { Set(keys.map(\.canonical)) }
 }

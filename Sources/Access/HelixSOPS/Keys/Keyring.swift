@@ -51,7 +51,7 @@ extension Keyring {
   func unwrap(
     _ entry: SOPSMetadata.Entry, length: Int, identities: [any AgeIdentity]
   ) -> (part: [UInt8]?, outcome: MasterKeyAttempt.Outcome) {
-    guard let wrapped = entry.wrapped, !wrapped.isEmpty else { return (nil, .empty) }
+    guard let wrapped = entry.wrappedKey, !wrapped.isEmpty else { return (nil, .empty) }
     var part: [UInt8]
     switch entry.key {
     case .age:

@@ -8,7 +8,7 @@ extension SOPSMetadata {
     self.macOnlyEncrypted = macOnlyEncrypted
     if let rule { fields[rule.fieldName] = .text(rule.text) }
     if macOnlyEncrypted { fields["mac_only_encrypted"] = .boolean(true) }
-    fields["version"] = .text(Self.writtenVersion)
+    fields["version"] = .text(Self.versionForNewFiles)
   }
 
   /// Sets the MAC and the modification time.
@@ -21,7 +21,7 @@ extension SOPSMetadata {
     fields["mac"] = .text(mac)
     // SOPS rejects files without a valid version.
     if fields["version"]?.text.map(Self.isVersion) != true {
-      fields["version"] = .text(Self.writtenVersion)
+      fields["version"] = .text(Self.versionForNewFiles)
     }
   }
 
@@ -32,22 +32,22 @@ extension SOPSMetadata {
       fields["key_groups"] = nil
       fields["shamir_threshold"] = nil
       self.threshold = nil
-      Self.put(groups[0], into: &fields)
+      Self.storeEntries(groups[0], into: &fields)
     } else {
-      Self.put([], into: &fields)
+      Self.storeEntries([], into: &fields)
       fields["key_groups"] = .list(
         groups.map { group in
           var lists: [MetadataValue.Field] = []
-          Self.put(group, into: &lists)
+          Self.storeEntries(group, into: &lists)
           return .fields(lists)
         })
       self.threshold = threshold ?? groups.count
-      fields["shamir_threshold"] = .integer(neededGroups)
+      fields["shamir_threshold"] = .integer(requiredGroupCount)
     }
   }
 
   /// Stores each entry in the list for its key type, preserving lists that were already empty.
-  private static func put(_ entries: [Entry], into fields: inout [MetadataValue.Field]) {
+  private static func storeEntries(_ entries: [Entry], into fields: inout [MetadataValue.Field]) {
     let former = fields.filter { field in
       guard let list = field.value.list, field.name != "key_groups" else { return false }
       return MasterKey.isKnown(kind: field.name) || list.contains { $0.fields?["enc"] != nil }

@@ -3,7 +3,7 @@ package struct SOPSMetadata: Sendable {
   /// The SOPS version recorded in new files.
   ///
   /// It must be a plain semantic version. SOPS 3.7 and later accept this value.
-  static let writtenVersion = "3.11.0"
+  static let versionForNewFiles = "3.11.0"
 
   /// A master key, and the data key or Shamir share encrypted with that master key.
   struct Entry: Hashable, Sendable {
@@ -11,7 +11,7 @@ package struct SOPSMetadata: Sendable {
     /// All fields of the entry, including unknown ones.
     var fields: [MetadataValue.Field]
 
-    var wrapped: String? { fields["enc"]?.text }
+    var wrappedKey: String? { fields["enc"]?.text }
   }
 
   /// All parsed fields, kept so that unknown fields survive a rewrite.
@@ -125,5 +125,5 @@ extension SOPSMetadata {
   package var recipients: [KeyGroup] { groups.map { KeyGroup($0.map(\.key)) } }
 
   /// The number of key groups required to recover the data key.
-  var neededGroups: Int { threshold ?? groups.count }
+  var requiredGroupCount: Int { threshold ?? groups.count }
 }

@@ -11,9 +11,9 @@ struct DocumentEncryptor {
   private(set) var values: [SOPSValue] = []
   /// The number of values encrypted.
   ///
-  /// Unlike `selectedValues`, this count excludes empty values.
-  private(set) var encryptedValues = 0
-  private(set) var selectedValues = 0
+  /// Unlike `selectedValueCount`, this count excludes empty values.
+  private(set) var encryptedValueCount = 0
+  private(set) var selectedValueCount = 0
 
   private var file: String { text.file }
 
@@ -42,13 +42,13 @@ struct DocumentEncryptor {
       let isSelected = selection.selects(item) && value != .null
       mac.add(value, isEncrypted: isSelected)
       guard isSelected else { continue }
-      if !value.isComment { selectedValues += 1 }
+      if !value.isComment { selectedValueCount += 1 }
       let isBlank = value == .comment([]) && text.format == .yaml
       guard
         let encrypted = existingCiphertext(index)
-          ?? cipher.seal(isBlank ? .blankComment : value, at: item.binding, random: &random)
+          ?? cipher.seal(isBlank ? .blankComment : value, at: item.additionalData, random: &random)
       else { continue }
-      if !value.isComment { encryptedValues += 1 }
+      if !value.isComment { encryptedValueCount += 1 }
       replacements[index] = .ciphertext(encrypted)
     }
   }

@@ -35,7 +35,7 @@ package struct EncryptedDocument: Sendable {
 
   /// Whether the file is encrypted for `key`, comparing keys in normalized form.
   package func isWrapped(for key: MasterKey) -> Bool {
-    recipients.contains { $0.canonical.contains(key.canonical) }
+    recipients.contains { $0.canonicalKeys.contains(key.canonical) }
   }
 }
 
@@ -111,7 +111,7 @@ extension EncryptedDocument {
       KeyGroup(group.keys.filter { !removedKeys.contains($0.canonical) })
     }
     if groups.isEmpty { groups = [KeyGroup([])] }
-    for key in added where !groups.contains(where: { $0.canonical.contains(key.canonical) }) {
+    for key in added where !groups.contains(where: { $0.canonicalKeys.contains(key.canonical) }) {
       groups[0].keys.append(key)
     }
     return groups

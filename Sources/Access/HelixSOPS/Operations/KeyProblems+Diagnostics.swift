@@ -40,7 +40,7 @@ extension DataKeyProblem {
     }
     let summary =
       attempts.count > 1
-      ? "cannot decrypt \(file): \(found) of the \(needed) required key groups can be decrypted"
+      ? "cannot decrypt \(file): \(decryptedGroupCount) of the \(requiredGroupCount) required key groups can be decrypted"
       : "cannot decrypt \(file) with any available key"
     return Diagnostic(
       summary, reason: lines.joined(separator: "; "),

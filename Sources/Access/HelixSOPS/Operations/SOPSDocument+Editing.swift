@@ -13,9 +13,10 @@ extension SOPSDocument {
     let former = ReusableCiphertexts(leaves, of: encrypted.text, for: text)
     var encryptor = DocumentEncryptor(text, dataKey, encrypted.metadata)
     try encryptor.run(
-      values: { text.items[$0].value }, existingCiphertext: { former.texts[$0] }, random: &random)
-    encryptor.write(unquoted: former.unquoted)
-    guard encryptor.selectedValues > 0 else {
+      values: { text.items[$0].value }, existingCiphertext: { former.ciphertextsByIndex[$0] },
+      random: &random)
+    encryptor.write(unquoted: former.unquotedIndices)
+    guard encryptor.selectedValueCount > 0 else {
       throw .nothingSelected(encrypted.metadata.rule, file: file)
     }
     return try encryptor.finish(encrypted.metadata, at: tools.now, random: &random)
@@ -71,7 +72,7 @@ extension SOPSDocument {
     try encryptor.run(
       values: { $0 == place ? value : leaves[$0]?.value ?? .null },
       existingCiphertext: { new.contains($0) ? nil : leaves[$0]?.ciphertext }, random: &random)
-    guard encryptor.selectedValues > 0 else {
+    guard encryptor.selectedValueCount > 0 else {
       throw .nothingSelected(encrypted.metadata.rule, file: file)
     }
     encryptor.replaceOnly(new)
@@ -92,9 +93,9 @@ extension SOPSDocument.Leaf {
 /// A ciphertext is reusable if the value, type and key path are all unchanged.
 private struct ReusableCiphertexts {
   /// The ciphertexts by item index in the edited text.
-  private(set) var texts: [Int: String] = [:]
+  private(set) var ciphertextsByIndex: [Int: String] = [:]
   /// The indices of the ciphertexts that were unquoted.
-  private(set) var unquoted: Set<Int> = []
+  private(set) var unquotedIndices: Set<Int> = []
 
   /// The properties that must match for a ciphertext to be reused.
   private struct Content: Hashable {
@@ -128,8 +129,8 @@ private struct ReusableCiphertexts {
       let key = LocatedContent(document: item.document, place: item.path, content: content(item))
       if let leaf = unmoved[key]?.popLast() {
         isReused[leaf] = true
-        texts[index] = leaves[leaf].ciphertext
-        if former.isPlain(leaf) { unquoted.insert(index) }
+        ciphertextsByIndex[index] = leaves[leaf].ciphertext
+        if former.isPlain(leaf) { unquotedIndices.insert(index) }
       } else {
         unmatched.append(index)
       }
@@ -141,19 +142,19 @@ private struct ReusableCiphertexts {
     }
     for index in unmatched {
       guard let leaf = moved[content(text.items[index])]?.popLast() else { continue }
-      texts[index] = leaves[leaf].ciphertext
-      if former.isPlain(leaf) { unquoted.insert(index) }
+      ciphertextsByIndex[index] = leaves[leaf].ciphertext
+      if former.isPlain(leaf) { unquotedIndices.insert(index) }
     }
   }
 
   private func content(_ item: SOPSItem) -> Content {
-    Content(item.binding, item.value)
+    Content(item.additionalData, item.value)
   }
 
   private func locatedContent(_ leaf: SOPSDocument.Leaf) -> LocatedContent {
     LocatedContent(
       document: leaf.item.document, place: leaf.item.path,
-      content: Content(leaf.binding, leaf.value))
+      content: Content(leaf.additionalData, leaf.value))
   }
 }
 

@@ -53,7 +53,9 @@ extension SOPSDocument {
     let dataKey = DataKey(random: &random)
     var encryptor = DocumentEncryptor(text, dataKey, metadata)
     try encryptor.run(values: { text.items[$0].value }, random: &random)
-    guard encryptor.encryptedValues > 0 else { throw .nothingSelected(metadata.rule, file: file) }
+    guard encryptor.encryptedValueCount > 0 else {
+      throw .nothingSelected(metadata.rule, file: file)
+    }
     let groups = try mappingWrapErrors(file) { () throws(WrapProblem) in
       try tools.entries(
         dataKey, for: options.groups, threshold: options.threshold, random: &random)
@@ -70,7 +72,9 @@ extension SOPSDocument {
       throw .empty(file: file)
     }
     let text = try SOPSText.parseDocument(bytes, format: format, file: file)
-    guard text.metadata == nil, !text.hasLaterMetadata else { throw .alreadyEncrypted(file: file) }
+    guard text.metadata == nil, !text.hasMetadataInLaterDocument else {
+      throw .alreadyEncrypted(file: file)
+    }
     guard text.unsupportedContent.isEmpty else { throw .obstacles(text.unsupportedContent) }
     return text
   }

@@ -11,7 +11,7 @@ package struct KeyChange: Hashable, Sendable {
 }
 
 /// The result of re-encrypting a file with a new data key.
-package struct Rotation: Sendable {
+package struct DataKeyRotation: Sendable {
   package var bytes: [UInt8]
   package var change: KeyChange
   /// The locations of the encrypted values.
@@ -27,14 +27,14 @@ extension EncryptedDocument {
     let formerKeys = Set(former.flatMap(\.keys).map(\.canonical))
     let newKeys = Set(groups.flatMap(\.keys).map(\.canonical))
     let isRegrouped =
-      former.map(\.canonical) != groups.map(\.canonical)
+      former.map(\.canonicalKeys) != groups.map(\.canonicalKeys)
       && (former.count > 1 || groups.count > 1)
-      || groups.count > 1 && (threshold ?? groups.count) != metadata.neededGroups
+      || groups.count > 1 && (threshold ?? groups.count) != metadata.requiredGroupCount
     return KeyChange(
-      added: KeyGroup(groups.flatMap(\.keys)).distinct.filter {
+      added: KeyGroup(groups.flatMap(\.keys)).uniqueKeys.filter {
         !formerKeys.contains($0.canonical)
       },
-      removed: KeyGroup(former.flatMap(\.keys)).distinct.filter {
+      removed: KeyGroup(former.flatMap(\.keys)).uniqueKeys.filter {
         !newKeys.contains($0.canonical)
       },
       isRegrouped: isRegrouped)
@@ -59,7 +59,7 @@ extension SOPSDocument {
         return try tools.entries(
           dataKey, for: groups, threshold: threshold, random: &random)
       }
-      return [try extended(metadata.groups[0], to: groups[0], tools)]
+      return [try updatedEntries(metadata.groups[0], to: groups[0], tools)]
     }
     metadata.setGroups(entries, threshold: threshold)
     let bytes = try encrypted.text.rewritten([:], metadata: .fields(metadata.fields))
@@ -70,11 +70,11 @@ extension SOPSDocument {
   }
 
   /// Returns the entries for `group`, reusing the existing entries of unchanged keys.
-  private func extended(
+  private func updatedEntries(
     _ former: [SOPSMetadata.Entry], to group: KeyGroup, _ tools: EncryptionTools
   ) throws(WrapProblem) -> [SOPSMetadata.Entry] {
     guard !group.keys.isEmpty else { throw .noKeys }
-    return try group.distinct.map { key throws(WrapProblem) in
+    return try group.uniqueKeys.map { key throws(WrapProblem) in
       if let entry = former.first(where: { $0.key.canonical == key.canonical }) { return entry }
       return try dataKey.withBytes { part throws(WrapProblem) in
         try tools.entry(part, for: key)
@@ -94,7 +94,7 @@ extension SOPSDocument {
   package func rotated(
     to groups: [KeyGroup]? = nil, threshold: Int? = nil, tools: EncryptionTools,
     random: inout some RandomNumberGenerator
-  ) throws(SOPSProblem) -> Rotation {
+  ) throws(SOPSProblem) -> DataKeyRotation {
     var metadata = encrypted.metadata
     let target = groups ?? encrypted.recipients
     let threshold = groups == nil ? metadata.threshold : threshold
@@ -107,6 +107,6 @@ extension SOPSDocument {
     var encryptor = DocumentEncryptor(encrypted.text, newKey, metadata)
     try encryptor.run(values: { leaves[$0].value }, random: &random)
     let bytes = try encryptor.finish(metadata, at: tools.now, random: &random)
-    return Rotation(bytes: bytes, change: change, secretLocations: secretLocations)
+    return DataKeyRotation(bytes: bytes, change: change, secretLocations: secretLocations)
   }
 }

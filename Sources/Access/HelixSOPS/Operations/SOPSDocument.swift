@@ -15,9 +15,9 @@ package struct SOPSDocument: Sendable {
     ///
     /// Only comments have several candidates. An index saves memory: storing the bytes would copy a long parent key
     /// once for each child value.
-    let bindingIndex: Int
+    let additionalDataIndex: Int
 
-    var binding: [UInt8] { item.bindings[bindingIndex] }
+    var additionalData: [UInt8] { item.additionalDataCandidates[additionalDataIndex] }
   }
 
   package let encrypted: EncryptedDocument
@@ -63,14 +63,16 @@ extension SOPSItem {
   }
 
   /// The additional authenticated data that binds the item's ciphertext to its key path.
-  var binding: [UInt8] { bindings[0] }
+  var additionalData: [UInt8] { additionalDataCandidates[0] }
 
   /// The possible values of the item's additional authenticated data.
   ///
   /// A comment has several candidates, because YAML parsers disagree about which node is its parent.
-  var bindings: [[UInt8]] {
-    guard value.isComment, !containers.isEmpty else { return [ValueCipher.additionalData(keys)] }
-    return containers.map { ValueCipher.additionalData($0.keys) }
+  var additionalDataCandidates: [[UInt8]] {
+    guard value.isComment, !candidateParentPaths.isEmpty else {
+      return [ValueCipher.additionalData(keys)]
+    }
+    return candidateParentPaths.map { ValueCipher.additionalData($0.keys) }
   }
 }
 
@@ -117,14 +119,14 @@ private struct DocumentDecryptor {
     let isEmpty = value.textBytes?.isEmpty ?? false
     return SOPSDocument.Leaf(
       item: item, isSelected: isSelected, isEncrypted: opened != nil && !isEmpty, value: value,
-      bindingIndex: opened ?? 0)
+      additionalDataIndex: opened ?? 0)
   }
 
   private func open(
     _ text: [UInt8], of item: SOPSItem
   ) throws(SOPSProblem) -> SOPSDocument.Leaf {
     do throws(ValueProblem) {
-      return leaf(item, try cipher.open(text, at: item.binding), opened: 0)
+      return leaf(item, try cipher.open(text, at: item.additionalData), opened: 0)
     } catch {
       throw .value(error, item.valueLocation)
     }
@@ -134,7 +136,7 @@ private struct DocumentDecryptor {
   ///
   /// If decryption fails, the comment is left unchanged, as in SOPS. The MAC does not cover comments.
   private mutating func open(comment text: [UInt8], of item: SOPSItem) {
-    for (index, binding) in item.bindings.enumerated() {
+    for (index, binding) in item.additionalDataCandidates.enumerated() {
       guard let bytes = (try? cipher.open(text, at: binding))?.textBytes else { continue }
       return leaves.append(leaf(item, .comment(bytes), opened: index))
     }

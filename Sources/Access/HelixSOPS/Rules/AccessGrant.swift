@@ -3,23 +3,25 @@ package import HelixModel
 /// Grants a new age recipient exactly the same access as a set of existing recipients.
 package struct AccessGrant: Sendable {
   package let recipient: String
-  private let holders: [String]
+  private let existingRecipients: [String]
 
   package init(to recipient: String, like holders: [String]) {
     // Normalize the key to drop any SSH key comment. The comment is arbitrary text and could break the YAML.
     self.recipient = MasterKey.age(recipient).canonical.name
-    self.holders = holders.map { MasterKey.age($0).canonical.name }.uniqued()
+    self.existingRecipients = holders.map { MasterKey.age($0).canonical.name }.uniqued()
   }
 
   /// Whether any group contains one of the existing recipients.
   package func applies(to groups: [KeyGroup]) -> Bool {
-    groups.contains { group in holders.contains { group.canonical.contains(.age($0)) } }
+    groups.contains { group in
+      existingRecipients.contains { group.canonicalKeys.contains(.age($0)) }
+    }
   }
 
   /// Adds the new recipient to every group that contains an existing recipient.
   package func extending(_ groups: [KeyGroup]) -> [KeyGroup] {
     groups.map { group in
-      applies(to: [group]) && !group.canonical.contains(.age(recipient))
+      applies(to: [group]) && !group.canonicalKeys.contains(.age(recipient))
         ? KeyGroup(group.keys + [.age(recipient)]) : group
     }
   }
@@ -29,13 +31,15 @@ package struct AccessGrant: Sendable {
   /// - Throws: if the edited text would not have exactly the intended recipients.
   package func extending(rules text: String, file: String) throws(Diagnostics) -> String {
     let old = (try SOPSConfig.read(text, file: file).rules ?? []).map(\.keyGroups)
-    let intended = old.map { extending($0).map(\.canonical) }
+    let intended = old.map { extending($0).map(\.canonicalKeys) }
     func isComplete(_ text: String) -> Bool {
       let rules = (try? SOPSConfig.read(text, file: file))?.rules ?? []
-      return rules.map { $0.keyGroups.map(\.canonical) } == intended
+      return rules.map { $0.keyGroups.map(\.canonicalKeys) } == intended
     }
     var edited = text
-    for holder in holders where !isComplete(edited) { edited = adding(beside: holder, in: edited) }
+    for holder in existingRecipients where !isComplete(edited) {
+      edited = adding(beside: holder, in: edited)
+    }
     guard isComplete(edited) else {
       throw Diagnostics(
         Diagnostic(

@@ -4,13 +4,13 @@ internal import HelixYAML
 
 extension SOPSConfigReader {
   /// The creation rule fields that list master keys, paired with the key type of each field.
-  private static let flatKeys = [
+  private static let ungroupedKeyFields = [
     ("age", "age"), ("pgp", "pgp"), ("kms", "kms"), ("gcp_kms", "gcp_kms"), ("hckms", "hckms"),
     ("azure_keyvault", "azure_kv"), ("hc_vault_transit_uri", "hc_vault"),
   ]
 
   private static let knownFields =
-    flatKeys.map(\.0) + SelectionRule.Kind.allCases.map(\.rawValue) + [
+    ungroupedKeyFields.map(\.0) + SelectionRule.Kind.allCases.map(\.rawValue) + [
       "path_regex", "aws_profile", "key_groups", "shamir_threshold", "mac_only_encrypted",
     ]
 
@@ -38,7 +38,7 @@ extension SOPSConfigReader {
     }
     return CreationRule(
       number: number, location: node.location, pathPattern: pattern, keyGroups: keys.groups,
-      keyLocations: keys.places, shamirThreshold: threshold, selection: selection(in: fields),
+      keyLocations: keys.keyLocations, shamirThreshold: threshold, selection: selection(in: fields),
       macOnlyEncrypted: macOnlyEncrypted)
   }
 
@@ -103,13 +103,13 @@ extension SOPSConfigReader {
 /// The key groups of a rule, and the source location of each key.
 struct RuleKeys {
   var groups: [KeyGroup] = []
-  var places: [MasterKey: SourceLocation] = [:]
+  var keyLocations: [MasterKey: SourceLocation] = [:]
 
   /// Adds a group, removing duplicate keys.
   fileprivate mutating func add(_ keys: [Located<MasterKey>]) {
     var seen: Set<MasterKey> = []
     groups.append(KeyGroup(keys.map(\.value).filter { seen.insert($0).inserted }))
-    for key in keys where places[key.value] == nil { places[key.value] = key.location }
+    for key in keys where keyLocations[key.value] == nil { keyLocations[key.value] = key.location }
   }
 }
 
@@ -121,7 +121,7 @@ extension SOPSConfigReader {
 
   fileprivate mutating func keyGroups(of fields: [Field]) -> RuleKeys {
     var keys = RuleKeys()
-    let flat = fields.filter { field in Self.flatKeys.contains { $0.0 == field.key } }
+    let flat = fields.filter { field in Self.ungroupedKeyFields.contains { $0.0 == field.key } }
     if let field = fields.first(where: { $0.key == "key_groups" }), field.value.value != .null {
       guard let groups = field.value.list else {
         addError(
@@ -131,12 +131,12 @@ extension SOPSConfigReader {
       }
       for group in groups { keys.add(keyGroup(group, depth: 0)) }
       if !groups.isEmpty {
-        warnAboutFlatKeys(flat)
+        warnAboutUngroupedKeys(flat)
         return keys
       }
     }
     var ruleKeys: [Located<MasterKey>] = []
-    for (name, kind) in Self.flatKeys {
+    for (name, kind) in Self.ungroupedKeyFields {
       for field in flat where field.key == name {
         let isList = name == "hckms"
         ruleKeys += names(field, onlyList: isList).compactMap { masterKey($0, kind: kind) }
@@ -146,7 +146,7 @@ extension SOPSConfigReader {
     return keys
   }
 
-  private mutating func warnAboutFlatKeys(_ flat: [Field]) {
+  private mutating func warnAboutUngroupedKeys(_ flat: [Field]) {
     for field in flat where field.value.value != .null {
       warn(
         "\"\(field.key)\" is ignored when \"key_groups\" is set",
@@ -172,12 +172,12 @@ extension SOPSConfigReader {
     // Use the order in which SOPS writes the keys to the file.
     return Self.groupKeys.flatMap { name in
       fields.filter { $0.key == name }.flatMap { field in
-        name == "merge" ? merged(field, depth: depth) : groupKeys(field)
+        name == "merge" ? mergedKeys(field, depth: depth) : groupKeys(field)
       }
     }
   }
 
-  private mutating func merged(_ field: Field, depth: Int) -> [Located<MasterKey>] {
+  private mutating func mergedKeys(_ field: Field, depth: Int) -> [Located<MasterKey>] {
     if field.value.value == .null { return [] }
     guard let groups = field.value.list else {
       addError(
@@ -251,13 +251,14 @@ extension SOPSConfigReader {
     case "pgp":
       return Located(.pgp(name.value.filter { $0 != " " }), at: name.location)
     default:
-      return Located(.remote(kind: kind, name: RemoteName.of(name.value, kind)), at: name.location)
+      return Located(
+        .remote(kind: kind, name: RemoteKeyName.of(name.value, kind)), at: name.location)
     }
   }
 }
 
 /// Converts a creation rule's remote key identifier to the name used in file metadata.
-enum RemoteName {
+enum RemoteKeyName {
   static func of(_ text: String, _ kind: String) -> String {
     let plain = text.filter { $0 != " " }
     switch kind {

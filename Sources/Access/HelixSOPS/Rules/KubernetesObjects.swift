@@ -42,7 +42,7 @@ struct KubernetesObjects {
   }
 
   /// Returns the keys, out of `data` and `stringData`, that are not sensitive in an object of this kind.
-  static func ordinaryKeys(of kind: String) -> [String] {
+  static func nonSensitiveKeys(of kind: String) -> [String] {
     switch kind {
     case "CustomResourceDefinition": ["data", "stringData"]
     // Both keys are sensitive in a SopsSecret (sops-secrets-operator). Its Secret templates have no `kind` field.

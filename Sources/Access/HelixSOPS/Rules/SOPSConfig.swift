@@ -89,16 +89,16 @@ extension CreationRule {
 
 extension SOPSConfig {
   /// The result of searching for a config file.
-  package struct Search: Sendable {
+  package struct SearchResult: Sendable {
     /// Nil if no config file was found.
     package let config: SOPSConfig?
     package let warnings: [Diagnostic]
   }
 
   /// The maximum number of directories to search, as in SOPS.
-  private static let maxFolders = 100
+  private static let maxSearchDepth = 100
   private static let name = ".sops.yaml"
-  private static let ignoredName = ".sops.yml"
+  private static let ignoredFileName = ".sops.yml"
 
   /// Loads the config from `path`, from `SOPS_CONFIG`, or from the nearest `.sops.yaml`, in that order.
   ///
@@ -112,7 +112,7 @@ extension SOPSConfig {
   package static func find(
     named path: String?, environment: [String: String], from folder: String,
     reader: some SourceReader
-  ) throws(Diagnostics) -> Search {
+  ) throws(Diagnostics) -> SearchResult {
     let variable = environment["SOPS_CONFIG"].flatMap { $0.isEmpty ? nil : $0 }
     if let named = path ?? variable {
       guard let config = try read(named, reader) else {
@@ -122,29 +122,29 @@ extension SOPSConfig {
             reason: path == nil ? "the SOPS_CONFIG environment variable points to it" : nil,
             remedy: "specify an existing file, or omit the setting to search for \(name)"))
       }
-      return Search(config: config, warnings: config.warnings)
+      return SearchResult(config: config, warnings: config.warnings)
     }
     return try search(from: folder, reader)
   }
 
   private static func search(
     from start: String, _ reader: some SourceReader
-  ) throws(Diagnostics) -> Search {
+  ) throws(Diagnostics) -> SearchResult {
     var folder = start
     var ignored: String?
-    for _ in 0..<maxFolders {
+    for _ in 0..<maxSearchDepth {
       if let config = try read(ConfigPath.joined(folder, name), reader) {
-        return Search(
+        return SearchResult(
           config: config, warnings: ignoredFileWarnings(ignored, for: config.file) + config.warnings
         )
       }
-      let other = ConfigPath.joined(folder, ignoredName)
+      let other = ConfigPath.joined(folder, ignoredFileName)
       // `.sops.yml` is never parsed; its existence only causes a warning.
       if ignored == nil, (try? reader.text(of: other)) != .some(nil) { ignored = other }
       guard let parent = ConfigPath.parent(folder) else { break }
       folder = parent
     }
-    return Search(config: nil, warnings: ignoredFileWarnings(ignored, for: nil))
+    return SearchResult(config: nil, warnings: ignoredFileWarnings(ignored, for: nil))
   }
 
   private static func read(

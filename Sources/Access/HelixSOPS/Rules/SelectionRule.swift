@@ -135,7 +135,7 @@ extension SOPSText {
       guard let kind = objects.kind(of: item), kind == "ConfigMap" || !isMarked,
         !objects.isSecretValue(item)
       else { return true }
-      let ordinary = KubernetesObjects.ordinaryKeys(of: kind)
+      let ordinary = KubernetesObjects.nonSensitiveKeys(of: kind)
       return selection.selects(
         keys: item.keys.filter { !ordinary.contains($0) }, comments: item.comments)
     }.map(\.valueLocation)

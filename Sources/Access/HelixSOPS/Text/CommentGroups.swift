@@ -23,15 +23,15 @@ struct CommentGroups {
   private struct Group {
     /// The index of the group's first comment.
     var start: Int
-    var isFoot: Bool
+    var isFootComment: Bool
     /// The comment index from which the group can be attached to a token.
     ///
     /// A value of -1 means that the group can be attached to the value before the comments.
-    var mark: Int
+    var attachmentIndex: Int
   }
 
   /// The blocks that end directly before the comments, innermost first.
-  var ending: [Block]
+  var closingBlocks: [Block]
   /// The indentation of the innermost block before the comments.
   var indent: Int
   /// The column of the first key or list item after the comments.
@@ -43,7 +43,7 @@ struct CommentGroups {
   /// Returns the index of each comment's parent block.
   ///
   /// Nil means that the parent is the outer block, which continues after the comments.
-  func holders(of comments: [Comment]) -> [Int?] {
+  func parentBlocks(of comments: [Comment]) -> [Int?] {
     let groups = groups(of: comments)
     let owners = owners(of: groups, comments)
     return comments.indices.map { index in
@@ -62,7 +62,7 @@ struct CommentGroups {
     }
     for (index, comment) in comments.enumerated() {
       if let first = start, isDedented(comment.column, from: first) {
-        groups.append(Group(start: first, isFoot: true, mark: mark))
+        groups.append(Group(start: first, isFootComment: true, attachmentIndex: mark))
         (start, mark) = (nil, index)
       }
       let first = start ?? index
@@ -70,14 +70,16 @@ struct CommentGroups {
       guard comment.isBeforeEmptyLine else { continue }
       let isLeft = comments[first].column < indent
       if seesFirstEmptyLine, isLeft || first <= 1 && !followsOmittedValue {
-        groups.append(Group(start: first, isFoot: true, mark: isLeft ? first : mark))
+        groups.append(
+          Group(start: first, isFootComment: true, attachmentIndex: isLeft ? first : mark))
         (start, mark) = (nil, index + 1)
       }
       seesFirstEmptyLine = false
     }
     if let first = start {
       let isFoot = isDedented(nextColumn, from: first)
-      groups.append(Group(start: first, isFoot: isFoot, mark: isFoot ? mark : first))
+      groups.append(
+        Group(start: first, isFootComment: isFoot, attachmentIndex: isFoot ? mark : first))
     }
     return groups
   }
@@ -89,18 +91,21 @@ struct CommentGroups {
     // group. Otherwise, the block ends at the same position as its nested block.
     var ends: [Int?] = []
     var end = -1
-    for block in ending {
+    for block in closingBlocks {
       let group = groups.first { comments[$0.start].column == block.column }
       if let group { end = group.start }
       ends.append(block.column == nil ? nil : end)
     }
     var (next, waiting) = (0, [Int]())
-    if !followsOmittedValue, let first = groups.first, first.isFoot, first.mark < 0 {
+    if !followsOmittedValue, let first = groups.first, first.isFootComment,
+      first.attachmentIndex < 0
+    {
       (owners[0], next) = (0, 1)
     }
-    for (index, block) in ending.enumerated() {
+    for (index, block) in closingBlocks.enumerated() {
       let end = ends[index...].lazy.compactMap { $0 }.first
-      while next < groups.count, groups[next].mark <= end ?? .max, groups[next].isFoot || end == nil
+      while next < groups.count, groups[next].attachmentIndex <= end ?? .max,
+        groups[next].isFootComment || end == nil
       {
         waiting.append(next)
         next += 1

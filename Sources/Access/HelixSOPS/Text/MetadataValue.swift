@@ -52,7 +52,7 @@ extension MetadataValue {
   }
 }
 
-extension TreeValue {
+extension ScalarResolver {
   /// Converts a node of the `sops` block to a `MetadataValue`.
   ///
   /// The recursion is bounded because the parser limits the nesting depth.

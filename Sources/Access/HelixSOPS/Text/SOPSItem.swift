@@ -42,7 +42,7 @@ package struct SOPSItem: Sendable {
   /// The paths of a comment's possible parents, nearest first.
   ///
   /// There can be several, because parsers assign comments to different parents.
-  package var containers: [[PathStep]] { holders.map { $0?.steps ?? [] } }
+  package var candidateParentPaths: [[PathStep]] { holders.map { $0?.steps ?? [] } }
 
   /// Creates an item for a value in a map or list.
   init(

@@ -7,7 +7,7 @@ extension SOPSText {
   /// A string is returned verbatim. A map or list is formatted as a separate document.
   package func excerpt(at path: [PathStep]) throws(Diagnostic) -> [UInt8] {
     guard case .tree(let tree) = body, format != .binary else { return try flatExcerpt(at: path) }
-    guard let node = tree.node(at: path) else { throw missing(path) }
+    guard let node = tree.node(at: path) else { throw pathNotFoundError(path) }
     let place = tree.tree.nodes[node]
     guard place.kind != .scalar else {
       let value = tree.values.value(of: node)
@@ -36,7 +36,7 @@ extension SOPSText {
 
   private func flatExcerpt(at path: [PathStep]) throws(Diagnostic) -> [UInt8] {
     guard let item = items.first(where: { $0.path == path && !$0.isComment }) else {
-      throw missing(path)
+      throw pathNotFoundError(path)
     }
     return FlatText.text(of: item.value)
   }
@@ -64,7 +64,7 @@ extension SOPSText {
     }
   }
 
-  private func missing(_ path: [PathStep]) -> Diagnostic {
+  private func pathNotFoundError(_ path: [PathStep]) -> Diagnostic {
     makeError(
       "the path does not exist in the file",
       because: "a key or list index in the path was not found")

@@ -18,7 +18,7 @@ package struct SOPSText: Sendable {
   /// Such content prevents encryption, but does not prevent decryption.
   package let unsupportedContent: [Diagnostic]
   /// Whether a document after the first has a top-level `sops` key.
-  var hasLaterMetadata: Bool {
+  var hasMetadataInLaterDocument: Bool {
     guard case .tree(let tree) = body else { return false }
     return tree.metadataKeys.dropFirst().contains { $0 != nil }
   }
@@ -82,7 +82,9 @@ struct TreeBody: Sendable {
   var metadataKeys: [Int?]
   var isJSON: Bool
 
-  var values: TreeValue { TreeValue(tree: tree, scalar: YAMLScalar(text: text, isJSON: isJSON)) }
+  var values: ScalarResolver {
+    ScalarResolver(tree: tree, scalar: YAMLScalar(text: text, isJSON: isJSON))
+  }
 }
 
 extension SOPSText {

@@ -21,7 +21,7 @@ package indirect enum SOPSTree: Hashable, Sendable {
   package init(json bytes: [UInt8], file: String) throws(Diagnostic) {
     do {
       let (tree, text) = try TextTree.parseJSON(bytes)
-      self = TreeValue(tree: tree, scalar: YAMLScalar(text: text, isJSON: true)).subtree(0)
+      self = ScalarResolver(tree: tree, scalar: YAMLScalar(text: text, isJSON: true)).subtree(0)
     } catch {
       throw error.diagnostic(format: .json, file: file, bytes: bytes)
     }
@@ -47,7 +47,7 @@ package indirect enum SOPSTree: Hashable, Sendable {
   }
 }
 
-extension TreeValue {
+extension ScalarResolver {
   fileprivate func subtree(_ node: Int) -> SOPSTree {
     switch tree.nodes[node].kind {
     case .scalar, .alias: .leaf(value(of: node))

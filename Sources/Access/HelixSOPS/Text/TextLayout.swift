@@ -23,12 +23,12 @@ struct TextLayout {
   func lineStart(_ offset: Int) -> Int {
     var start = offset
     let first = bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0
-    while start > first, !endsBreak(start) { start -= 1 }
+    while start > first, !followsLineBreak(start) { start -= 1 }
     return start
   }
 
   /// Whether a line break immediately precedes `offset`.
-  private func endsBreak(_ offset: Int) -> Bool {
+  private func followsLineBreak(_ offset: Int) -> Bool {
     switch bytes[offset - 1] {
     case 0x0A, 0x0D: true
     case 0x85: offset > 1 && bytes[offset - 2] == 0xC2
@@ -56,7 +56,7 @@ struct TextLayout {
   }
 
   /// Returns the start of the line break immediately before `offset`, or `offset` if there is none.
-  func beforeBreak(_ offset: Int) -> Int {
+  func offsetBeforeLineBreak(_ offset: Int) -> Int {
     guard offset > 0, bytes[offset - 1] == 0x0A || bytes[offset - 1] == 0x0D else { return offset }
     let isPair = offset > 1 && bytes[offset - 1] == 0x0A && bytes[offset - 2] == 0x0D
     return offset - (isPair ? 2 : 1)

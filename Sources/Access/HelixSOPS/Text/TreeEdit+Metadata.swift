@@ -91,7 +91,7 @@ extension TreeEdit {
   private func block(_ metadata: MetadataValue, _ document: TextTree.Document) -> [UInt8] {
     let root = tree.nodes[document.root]
     let writer = YAMLBlockWriter(
-      lineBreak: layout.lineBreak, base: root.kind == .map ? root.column : 0)
+      lineBreak: layout.lineBreak, baseColumn: root.kind == .map ? root.column : 0)
     return writer.lines([Self.field(metadata)])
   }
 
@@ -108,11 +108,11 @@ extension TreeEdit {
         remedy: "leave the document empty, or make it a mapping",
         at: .start(of: source.file))
     }
-    if isFlowStyle(document) { return insertInBrackets(metadata, document) }
+    if isFlowStyle(document) { return insertIntoFlowMapping(metadata, document) }
     let text = block(metadata, document)
     let end = document.end
     if end == layout.bytes.count, layout.lacksTrailingNewline {
-      stripChomping(document)
+      addStripIndicator(document)
       splices.insert(
         layout.lineBreak + text.dropLast(layout.lineBreak.count), at: end)
     } else {
@@ -123,8 +123,8 @@ extension TreeEdit {
   /// If the document ends with a block scalar, adds the strip indicator (`-`) to the scalar.
   ///
   /// Without the indicator, appending a line break would change the scalar's value.
-  mutating func stripChomping(_ document: TextTree.Document) {
-    guard let last = lastLeaf(document) else { return }
+  mutating func addStripIndicator(_ document: TextTree.Document) {
+    guard let last = trailingBlockScalar(document) else { return }
     let start = tree.nodes[last].start + 1
     var end = start
     while end < layout.bytes.count, Array("123456789".utf8).contains(layout.bytes[end]) { end += 1 }
@@ -136,7 +136,7 @@ extension TreeEdit {
   /// Returns the block scalar at the end of the document, ignoring the `sops` block.
   ///
   /// Returns nil if the last node is not a block scalar or is being edited.
-  private func lastLeaf(_ document: TextTree.Document) -> Int? {
+  private func trailingBlockScalar(_ document: TextTree.Document) -> Int? {
     let root = tree.nodes[document.root]
     guard root.kind == .map else { return nil }
     let number = tree.documents.firstIndex { $0.root == document.root } ?? 0
@@ -152,7 +152,7 @@ extension TreeEdit {
 
   private mutating func remove(_ key: Int, _ document: TextTree.Document) {
     let value = tree.nodes[tree.nodes[key].next]
-    if isFlowStyle(document) { return removeFromBrackets(key, document) }
+    if isFlowStyle(document) { return removeFromFlowMapping(key, document) }
     let start = layout.lineStart(tree.nodes[key].start)
     let end = layout.nextLine(value.end)
     guard end == layout.bytes.count, layout.lacksTrailingNewline else {
@@ -160,10 +160,11 @@ extension TreeEdit {
     }
     // The original file had no trailing line break, so also remove the line break before the `sops` block. Keep the
     // line break if it is part of a block scalar's value.
-    let keepsBreak = lastLeaf(document).map {
+    let keepsBreak = trailingBlockScalar(document).map {
       YAMLScalar(text: body.text).chomping(tree.nodes[$0].start) != UInt8(ascii: "-")
     }
-    splices.replace((keepsBreak == true ? start : layout.beforeBreak(start))..<end, with: [])
+    splices.replace(
+      (keepsBreak == true ? start : layout.offsetBeforeLineBreak(start))..<end, with: [])
   }
 
   // MARK: Flow style
@@ -181,22 +182,22 @@ extension TreeEdit {
     return JSONWriter(unit: unit, lineBreak: layout.lineBreak)
   }
 
-  private mutating func insertInBrackets(
+  private mutating func insertIntoFlowMapping(
     _ metadata: MetadataValue, _ document: TextTree.Document
   ) {
     let root = tree.nodes[document.root]
     let writer = writer(document)
-    let member = writer.gap(1) + writer.member(Self.field(metadata), level: 1)
+    let member = writer.lineBreakAndIndent(1) + writer.member(Self.field(metadata), level: 1)
     guard root.next > document.root + 1 else {
       let inside = (root.start + 1)..<(root.end - 1)
-      return splices.replace(inside, with: member + writer.gap(0))
+      return splices.replace(inside, with: member + writer.lineBreakAndIndent(0))
     }
     var last = document.root + 1
     while tree.nodes[last].next < root.next { last = tree.nodes[last].next }
     splices.insert(Array((writer.unit == nil ? ", " : ",").utf8) + member, at: tree.nodes[last].end)
   }
 
-  private mutating func removeFromBrackets(_ key: Int, _ document: TextTree.Document) {
+  private mutating func removeFromFlowMapping(_ key: Int, _ document: TextTree.Document) {
     let root = tree.nodes[document.root]
     let value = tree.nodes[tree.nodes[key].next]
     if key > document.root + 1 {

@@ -28,20 +28,20 @@ extension TreeEdit {
           "cannot set a value at this path",
           because: "an alias refers to a value that contains the alias")
       case (.scalar, _):
-        try edit.put(value.nested(under: path[index...]), in: node)
+        try edit.replaceNode(value.nested(under: path[index...]), in: node)
         return edit.splices.applied(to: source.bytes)
       }
     }
-    try edit.put(value, in: node)
+    try edit.replaceNode(value, in: node)
     return edit.splices.applied(to: source.bytes)
   }
 
   // MARK: Replacing nodes
 
-  private mutating func put(_ value: SOPSTree, in index: Int) throws(Diagnostic) {
+  private mutating func replaceNode(_ value: SOPSTree, in index: Int) throws(Diagnostic) {
     let node = tree.nodes[index]
     let isScalar = node.kind == .scalar || node.kind == .alias
-    if index == tree.documents.first?.root { return try fill(value) }
+    if index == tree.documents.first?.root { return try fillEmptyDocument(value) }
     if case .leaf(let leaf) = value, isScalar, source.format == .yaml {
       return try replace(node: index, with: leaf)
     }
@@ -57,18 +57,22 @@ extension TreeEdit {
       throw source.makeError(
         "cannot set a value at this path", because: "the existing value has a custom tag")
     }
-    if isScalar { putBlock(value, inScalar: index) } else { putBlock(value, inBlock: index) }
+    if isScalar {
+      replaceWithBlock(value, inScalar: index)
+    } else {
+      replaceWithBlock(value, inBlock: index)
+    }
   }
 
   /// Adds the first key to an empty document.
-  private mutating func fill(_ value: SOPSTree) throws(Diagnostic) {
+  private mutating func fillEmptyDocument(_ value: SOPSTree) throws(Diagnostic) {
     let document = tree.documents[0]
     let root = tree.nodes[document.root]
     guard case .map(let fields) = value, root.start == root.end else {
       throw source.makeError(
         "cannot set a value at this path", because: "the document is not a mapping")
     }
-    let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, base: 0, step: indentation)
+    let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, baseColumn: 0, step: indentation)
     let lacksBreak = document.end == layout.bytes.count && layout.lacksTrailingNewline
     splices.insert((lacksBreak ? layout.lineBreak : []) + writer.lines(fields), at: document.end)
   }
@@ -76,7 +80,7 @@ extension TreeEdit {
   /// Replaces a scalar with a map or list.
   ///
   /// After a key, the collection starts on a new line. After a dash, it starts on the same line.
-  private mutating func putBlock(_ value: SOPSTree, inScalar index: Int) {
+  private mutating func replaceWithBlock(_ value: SOPSTree, inScalar index: Int) {
     let node = tree.nodes[index]
     let isBlock = node.style == .literal || node.style == .folded
     guard value.isContainer else {
@@ -87,12 +91,13 @@ extension TreeEdit {
     let start = layout.lineStart(node.start)
     if tree.nodes[parent].kind == .list, tree.extras[index] == nil, node.start < node.end {
       let writer = YAMLBlockWriter(
-        lineBreak: layout.lineBreak, base: node.start - start, step: indentation)
-      return splices.replace(node.start..<node.end, with: writer.inPlace(value))
+        lineBreak: layout.lineBreak, baseColumn: node.start - start, step: indentation)
+      return splices.replace(node.start..<node.end, with: writer.serializeInPlace(value))
     }
     let column = max(node.parentIndent, 0) + indentation
-    let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, base: column, step: indentation)
-    let text = layout.lineBreak + Array(repeating: 0x20, count: column) + writer.inPlace(value)
+    let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, baseColumn: column, step: indentation)
+    let text =
+      layout.lineBreak + Array(repeating: 0x20, count: column) + writer.serializeInPlace(value)
     let head = isBlock ? headerEnd(node.start) : node.end
     splices.replace(node.start..<head, with: [])
     let lineEnd = layout.lineEnd(head)
@@ -100,15 +105,15 @@ extension TreeEdit {
   }
 
   /// Replaces a block map or list, keeping its column.
-  private mutating func putBlock(_ value: SOPSTree, inBlock index: Int) {
+  private mutating func replaceWithBlock(_ value: SOPSTree, inBlock index: Int) {
     let node = tree.nodes[index]
     // If the old node is aligned with its key, indent the replacement. YAML allows that alignment only for lists.
     let extra = node.column <= node.parentIndent ? indentation : 0
     let column = node.column + extra
-    let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, base: column, step: indentation)
+    let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, baseColumn: column, step: indentation)
     let text =
       value.isContainer
-      ? writer.inPlace(value)
+      ? writer.serializeInPlace(value)
       : JSONWriter(
         unit: nil, lineBreak: layout.lineBreak
       ).text(value, level: 0)
@@ -128,10 +133,10 @@ extension TreeEdit {
       children.removeAll { $0 == key || $0 == tree.nodes[key].next }
     }
     if node.style == .flow {
-      return addInBrackets(value, name, to: container, after: children.last)
+      return appendToFlowCollection(value, name, to: container, after: children.last)
     }
     let writer = YAMLBlockWriter(
-      lineBreak: layout.lineBreak, base: node.column, step: indentation)
+      lineBreak: layout.lineBreak, baseColumn: node.column, step: indentation)
     let indent = Array(repeating: UInt8(ascii: " "), count: node.column)
     let text = indent + writer.entry(name, value)
     guard let last = children.last else {
@@ -145,7 +150,7 @@ extension TreeEdit {
       while line < layout.bytes.count, layout.lineEnd(line) == line { line = layout.nextLine(line) }
     }
     guard line < layout.bytes.count || !layout.lacksTrailingNewline else {
-      if let document = tree.documents.first { stripChomping(document) }
+      if let document = tree.documents.first { addStripIndicator(document) }
       return splices.insert(layout.lineBreak + text, at: layout.bytes.count)
     }
     splices.insert(text + layout.lineBreak, at: line)
@@ -157,7 +162,7 @@ extension TreeEdit {
       && YAMLScalar(text: body.text).chomping(tree.nodes[leaf].start) == UInt8(ascii: "+")
   }
 
-  private mutating func addInBrackets(
+  private mutating func appendToFlowCollection(
     _ value: SOPSTree, _ name: String?, to container: Int, after last: Int?
   ) {
     let node = tree.nodes[container]
@@ -168,15 +173,18 @@ extension TreeEdit {
       ?? writer.text(value, level: level)
     if let last {
       let comma = Array((writer.unit == nil ? ", " : ",").utf8)
-      return splices.insert(comma + writer.gap(level) + text, at: tree.nodes[last].end)
+      return splices.insert(
+        comma + writer.lineBreakAndIndent(level) + text, at: tree.nodes[last].end)
     }
     guard node.next > container + 1 else {
       return splices.replace(
-        (node.start + 1)..<(node.end - 1), with: writer.gap(level) + text + writer.gap(level - 1))
+        (node.start + 1)..<(node.end - 1),
+        with: writer.lineBreakAndIndent(level) + text + writer.lineBreakAndIndent(level - 1))
     }
     // The only entry is the `sops` block, which must stay last.
     splices.insert(
-      text + Array(",".utf8) + writer.gap(level), at: tree.nodes[container + 1].start)
+      text + Array(",".utf8) + writer.lineBreakAndIndent(level), at: tree.nodes[container + 1].start
+    )
   }
 
   /// Returns the number of maps and lists that enclose a node.

@@ -52,7 +52,7 @@ struct TreeEdit {
       default: return true
       }
     }
-    try detachAliases()
+    try expandAliases()
   }
 
   /// Replaces aliases with their current values when the anchored value is about to change.
@@ -60,7 +60,7 @@ struct TreeEdit {
   /// A ciphertext is bound to its path, so an alias cannot share its anchor's ciphertext. SOPS expands every alias.
   /// Scalar aliases are expanded in place here. Changes to an aliased map or list are rejected, because expanding it
   /// would require moving and reindenting text.
-  private mutating func detachAliases() throws(Diagnostic) {
+  private mutating func expandAliases() throws(Diagnostic) {
     let anchored = tree.extras.compactMap { $1.target }
     guard !anchored.isEmpty else { return }
     let changed = edits.keys.compactMap { index -> Int? in
@@ -167,7 +167,7 @@ struct TreeEdit {
     case .inline(let text): replace(node: index, from: start, inline: text)
     case .block(let header, let lines):
       let head = isBlock ? headerEnd(node.start) : node.end
-      splices.replace(start..<head, with: blankBefore(start, node) + header)
+      splices.replace(start..<head, with: leadingSpace(start, node) + header)
       let indent = Array(
         repeating: UInt8(ascii: " "), count: position(of: index).contentIndent ?? 0)
       let content = lines.flatMap { layout.lineBreak + ($0.isEmpty ? [] : indent + $0) }
@@ -183,9 +183,9 @@ struct TreeEdit {
     let node = tree.nodes[index]
     let isBlock = node.style == .literal || node.style == .folded
     let head = isBlock ? headerEnd(node.start) : node.end
-    splices.replace(start..<head, with: blankBefore(start, node) + text)
+    splices.replace(start..<head, with: leadingSpace(start, node) + text)
     if isBlock, let extras = tree.extras[index], node.end > extras.contentStart {
-      splices.replace(layout.beforeBreak(extras.contentStart)..<node.end, with: [])
+      splices.replace(layout.offsetBeforeLineBreak(extras.contentStart)..<node.end, with: [])
     }
   }
 
@@ -216,7 +216,7 @@ struct TreeEdit {
   /// Returns a space if the old value is empty and directly follows a colon or dash.
   ///
   /// Returns no bytes otherwise.
-  private func blankBefore(_ start: Int, _ node: TextNode) -> [UInt8] {
+  private func leadingSpace(_ start: Int, _ node: TextNode) -> [UInt8] {
     guard start == node.end, start > 0 else { return [] }
     let before = layout.bytes[start - 1]
     return before == UInt8(ascii: " ") || before == 0x09 ? [] : [UInt8(ascii: " ")]
@@ -228,7 +228,7 @@ struct TreeEdit {
   private mutating func dropTag(_ index: Int, for value: SOPSValue) -> Int {
     let node = tree.nodes[index]
     guard let tag = tree.extras[index]?.tag else { return node.start }
-    if case .text(let text) = value, UTF8Step.isValid(text),
+    if case .text(let text) = value, UTF8ScalarDecoder.isValid(text),
       tree.extras[index]?.expandedTag == "tag:yaml.org,2002:str"
     {
       return node.start
@@ -327,10 +327,10 @@ enum YAMLIndentation {
 
 /// A set of byte range replacements for a text.
 struct Splices {
-  private var all: [(range: Range<Int>, text: [UInt8])] = []
+  private var replacements: [(range: Range<Int>, text: [UInt8])] = []
 
   mutating func replace(_ range: Range<Int>, with text: [UInt8]) {
-    all.append((range, text))
+    replacements.append((range, text))
   }
 
   mutating func replace(_ range: Range<Int>, with text: String) {
@@ -343,8 +343,8 @@ struct Splices {
 
   /// Applies all replacements; if two overlap, the first wins.
   func applied(to bytes: [UInt8]) -> [UInt8] {
-    guard !all.isEmpty else { return bytes }
-    let ordered = all.enumerated().sorted { left, right in
+    guard !replacements.isEmpty else { return bytes }
+    let ordered = replacements.enumerated().sorted { left, right in
       (left.element.range.lowerBound, left.offset) < (right.element.range.lowerBound, right.offset)
     }
     var result: [UInt8] = []

@@ -14,7 +14,7 @@ extension TreeWalk {
     else { return }
     var end = nextComment
     while end < tree.comments.count, tree.comments[end].start < offset { end += 1 }
-    let found = (nextComment..<end).filter { $0 != walkedComment }
+    let found = (nextComment..<end).filter { $0 != visitedTrailingComment }
     nextComment = end
     let isFullLine = found.map { !tree.comments[$0].isInline && flowFrame(around: $0) == nil }
     let fullLineComments = zip(found, isFullLine).filter(\.1).map(\.0)
@@ -40,21 +40,21 @@ extension TreeWalk {
       if tree.comments[middle].start < place.end { low = middle + 1 } else { high = middle }
     }
     guard low < tree.comments.count, tree.comments[low].isInline,
-      !hasBreak(place.end..<tree.comments[low].start)
+      !containsLineBreak(place.end..<tree.comments[low].start)
     else { return nil }
-    walkedComment = low
+    visitedTrailingComment = low
     return low
   }
 
   /// Adds the inline comment after a key or value, if any.
-  mutating func noteInlineComment(of node: Int, before following: Int) {
+  mutating func addInlineComment(of node: Int, before following: Int) {
     guard nextComment < tree.comments.count else { return }
     let comment = tree.comments[nextComment]
     let end = tree.nodes[node].end
-    guard nextComment != walkedComment, comment.isInline, comment.start < following,
+    guard nextComment != visitedTrailingComment, comment.isInline, comment.start < following,
       comment.start >= tree.nodes[node].start
     else { return }
-    guard comment.start < end || !hasBreak(end..<comment.start) else { return }
+    guard comment.start < end || !containsLineBreak(end..<comment.start) else { return }
     add(comment: nextComment, to: frames.count - 1)
     nextComment += 1
   }
@@ -109,7 +109,7 @@ extension TreeWalk {
         column: node.column > node.parentIndent ? node.column : nil, isMap: frames[index].isMap)
     }
     let groups = CommentGroups(
-      ending: blocks,
+      closingBlocks: blocks,
       indent: blocks.lazy.compactMap(\.column).first ?? tree.nodes[frames[ending[0]].node].column,
       nextColumn: continuingFrame < 0 ? -1 : tree.nodes[frames[continuingFrame].node].column,
       followsEmptyLine: !followsContent(first),
@@ -118,12 +118,12 @@ extension TreeWalk {
       CommentGroups.Comment(
         column: tree.comments[index].column, isBeforeEmptyLine: isBeforeEmptyLine(index))
     }
-    return groups.holders(of: places).map { $0.map { ending[$0] } ?? max(continuingFrame, 0) }
+    return groups.parentBlocks(of: places).map { $0.map { ending[$0] } ?? max(continuingFrame, 0) }
   }
 
   // MARK: Adjacent lines
 
-  private func hasBreak(_ range: Range<Int>) -> Bool {
+  private func containsLineBreak(_ range: Range<Int>) -> Bool {
     range.contains { LineBreak.length(text, at: $0) > 0 }
   }
 

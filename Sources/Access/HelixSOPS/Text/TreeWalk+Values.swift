@@ -3,7 +3,7 @@ import HelixYAML
 
 /// Detects keys, tags and scalars that SOPS cannot represent.
 extension TreeWalk {
-  private static let core = "tag:yaml.org,2002:"
+  private static let coreTagPrefix = "tag:yaml.org,2002:"
 
   /// Returns a key's text, and throws if the key is a map or list.
   mutating func name(of key: Int) throws(ParseError) -> String {
@@ -14,11 +14,13 @@ extension TreeWalk {
       throw ParseError("SOPS does not support a mapping or list as a key", at: node.start)
     }
     let bytes = values.scalar.value(of: node, extras: tree.extras[source])
-    if frames[frames.count - 1].alias == nil, format == .yaml { note(key: key, source, bytes) }
+    if frames[frames.count - 1].alias == nil, format == .yaml {
+      checkSupported(key: key, source, bytes)
+    }
     return String(decoding: bytes, as: UTF8.self)
   }
 
-  private mutating func note(key: Int, _ source: Int, _ bytes: [UInt8]) {
+  private mutating func checkSupported(key: Int, _ source: Int, _ bytes: [UInt8]) {
     if key != source {
       reportUnsupported(
         "an alias is used as a key", at: key, because: "SOPS writes keys as plain strings")
@@ -29,28 +31,28 @@ extension TreeWalk {
         "a merge key cannot be encrypted", at: key,
         because: "SOPS would write it as an ordinary key, and the merge would be lost")
     } else if case .text = values.value(of: source) {
-      note(tagOf: source)
+      checkSupported(tagOf: source)
     } else {
       reportUnsupported("a key is not a string", at: key, because: "SOPS supports only string keys")
     }
   }
 
   /// Reports tags that SOPS drops, and values that do not match their tag.
-  mutating func note(tagOf node: Int) {
+  mutating func checkSupported(tagOf node: Int) {
     if isOversizedInteger(node) {
       return reportUnsupported(
         "an integer is too large for SOPS", at: node,
         because: "above 9223372036854775807, SOPS converts it to a float and loses precision")
     }
-    if format == .json { return note(json: node) }
-    if tree.nodes[node].kind == .scalar, values.isUnknown(node) {
+    if format == .json { return checkSupported(json: node) }
+    if tree.nodes[node].kind == .scalar, values.hasUnsupportedType(node) {
       return reportUnsupported(
         "a value has a type that SOPS does not support", at: node,
         because: "integers must not exceed 9223372036854775807, and a value must match its YAML tag"
       )
     }
     guard let meaning = tree.extras[node]?.expandedTag, meaning != "!" else { return }
-    if !meaning.hasPrefix(Self.core) {
+    if !meaning.hasPrefix(Self.coreTagPrefix) {
       reportUnsupported(
         "a custom tag cannot be encrypted", at: node, because: "SOPS drops such tags")
     }
@@ -68,10 +70,10 @@ extension TreeWalk {
     return digits.count > 18 && digits.allSatisfy { (48...57).contains($0) || $0 == 0x5F }
   }
 
-  private mutating func note(json node: Int) {
+  private mutating func checkSupported(json node: Int) {
     let place = tree.nodes[node]
     guard place.kind == .scalar else { return }
-    if place.style == .plain, values.isUnknown(node) {
+    if place.style == .plain, values.hasUnsupportedType(node) {
       reportUnsupported(
         "a number is too large for SOPS", at: node,
         because: "SOPS reads numbers as 64-bit integers or floating-point numbers")
@@ -86,14 +88,14 @@ extension TreeWalk {
 }
 
 /// Resolves the scalars of a tree to typed values.
-struct TreeValue {
+struct ScalarResolver {
   let tree: TextTree
   let scalar: YAMLScalar
 
   /// Returns the value of a scalar or scalar alias.
   func value(of node: Int) -> SOPSValue {
     let bytes = scalar.value(of: tree.nodes[node], extras: tree.extras[node])
-    return typed(bytes, node) ?? .text(bytes)
+    return typedValue(bytes, node) ?? .text(bytes)
   }
 
   /// Whether an item of a list is a comment that SOPS has encrypted.
@@ -107,15 +109,15 @@ struct TreeValue {
   }
 
   /// Whether the scalar's type is unsupported by SOPS.
-  func isUnknown(_ node: Int) -> Bool {
+  func hasUnsupportedType(_ node: Int) -> Bool {
     let plain = tree.nodes[node]
     // Return early in the common case. Only numbers and tagged values can have an unsupported type.
     let isLong = plain.style == .plain && plain.end - plain.start > 18
     guard isLong || scalar.isJSON || tree.extras[node]?.tag != nil else { return false }
-    return typed(scalar.value(of: plain, extras: tree.extras[node]), node) == nil
+    return typedValue(scalar.value(of: plain, extras: tree.extras[node]), node) == nil
   }
 
-  private func typed(_ bytes: [UInt8], _ node: Int) -> SOPSValue? {
+  private func typedValue(_ bytes: [UInt8], _ node: Int) -> SOPSValue? {
     let isPlain = tree.nodes[node].style == .plain
     if scalar.isJSON { return isPlain ? json(bytes) : .text(bytes) }
     guard let meaning = tree.extras[node]?.expandedTag, meaning != "!" else {
@@ -144,7 +146,7 @@ struct TreeValue {
   }
 }
 
-extension TreeValue {
+extension ScalarResolver {
   /// Parses a JSON literal or number.
   ///
   /// As in SOPS 3.13.2 and later, an integer that fits in Int64 is not converted to a float.

@@ -34,7 +34,7 @@ struct TreeWalk {
   let text: [UInt8]
   let format: SOPSFormat
   let file: String
-  let values: TreeValue
+  let values: ScalarResolver
 
   var items: [SOPSItem] = []
   var itemPositions: [ItemPosition] = []
@@ -45,27 +45,27 @@ struct TreeWalk {
   /// The map keys seen so far, for each frame.
   ///
   /// The keys are not stored in `Frame`, because frames are copied at each step.
-  private var keys: [Set<ExactText>] = []
+  private var seenKeysByFrame: [Set<ExactText>] = []
   var document = 0
   var nextComment = 0
   /// The index of a flow collection's trailing comment that has already been visited.
   ///
   /// Such a comment is visited before the contents of the collection.
-  var walkedComment = -1
+  var visitedTrailingComment = -1
   var commentTexts: [[UInt8]] = []
   var previousComments: [Int] = []
   private var cursor: LocationCursor
-  private var steps = 0
-  private let limit: Int
+  private var stepCount = 0
+  private let memoryLimit: Int
 
   init(_ tree: TextTree, text: [UInt8], bytes: [UInt8], format: SOPSFormat, file: String) {
     self.tree = tree
     self.text = text
     self.format = format
     self.file = file
-    values = TreeValue(tree: tree, scalar: YAMLScalar(text: text, isJSON: format != .yaml))
+    values = ScalarResolver(tree: tree, scalar: YAMLScalar(text: text, isJSON: format != .yaml))
     cursor = LocationCursor(file: file, bytes: bytes)
-    limit = TextLimit.memory(for: bytes.count) - tree.memory
+    memoryLimit = TextLimit.memory(for: bytes.count) - tree.memory
     items.reserveCapacity(tree.nodes.count / 2)
     itemPositions.reserveCapacity(tree.nodes.count / 2)
   }
@@ -80,8 +80,8 @@ struct TreeWalk {
       metadataKeys.append(nil)
       let root = tree.nodes[place.root]
       if root.kind == .map {
-        note(tagOf: place.root)
-        open(place.root, path: nil, alias: nil)
+        checkSupported(tagOf: place.root)
+        openFrame(place.root, path: nil, alias: nil)
         while !frames.isEmpty { try step() }
       } else {
         guard format == .yaml, root.kind == .scalar, root.style == .plain,
@@ -100,9 +100,9 @@ struct TreeWalk {
 
   // MARK: Frames
 
-  mutating func open(_ node: Int, path: PathChain?, alias: Int?) {
+  mutating func openFrame(_ node: Int, path: PathChain?, alias: Int?) {
     let active = frames.last?.activeComment ?? -1
-    keys.append([])
+    seenKeysByFrame.append([])
     frames.append(
       Frame(
         node: node, cursor: node + 1, end: tree.nodes[node].next, path: path,
@@ -111,11 +111,13 @@ struct TreeWalk {
   }
 
   private mutating func step() throws(ParseError) {
-    steps += 1
-    guard steps <= tree.nodes.count || (items.count + steps) * TextLimit.item <= limit * 2,
-      items.count * TextLimit.item <= limit
+    stepCount += 1
+    guard
+      stepCount <= tree.nodes.count
+        || (items.count + stepCount) * TextLimit.bytesPerItem <= memoryLimit * 2,
+      items.count * TextLimit.bytesPerItem <= memoryLimit
     else {
-      throw ParseError(TextLimit.tooMany, at: tree.nodes[frames[0].node].start)
+      throw ParseError(TextLimit.tooManyValuesMessage, at: tree.nodes[frames[0].node].start)
     }
     let frame = frames[frames.count - 1]
     guard frame.cursor < frame.end else { return closeFrame() }
@@ -144,7 +146,7 @@ struct TreeWalk {
         next: frames.lastIndex { $0.cursor < $0.end })
     }
     frames.removeLast()
-    keys.removeLast()
+    seenKeysByFrame.removeLast()
     finishChild()
   }
 
@@ -170,8 +172,8 @@ struct TreeWalk {
       return
     }
     if frame.alias == nil {
-      noteInlineComment(of: key, before: tree.nodes[child].start)
-      if !keys[keys.count - 1].insert(ExactText(name)).inserted {
+      addInlineComment(of: key, before: tree.nodes[child].start)
+      if !seenKeysByFrame[seenKeysByFrame.count - 1].insert(ExactText(name)).inserted {
         reportUnsupported(
           "duplicate key in a mapping", at: key,
           because: format == .json
@@ -186,46 +188,46 @@ struct TreeWalk {
     let frame = frames[frames.count - 1]
     switch tree.nodes[node].kind {
     case .map, .list:
-      guard frames.count < TextLimit.depth else {
-        throw ParseError(TextLimit.tooDeep, at: tree.nodes[node].start)
+      guard frames.count < TextLimit.maxDepth else {
+        throw ParseError(TextLimit.tooDeepMessage, at: tree.nodes[node].start)
       }
-      if frame.alias == nil { note(tagOf: node) }
+      if frame.alias == nil { checkSupported(tagOf: node) }
       let trailingComment = frame.alias == nil ? commentAfterFlowCollection(node) : nil
       if let trailingComment, !frame.isMap { add(comment: trailingComment, to: frames.count - 1) }
-      open(node, path: PathChain(frame.path, step), alias: frame.alias)
+      openFrame(node, path: PathChain(frame.path, step), alias: frame.alias)
       if let trailingComment, frame.isMap { add(comment: trailingComment, to: frames.count - 1) }
     case .scalar:
-      leaf(node, node, step)
+      visitScalar(node, node, step)
       finishChild()
     case .alias:
       guard let target = tree.extras[node]?.target else { return }
       guard tree.nodes[target].kind != .scalar else {
-        leaf(node, target, step)
+        visitScalar(node, target, step)
         return finishChild()
       }
-      guard frames.count < TextLimit.depth else {
-        throw ParseError(TextLimit.tooDeep, at: tree.nodes[node].start)
+      guard frames.count < TextLimit.maxDepth else {
+        throw ParseError(TextLimit.tooDeepMessage, at: tree.nodes[node].start)
       }
-      open(target, path: PathChain(frame.path, step), alias: frame.alias ?? node)
+      openFrame(target, path: PathChain(frame.path, step), alias: frame.alias ?? node)
     }
   }
 
   /// Adds an item for the scalar at `node`, reading the value from `source`.
   ///
   /// If `node` is an alias, `source` is the anchored node. Otherwise, the two are equal.
-  private mutating func leaf(_ node: Int, _ source: Int, _ step: PathStep) {
+  private mutating func visitScalar(_ node: Int, _ source: Int, _ step: PathStep) {
     let frame = frames[frames.count - 1]
     if let alias = frame.alias {
       return append(source, step, at: .alias(alias), location: location(tree.nodes[alias].start))
     }
     flushComments(before: tree.nodes[node].start, next: frames.count - 1)
     let place = location(tree.nodes[node].start)
-    noteInlineComment(of: node, before: followingStart(of: node))
-    note(tagOf: node)
+    addInlineComment(of: node, before: nextNodeOffset(of: node))
+    checkSupported(tagOf: node)
     append(source, step, at: .node(node), location: place)
   }
 
-  private func followingStart(of node: Int) -> Int {
+  private func nextNodeOffset(of node: Int) -> Int {
     let following = tree.nodes[node].next
     guard following < tree.nodes.count else { return .max }
     // An empty value may have the same offset as the next node.

@@ -17,7 +17,7 @@ package struct CipherText: Hashable, Sendable {
   /// Parses a ciphertext, ignoring any text after the closing bracket as SOPS does.
   package init?(_ text: [UInt8]) {
     guard Self.hasCiphertextPrefix(text) else { return nil }
-    var rest = text.dropFirst(Self.start.count)
+    var rest = text.dropFirst(Self.ciphertextPrefix.count)
     rest = rest.prefix { $0 != UInt8(ascii: "\n") }
     guard let end = rest.lastIndex(of: UInt8(ascii: "]")) else { return nil }
     rest = rest[..<end]
@@ -39,9 +39,11 @@ package struct CipherText: Hashable, Sendable {
   }
 
   /// Whether `text` starts with the ciphertext prefix.
-  package static func hasCiphertextPrefix(_ text: [UInt8]) -> Bool { text.starts(with: start) }
+  package static func hasCiphertextPrefix(_ text: [UInt8]) -> Bool {
+    text.starts(with: ciphertextPrefix)
+  }
 
-  private static let start = Array("ENC[AES256_GCM,data:".utf8)
+  private static let ciphertextPrefix = Array("ENC[AES256_GCM,data:".utf8)
 
   package var text: String {
     "ENC[AES256_GCM,data:\(Base64.encode(data)),iv:\(Base64.encode(iv)),tag:\(Base64.encode(tag)),"

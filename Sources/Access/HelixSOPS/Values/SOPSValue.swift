@@ -75,7 +75,7 @@ extension Double {
     let fraction = halves.count == 2 && halves[1] != "0" ? String(halves[1]) : ""
     let digits = String(halves[0]) + fraction
     let point = halves[0].count + exponent
-    return (sign == .minus ? "-" : "") + digits.withPoint(at: point)
+    return (sign == .minus ? "-" : "") + digits.insertingDecimalPoint(at: point)
   }
 }
 
@@ -83,7 +83,7 @@ extension String {
   /// Inserts a decimal point after `point` digits.
   ///
   /// Zeros are added where needed, and redundant zeros are removed.
-  fileprivate func withPoint(at point: Int) -> String {
+  fileprivate func insertingDecimalPoint(at point: Int) -> String {
     var whole: String
     var fraction = ""
     if point <= 0 {

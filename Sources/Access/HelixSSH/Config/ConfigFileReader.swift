@@ -190,7 +190,7 @@ extension ConfigFileReader {
         remedy: "sudo chown \(getuid()) \(shellQuoted(path))")
     }
     let isOpen = status.st_mode & 0o002 != 0
-    guard isOpen || status.st_mode & 0o020 != 0 && !isPrivate(status.st_gid, to: status.st_uid)
+    guard isOpen || status.st_mode & 0o020 != 0 && !isPrivateGroup(status.st_gid, to: status.st_uid)
     else { return nil }
     return permissionError(
       of: path, "other users could make ssh run any program, so OpenSSH also rejects this file",
@@ -205,7 +205,7 @@ extension ConfigFileReader {
       at: SourceLocation(file: path, line: 1, column: 1))
   }
 
-  private static func isPrivate(_ group: gid_t, to owner: uid_t) -> Bool {
+  private static func isPrivateGroup(_ group: gid_t, to owner: uid_t) -> Bool {
     var entry = Glibc.group()
     var found: UnsafeMutablePointer<Glibc.group>?
     var buffer = [CChar](repeating: 0, count: 64 * 1024)
@@ -238,7 +238,7 @@ extension ConfigLine.Problem {
 }
 
 /// A cache of parsed SSH config files, shared by all hosts.
-final class ConfigFiles: Sendable {
+final class ConfigFileCache: Sendable {
   private struct Key: Hashable {
     let local: LocalUser
     /// The file passed with `-F`, which replaces the default files.

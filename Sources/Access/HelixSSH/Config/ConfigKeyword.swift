@@ -49,7 +49,7 @@ extension ConfigKeyword {
     for (old, name) in aliases {
       if let keyword = table[name.lowercased()] { table[old] = keyword }
     }
-    for name in retired { table[name] = ConfigKeyword(name: name, kind: .ignored) }
+    for name in obsoleteKeywords { table[name] = ConfigKeyword(name: name, kind: .ignored) }
     return table
   }()
 
@@ -100,10 +100,10 @@ extension ConfigKeyword {
         "RemoteCommand", "RemoteForward", "SessionType", "StdinNull", "Tunnel", "TunnelDevice",
       ]
     ),
-    (.ignored, withoutEffect),
+    (.ignored, ignoredKeywords),
   ]
 
-  private static let withoutEffect = [
+  private static let ignoredKeywords = [
     "AddKeysToAgent", "CanonicalDomains", "CanonicalizeFallbackLocal",
     "CanonicalizeMaxDots", "CASignatureAlgorithms", "ChannelTimeout", "CheckHostIP",
     "ClearAllForwardings", "Compression", "ControlMaster", "ControlPath", "ControlPersist",
@@ -133,7 +133,7 @@ extension ConfigKeyword {
   ]
 
   /// Keywords that OpenSSH once supported and now ignores.
-  private static let retired = [
+  private static let obsoleteKeywords = [
     "protocol", "cipher", "fallbacktorsh", "globalknownhostsfile2", "rhostsauthentication",
     "userknownhostsfile2", "useroaming", "usersh", "useprivilegedport", "afstokenpassing",
     "kerberosauthentication", "kerberostgtpassing", "rsaauthentication",

@@ -82,7 +82,7 @@ struct LineScanner {
   /// Returns the next word, which ends at whitespace, an equals sign or a closing quote.
   mutating func next() -> Located<String>? {
     guard let start = position else { return nil }
-    guard let end = line[start...].firstIndex(where: { Self.ends.contains($0) }) else {
+    guard let end = line[start...].firstIndex(where: { Self.keywordDelimiters.contains($0) }) else {
       position = nil
       return located(line[start...], start)
     }
@@ -119,7 +119,7 @@ struct LineScanner {
     var words: [Located<String>] = []
     var index = skipBlanks(from: position)
     while index < line.count {
-      guard !Self.gaps.contains(line[index]) else {
+      guard !Self.argumentSeparators.contains(line[index]) else {
         index += 1
         continue
       }
@@ -137,10 +137,12 @@ struct LineScanner {
     while index < line.count {
       let byte = line[index]
       let next = index + 1 < line.count ? line[index + 1] : 0
-      if byte == UInt8(ascii: "\\"), Self.escapable.contains(next) || quote == nil && next == 32 {
+      if byte == UInt8(ascii: "\\"),
+        Self.escapableBytes.contains(next) || quote == nil && next == 32
+      {
         word.append(next)
         index += 1
-      } else if quote == nil, Self.gaps.contains(byte) {
+      } else if quote == nil, Self.argumentSeparators.contains(byte) {
         break
       } else if quote == nil, Self.quotes.contains(byte) {
         quote = byte
@@ -154,10 +156,10 @@ struct LineScanner {
     return quote == nil ? word : nil
   }
 
-  private static let ends = blanks + Array("\"=".utf8)
-  private static let gaps = Array(" \t".utf8)
+  private static let keywordDelimiters = blanks + Array("\"=".utf8)
+  private static let argumentSeparators = Array(" \t".utf8)
   private static let quotes = Array("\"'".utf8)
-  private static let escapable = Array("\"'\\".utf8)
+  private static let escapableBytes = Array("\"'\\".utf8)
 
   private func skipBlanks(from index: Int) -> Int {
     line[index...].firstIndex { !Self.blanks.contains($0) } ?? line.count

@@ -3,7 +3,7 @@ import HelixModel
 /// Wildcard matching for ssh_config and known_hosts patterns.
 enum ConfigPattern {
   /// The result of matching a name against a pattern list.
-  enum Verdict { case matches, excluded, neither }
+  enum Verdict { case matches, excluded, noMatch }
 
   /// Returns whether a pattern matches the whole name; `*` matches any text and `?` matches one character.
   ///
@@ -37,7 +37,7 @@ enum ConfigPattern {
   ///
   /// If a negated (`!`) pattern matches, the name is excluded regardless of the other patterns.
   static func evaluate(_ patterns: [String], _ name: String) -> Verdict {
-    var verdict = Verdict.neither
+    var verdict = Verdict.noMatch
     for pattern in patterns {
       if pattern.hasPrefix("!") {
         if matches(String(pattern.dropFirst()), name) { return .excluded }

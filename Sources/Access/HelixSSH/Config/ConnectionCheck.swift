@@ -10,13 +10,14 @@ package enum ConnectionCheck {
     of hosts: [Host], reaching reached: Set<HostName>? = nil, changing changed: Set<HostName> = [],
     local: LocalUser = .current
   ) -> [Diagnostic] {
-    let files = ConfigFiles()
+    let files = ConfigFileCache()
     var problems: [Diagnostic] = []
     var seen: Set<Diagnostic> = []
-    var machines: [Machine: Host] = [:]
+    var machines: [MachineIdentity: Host] = [:]
     for host in hosts {
       do throws(Diagnostics) {
-        let machine = Machine(try SSHSettings(host, local: local, policy: .strict, files: files))
+        let machine = MachineIdentity(
+          try SSHSettings(host, local: local, policy: .strict, files: files))
         // A secret address cannot be compared until the secret is resolved.
         guard !host.hasUnresolvedAddress else { continue }
         if let first = machines[machine], first.name != host.name {
@@ -42,7 +43,7 @@ extension Host {
 /// The identity of a machine.
 ///
 /// It includes the route, because machines behind different proxies can share an address.
-private struct Machine: Hashable {
+private struct MachineIdentity: Hashable {
   let address: String
   let port: Int
   let hostKeyAlias: String?

@@ -36,7 +36,7 @@ struct MatchRule: Sendable {
   func matches(in context: Context) -> Bool? {
     var isUnknown = false
     for criterion in criteria {
-      guard let answer = Self.answer(criterion, context) else {
+      guard let answer = Self.evaluateCriterion(criterion, context) else {
         isUnknown = true
         continue
       }
@@ -46,11 +46,11 @@ struct MatchRule: Sendable {
   }
 
   /// Returns whether only the system's `ssh` can evaluate a subject, such as `exec`.
-  static func isUndecidable(_ subject: Subject) -> Bool {
+  static func requiresOpenSSH(_ subject: Subject) -> Bool {
     [.exec, .localnetwork, .tagged, .command, .sessiontype, .version].contains(subject)
   }
 
-  private static func answer(_ criterion: Criterion, _ context: Context) -> Bool? {
+  private static func evaluateCriterion(_ criterion: Criterion, _ context: Context) -> Bool? {
     let value = criterion.value
     switch criterion.subject {
     case .all: return true
@@ -90,7 +90,7 @@ extension MatchRule {
       if subject.takesValue { value = try Self.value(after: word, &words) }
       criteria.append(Criterion(subject: subject, isNegated: isNegated, value: value))
       if subject == .all {
-        try Self.checkAlone(word, criteria, words)
+        try Self.checkAllCriterionIsAlone(word, criteria, words)
         break
       }
     }
@@ -111,7 +111,7 @@ extension MatchRule {
     return value
   }
 
-  private static func checkAlone(
+  private static func checkAllCriterionIsAlone(
     _ word: Located<String>, _ criteria: [Criterion], _ rest: ArraySlice<Located<String>?>
   ) throws(Diagnostic) {
     let next = rest.first.flatMap { $0?.value } ?? ""

@@ -3,7 +3,7 @@ import HelixModel
 /// An `ssh` command-line option and its value, if any.
 struct SSHArgument {
   /// The options that take a value, either attached or in the next argument.
-  private static let withValue: Set<Unicode.Scalar> = Set("BFIJbcilmop".unicodeScalars)
+  private static let optionsWithValue: Set<Unicode.Scalar> = Set("BFIJbcilmop".unicodeScalars)
 
   let letter: Unicode.Scalar
   /// The value, or nil for a flag.
@@ -17,7 +17,7 @@ struct SSHArgument {
     var list: [SSHArgument] = []
     while let word = rest.popFirst() {
       let letter = word.dropFirst().first ?? "-"
-      guard withValue.contains(letter) else {
+      guard optionsWithValue.contains(letter) else {
         // Options can be combined: -4lops is -4 -lops.
         let others = word.dropFirst(2)
         if !others.isEmpty { rest = ["-\(others)"] + rest }

@@ -4,14 +4,14 @@ import HelixModel
 struct SSHArgumentReader {
   private(set) var options: SSHOptions
   private(set) var problems: [Diagnostic] = []
-  private var rest: ArraySlice<Located<String>> = []
+  private var remainingArguments: ArraySlice<Located<String>> = []
 
   init(_ options: SSHOptions) { self.options = options }
 
   /// Parses arguments and merges them into `options`.
   mutating func read(_ arguments: [Located<String>]) {
-    rest = arguments[...]
-    while let argument = rest.popFirst() { read(argument) }
+    remainingArguments = arguments[...]
+    while let argument = remainingArguments.popFirst() { read(argument) }
   }
 
   private mutating func read(_ argument: Located<String>) {
@@ -21,7 +21,7 @@ struct SSHArgumentReader {
         "\"\(text)\" is not an ssh option", reason: "only options are allowed here",
         remedy: "use the form -o Name=value", argument)
     }
-    if Self.settings[letter] != nil || letter == "o" || letter == "F" {
+    if Self.keywordsByFlag[letter] != nil || letter == "o" || letter == "F" {
       guard let value = value(of: argument) else { return }
       return take(letter, value)
     }
@@ -45,7 +45,7 @@ struct SSHArgumentReader {
   }
 
   /// The short options that correspond to an ssh_config keyword.
-  private static let settings: [Unicode.Scalar: String] = [
+  private static let keywordsByFlag: [Unicode.Scalar: String] = [
     "b": "BindAddress", "B": "BindInterface", "c": "Ciphers", "i": "IdentityFile",
     "I": "PKCS11Provider", "J": "ProxyJump", "l": "User", "m": "MACs", "p": "Port",
   ]
@@ -58,7 +58,7 @@ struct SSHArgumentReader {
       // Quote the value so that it stays one word.
       let quoted =
         ["c", "i", "l", "m", "p"].contains(letter) ? ConfigLine.quoted(value.value) : value.value
-      set("\(Self.settings[letter] ?? "") \(quoted)", of: value)
+      set("\(Self.keywordsByFlag[letter] ?? "") \(quoted)", of: value)
     }
   }
 
@@ -66,7 +66,7 @@ struct SSHArgumentReader {
   private mutating func value(of argument: Located<String>) -> Located<String>? {
     let attached = argument.value.dropFirst(2)
     if !attached.isEmpty { return Located(String(attached), at: argument.location) }
-    if let next = rest.popFirst() { return next }
+    if let next = remainingArguments.popFirst() { return next }
     refuse(
       "the ssh option \"\(argument.value)\" has no value", reason: "it is the last argument",
       remedy: "add a value after the option", argument)

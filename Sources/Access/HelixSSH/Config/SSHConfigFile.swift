@@ -20,19 +20,19 @@ struct ConfigEvaluator {
   private(set) var options: SSHOptions
   private(set) var problems: [Diagnostic] = []
   private(set) var wantsFinalPass = false
-  private let original: String
+  private let originalHostName: String
   private let local: LocalUser
   /// The name to match against `Host` patterns.
   ///
   /// This is the destination in the first pass, and the resolved `HostName` in the final pass.
   private var host: String
-  private var isFinal = false
+  private var isFinalPass = false
 
   init(_ options: SSHOptions, host: String, local: LocalUser) {
     self.options = options
     self.host = host
     self.local = local
-    original = host
+    originalHostName = host
   }
 
   /// Evaluates the files in order: the user's file, then the system-wide file.
@@ -47,7 +47,7 @@ struct ConfigEvaluator {
 
   /// Evaluates the files again with the host's final name, for `Match final`.
   mutating func readAgain(_ files: [SSHConfigFile], finalName: String) throws(Diagnostics) {
-    isFinal = true
+    isFinalPass = true
     host = finalName
     try read(files)
   }
@@ -76,14 +76,14 @@ struct ConfigEvaluator {
 
   private mutating func matches(_ rule: MatchRule) throws(Diagnostic) -> Bool {
     var host = host
-    if !isFinal, let name = options.hostName {
-      host = try Tokens.expand(hostName: name, original: original)
+    if !isFinalPass, let name = options.hostName {
+      host = try Tokens.expand(hostName: name, original: originalHostName)
     }
     let context = MatchRule.Context(
-      host: host, originalHost: original, user: options.user ?? local.name,
-      localUser: local.name, isFinal: isFinal)
+      host: host, originalHost: originalHostName, user: options.user ?? local.name,
+      localUser: local.name, isFinal: isFinalPass)
     if let answer = rule.matches(in: context) { return answer }
-    let undecided = rule.criteria.first { MatchRule.isUndecidable($0.subject) }
+    let undecided = rule.criteria.first { MatchRule.requiresOpenSSH($0.subject) }
     options.setIfUnset(
       SSHOptions.OpenSSHOnlyOption(
         keyword: "\(rule.location)",

@@ -21,13 +21,13 @@ struct SSHConfigSetting {
   func effect() throws(Diagnostic) -> Effect? {
     switch keyword.kind {
     case .host, .match, .include, .ignored: return nil
-    case .text(let path): return set(path, try word().value)
-    case .locatedText(let path): return set(path, try word())
+    case .text(let path): return set(path, try singleArgument().value)
+    case .locatedText(let path): return set(path, try singleArgument())
     case .flag(let path):
       return set(
         path, try value(SSHConfigValue.flag, "is not a valid value", "expected yes or no"))
     case .time(let path):
-      if try word().value == "none" { return nil }
+      if try singleArgument().value == "none" { return nil }
       return set(
         path,
         try value(
@@ -35,7 +35,7 @@ struct SSHConfigSetting {
     case .count(let path, let minimum): return set(path, try count(minimum))
     case .files(let path): return set(path, try files())
     case .algorithms(let purpose): return set(\.algorithms[purpose], try algorithms())
-    case .alias: return set(\.hostKeyAlias, try word().value.lowercased())
+    case .alias: return set(\.hostKeyAlias, try singleArgument().value.lowercased())
     case .port:
       return set(
         \.port,
@@ -53,15 +53,16 @@ struct SSHConfigSetting {
         try value(
           SSHConfigValue.pubkeyAuthentication, "is not a valid value", "expected yes or no")
       )
-    case .strictHostKeyChecking: return set(\.strictHostKeyChecking, try checking())
+    case .strictHostKeyChecking: return set(\.strictHostKeyChecking, try hostKeyChecking())
     case .batchMode:
       // Accept any value, for compatibility with released versions.
       return set(\.batchMode, line.words.first.flatMap { SSHConfigValue.flag($0.value) } ?? true)
     case .identity:
-      let identity = SSHOptions.Identity(path: try word(), isRequired: origin == .argument)
+      let identity = SSHOptions.Identity(
+        path: try singleArgument(), isRequired: origin == .argument)
       return { $0.add(identity) }
     case .certificate:
-      let path = try word()
+      let path = try singleArgument()
       return { $0.add(certificate: path) }
     case .proxyCommand: return proxyCommand()
     case .proxyJump: return set(\.proxy, try proxyJump())
@@ -73,7 +74,7 @@ struct SSHConfigSetting {
     case .openSSHOnlyIfArgument:
       return origin == .argument ? openSSHOnly(unless: ["no", "none"]) : nil
     case .session:
-      if origin == .argument { try refuseSession() }
+      if origin == .argument { try rejectSessionOption() }
       return nil
     }
   }
@@ -87,7 +88,7 @@ struct SSHConfigSetting {
   }
 
   /// Returns the line's single argument, or throws if the line has no argument or several.
-  private func word() throws(Diagnostic) -> Located<String> {
+  private func singleArgument() throws(Diagnostic) -> Located<String> {
     guard let word = line.words.first, !word.value.isEmpty else {
       throw Diagnostic(
         "\(keyword.name) has an empty value", reason: "an option needs a name and a value",
@@ -105,7 +106,7 @@ struct SSHConfigSetting {
   private func value<Value>(
     _ read: (String) -> Value?, _ problem: String, _ reason: String
   ) throws(Diagnostic) -> Value {
-    let word = try word()
+    let word = try singleArgument()
     if let value = read(word.value) { return value }
     throw Diagnostic("\"\(word.value)\" \(problem)", reason: reason, at: word.location)
   }
@@ -135,8 +136,8 @@ struct SSHConfigSetting {
     return []
   }
 
-  private func checking() throws(Diagnostic) -> SSHOptions.StrictHostKeyChecking {
-    let word = try word()
+  private func hostKeyChecking() throws(Diagnostic) -> SSHOptions.StrictHostKeyChecking {
+    let word = try singleArgument()
     guard let checking = SSHConfigValue.strictHostKeyChecking(word.value) else {
       throw Diagnostic(
         "\"\(word.value)\" is not a valid value for StrictHostKeyChecking",
@@ -205,7 +206,7 @@ struct SSHConfigSetting {
     return openSSHOnly(list.text, if: list.applied(to: ours, known: ours).count < ours.count)
   }
 
-  private func refuseSession() throws(Diagnostic) {
+  private func rejectSessionOption() throws(Diagnostic) {
     guard !["none", "no", "false"].contains(command().value.lowercased()) else { return }
     throw Diagnostic(
       "the ssh option \(keyword.name) is not supported",

@@ -67,7 +67,7 @@ struct SSHOptions: Hashable, Sendable {
 
 extension SSHOptions {
   /// A message for each option that requires the system's `ssh`.
-  var needsOpenSSH: [String] { openSSHOnlyOptions.compactMap(\.reason) }
+  var openSSHReasons: [String] { openSSHOnlyOptions.compactMap(\.reason) }
 
   /// Returns whether `IgnoreUnknown` matches a keyword.
   func ignores(_ keyword: String) -> Bool {

@@ -65,7 +65,7 @@ struct SSHSettings: Hashable, Sendable {
   var algorithms: AlgorithmChoice = [:]
   var transport = TransportChoice.auto
   /// A message for each setting that requires the system's `ssh`.
-  var needsOpenSSH: [String] = []
+  var openSSHReasons: [String] = []
   /// The equivalent `ssh` command line: options, `--` and the destination.
   var openSSHArguments: [String] = []
 
@@ -80,7 +80,8 @@ struct SSHSettings: Hashable, Sendable {
   ///
   /// - Throws: every error in the host's options or in the SSH config files.
   init(
-    _ host: Host, local: LocalUser, policy: HostKeyPolicy, files: ConfigFiles = ConfigFiles()
+    _ host: Host, local: LocalUser, policy: HostKeyPolicy,
+    files: ConfigFileCache = ConfigFileCache()
   ) throws(Diagnostics) {
     let connection = host.connection
     let call = try SSHCommandLine(host, local)
@@ -93,11 +94,11 @@ struct SSHSettings: Hashable, Sendable {
     if !connection.knownHostsFiles.isEmpty {
       userKnownHostsFiles = connection.knownHostsFiles.map(local.expand)
     }
-    if transport == .libssh2, !needsOpenSSH.isEmpty {
+    if transport == .libssh2, !openSSHReasons.isEmpty {
       throw Diagnostics(
         Diagnostic(
           "libssh2 does not support all ssh options of \(host.name)",
-          reason: needsOpenSSH.joined(separator: "; "),
+          reason: openSSHReasons.joined(separator: "; "),
           remedy: "set transport to auto or ssh, or remove these options", at: host.location))
     }
     if let text = connection.hostKey {

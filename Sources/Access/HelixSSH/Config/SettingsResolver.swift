@@ -6,7 +6,7 @@ struct SettingsResolver {
   let local: LocalUser
   /// The user's policy for unknown host keys.
   let policy: HostKeyPolicy
-  let files: ConfigFiles
+  let files: ConfigFileCache
   /// The transport for the host and its jump hosts.
   var transport = TransportChoice.auto
 
@@ -18,7 +18,7 @@ struct SettingsResolver {
   ) throws(Diagnostics) -> SSHSettings {
     let (options, address) = try resolve(call)
     var settings = try asDiagnostics { () throws(Diagnostic) in
-      try direct(name, address, options, call)
+      try settingsWithoutJumps(name, address, options, call)
     }
     guard case .jump(let route) = options.proxy else { return settings }
     let visited = visited + [call.destination]
@@ -29,12 +29,12 @@ struct SettingsResolver {
       try jump.refuseDevNullKnownHosts(at: route.location)
     }
     settings.jumps = jump.jumps + [jump]
-    settings.needsOpenSSH += jump.needsOpenSSH.map { "\($0) (jump host \(hop.destination))" }
+    settings.openSSHReasons += jump.openSSHReasons.map { "\($0) (jump host \(hop.destination))" }
     return settings
   }
 
   /// Returns a host's settings without resolving its jump hosts.
-  func direct(
+  func settingsWithoutJumps(
     _ name: HostName, _ address: String, _ options: SSHOptions, _ call: SSHCommandLine
   ) throws(Diagnostic) -> SSHSettings {
     var settings = SSHSettings(
@@ -43,7 +43,7 @@ struct SettingsResolver {
     try fillFiles(&settings, options, call)
     settings.transport = transport
     settings.openSSHArguments = call.arguments + ["--", call.destination]
-    settings.needsOpenSSH += options.needsOpenSSH + options.algorithms.unsupportedChoices
+    settings.openSSHReasons += options.openSSHReasons + options.algorithms.unsupportedChoices
     return settings
   }
 
@@ -58,13 +58,13 @@ struct SettingsResolver {
         try Tokens.expand(hostName: hostName, original: call.destination)
       }
     }
-    address = Self.canonical(address)
+    address = Self.canonicalAddress(address)
     if evaluator.wantsFinalPass { try evaluator.readAgain(configs, finalName: address) }
     return (evaluator.options, address)
   }
 
   /// Normalizes an IP address, or lowercases a hostname.
-  private static func canonical(_ name: String) -> String {
+  private static func canonicalAddress(_ name: String) -> String {
     guard name.contains(":") || name.first?.isNumber == true,
       case .success(let addresses) = SocketAddress.resolve(
         name, port: 22, family: .any, flags: AI_NUMERICHOST),
@@ -132,7 +132,7 @@ extension SettingsResolver {
     if options.passwordAuthentication == false { methods.removeAll { $0 == .password } }
     settings.methods = methods
     guard methods.isEmpty else { return }
-    settings.needsOpenSSH.append(
+    settings.openSSHReasons.append(
       options.preferredAuthentications.map { "PreferredAuthentications \($0)" }
         ?? "public key and password logins are disabled")
   }

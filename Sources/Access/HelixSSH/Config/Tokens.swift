@@ -54,7 +54,7 @@ struct Tokens {
         } else if let token, allowed.rawValue.contains(token) {
           filled += value(token)
         } else {
-          throw unknown(token, text, allowed)
+          throw unknownTokenError(token, text, allowed)
         }
       } else {
         filled.append(letter)
@@ -83,7 +83,7 @@ struct Tokens {
     return String(cString: value)
   }
 
-  private static func unknown(
+  private static func unknownTokenError(
     _ token: Unicode.Scalar?, _ text: Located<String>, _ allowed: TokenSet
   ) -> Diagnostic {
     Diagnostic(

@@ -64,7 +64,7 @@ final class ChildProcess: Sendable {
   /// Starts a shell command with stdin and stdout connected to a socket, as ssh does for `ProxyCommand`.
   ///
   /// The caller owns the returned non-blocking socket.
-  static func connected(
+  static func startWithSocket(
     _ command: String, loop: EventLoop
   ) throws(SSHError) -> (descriptor: Int32, child: ChildProcess) {
     var ends: [Int32] = [-1, -1]
@@ -272,17 +272,17 @@ final class StandardErrorReader: Sendable {
     defer { if isNew { onStandardError() } }
     // Limit the number of reads, because the process may write faster than we read.
     for _ in 0..<64 {
-      let count = Glibc.read(descriptor, loop.scratch.baseAddress, loop.scratch.count)
+      let count = Glibc.read(descriptor, loop.scratchBuffer.baseAddress, loop.scratchBuffer.count)
       guard count > 0 else { return count == 0 || errno != EAGAIN && errno != EINTR }
       isNew = true
-      keep(UnsafeRawBufferPointer(rebasing: loop.scratch[..<count]))
+      appendToBuffer(UnsafeRawBufferPointer(rebasing: loop.scratchBuffer[..<count]))
     }
     // Schedule another read, because edge-triggered epoll does not report the remaining data.
     loop.execute { if self.read(loop) { self.close(loop) } }
     return false
   }
 
-  private func keep(_ new: UnsafeRawBufferPointer) {
+  private func appendToBuffer(_ new: UnsafeRawBufferPointer) {
     state.withLock { state in
       state.bytes += new
       if state.bytes.count > 2 * Self.limit {

@@ -48,7 +48,7 @@ struct SocketAddress: Hashable, Sendable {
   }
 
   /// Interleaves addresses by family, starting with the system's preferred family.
-  static func alternating(_ addresses: [SocketAddress]) -> [SocketAddress] {
+  static func interleavedByFamily(_ addresses: [SocketAddress]) -> [SocketAddress] {
     guard let preferredFamily = addresses.first?.family else { return [] }
     var first = addresses.filter { $0.family == preferredFamily }[...]
     var second = addresses.filter { $0.family != preferredFamily }[...]
@@ -95,30 +95,30 @@ struct Dialer: Sendable {
   private enum DialEvent: Sendable {
     case connected(Int32, SocketAddress)
     case refused(Int, SSHError.Attempt)
-    case headStartOver
+    case attemptDelayElapsed
   }
 
   /// The delay before the next address is tried in parallel (RFC 8305, section 5).
-  private static let headStart = Duration.milliseconds(250)
+  private static let attemptDelay = Duration.milliseconds(250)
 
   /// Returns a non-blocking socket connected to the first address that accepts the connection.
   ///
-  /// Attempts are staggered, so an unresponsive address delays the next attempt by at most `headStart`.
+  /// Attempts are staggered, so an unresponsive address delays the next attempt by at most `attemptDelay`.
   func dial(
     _ addresses: [SocketAddress], limit: Duration
   ) async throws -> (descriptor: Int32, address: SocketAddress) {
     try await withThrowingTaskGroup(of: DialEvent.self) { group in
-      var waiting = Array(SocketAddress.alternating(addresses).enumerated())[...]
+      var waiting = Array(SocketAddress.interleavedByFamily(addresses).enumerated())[...]
       var activeAttempts = 0
       var attempts: [(index: Int, attempt: SSHError.Attempt)] = []
       func startNextAttempt() {
         guard let (index, address) = waiting.popFirst() else { return }
         activeAttempts += 1
-        group.addTask { try await call(address, index, limit) }
+        group.addTask { try await attemptConnection(address, index, limit) }
         guard !waiting.isEmpty else { return }
         group.addTask {
-          try await Task.sleep(for: Self.headStart)
-          return .headStartOver
+          try await Task.sleep(for: Self.attemptDelay)
+          return .attemptDelayElapsed
         }
       }
       startNextAttempt()
@@ -132,7 +132,7 @@ struct Dialer: Sendable {
           activeAttempts -= 1
           attempts.append((index, attempt))
           startNextAttempt()
-        case .headStartOver: startNextAttempt()
+        case .attemptDelayElapsed: startNextAttempt()
         }
       }
       group.cancelAll()
@@ -149,7 +149,8 @@ struct Dialer: Sendable {
     }
   }
 
-  private func call(_ address: SocketAddress, _ index: Int, _ limit: Duration) async throws
+  private func attemptConnection(_ address: SocketAddress, _ index: Int, _ limit: Duration)
+    async throws
     -> DialEvent
   {
     do {
@@ -175,7 +176,7 @@ struct Dialer: Sendable {
       throw SystemError.current
     }
     do {
-      try await writable(descriptor, limit: limit)
+      try await waitUntilConnected(descriptor, limit: limit)
       return descriptor
     } catch {
       close(descriptor)
@@ -184,13 +185,13 @@ struct Dialer: Sendable {
   }
 
   /// Waits for a connection attempt to succeed or fail.
-  private func writable(_ descriptor: Int32, limit: Duration) async throws {
+  private func waitUntilConnected(_ descriptor: Int32, limit: Duration) async throws {
     let answer = Promise<Void>()
     let watch = Lock<EventLoop.WatchID?>(nil)
     loop.execute {
       let id = loop.watch(descriptor) { readiness in
         guard !readiness.isDisjoint(with: [.writable, .hangup]) else { return }
-        answer.settle(Self.outcome(of: descriptor))
+        answer.settle(Self.connectResult(of: descriptor))
       }
       watch.withLock { $0 = id }
     }
@@ -216,7 +217,7 @@ struct Dialer: Sendable {
     }
   }
 
-  private static func outcome(of descriptor: Int32) -> Result<Void, any Error> {
+  private static func connectResult(of descriptor: Int32) -> Result<Void, any Error> {
     var code: Int32 = 0
     var size = socklen_t(MemoryLayout<Int32>.size)
     getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &code, &size)

@@ -22,32 +22,33 @@ final class EventLoop: SerialExecutor, @unchecked Sendable {
     fileprivate let number: UInt64
   }
 
-  fileprivate struct Shared {
+  fileprivate struct SharedState {
     var jobs: [UnownedJob] = []
     var callbacks: [@Sendable () -> Void] = []
     var timers = Timers()
-    var nextTimer = 0
+    var nextTimerID = 0
     /// Whether the thread is blocked in `epoll_wait`, or is about to block.
     var sleeping = false
   }
 
   /// A buffer for synchronous reads; use it only on the loop's thread.
-  let scratch = UnsafeMutableRawBufferPointer.allocate(byteCount: 64 * 1024, alignment: 16)
+  let scratchBuffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 64 * 1024, alignment: 16)
 
-  private let poll: Int32
+  private let epollDescriptor: Int32
   private let wakeDescriptor: Int32
-  private let shared = Lock(Shared())
+  private let shared = Lock(SharedState())
   private var watchers: [UInt64: @Sendable (Readiness) -> Void] = [:]
-  private var nextWatch: UInt64 = 1
+  private var nextWatchID: UInt64 = 1
   private var thread = pthread_t()
 
   private init() {
-    poll = epoll_create1(Int32(EPOLL_CLOEXEC))
+    epollDescriptor = epoll_create1(Int32(EPOLL_CLOEXEC))
     wakeDescriptor = eventfd(0, Int32(EFD_NONBLOCK | EFD_CLOEXEC))
     precondition(
-      poll >= 0 && wakeDescriptor >= 0, "the system has no descriptor left for an event loop")
+      epollDescriptor >= 0 && wakeDescriptor >= 0,
+      "the system has no descriptor left for an event loop")
     var event = epoll_event(events: EPOLLIN.rawValue, data: epoll_data(u64: 0))
-    epoll_ctl(poll, EPOLL_CTL_ADD, wakeDescriptor, &event)
+    epoll_ctl(epollDescriptor, EPOLL_CTL_ADD, wakeDescriptor, &event)
     start()
   }
 
@@ -100,8 +101,8 @@ extension EventLoop {
   ) -> Timers.ID {
     let due = ContinuousClock.now + delay
     let (id, wake) = shared.withLock { shared in
-      shared.nextTimer += 1
-      let id = shared.timers.add(number: shared.nextTimer, at: due, callback)
+      shared.nextTimerID += 1
+      let id = shared.timers.add(number: shared.nextTimerID, at: due, callback)
       return (id, shared.clearSleeping())
     }
     if wake { wakeThread() }
@@ -120,7 +121,7 @@ extension EventLoop {
   }
 }
 
-extension EventLoop.Shared {
+extension EventLoop.SharedState {
   /// Clears `sleeping` and returns its old value, so that only the first caller wakes the thread.
   mutating func clearSleeping() -> Bool {
     defer { sleeping = false }
@@ -138,11 +139,11 @@ extension EventLoop {
     _ descriptor: Int32, _ handler: @escaping @Sendable (Readiness) -> Void
   ) -> WatchID? {
     checkIsolated()
-    let number = nextWatch
-    nextWatch += 1
+    let number = nextWatchID
+    nextWatchID += 1
     let interest = EPOLLIN.rawValue | EPOLLOUT.rawValue | EPOLLRDHUP.rawValue | EPOLLET.rawValue
     var event = epoll_event(events: interest, data: epoll_data(u64: number))
-    guard epoll_ctl(poll, EPOLL_CTL_ADD, descriptor, &event) == 0 else { return nil }
+    guard epoll_ctl(epollDescriptor, EPOLL_CTL_ADD, descriptor, &event) == 0 else { return nil }
     watchers[number] = handler
     return WatchID(number: number)
   }
@@ -153,7 +154,7 @@ extension EventLoop {
   func unwatch(_ descriptor: Int32, _ id: WatchID) {
     checkIsolated()
     watchers[id.number] = nil
-    epoll_ctl(poll, EPOLL_CTL_DEL, descriptor, nil)
+    epoll_ctl(epollDescriptor, EPOLL_CTL_DEL, descriptor, nil)
   }
 }
 
@@ -164,8 +165,9 @@ extension EventLoop {
     let capacity = 128
     let events = UnsafeMutablePointer<epoll_event>.allocate(capacity: capacity)
     while true {
-      runReady()
-      let count = epoll_wait(poll, events, Int32(capacity), milliseconds(until: nextWork()))
+      runQueuedWork()
+      let count = epoll_wait(
+        epollDescriptor, events, Int32(capacity), milliseconds(until: nextDeadline()))
       shared.withLock { $0.sleeping = false }
       for index in 0..<max(0, Int(count)) { dispatch(events[index]) }
     }
@@ -174,10 +176,10 @@ extension EventLoop {
   /// Runs the queued jobs, callbacks and expired timers.
   ///
   /// Work added during this call runs after the next poll, so that it cannot starve I/O.
-  private func runReady() {
+  private func runQueuedWork() {
     let now = ContinuousClock.now
     let (jobs, callbacks, due) = shared.withLock { shared in
-      let taken = (shared.jobs, shared.callbacks, shared.timers.takeDue(at: now))
+      let taken = (shared.jobs, shared.callbacks, shared.timers.takeDueCallbacks(at: now))
       shared.jobs = []
       shared.callbacks = []
       return taken
@@ -189,11 +191,11 @@ extension EventLoop {
   }
 
   /// Returns the next timer's deadline, `.some(nil)` if there is no timer, or nil if work is already queued.
-  private func nextWork() -> ContinuousClock.Instant?? {
+  private func nextDeadline() -> ContinuousClock.Instant?? {
     shared.withLock { shared in
       guard shared.jobs.isEmpty, shared.callbacks.isEmpty else { return nil }
       shared.sleeping = true
-      return .some(shared.timers.next)
+      return .some(shared.timers.nextDeadline)
     }
   }
 

@@ -20,10 +20,10 @@ struct Greeting {
   private(set) var isNotSSH = false
   private var stage = Stage.lines
   private var buffer: [UInt8] = []
-  private var linesSeen = 0
+  private var parsedByteCount = 0
 
   /// Parses the next received bytes.
-  mutating func take(_ bytes: UnsafeRawBufferPointer) {
+  mutating func parse(_ bytes: UnsafeRawBufferPointer) {
     guard stage != .finished else { return }
     buffer.append(contentsOf: bytes)
     if stage == .lines { readLines() }
@@ -33,7 +33,7 @@ struct Greeting {
   private mutating func readLines() {
     while let end = buffer.firstIndex(of: UInt8(ascii: "\n")) {
       let line = printable(buffer[..<end])
-      linesSeen += end + 1
+      parsedByteCount += end + 1
       buffer.removeFirst(end + 1)
       if firstLine == nil { firstLine = line }
       if line.hasPrefix("SSH-") {
@@ -42,7 +42,7 @@ struct Greeting {
         return
       }
     }
-    if linesSeen + buffer.count > Self.lineLimit {
+    if parsedByteCount + buffer.count > Self.lineLimit {
       if firstLine == nil { firstLine = printable(buffer.prefix(80)) }
       isNotSSH = true
       finish()

@@ -6,7 +6,7 @@ import Glibc
 /// An instance is confined to one actor, and runs the task on that actor.
 final class SharedTask<Value: Sendable> {
   private var task: Task<Void, Never>?
-  private var waiting: [Promise<Value>] = []
+  private var waiters: [Promise<Value>] = []
 
   /// Returns the result of the shared task, starting the task if it is not running.
   ///
@@ -15,7 +15,7 @@ final class SharedTask<Value: Sendable> {
     isolation: isolated (any Actor) = #isolation, _ make: @escaping () async throws -> Value
   ) async throws -> Value {
     let answer = Promise<Value>()
-    waiting.append(answer)
+    waiters.append(answer)
     if task == nil {
       task = Task {
         _ = isolation
@@ -33,8 +33,8 @@ final class SharedTask<Value: Sendable> {
       result = .failure(error)
     }
     task = nil
-    let answers = waiting
-    waiting = []
+    let answers = waiters
+    waiters = []
     for answer in answers { answer.settle(result) }
   }
 

@@ -15,7 +15,7 @@ struct Timers {
   private var callbacks: [ID: @Sendable () -> Void] = [:]
 
   /// The earliest deadline.
-  var next: ContinuousClock.Instant? { heap.first?.due }
+  var nextDeadline: ContinuousClock.Instant? { heap.first?.due }
 
   /// Adds a timer; `number` must be unique.
   mutating func add(
@@ -34,7 +34,7 @@ struct Timers {
   }
 
   /// Removes and returns the callbacks that are due.
-  mutating func takeDue(at now: ContinuousClock.Instant) -> [@Sendable () -> Void] {
+  mutating func takeDueCallbacks(at now: ContinuousClock.Instant) -> [@Sendable () -> Void] {
     var due: [@Sendable () -> Void] = []
     while let first = heap.first, first.due <= now || callbacks[first.id] == nil {
       if let callback = callbacks.removeValue(forKey: first.id) { due.append(callback) }

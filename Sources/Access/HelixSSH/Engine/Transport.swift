@@ -9,10 +9,10 @@ final class Transport {
   /// The send buffer's high-water mark.
   ///
   /// Above this size, callers should stop writing channel data.
-  static let pendingLimit = 256 * 1024
+  static let sendBufferLimit = 256 * 1024
   /// The maximum number of bytes to receive in one step before yielding to other work on the loop.
   private static let readBudget = 1024 * 1024
-  private static let smallRead = 4096
+  private static let readAheadSize = 4096
 
   let descriptor: Int32
   private(set) var greeting = Greeting()
@@ -22,7 +22,7 @@ final class Transport {
   /// The `errno` of the socket failure, or 0.
   private(set) var failure: Int32 = 0
   /// Whether data was received in the current step.
-  private(set) var hasReceived = false
+  private(set) var hasReceivedData = false
   /// The number of bytes received since an operation last made progress.
   private(set) var unconsumedBytes = 0
 
@@ -36,11 +36,11 @@ final class Transport {
   ///
   /// False for proxy commands and tunnels, which use Unix sockets.
   private var supportsQuickAck = true
-  private var budget = Transport.readBudget
+  private var remainingReadBudget = Transport.readBudget
   /// Whether the socket was drained in the current step.
   private var isDrained = false
-  private var outgoing: [UInt8] = []
-  private var outgoingStart = 0
+  private var sendBuffer: [UInt8] = []
+  private var sendBufferStart = 0
   /// The read-ahead buffer, needed because libssh2 reads the banner one byte at a time.
   private var readAhead: [UInt8] = []
   private var readAheadStart = 0
@@ -83,13 +83,13 @@ final class Transport {
 // MARK: - Session interface
 
 extension Transport {
-  var pending: Int { outgoing.count - outgoingStart }
+  var unsentByteCount: Int { sendBuffer.count - sendBufferStart }
 
   /// Whether unread data remains after the current step.
   ///
   /// Edge-triggered epoll does not report this data again.
-  var hasMore: Bool {
-    hasReceived && !isDrained && (isReadable || readAheadStart < readAhead.count)
+  var hasUnreadData: Bool {
+    hasReceivedData && !isDrained && (isReadable || readAheadStart < readAhead.count)
   }
 
   /// Discards the peer's algorithm lists after the key exchange.
@@ -99,8 +99,8 @@ extension Transport {
   ///
   /// A step is a synchronous series of libssh2 calls.
   func beginStep() {
-    budget = Self.readBudget
-    hasReceived = false
+    remainingReadBudget = Self.readBudget
+    hasReceivedData = false
     isDrained = false
   }
 
@@ -123,24 +123,24 @@ extension Transport {
   /// Sends as much buffered data as the socket accepts.
   func flush() {
     guard !isShutDown else { return }
-    let sent = outgoing.withUnsafeBytes { bytes in
-      sendNow(UnsafeRawBufferPointer(rebasing: bytes[outgoingStart...]))
+    let sent = sendBuffer.withUnsafeBytes { bytes in
+      sendNow(UnsafeRawBufferPointer(rebasing: bytes[sendBufferStart...]))
     }
-    outgoingStart += sent
-    if pending == 0 {
-      outgoing.removeAll(keepingCapacity: outgoing.capacity <= Self.pendingLimit)
-      outgoingStart = 0
-    } else if outgoingStart > Self.pendingLimit {
-      outgoing.removeFirst(outgoingStart)
-      outgoingStart = 0
+    sendBufferStart += sent
+    if unsentByteCount == 0 {
+      sendBuffer.removeAll(keepingCapacity: sendBuffer.capacity <= Self.sendBufferLimit)
+      sendBufferStart = 0
+    } else if sendBufferStart > Self.sendBufferLimit {
+      sendBuffer.removeFirst(sendBufferStart)
+      sendBufferStart = 0
     }
   }
 
   /// Disables all I/O, so that freeing the libssh2 session cannot block.
   func shutDown() {
     isShutDown = true
-    outgoing = []
-    outgoingStart = 0
+    sendBuffer = []
+    sendBufferStart = 0
     readAhead = []
     readAheadStart = 0
   }
@@ -153,9 +153,9 @@ extension Transport {
     guard !isShutDown else { return -Int(EPIPE) }
     guard failure == 0 else { return -Int(failure) }
     // Write directly to the socket if nothing is buffered.
-    let sent = pending == 0 ? sendNow(bytes) : 0
+    let sent = unsentByteCount == 0 ? sendNow(bytes) : 0
     if sent < bytes.count {
-      outgoing.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes[sent...]))
+      sendBuffer.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes[sent...]))
     }
     return failure == 0 ? bytes.count : -Int(failure)
   }
@@ -182,12 +182,12 @@ extension Transport {
     guard !isShutDown else { return -Int(ECONNRESET) }
     if greeting.isNotSSH { return -Int(EPROTO) }
     if readAheadStart < readAhead.count { return copyFromReadAhead(buffer) }
-    guard budget > 0 else { return -Int(EAGAIN) }
+    guard remainingReadBudget > 0 else { return -Int(EAGAIN) }
     guard isReadable else {
       isDrained = true
       return -Int(EAGAIN)
     }
-    guard buffer.count < Self.smallRead else { return read(into: buffer) }
+    guard buffer.count < Self.readAheadSize else { return read(into: buffer) }
     let filled = fillReadAhead()
     return filled > 0 ? copyFromReadAhead(buffer) : filled
   }
@@ -208,7 +208,7 @@ extension Transport {
 
   private func fillReadAhead() -> Int {
     var filled = 0
-    readAhead = [UInt8](unsafeUninitializedCapacity: Self.smallRead) { bytes, count in
+    readAhead = [UInt8](unsafeUninitializedCapacity: Self.readAheadSize) { bytes, count in
       filled = read(into: UnsafeMutableRawBufferPointer(bytes))
       count = max(0, filled)
     }
@@ -249,10 +249,10 @@ extension Transport {
       // events, so keep reading until EOF.
       if count < buffer.count, !isHungUp { isReadable = false }
       if count < buffer.count { enableQuickAck() }
-      budget -= count
+      remainingReadBudget -= count
       unconsumedBytes += count
-      hasReceived = true
-      greeting.take(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
+      hasReceivedData = true
+      greeting.parse(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
       return count
     }
   }

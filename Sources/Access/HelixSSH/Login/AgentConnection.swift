@@ -27,7 +27,7 @@ actor AgentConnection {
   private let path: String
   private var descriptor: Int32 = -1
   private var watch: EventLoop.WatchID?
-  private var waiting: CheckedContinuation<Void, Never>?
+  private var waiter: CheckedContinuation<Void, Never>?
   private var isAborted = false
 
   init(path: String, loop: EventLoop) {
@@ -84,8 +84,8 @@ actor AgentConnection {
   }
 
   private func wake() {
-    waiting?.resume()
-    waiting = nil
+    waiter?.resume()
+    waiter = nil
   }
 
   private func agentError(_ reason: String) -> SSHError { .agent(path: path, reason: reason) }
@@ -136,7 +136,7 @@ extension AgentConnection {
           descriptor, bytes.baseAddress.map { $0 + start }, bytes.count - start,
           Int32(MSG_NOSIGNAL) | Int32(MSG_DONTWAIT))
       }
-      if sent > 0 { start += sent } else { try await pauseAfterFailure() }
+      if sent > 0 { start += sent } else { try await waitIfWouldBlock() }
     }
   }
 
@@ -147,19 +147,19 @@ extension AgentConnection {
       var chunk = [UInt8](repeating: 0, count: count - bytes.count)
       let got = recv(descriptor, &chunk, chunk.count, Int32(MSG_DONTWAIT))
       if got == 0 { throw agentError("the connection was closed") }
-      if got > 0 { bytes += chunk.prefix(got) } else { try await pauseAfterFailure() }
+      if got > 0 { bytes += chunk.prefix(got) } else { try await waitIfWouldBlock() }
     }
     return bytes
   }
 
-  private func pauseAfterFailure() async throws(SSHError) {
+  private func waitIfWouldBlock() async throws(SSHError) {
     if errno == EINTR { return }
     guard errno == EAGAIN else { throw agentError(SystemError.current.reason) }
     await pause()
   }
 
   private func pause() async {
-    await withCheckedContinuation { waiting = $0 }
+    await withCheckedContinuation { waiter = $0 }
   }
 }
 

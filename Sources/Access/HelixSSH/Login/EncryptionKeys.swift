@@ -18,7 +18,7 @@ package struct EncryptionKeys: SSHKeys {
     do {
       return EncryptionKeyText(text: try KeyText(memory, path: ""))
     } catch {
-      throw error.refusal
+      throw error.keyError
     }
   }
 
@@ -50,7 +50,7 @@ private struct EncryptionKeyText: ParsedSSHKey {
     do throws(KeyText.DecodingFailure) {
       return try text.key(passphrase: passphrase)
     } catch .problem(let problem) {
-      throw problem.refusal
+      throw problem.keyError
     } catch {
       throw .wrongPassphrase
     }
@@ -62,7 +62,7 @@ extension PrivateKey: SSHPrivateKey {
 }
 
 extension KeyFileProblem {
-  fileprivate var refusal: SSHKeyError {
+  fileprivate var keyError: SSHKeyError {
     switch self {
     case .encrypted, .wrongPassphrase: .wrongPassphrase
     case .cipher(_, let name): .cipher(name)

@@ -14,7 +14,7 @@ struct KeyFile: Sendable {
 
   /// The state of the private key.
   enum Secret: Sendable {
-    case open(PrivateKey)
+    case unencrypted(PrivateKey)
     /// The key is encrypted; the passphrase is requested only if a server accepts the public key.
     case locked(KeyText)
     /// The private key is on a hardware token.
@@ -36,7 +36,7 @@ struct KeyFile: Sendable {
         return .success(companionKey.map { file($0, .absent) })
       }
       if let key = text.withBytes({ publicKey(line: $0) }) { return .success(file(key, .absent)) }
-      if let problem = modeProblem(path) { return .failure(problem) }
+      if let problem = permissionProblem(path) { return .failure(problem) }
       let key = try KeyText(text, path: path)
       if key.publicKey?.isHardware == true { return .success(file(key.publicKey, .hardware)) }
       guard !key.isLocked else {
@@ -44,7 +44,7 @@ struct KeyFile: Sendable {
       }
       do throws(KeyText.DecodingFailure) {
         let secret = try key.key(passphrase: nil)
-        return .success(file(secret.publicKey, .open(secret)))
+        return .success(file(secret.publicKey, .unencrypted(secret)))
       } catch .problem(let problem) {
         return .failure(problem)
       } catch {
@@ -84,7 +84,7 @@ struct KeyFile: Sendable {
   /// Returns an error if other users can access a key file.
   ///
   /// As in OpenSSH, only files owned by the current user are checked.
-  private static func modeProblem(_ path: String) -> KeyFileProblem? {
+  private static func permissionProblem(_ path: String) -> KeyFileProblem? {
     var status = stat()
     guard stat(path, &status) == 0, status.st_uid == geteuid() else { return nil }
     let open = status.st_mode & 0o077

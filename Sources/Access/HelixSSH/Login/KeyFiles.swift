@@ -3,19 +3,19 @@ import HelixModel
 /// Reads and decrypts each key file once for all hosts.
 actor KeyFiles {
   /// The maximum number of passphrase attempts.
-  fileprivate static let attempts = 3
+  fileprivate static let maximumAttempts = 3
 
   /// A pending or completed passphrase prompt.
-  private struct Unlocking {
+  private struct PassphraseRequest {
     let task: Task<Result<PrivateKey, KeyFileProblem>, Never>
-    var waiting = 0
+    var waiterCount = 0
     var isFinished = false
   }
 
   nonisolated let prompter: any Prompter
   private var files: [String: Task<Result<KeyFile?, KeyFileProblem>, Never>] = [:]
   private var certificates: [String: Task<HostKey?, Never>] = [:]
-  private var unlocking: [String: Unlocking] = [:]
+  private var passphraseRequests: [String: PassphraseRequest] = [:]
 
   init(prompter: any Prompter) { self.prompter = prompter }
 
@@ -41,37 +41,40 @@ actor KeyFiles {
   func unlock(_ file: KeyFile) async -> Result<PrivateKey, KeyFileProblem> {
     let text: KeyText
     switch file.secret {
-    case .open(let key): return .success(key)
+    case .unencrypted(let key): return .success(key)
     case .locked(let locked): text = locked
     case .hardware, .absent: return .failure(.missing(path: file.path))
     }
     var current =
-      unlocking[file.path]
-      ?? Unlocking(task: Task { [prompter] in await text.unlock(asking: prompter).map(\.key) })
-    current.waiting += 1
-    unlocking[file.path] = current
+      passphraseRequests[file.path]
+      ?? PassphraseRequest(
+        task: Task { [prompter] in await text.unlock(asking: prompter).map(\.key) })
+    current.waiterCount += 1
+    passphraseRequests[file.path] = current
     let task = current.task
     let result = await withTaskCancellationHandler {
       await task.value
     } onCancel: {
-      Task { await self.leave(file.path) }
+      Task { await self.removeWaiter(file.path) }
     }
-    if unlocking[file.path]?.task == task { unlocking[file.path]?.isFinished = true }
+    if passphraseRequests[file.path]?.task == task {
+      passphraseRequests[file.path]?.isFinished = true
+    }
     return result
   }
 
   /// Returns whether the user still needs to enter the passphrase for a key file.
-  func mustAsk(for file: KeyFile) -> Bool {
-    file.isLocked && unlocking[file.path]?.isFinished != true
+  func needsPassphrase(for file: KeyFile) -> Bool {
+    file.isLocked && passphraseRequests[file.path]?.isFinished != true
   }
 
-  private func leave(_ path: String) {
-    guard var current = unlocking[path] else { return }
-    current.waiting -= 1
-    unlocking[path] = current
-    guard current.waiting == 0 else { return }
+  private func removeWaiter(_ path: String) {
+    guard var current = passphraseRequests[path] else { return }
+    current.waiterCount -= 1
+    passphraseRequests[path] = current
+    guard current.waiterCount == 0 else { return }
     current.task.cancel()
-    unlocking[path] = nil
+    passphraseRequests[path] = nil
   }
 }
 
@@ -84,7 +87,7 @@ extension KeyText {
   ) async -> Result<(key: PrivateKey, passphrase: SecretValue), KeyFileProblem> {
     // Use OpenSSH's exact prompt, because askpass programs match on its text.
     var question = "Enter passphrase for key '\(path)': "
-    for attempt in 1...KeyFiles.attempts {
+    for attempt in 1...KeyFiles.maximumAttempts {
       let passphrase: SecretValue
       do throws(PromptFailure) {
         passphrase = try await prompter.ask(question)
@@ -101,11 +104,11 @@ extension KeyText {
       switch opened {
       case .success(let key): return .success((key, passphrase))
       case .failure(.problem(let problem)): return .failure(problem)
-      case .failure(.wrongPassphrase) where attempt == KeyFiles.attempts: break
+      case .failure(.wrongPassphrase) where attempt == KeyFiles.maximumAttempts: break
       case .failure(.wrongPassphrase):
         question = "Bad passphrase, try again for key '\(path)': "
       }
     }
-    return .failure(.wrongPassphrase(path: path, tries: KeyFiles.attempts))
+    return .failure(.wrongPassphrase(path: path, tries: KeyFiles.maximumAttempts))
   }
 }

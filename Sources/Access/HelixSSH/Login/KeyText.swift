@@ -70,7 +70,7 @@ struct KeyText: Sendable {
     guard SigningKey.plainKeyTypes.contains(algorithm) else {
       throw .problem(.unsupported(path: path, algorithm: algorithm))
     }
-    guard let cipher = Cipher(container.cipher), container.isOpenable else {
+    guard let cipher = Cipher(container.cipher), container.hasSupportedKDF else {
       throw .problem(.cipher(path: path, name: container.cipher))
     }
     let plain = content.withBytes {
@@ -128,21 +128,21 @@ extension KeyText {
   /// A cipher for OpenSSH key files, with its key, IV and tag sizes.
   private struct Cipher {
     let name: String
-    let keyCount: Int
-    let ivCount: Int
-    let tagCount: Int
+    let keyLength: Int
+    let ivLength: Int
+    let tagLength: Int
 
     init?(_ name: String) {
       let parts = name.split(whereSeparator: { "-@".contains($0) })
       switch name {
-      case "none": (self.name, keyCount, ivCount, tagCount) = ("", 0, 0, 0)
-      case "3des-cbc": (self.name, keyCount, ivCount, tagCount) = ("DES-EDE3-CBC", 24, 8, 0)
+      case "none": (self.name, keyLength, ivLength, tagLength) = ("", 0, 0, 0)
+      case "3des-cbc": (self.name, keyLength, ivLength, tagLength) = ("DES-EDE3-CBC", 24, 8, 0)
       case "aes128-gcm@openssh.com", "aes256-gcm@openssh.com", "aes128-ctr", "aes192-ctr",
         "aes256-ctr", "aes128-cbc", "aes192-cbc", "aes256-cbc":
         let bits = parts[0].dropFirst(3)
         let isGCM = parts[1] == "gcm"
         self.name = "AES-\(bits)-\(parts[1].uppercased())"
-        (keyCount, ivCount, tagCount) = ((Int(bits) ?? 0) / 8, isGCM ? 12 : 16, isGCM ? 16 : 0)
+        (keyLength, ivLength, tagLength) = ((Int(bits) ?? 0) / 8, isGCM ? 12 : 16, isGCM ? 16 : 0)
       default: return nil
       }
     }
@@ -172,23 +172,23 @@ extension KeyText {
       secret = start..<start + count
     }
 
-    var isOpenable: Bool { kdf == "none" || kdf == "bcrypt" && rounds > 0 && !salt.isEmpty }
+    var hasSupportedKDF: Bool { kdf == "none" || kdf == "bcrypt" && rounds > 0 && !salt.isEmpty }
 
     /// Decrypts the private section; returns nil if the cipher detects a wrong passphrase.
     func decrypt(
       _ bytes: UnsafeRawBufferPointer, with cipher: Cipher, passphrase: [UInt8]
     ) -> SecretBuffer? {
       let locked = UnsafeRawBufferPointer(rebasing: bytes[secret])
-      guard cipher.keyCount > 0 else {
+      guard cipher.keyLength > 0 else {
         return SecretBuffer(capacity: locked.count) { memory in
           memory.copyMemory(from: locked)
           return locked.count
         }
       }
-      let tag = bytes[secret.upperBound...].prefix(cipher.tagCount)
-      guard tag.count == cipher.tagCount,
+      let tag = bytes[secret.upperBound...].prefix(cipher.tagLength)
+      guard tag.count == cipher.tagLength,
         let key = SecretBuffer(
-          capacity: cipher.keyCount + cipher.ivCount,
+          capacity: cipher.keyLength + cipher.ivLength,
           { memory in
             Bcrypt.derive(memory, from: passphrase, salt: salt, rounds: rounds)
             return memory.count
@@ -209,8 +209,8 @@ extension KeyText {
       return SecretBuffer(capacity: locked.count) { plain in
         let start = pointer(key)
         let done = helix_decrypt(
-          cipher.name, start, start?.advanced(by: cipher.keyCount),
-          cipher.tagCount > 0 ? pointer(tag) : nil, Int32(cipher.tagCount), pointer(locked),
+          cipher.name, start, start?.advanced(by: cipher.keyLength),
+          cipher.tagLength > 0 ? pointer(tag) : nil, Int32(cipher.tagLength), pointer(locked),
           Int32(locked.count), plain.bindMemory(to: UInt8.self).baseAddress)
         return done != 0 ? locked.count : nil
       }

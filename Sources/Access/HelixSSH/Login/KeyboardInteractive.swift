@@ -61,14 +61,14 @@ extension KeyboardInteractive {
   /// The active handlers, keyed by session context pointer.
   ///
   /// That pointer is the only callback argument that identifies the session.
-  private static let running = Lock<[UnsafeMutableRawPointer: KeyboardInteractive]>([:])
+  private static let activeHandlers = Lock<[UnsafeMutableRawPointer: KeyboardInteractive]>([:])
 
   /// Runs keyboard-interactive authentication and returns libssh2's result code.
   func run(_ session: OpaquePointer, user: String) -> Int32 {
     let place = UnsafeMutableRawPointer(libssh2_session_abstract(session))
     guard let place else { return LIBSSH2_ERROR_BAD_USE }
-    Self.running.withLock { $0[place] = self }
-    defer { Self.running.withLock { $0[place] = nil } }
+    Self.activeHandlers.withLock { $0[place] = self }
+    defer { Self.activeHandlers.withLock { $0[place] = nil } }
     return libssh2_userauth_keyboard_interactive_ex(
       session, user, UInt32(user.utf8.count), Self.callback)
   }
@@ -81,7 +81,7 @@ extension KeyboardInteractive {
       UnsafeMutablePointer<UnsafeMutableRawPointer?>?
     ) -> Void = { _, _, _, _, count, prompts, responses, context in
       guard let prompts, let responses, let context,
-        let keyboardInteractive = running.withLock({ $0[UnsafeMutableRawPointer(context)] })
+        let keyboardInteractive = activeHandlers.withLock({ $0[UnsafeMutableRawPointer(context)] })
       else { return }
       for number in 0..<Int(count) {
         let prompt = prompts[number]

@@ -3,17 +3,17 @@ struct Login {
   let settings: SSHSettings
   var attempts = LoginAttempts()
   /// The keys that have not been offered yet; nil until the keys are loaded.
-  var keys: ArraySlice<SigningKeys.Candidate>?
+  var remainingKeys: ArraySlice<SigningKeys.Candidate>?
   /// The name of the credential that is being offered.
   var currentCredential: String?
   /// The last credential offered to the server.
   ///
   /// The server's next list of allowed methods shows whether it accepted the credential.
-  var pending: String?
+  var pendingCredential: String?
   /// The first key file error, counting only keys that the server might have accepted.
   var problem: KeyFileProblem?
 
-  private var tried: Set<LoginMethod> = []
+  private var triedMethods: Set<LoginMethod> = []
   /// A message for each key that only the system's `ssh` supports.
   private var openSSHOnlyReasons: [String] = []
 
@@ -22,9 +22,9 @@ struct Login {
   /// The next authentication method to try.
   ///
   /// Methods are skipped if they were already tried, lack credentials, or are not allowed by the server.
-  var next: LoginMethod? {
+  var nextMethod: LoginMethod? {
     settings.methods.first { method in
-      guard !tried.contains(method), method == .publicKey || settings.password != nil else {
+      guard !triedMethods.contains(method), method == .publicKey || settings.password != nil else {
         return false
       }
       return attempts.allowedMethods.isEmpty || attempts.allowedMethods.contains(method.rawValue)
@@ -33,7 +33,7 @@ struct Login {
 
   /// Removes and returns the next key that libssh2 supports.
   mutating func takeKey() -> SigningKey? {
-    while let candidate = keys?.popFirst() {
+    while let candidate = remainingKeys?.popFirst() {
       switch candidate {
       case .key(let key): return key
       case .openSSH(let reason): openSSHOnlyReasons.append(reason)
@@ -45,7 +45,7 @@ struct Login {
   /// Records a rejected key.
   ///
   /// A key is listed only once, even if it was tried with two hash algorithms.
-  mutating func refuse(_ name: String) {
+  mutating func recordRejection(_ name: String) {
     if !attempts.refused.contains(name) { attempts.refused.append(name) }
   }
 
@@ -61,14 +61,18 @@ struct Login {
   /// Records the outcome of an authentication method.
   ///
   /// A change in the server's allowed methods means that it accepted the credential (partial success).
-  mutating func finished(_ method: LoginMethod, before: [String]) {
+  mutating func recordOutcome(_ method: LoginMethod, before: [String]) {
     let methodsChanged = attempts.allowedMethods != before && !before.isEmpty
-    if let pending {
-      if methodsChanged { attempts.accepted.append(pending) } else { refuse(pending) }
+    if let pendingCredential {
+      if methodsChanged {
+        attempts.accepted.append(pendingCredential)
+      } else {
+        recordRejection(pendingCredential)
+      }
     }
-    pending = nil
-    tried.insert(method)
-    if method == .publicKey, keys?.isEmpty == false { tried.remove(.publicKey) }
+    pendingCredential = nil
+    triedMethods.insert(method)
+    if method == .publicKey, remainingKeys?.isEmpty == false { triedMethods.remove(.publicKey) }
   }
 
   /// The error to report for the failed login.

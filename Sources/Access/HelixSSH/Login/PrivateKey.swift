@@ -60,7 +60,7 @@ final class PrivateKey: @unchecked Sendable {
   }
 
   /// Whether signing with this key is too slow for a shared event loop, because it takes milliseconds.
-  var isSlow: Bool { !["ssh-ed25519", "ecdsa-sha2-nistp256"].contains(publicKey.algorithm) }
+  var isSlowToSign: Bool { !["ssh-ed25519", "ecdsa-sha2-nistp256"].contains(publicKey.algorithm) }
 
   private static func digest(for algorithm: String) -> String? {
     let name = algorithm.split(separator: "-cert-").first ?? ""
@@ -99,7 +99,7 @@ extension PrivateKey: CustomStringConvertible, CustomReflectable {
 
 extension PrivateKey {
   /// The result of parsing a PEM key.
-  enum PEM {
+  enum PEMParseResult {
     case key(PrivateKey)
     /// The passphrase is missing or wrong.
     case locked
@@ -111,7 +111,7 @@ extension PrivateKey {
   }
 
   /// Parses a PEM key in PKCS#1, SEC1 or PKCS#8 format.
-  static func readPEM(_ text: SecretBuffer, passphrase: [UInt8]?) -> PEM {
+  static func readPEM(_ text: SecretBuffer, passphrase: [UInt8]?) -> PEMParseResult {
     var outcome = HELIX_PEM_BROKEN
     let handle = text.withBytes { text in
       (passphrase ?? []).withUnsafeBytes { bytes in
@@ -125,7 +125,7 @@ extension PrivateKey {
       }
     }
     switch outcome {
-    case HELIX_PEM_READ: return PrivateKey(handle).map(PEM.key) ?? .unsupported
+    case HELIX_PEM_READ: return PrivateKey(handle).map(PEMParseResult.key) ?? .unsupported
     case HELIX_PEM_LOCKED: return .locked
     case HELIX_PEM_UNKNOWN: return .unknownCipher
     default: return .broken

@@ -7,7 +7,7 @@ struct SecretTerminal: ~Copyable {
   /// The outcome of a prompt.
   enum Answer {
     case typed(SecretValue)
-    case ended
+    case endOfInput
     case interrupted
   }
 
@@ -49,7 +49,7 @@ struct SecretTerminal: ~Copyable {
       letters[Int(VMIN)] = 1
       letters[Int(VTIME)] = 0
     }
-    TerminalGuard.shared.hold(descriptor, originalSettings)
+    TerminalGuard.shared.saveSettings(descriptor, originalSettings)
     tcsetattr(descriptor, TCSAFLUSH, &quiet)
     show(question)
     defer {
@@ -70,17 +70,18 @@ struct SecretTerminal: ~Copyable {
     defer { line.withUnsafeMutableBytes { OPENSSL_cleanse($0.baseAddress, $0.count) } }
     while stop.waitReadable(descriptor) {
       var byte: UInt8 = 0
-      guard Glibc.read(descriptor, &byte, 1) == 1 else { return .ended }
+      guard Glibc.read(descriptor, &byte, 1) == 1 else { return .endOfInput }
       switch byte {
       case UInt8(ascii: "\n"), UInt8(ascii: "\r"): return .typed(SecretValue(Array(line)))
       case controlCharacter(VINTR), controlCharacter(VQUIT): return .interrupted
-      case controlCharacter(VEOF): return line.isEmpty ? .ended : .typed(SecretValue(Array(line)))
+      case controlCharacter(VEOF):
+        return line.isEmpty ? .endOfInput : .typed(SecretValue(Array(line)))
       case controlCharacter(VERASE), 8, 127: removeLast(from: &line)
       case controlCharacter(VKILL): line.removeAll(keepingCapacity: true)
       default: if line.count < Self.lineLimit { line.append(byte) }
       }
     }
-    return .ended
+    return .endOfInput
   }
 
   /// Returns one of the terminal's control characters, such as `VINTR`.
@@ -99,17 +100,19 @@ private final class TerminalGuard: Sendable {
   static let shared = TerminalGuard()
 
   /// The original terminal settings, by descriptor.
-  private let held = Lock<[Int32: termios]>([:])
+  private let savedSettings = Lock<[Int32: termios]>([:])
 
-  func hold(_ descriptor: Int32, _ state: termios) { held.withLock { $0[descriptor] = state } }
+  func saveSettings(_ descriptor: Int32, _ state: termios) {
+    savedSettings.withLock { $0[descriptor] = state }
+  }
 
   func restore(_ descriptor: Int32) {
-    guard var state = held.withLock({ $0.removeValue(forKey: descriptor) }) else { return }
+    guard var state = savedSettings.withLock({ $0.removeValue(forKey: descriptor) }) else { return }
     tcsetattr(descriptor, TCSADRAIN, &state)
   }
 
   func restoreAll() {
-    for descriptor in held.withLock({ Array($0.keys) }) { restore(descriptor) }
+    for descriptor in savedSettings.withLock({ Array($0.keys) }) { restore(descriptor) }
   }
 }
 

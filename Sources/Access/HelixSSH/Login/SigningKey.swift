@@ -14,7 +14,7 @@ struct SigningKey: Sendable {
   /// The public key or certificate to offer; nil if the key file must be decrypted first.
   let offeredKey: HostKey?
   /// The signature algorithm for RSA keys.
-  private var rsaSignature = "rsa-sha2-512"
+  private var rsaSignatureAlgorithm = "rsa-sha2-512"
 
   init(agent: AgentConnection, _ held: AgentKey) {
     let comment = held.comment.isEmpty ? "" : " \"\(held.comment)\""
@@ -51,7 +51,7 @@ struct SigningKey: Sendable {
   var withSHA256: SigningKey? {
     guard offeredKey?.algorithm == "ssh-rsa" else { return nil }
     var other = self
-    other.rsaSignature = "rsa-sha2-256"
+    other.rsaSignatureAlgorithm = "rsa-sha2-256"
     return other
   }
 
@@ -60,12 +60,12 @@ struct SigningKey: Sendable {
   /// libssh2 1.10 derives the signature algorithm from the key type, which means SHA-1 for RSA. The type is therefore
   /// replaced with the name of a SHA-2 algorithm, which OpenSSH accepts.
   func blob(of key: HostKey) -> [UInt8] {
-    let namesHash = !Self.negotiatesRSAHash || rsaSignature == "rsa-sha2-256"
+    let namesHash = !Self.negotiatesRSAHash || rsaSignatureAlgorithm == "rsa-sha2-256"
     guard namesHash, key.algorithm == "ssh-rsa" else { return key.blob }
     var reader = WireReader(key.blob)
     _ = reader.string()
     var blob: [UInt8] = []
-    blob.appendString(rsaSignature.utf8)
+    blob.appendString(rsaSignatureAlgorithm.utf8)
     while let byte = reader.byte() { blob.append(byte) }
     return blob
   }
@@ -78,7 +78,7 @@ extension SigningKey {
   private static let negotiatesRSAHash = libssh2_version(0x010b00) != nil
 
   /// The name and version of the linked libssh2.
-  static let library = "libssh2 " + (libssh2_version(0).map { String(cString: $0) } ?? "")
+  static let libraryVersion = "libssh2 " + (libssh2_version(0).map { String(cString: $0) } ?? "")
 
   /// The supported key types, excluding certificates and hardware keys.
   static let plainKeyTypes: Set<String> = [
@@ -105,12 +105,12 @@ extension SigningKey {
 /// A signature that is computed asynchronously while libssh2 polls for it.
 ///
 /// Confined to the session's actor.
-final class Signature {
+final class PendingSignature {
   enum State {
     case idle
-    case asked([UInt8])
+    case requested([UInt8])
     case waiting
-    case made([UInt8])
+    case signed([UInt8])
     case failed(SSHError)
   }
 
@@ -122,7 +122,7 @@ final class Signature {
 
   /// Returns the data to sign, or nil if no new request is pending.
   func takeRequest() -> [UInt8]? {
-    guard case .asked(let data) = state else { return nil }
+    guard case .requested(let data) = state else { return nil }
     state = .waiting
     return data
   }
@@ -144,14 +144,14 @@ final class Signature {
       UnsafeMutablePointer<UnsafeMutableRawPointer?>?
     ) -> Int32 = { _, signature, count, data, dataCount, context in
       guard let object = context?.pointee, let data else { return -1 }
-      let me = Unmanaged<Signature>.fromOpaque(object).takeUnretainedValue()
+      let me = Unmanaged<PendingSignature>.fromOpaque(object).takeUnretainedValue()
       switch me.state {
       case .idle:
-        me.state = .asked(Array(UnsafeBufferPointer(start: data, count: dataCount)))
+        me.state = .requested(Array(UnsafeBufferPointer(start: data, count: dataCount)))
         return LIBSSH2_ERROR_EAGAIN
-      case .asked, .waiting: return LIBSSH2_ERROR_EAGAIN
+      case .requested, .waiting: return LIBSSH2_ERROR_EAGAIN
       case .failed: return -1
-      case .made(let bytes):
+      case .signed(let bytes):
         signature?.pointee = helix_copy(bytes, bytes.count)
         count?.pointee = bytes.count
         return 0
@@ -182,7 +182,7 @@ struct Certificate: Hashable, Sendable {
       let end = reader.bytes(8)
     else { return nil }
     (self.encoded, self.key) = (shown, key)
-    let validity = Self.validity(start, end, now: UInt64(max(0, time(nil))))
+    let validity = Self.validityNote(start, end, now: UInt64(max(0, time(nil))))
     let place = path ?? "\(key.typeName) \(key.fingerprint)"
     name = "certificate \"\(printable(id))\" (\(place)\(validity))"
   }
@@ -204,7 +204,7 @@ struct Certificate: Hashable, Sendable {
   /// Returns a note for error messages if the certificate is expired or not yet valid.
   ///
   /// Servers do not report why they reject a certificate.
-  private static func validity(_ start: [UInt8], _ end: [UInt8], now: UInt64) -> String {
+  private static func validityNote(_ start: [UInt8], _ end: [UInt8], now: UInt64) -> String {
     func number(_ bytes: [UInt8]) -> UInt64 { bytes.reduce(0) { $0 << 8 | UInt64($1) } }
     if now < number(start) { return ", not yet valid" }
     return now >= number(end) ? ", expired" : ""

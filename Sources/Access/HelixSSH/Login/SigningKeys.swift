@@ -14,7 +14,7 @@ struct SigningKeys {
 
   private(set) var candidates: [Candidate] = []
   /// A message for each key or key source that cannot be used.
-  private(set) var skipped: [String] = []
+  private(set) var skipReasons: [String] = []
 
   private let agent: AgentConnection?
   private let files: KeyFiles
@@ -27,14 +27,14 @@ struct SigningKeys {
     _ settings: SSHSettings, files: KeyFiles, agent: AgentConnection?
   ) async throws(SSHError) {
     (self.settings, self.files, self.agent) = (settings, files, agent)
-    await listAgent()
-    let named = try await loadNamed()
+    await loadAgentKeys()
+    let named = try await loadConfiguredKeys()
     let defaults = settings.identityFiles.isEmpty ? await loadDefaults() : []
     await addCertificates(signedBy: named + defaults)
-    for file in named { try addNamed(file) }
+    for file in named { try addConfiguredKey(file) }
     if !settings.identitiesOnly { for held in agentKeys { add(held) } }
-    for file in defaults where !file.isLocked { addDefault(file) }
-    for file in defaults where file.isLocked { addDefault(file) }
+    for file in defaults where !file.isLocked { addOptionalKey(file) }
+    for file in defaults where file.isLocked { addOptionalKey(file) }
     for case .key(let key) in candidates {
       if let other = key.withSHA256 { candidates.append(.key(other)) }
     }
@@ -44,17 +44,17 @@ struct SigningKeys {
 // MARK: - Sources
 
 extension SigningKeys {
-  private mutating func listAgent() async {
+  private mutating func loadAgentKeys() async {
     guard let agent else {
-      skipped.append("no ssh-agent (SSH_AUTH_SOCK is not set)")
+      skipReasons.append("no ssh-agent (SSH_AUTH_SOCK is not set)")
       return
     }
     do {
       agentKeys = try await agent.keys()
-      if agentKeys.isEmpty { skipped.append("ssh-agent has no keys") }
+      if agentKeys.isEmpty { skipReasons.append("ssh-agent has no keys") }
     } catch {
       if case .agent(let path, let reason) = error {
-        skipped.append("ssh-agent at \(path): \(reason)")
+        skipReasons.append("ssh-agent at \(path): \(reason)")
       }
     }
   }
@@ -62,7 +62,7 @@ extension SigningKeys {
   /// Loads the configured key files.
   ///
   /// As in OpenSSH, a missing file is skipped if it was specified in ssh_config.
-  private mutating func loadNamed() async throws(SSHError) -> [KeyFile] {
+  private mutating func loadConfiguredKeys() async throws(SSHError) -> [KeyFile] {
     var loaded: [KeyFile] = []
     for path in settings.identityFiles {
       let isOptional = settings.optionalIdentityFiles.contains(path)
@@ -70,7 +70,7 @@ extension SigningKeys {
       case .success(let file?): loaded.append(file)
       case .success(nil) where isOptional: continue
       case .success(nil): throw .keyFile(.missing(path: path))
-      case .failure(let problem) where isOptional: skipped.append(problem.summary)
+      case .failure(let problem) where isOptional: skipReasons.append(problem.summary)
       case .failure(let problem): throw .keyFile(problem)
       }
     }
@@ -82,7 +82,7 @@ extension SigningKeys {
     for path in settings.defaultIdentityFiles {
       switch await files.load(path) {
       case .success(let file): loaded += file.map { [$0] } ?? []
-      case .failure(let problem): skipped.append(problem.summary)
+      case .failure(let problem): skipReasons.append(problem.summary)
       }
     }
     return loaded
@@ -98,16 +98,16 @@ extension SigningKeys {
   private mutating func addCertificates(signedBy files: [KeyFile]) async {
     for path in settings.certificateFiles {
       guard let key = await self.files.certificate(in: path) else {
-        skipped.append("\(path): no certificate found")
+        skipReasons.append("\(path): no certificate found")
         continue
       }
       guard let certificate = Certificate(key, path: path) else {
-        skipped.append("\(path): not a user certificate")
+        skipReasons.append("\(path): not a user certificate")
         continue
       }
       let file = files.first { $0.publicKey == certificate.key }
       guard let signer = signer(for: certificate.key, file) else {
-        skipped.append("\(certificate.name): no matching private key in a file or in ssh-agent")
+        skipReasons.append("\(certificate.name): no matching private key in a file or in ssh-agent")
         continue
       }
       add(certificate, signer)
@@ -124,14 +124,14 @@ extension SigningKeys {
     }
   }
 
-  private mutating func addNamed(_ file: KeyFile) throws(SSHError) {
-    guard !settings.optionalIdentityFiles.contains(file.path) else { return addDefault(file) }
+  private mutating func addConfiguredKey(_ file: KeyFile) throws(SSHError) {
+    guard !settings.optionalIdentityFiles.contains(file.path) else { return addOptionalKey(file) }
     guard !add(file) else { return }
     throw .keyFile(.missing(path: file.path))
   }
 
-  private mutating func addDefault(_ file: KeyFile) {
-    if !add(file) { skipped.append(KeyFileProblem.missing(path: file.path).summary) }
+  private mutating func addOptionalKey(_ file: KeyFile) {
+    if !add(file) { skipReasons.append(KeyFileProblem.missing(path: file.path).summary) }
   }
 
   /// Adds a file's key and then its certificate; returns false if no signer is available.
@@ -157,21 +157,21 @@ extension SigningKeys {
     guard let agent, addedKeys.insert(held.key).inserted else { return }
     let (key, algorithm) = (held.key, held.key.algorithm)
     if let bits = key.rsaBits, bits < PrivateKey.minimumRSABits {
-      skipped.append("agent key \(key.fingerprint): an RSA key of \(bits) bits is too weak")
+      skipReasons.append("agent key \(key.fingerprint): an RSA key of \(bits) bits is too weak")
     } else if SigningKey.isSupported(algorithm) {
       candidates.append(.key(SigningKey(agent: agent, held)))
     } else if SigningKey.isOpenSSHOnly(algorithm) {
       deferToOpenSSH("agent key \(key.fingerprint)", algorithm)
     } else {
-      skipped.append("agent key \(key.fingerprint): \(algorithm) is not supported")
+      skipReasons.append("agent key \(key.fingerprint): \(algorithm) is not supported")
     }
   }
 
   /// Marks a key as requiring the system's `ssh`, or skips the key if the transport is set to libssh2.
   private mutating func deferToOpenSSH(_ name: String, _ algorithm: String) {
-    let reason = "\(SigningKey.library) cannot use the \(name), which is \(algorithm)"
+    let reason = "\(SigningKey.libraryVersion) cannot use the \(name), which is \(algorithm)"
     if settings.transport == .libssh2 {
-      skipped.append(reason)
+      skipReasons.append(reason)
     } else {
       candidates.append(.openSSH(reason))
     }
@@ -183,7 +183,7 @@ extension SigningKeys {
       return .agent(agent, key)
     }
     switch file?.secret {
-    case .open, .locked: return file.map(SigningKey.Signer.file)
+    case .unencrypted, .locked: return file.map(SigningKey.Signer.file)
     case .hardware, .absent, nil: return nil
     }
   }

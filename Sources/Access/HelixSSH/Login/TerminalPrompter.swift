@@ -70,7 +70,7 @@ package final class TerminalPrompter: Prompter {
     guard let terminal else { return .failure(.unavailable) }
     switch terminal.ask(question, isHidden: isHidden, stop) {
     case .typed(let answer): return .success(answer)
-    case .ended: return .failure(.declined)
+    case .endOfInput: return .failure(.declined)
     case .interrupted:
       interrupt()
       return .failure(.declined)

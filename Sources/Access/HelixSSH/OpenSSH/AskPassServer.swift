@@ -7,11 +7,11 @@ import HelixModel
 /// file, argument or environment variable. Confined to the session's actor.
 final class AskPassServer {
   /// The size limit of the prompt buffer, which is larger than any ssh prompt.
-  private static let questionLimit = 4096
+  private static let promptSizeLimit = 4096
 
   private let prompter: any Prompter
-  private let questions: Int32
-  private let answers: Int32
+  private let promptPipe: Int32
+  private let answerPipe: Int32
   private var bytes: [UInt8] = []
 
   /// The program that ssh runs for each prompt.
@@ -22,22 +22,22 @@ final class AskPassServer {
     self.prompter = prompter
     // Open both ends of each pipe, so that opening, reading and writing never wait for the script.
     let flags = O_RDWR | O_NONBLOCK | O_CLOEXEC
-    questions = open(folder.question, flags)
-    answers = open(folder.answer, flags)
-    guard questions >= 0, answers >= 0 else {
+    promptPipe = open(folder.promptPipePath, flags)
+    answerPipe = open(folder.answerPipePath, flags)
+    guard promptPipe >= 0, answerPipe >= 0 else {
       close()
       return nil
     }
   }
 
   /// The descriptor to watch for new prompts.
-  var descriptor: Int32 { questions }
+  var descriptor: Int32 { promptPipe }
 
   /// Reads and returns the complete prompts received so far.
-  func take() -> [String] {
+  func readPrompts() -> [String] {
     var buffer = [UInt8](repeating: 0, count: 4096)
     while true {
-      let count = read(questions, &buffer, buffer.count)
+      let count = read(promptPipe, &buffer, buffer.count)
       guard count > 0 else { break }
       bytes += buffer[..<count]
     }
@@ -46,7 +46,7 @@ final class AskPassServer {
       lines.append(printable(bytes[..<end]))
       bytes.removeFirst(end + 1)
     }
-    if bytes.count > Self.questionLimit { bytes = [] }
+    if bytes.count > Self.promptSizeLimit { bytes = [] }
     return lines
   }
 
@@ -60,12 +60,12 @@ final class AskPassServer {
     }
     // Discard an unread answer, so that it is not used for a different prompt.
     var stale = [UInt8](repeating: 0, count: 4096)
-    while read(answers, &stale, stale.count) > 0 {}
+    while read(answerPipe, &stale, stale.count) > 0 {}
     let line = reply + [UInt8(ascii: "\n")]
-    _ = write(answers, line, line.count)
+    _ = write(answerPipe, line, line.count)
   }
 
   func close() {
-    for descriptor in [questions, answers] where descriptor >= 0 { Glibc.close(descriptor) }
+    for descriptor in [promptPipe, answerPipe] where descriptor >= 0 { Glibc.close(descriptor) }
   }
 }

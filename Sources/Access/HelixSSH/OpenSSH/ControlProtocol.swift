@@ -8,7 +8,7 @@ enum ControlProtocol {
   private static let terminate = 0x1000_0005
   private static let newStdioForward = 0x1000_0008
   /// The request ID, which is constant because each connection carries one request.
-  private static let request = 1
+  private static let requestID = 1
 
   /// A reply from the master.
   enum Reply: Hashable, Sendable {
@@ -53,7 +53,7 @@ enum ControlProtocol {
   static func terminateRequest() -> [UInt8] { packets(terminate, []) }
 
   private static func packets(_ kind: Int, _ body: [UInt8]) -> [UInt8] {
-    packet(hello, version, []) + packet(kind, request, body)
+    packet(hello, version, []) + packet(kind, requestID, body)
   }
 
   private static func packet(_ kind: Int, _ number: Int, _ body: [UInt8]) -> [UInt8] {

@@ -36,12 +36,14 @@ struct OpenSSHArguments: Sendable {
       task = ["-W", "[\(host)]:\(port)", "-o", "ControlMaster=no", "-o", "ControlPath=none"]
     }
     return [program] + task
-      + words(mandatoryOptions + hostKeyChecking + targetOptions + identities + proxyOptions)
-      + InventoryArguments(settings.openSSHArguments).list + words(overridableDefaults) + family
+      + optionArguments(
+        mandatoryOptions + hostKeyOptions + targetOptions + identityOptions + proxyOptions)
+      + InventoryArguments(settings.openSSHArguments).list + optionArguments(overridableDefaults)
+      + addressFamilyFlags
       + ["--", destination]
   }
 
-  private func words(_ options: [(String, String)]) -> [String] {
+  private func optionArguments(_ options: [(String, String)]) -> [String] {
     options.flatMap { ["-o", "\($0)=\($1)"] }
   }
 
@@ -71,7 +73,7 @@ struct OpenSSHArguments: Sendable {
   private var overridableDefaults: [(String, String)] { [("ForwardAgent", "no")] }
 
   /// The options that apply the same host key policy as the libssh2 transport.
-  private var hostKeyChecking: [(String, String)] {
+  private var hostKeyOptions: [(String, String)] {
     let isPinned = settings.pinnedKey != nil
     let policy = settings.hostKeyPolicy == .acceptNew && !isPinned ? "accept-new" : "yes"
     var options = [
@@ -92,7 +94,7 @@ struct OpenSSHArguments: Sendable {
     ]
   }
 
-  private var identities: [(String, String)] {
+  private var identityOptions: [(String, String)] {
     var options = [("IdentityAgent", settings.agentSocket.map(path) ?? "none")]
     options += settings.identityFiles.map { ("IdentityFile", path($0)) }
     options += settings.certificateFiles.map { ("CertificateFile", path($0)) }
@@ -113,7 +115,7 @@ struct OpenSSHArguments: Sendable {
     return settings.proxyCommand.map { [("ProxyCommand", Tokens.escaped($0))] } ?? []
   }
 
-  private var family: [String] {
+  private var addressFamilyFlags: [String] {
     switch settings.family {
     case .any: []
     case .v4: ["-4"]
@@ -149,7 +151,7 @@ struct InventoryArguments {
   }
 
   /// Returns whether the arguments contain `SendEnv`.
-  static func sendVariables(_ call: [String]) -> Bool {
+  static func containsSendEnv(_ call: [String]) -> Bool {
     InventoryArguments(call).list.contains { $0.lowercased().contains("sendenv") }
   }
 }

@@ -15,7 +15,7 @@ final class OpenSSHExecution {
   }
 
   /// The result of a read attempt.
-  enum Progress {
+  enum ReadResult {
     case received, wouldBlock, ended
   }
 
@@ -23,7 +23,7 @@ final class OpenSSHExecution {
   /// Whether the request was sent to the master.
   ///
   /// If true, the command may have run.
-  private(set) var isRequested = false
+  private(set) var wasRequestSent = false
   /// Whether the master has sent the command to the host.
   private(set) var isOpened = false
   private(set) var refusal: String?
@@ -48,7 +48,7 @@ final class OpenSSHExecution {
   private var output = WatchedDescriptor()
   private var errors = WatchedDescriptor()
   private var replies = ControlProtocol.Reader()
-  private var parked: [CheckedContinuation<Void, Never>] = []
+  private var parkedTasks: [CheckedContinuation<Void, Never>] = []
 
   init(_ script: RemoteScript, outputLimit: Int, loop: EventLoop) {
     streams = CommandStreams(script, outputLimit: outputLimit)
@@ -57,11 +57,11 @@ final class OpenSSHExecution {
 
   /// Suspends until the next call to `wake`.
   func park() async {
-    await withCheckedContinuation { parked.append($0) }
+    await withCheckedContinuation { parkedTasks.append($0) }
   }
 
   /// Resumes all parked tasks.
-  func wake() { parked.resumeAll() }
+  func wake() { parkedTasks.resumeAll() }
 }
 
 // MARK: - Opening and closing
@@ -80,7 +80,7 @@ extension OpenSSHExecution {
     output.descriptor = pipes[1].read
     errors.descriptor = pipes[2].read
     for end in [input, output, errors] { _ = fcntl(end.descriptor, F_SETFL, O_NONBLOCK) }
-    isRequested = true
+    wasRequestSent = true
     let theirs = [pipes[0].read, pipes[1].write, pipes[2].write]
     guard socket.send(request, streams: theirs) else { throw .current }
     for stream in [\OpenSSHExecution.control, \.input, \.output, \.errors] {
@@ -132,7 +132,7 @@ extension OpenSSHExecution {
 
 extension OpenSSHExecution {
   /// Reads the available replies from the master and output from the command.
-  func readAvailable() -> Progress {
+  func readAvailable() -> ReadResult {
     let master = readMasterReplies()
     let received = read(\.output) { streams.output.take($0) }
     let receivedErrors = read(\.errors) { streams.errors.take($0) }
@@ -162,7 +162,7 @@ extension OpenSSHExecution {
     _ take: (UnsafeRawBufferPointer) -> Void
   ) -> Bool {
     var left = Self.readBudget
-    let buffer = loop.scratch
+    let buffer = loop.scratchBuffer
     while left > 0, self[keyPath: stream].descriptor >= 0 {
       let count = Glibc.read(self[keyPath: stream].descriptor, buffer.baseAddress, buffer.count)
       if count > 0 {

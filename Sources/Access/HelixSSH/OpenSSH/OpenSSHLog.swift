@@ -3,8 +3,8 @@
 /// ssh reports the cause of a failure only in its log. The messages are not localized and have been stable for many
 /// versions. Unrecognized messages are reported verbatim.
 struct OpenSSHLog: Sendable {
-  private static let debugMark = "debug1: "
-  private static let greetingMark = "Remote protocol version"
+  private static let debugPrefix = "debug1: "
+  private static let bannerPrefix = "Remote protocol version"
 
   /// The lines that are not debug output.
   private(set) var messages: [String] = []
@@ -14,13 +14,13 @@ struct OpenSSHLog: Sendable {
   /// The number of SSH banners received.
   ///
   /// The banners of jump hosts arrive before the target's banner.
-  private var greetings = 0
+  private var bannerCount = 0
 
   init(_ lines: [String]) {
     for line in lines {
-      if line.hasPrefix(Self.debugMark) {
-        let detail = String(line.dropFirst(Self.debugMark.count))
-        if detail.hasPrefix(Self.greetingMark) { beginNextHop() }
+      if line.hasPrefix(Self.debugPrefix) {
+        let detail = String(line.dropFirst(Self.debugPrefix.count))
+        if detail.hasPrefix(Self.bannerPrefix) { beginNextHop() }
         debugLines.append(detail)
       } else if !Self.isDecoration(line) {
         messages.append(line)
@@ -30,8 +30,8 @@ struct OpenSSHLog: Sendable {
 
   /// Counts a new banner and discards the debug lines of the previous hop.
   private mutating func beginNextHop() {
-    if greetings > 0 { debugLines = [] }
-    greetings += 1
+    if bannerCount > 0 { debugLines = [] }
+    bannerCount += 1
   }
 
   /// Returns whether a line can be ignored: a blank line, a warning's border, or the version line from `-v`.
@@ -42,19 +42,19 @@ struct OpenSSHLog: Sendable {
   /// The stage that the login has reached.
   var stage: SSHError.Stage {
     func hasDebugLine(_ words: String) -> Bool { debugLines.contains { $0.hasPrefix(words) } }
-    if messages.contains(where: Self.isAuthentication) { return .run }
+    if messages.contains(where: Self.isAuthenticatedLine) { return .run }
     if hasDebugLine("SSH2_MSG_SERVICE_ACCEPT") || hasDebugLine("Authentications that can continue")
     {
       return .logIn
     }
-    if hasDebugLine(Self.greetingMark) { return .exchangeKeys }
+    if hasDebugLine(Self.bannerPrefix) { return .exchangeKeys }
     if hasDebugLine("Connection established") { return .greet }
     return .dial
   }
 
   /// The remote address, or nil if ssh has not authenticated yet or uses a proxy.
   var address: String? {
-    for line in messages where Self.isAuthentication(line) {
+    for line in messages where Self.isAuthenticatedLine(line) {
       guard let from = line.firstRange(of: "([")?.upperBound,
         let to = line[from...].firstIndex(of: "]")
       else { return nil }
@@ -100,26 +100,26 @@ struct OpenSSHLog: Sendable {
 extension OpenSSHLog {
   /// Returns the cause of a failed login, including failures at a jump host or proxy.
   func error(_ settings: SSHSettings) -> SSHError {
-    guard greetings <= settings.jumps.count else { return directError(settings) }
+    guard bannerCount <= settings.jumps.count else { return directError(settings) }
     if let command = settings.proxyCommand {
       return .proxyFailed(command: command, status: nil, lines: messages)
     }
     guard !settings.jumps.isEmpty else { return directError(settings) }
-    let jumpHost = settings.jumps[max(0, greetings - 1)]
+    let jumpHost = settings.jumps[max(0, bannerCount - 1)]
     guard let line = find("open failed: ") ?? find("stdio forwarding failed") else {
       return .jumpHost(jumpHost, directError(jumpHost))
     }
-    let next = greetings < settings.jumps.count ? settings.jumps[greetings] : settings
+    let next = bannerCount < settings.jumps.count ? settings.jumps[bannerCount] : settings
     let name = KnownHosts.name(host: next.address, port: next.port)
-    return .jumpHost(jumpHost, .tunnelRefused(to: name, detail: Self.tail(of: line)))
+    return .jumpHost(jumpHost, .tunnelRefused(to: name, detail: Self.textAfterLastColon(of: line)))
   }
 
   private func directError(_ settings: SSHSettings) -> SSHError {
     trustError ?? negotiationError ?? loginError ?? connectionError(settings)
-      ?? .openSSH(.other(messages.filter { !Self.isAuthentication($0) }))
+      ?? .openSSH(.other(messages.filter { !Self.isAuthenticatedLine($0) }))
   }
 
-  private static func isAuthentication(_ line: String) -> Bool {
+  private static func isAuthenticatedLine(_ line: String) -> Bool {
     line.hasPrefix("Authenticated to ")
   }
 
@@ -141,7 +141,7 @@ extension OpenSSHLog {
       return .openSSH(.changedKey(hostKey, known: []))
     }
     if let line = find("Certificate invalid: ") {
-      return .openSSH(.certificate(reason: Self.tail(of: line)))
+      return .openSSH(.certificate(reason: Self.textAfterLastColon(of: line)))
     }
     if find("host key is known for ") != nil { return .openSSH(.unknownKey(hostKey)) }
     return find("Host key verification failed") == nil ? nil : .openSSH(.other(messages))
@@ -190,19 +190,20 @@ extension OpenSSHLog {
 
   private func connectionError(_ settings: SSHSettings) -> SSHError? {
     if let line = find("Could not resolve hostname") {
-      return .unresolvedHostname(reason: Self.tail(of: line).lowercased())
+      return .unresolvedHostname(reason: Self.textAfterLastColon(of: line).lowercased())
     }
     if find("timed out during banner exchange") != nil {
       return .timedOut(.greet, after: settings.connectTimeout)
     }
     let attempts = debugLines.filter { $0.hasPrefix("connect to address ") }.uniqued().map { line in
       SSHError.Attempt(
-        address: String(line.split(separator: " ")[3]), reason: Self.tail(of: line).lowercased())
+        address: String(line.split(separator: " ")[3]),
+        reason: Self.textAfterLastColon(of: line).lowercased())
     }
     if !attempts.isEmpty { return .unreachable(attempts) }
     if let line = find("connect to host ") {
       return .unreachable([
-        .init(address: settings.address, reason: Self.tail(of: line).lowercased())
+        .init(address: settings.address, reason: Self.textAfterLastColon(of: line).lowercased())
       ])
     }
     if let banner = nonSSHGreeting { return .notSSH(serverMessage: banner) }
@@ -214,15 +215,17 @@ extension OpenSSHLog {
   /// The text that the server sent instead of an SSH banner.
   private var nonSSHGreeting: String? {
     let line = debugLines.first { $0.contains("banner line 0: ") }
-    if let line, greetings == 0 { return Self.tail(of: line) }
+    if let line, bannerCount == 0 { return Self.textAfterLastColon(of: line) }
     guard find("could not read protocol version") != nil else { return nil }
-    return messages.first.map(Self.tail)
+    return messages.first.map(Self.textAfterLastColon)
   }
 
   /// The reason parsed from `Received disconnect from 192.0.2.1 port 22:2: the reason`.
-  private var disconnectMessage: String? { find("Received disconnect from ").map(Self.tail) }
+  private var disconnectMessage: String? {
+    find("Received disconnect from ").map(Self.textAfterLastColon)
+  }
 
-  private static func tail(of line: String) -> String {
+  private static func textAfterLastColon(of line: String) -> String {
     line.ranges(of: ": ").last.map { String(line[$0.upperBound...]) } ?? line
   }
 }

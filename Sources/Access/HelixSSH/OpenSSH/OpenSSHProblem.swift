@@ -24,13 +24,13 @@ enum OpenSSHProblem: Hashable, Sendable {
 
 extension OpenSSHProblem {
   /// Returns a copy of the problem with added details from known_hosts and the pinned key.
-  func completed(with check: HostKeyCheck) -> OpenSSHProblem {
+  func enriched(with check: HostKeyCheck) -> OpenSSHProblem {
     let answer = check.knownEntries
     switch (self, check.pinned) {
     case (.changedKey(let key, _), let pinned?), (.unknownKey(let key), let pinned?):
       return .notPinned(key, pinned: pinned)
     case (.changedKey(let key, _), nil):
-      return .changedKey(key, known: answer.keys + answer.portless)
+      return .changedKey(key, known: answer.keys + answer.keysWithoutPort)
     case (.revokedKey(let key, _), _):
       let revoked = answer.revoked.first { $0.key.fingerprint == key?.fingerprint }
       return .revokedKey(key, place: revoked?.place.description)
@@ -43,15 +43,15 @@ extension OpenSSHProblem {
     let name = settings.knownHostsName.full
     switch self {
     case .unknownKey(let key):
-      return HostKeyProblem.unknownMessage(
-        key?.label ?? Self.unnamed, name, settings.userKnownHostsFiles.first)
+      return HostKeyProblem.unknownKeyMessage(
+        key?.label ?? Self.fallbackKeyLabel, name, settings.userKnownHostsFiles.first)
     case .changedKey(let key, let known):
-      return HostKeyProblem.changedMessage(key?.label ?? Self.unnamed, name, known)
+      return HostKeyProblem.changedKeyMessage(key?.label ?? Self.fallbackKeyLabel, name, known)
     case .notPinned(let key, let pinned):
-      return HostKeyProblem.pinnedMessage(key?.label ?? Self.unnamed, name, pinned)
+      return HostKeyProblem.pinMismatchMessage(key?.label ?? Self.fallbackKeyLabel, name, pinned)
     case .revokedKey(let key, let place):
-      return HostKeyProblem.revokedMessage(
-        key?.label ?? Self.unnamed, at: place ?? "a known_hosts file")
+      return HostKeyProblem.revokedKeyMessage(
+        key?.label ?? Self.fallbackKeyLabel, at: place ?? "a known_hosts file")
     case .certificate(let reason):
       return .init(
         summary: "the host certificate of \(name) is not trusted", reason: reason,
@@ -70,5 +70,5 @@ extension OpenSSHProblem {
     }
   }
 
-  private static let unnamed = "a key"
+  private static let fallbackKeyLabel = "a key"
 }

@@ -21,7 +21,7 @@ extension OpenSSHSession {
     let check = try await keyStore.check(for: settings)
     let login = Promise<Void>()
     self.login = login
-    setTimer()
+    startLoginTimer()
     defer { if let loginTimer { loop.cancel(loginTimer) } }
     do {
       try await start(check, keyStore.keyFiles.prompter)
@@ -32,13 +32,13 @@ extension OpenSSHSession {
         loop.execute { self.assumeIsolated { $0.fail(.closed) } }
       }
     } catch SSHError.openSSH(let problem) {
-      throw SSHError.openSSH(problem.completed(with: check))
+      throw SSHError.openSSH(problem.enriched(with: check))
     }
     self.login = nil
-    return report()
+    return loginResult()
   }
 
-  private func report() -> OpenSSHLogin {
+  private func loginResult() -> OpenSSHLogin {
     let sshLog = sshLog
     var report = OpenSSHLogin(address: sshLog.address ?? settings.address)
     if sshLog.hasAddedHostKey, let key = sshLog.hostKey,
@@ -72,7 +72,7 @@ extension OpenSSHSession {
     environment["SSH_ASKPASS"] = folder.askPassProgram
     environment["SSH_ASKPASS_REQUIRE"] = "force"
     let master = try ChildProcess(
-      ["/bin/sh", "-c", Self.watchdog, folder.path] + command,
+      ["/bin/sh", "-c", Self.watchdogScript, folder.path] + command,
       environment: environment.lines, input: pipe.read,
       output: open("/dev/null", O_WRONLY | O_CLOEXEC), loop: loop,
       mayDaemonize: persistence != nil
@@ -81,7 +81,7 @@ extension OpenSSHSession {
     master.onExit { status in self.assumeIsolated { $0.masterExited(status) } }
   }
 
-  private static let watchdog = renderScript(PackageResources.ssh_watchdog_sh)
+  private static let watchdogScript = renderScript(PackageResources.ssh_watchdog_sh)
 
   private func findProgram() async throws(SSHError) -> String {
     let found = await blocking { [environment] in environment.sshProgram }
@@ -128,7 +128,7 @@ extension OpenSSHSession {
     onTouch(key)
   }
 
-  private func setTimer() {
+  private func startLoginTimer() {
     loginTimer = loop.schedule(after: settings.openSSHLoginTimeout) {
       self.assumeIsolated { $0.handleLoginTimeout() }
     }
@@ -136,7 +136,7 @@ extension OpenSSHSession {
 
   private func handleLoginTimeout() {
     // Restart the timer while a prompt is waiting for the user.
-    guard openPromptCount == 0 else { return setTimer() }
+    guard openPromptCount == 0 else { return startLoginTimer() }
     fail(.timedOut(sshLog.stage, after: settings.openSSHLoginTimeout))
   }
 
@@ -163,7 +163,7 @@ extension OpenSSHSession {
 
   private func handlePrompts() {
     guard let askPassServer else { return }
-    for question in askPassServer.take() {
+    for question in askPassServer.readPrompts() {
       openPromptCount += 1
       promptTasks.append(
         Task {

@@ -82,7 +82,7 @@ extension OpenSSHSession: RemoteSession {
       throw error
     }
     execution.close()
-    returnSlot()
+    releaseSlot()
     return try execution.streams.result(status: status)
   }
 }
@@ -107,17 +107,17 @@ extension OpenSSHSession {
   ) async throws(SSHError) {
     var pauses = (persistence == nil ? Self.retryDelays : Self.persistentRetryDelays)[...]
     while true {
-      try await takeSlot(for: execution)
+      try await acquireSlot(for: execution)
       do throws(SSHError) {
-        if !execution.isRequested { onRequest() }
+        if !execution.wasRequestSent { onRequest() }
         return try await request(execution)
       } catch {
         execution.close()
-        returnSlot()
+        releaseSlot()
         // If the server refused while other sessions are open, its limit is lower than assumed. Reduce ours and retry.
         guard case .channelRefused = error else { throw error }
-        if channels > 0 {
-          channelLimit = channels
+        if channelCount > 0 {
+          channelLimit = channelCount
           continue
         }
         guard let pause = pauses.popFirst() else { throw error }
@@ -126,18 +126,18 @@ extension OpenSSHSession {
     }
   }
 
-  private func takeSlot(for execution: OpenSSHExecution) async throws(SSHError) {
+  private func acquireSlot(for execution: OpenSSHExecution) async throws(SSHError) {
     while true {
       if let failure { throw failure }
       if execution.isAbandoned { throw .closed }
-      if channels < channelLimit { break }
-      await withCheckedContinuation { slotQueue.append($0) }
+      if channelCount < channelLimit { break }
+      await withCheckedContinuation { slotWaiters.append($0) }
     }
-    channels += 1
+    channelCount += 1
   }
 
-  private func returnSlot() {
-    channels -= 1
+  private func releaseSlot() {
+    channelCount -= 1
     wakeSlotWaiters()
   }
 
@@ -169,7 +169,7 @@ extension OpenSSHSession {
   private func dispose(of execution: OpenSSHExecution) async {
     defer {
       execution.close()
-      returnSlot()
+      releaseSlot()
     }
     guard failure == nil else { return }
     await readProcessID(of: execution)
@@ -182,7 +182,7 @@ extension OpenSSHSession {
   /// The PID is needed to kill a command that was abandoned right after it started. `abandonedCommandTimeout` limits
   /// the wait.
   private func readProcessID(of execution: OpenSSHExecution) async {
-    while execution.streams.process == nil, failure == nil {
+    while execution.streams.remotePID == nil, failure == nil {
       switch execution.readAvailable() {
       case .received: continue
       case .wouldBlock: await execution.park()
@@ -193,16 +193,16 @@ extension OpenSSHSession {
 
   /// Kills the command's remote processes, using the session slot that is reserved for this purpose.
   private func kill(_ execution: OpenSSHExecution) async {
-    guard let process = execution.streams.process else { return }
+    guard let process = execution.streams.remotePID else { return }
     let script = RemoteScript.killScript(
       of: process, escalation: execution.streams.script.escalation)
     let killer = OpenSSHExecution(script, outputLimit: 0, loop: loop)
     executions[ObjectIdentifier(killer)] = killer
-    channels += 1
+    channelCount += 1
     defer {
       executions[ObjectIdentifier(killer)] = nil
       killer.close()
-      returnSlot()
+      releaseSlot()
     }
     // Ignore errors: if the connection is lost, cleanup is left to the host.
     try? await request(killer)
@@ -272,7 +272,7 @@ extension OpenSSHSession {
   /// Answers sudo's password prompt, if any, and waits until the command itself reads stdin.
   private func waitUntilInputAllowed(_ execution: OpenSSHExecution) async throws(SSHError) {
     while !execution.streams.mayWriteInput, !execution.streams.isPromptUnanswered {
-      try checkReader(of: execution)
+      try checkCanWriteInput(of: execution)
       if let password = execution.streams.takePassword() {
         try await write(password, to: execution)
       } else {
@@ -284,14 +284,14 @@ extension OpenSSHSession {
   private func write(_ bytes: [UInt8], to execution: OpenSSHExecution) async throws(SSHError) {
     var start = 0
     while start < bytes.count {
-      try checkReader(of: execution)
+      try checkCanWriteInput(of: execution)
       guard let count = execution.write(bytes, from: start) else { throw .closed }
       start += count
       if start < bytes.count { await execution.park() }
     }
   }
 
-  private func checkReader(of execution: OpenSSHExecution) throws(SSHError) {
+  private func checkCanWriteInput(of execution: OpenSSHExecution) throws(SSHError) {
     if let failure { throw failure }
     if execution.isAbandoned || execution.isClosed { throw .closed }
   }

@@ -8,22 +8,22 @@ final class OpenSSHTunnel {
   let control: ControlSocket
   var watch: EventLoop.WatchID?
   /// A promise that completes when the master opens or refuses the tunnel.
-  let answer = Promise<Void>()
+  let openResult = Promise<Void>()
   private var replies = ControlProtocol.Reader()
 
   init(_ control: ControlSocket) { self.control = control }
 
   /// Reads the master's replies; returns false when the tunnel is closed.
-  func listen(_ loop: EventLoop, to target: String) -> Bool {
+  func readReplies(_ loop: EventLoop, to target: String) -> Bool {
     while true {
-      let count = read(control.descriptor, loop.scratch.baseAddress, loop.scratch.count)
+      let count = read(control.descriptor, loop.scratchBuffer.baseAddress, loop.scratchBuffer.count)
       guard count > 0 else { return count < 0 && (errno == EAGAIN || errno == EINTR) }
-      replies.take(UnsafeRawBufferPointer(rebasing: loop.scratch[..<count]))
+      replies.take(UnsafeRawBufferPointer(rebasing: loop.scratchBuffer[..<count]))
       while let reply = replies.next() {
         switch reply {
-        case .opened: answer.settle(.success(()))
+        case .opened: openResult.settle(.success(()))
         case .refused(let reason):
-          answer.settle(.failure(SSHError.tunnelRefused(to: target, detail: reason)))
+          openResult.settle(.failure(SSHError.tunnelRefused(to: target, detail: reason)))
         case .hello, .status, .other: break
         }
       }
@@ -70,16 +70,16 @@ extension OpenSSHSession {
     tunnel.watch = loop.watch(tunnel.control.descriptor) { _ in
       self.assumeIsolated { session in
         guard let tunnel = session.tunnels[name] else { return }
-        if !tunnel.listen(session.loop, to: target) { session.end(tunnel) }
+        if !tunnel.readReplies(session.loop, to: target) { session.closeTunnel(tunnel) }
       }
     }
-    try await tunnel.answer.value()
+    try await tunnel.openResult.value()
   }
 
   /// Closes a tunnel if it is still open.
-  func end(_ tunnel: OpenSSHTunnel) {
+  func closeTunnel(_ tunnel: OpenSSHTunnel) {
     guard tunnels.removeValue(forKey: ObjectIdentifier(tunnel)) != nil else { return }
-    tunnel.answer.settle(.failure(failure ?? .disconnected(.open, serverMessage: nil)))
+    tunnel.openResult.settle(.failure(failure ?? .disconnected(.open, serverMessage: nil)))
     if let watch = tunnel.watch { loop.unwatch(tunnel.control.descriptor, watch) }
     tunnel.control.close()
   }

@@ -17,12 +17,12 @@ actor OpenSSHSession {
   var executions: [ObjectIdentifier: OpenSSHExecution] = [:]
   var tunnels: [ObjectIdentifier: OpenSSHTunnel] = [:]
   /// The number of multiplexed sessions that are open or opening.
-  var channels = 0
+  var channelCount = 0
   /// The maximum number of concurrent sessions.
   ///
   /// sshd allows ten by default, and one session is reserved for killing commands.
   var channelLimit = 9
-  var slotQueue: [CheckedContinuation<Void, Never>] = []
+  var slotWaiters: [CheckedContinuation<Void, Never>] = []
 
   let settings: SSHSettings
   let environment: OpenSSHEnvironment
@@ -74,7 +74,7 @@ actor OpenSSHSession {
   ///
   /// The list is empty unless an SSH argument sets `SendEnv`.
   var sentVariables: [String] {
-    InventoryArguments.sendVariables(settings.openSSHArguments) ? environment.lines : []
+    InventoryArguments.containsSendEnv(settings.openSSHArguments) ? environment.lines : []
   }
 }
 
@@ -90,7 +90,7 @@ extension OpenSSHSession {
     failure = error
     login?.settle(.failure(error))
     for execution in executions.values { execution.wake() }
-    for tunnel in tunnels.values { end(tunnel) }
+    for tunnel in tunnels.values { closeTunnel(tunnel) }
     wakeSlotWaiters()
   }
 
@@ -140,5 +140,5 @@ extension OpenSSHSession {
   }
 
   /// Resumes the tasks that are waiting for a channel slot.
-  func wakeSlotWaiters() { slotQueue.resumeAll() }
+  func wakeSlotWaiters() { slotWaiters.resumeAll() }
 }

@@ -16,8 +16,8 @@ struct PrivateFolder: Sendable {
   var knownHosts: String { "\(path)/known_hosts" }
   /// The paths of the askpass script and its two named pipes.
   var askPassProgram: String { "\(path)/ask" }
-  var question: String { "\(path)/question" }
-  var answer: String { "\(path)/answer" }
+  var promptPipePath: String { "\(path)/question" }
+  var answerPipePath: String { "\(path)/answer" }
 
   /// Creates the directory.
   ///
@@ -52,7 +52,9 @@ struct PrivateFolder: Sendable {
 
   /// Creates the askpass script and its named pipes.
   func writeAskPass() -> Result<Void, SystemError> {
-    for pipe in [question, answer] where mkfifo(pipe, 0o600) != 0 { return .failure(.current) }
+    for pipe in [promptPipePath, answerPipePath] where mkfifo(pipe, 0o600) != 0 {
+      return .failure(.current)
+    }
     return Result { () throws(SystemError) in
       try LocalFile.create(askPassProgram, AskPassServer.script.utf8, mode: 0o700)
     }

@@ -24,7 +24,7 @@ extension OpenSSHSession {
         if try await takeLease(on: master) { return nil }
         // Remove any stale socket left by a killed master, because ssh does not replace an existing socket.
         unlink(master.socket)
-        try master.describe(settings, in: file)
+        try master.writeRecord(settings, in: file)
         let login = try await logIn(keyStore)
         guard try await takeLease(on: master) else {
           throw SSHError.disconnected(.run, serverMessage: nil)
@@ -61,7 +61,7 @@ extension OpenSSHSession {
   /// The master sends nothing after the greeting.
   private func readLease(_ greeted: Promise<Bool>) {
     while let descriptor = lease?.socket.descriptor {
-      let count = read(descriptor, loop.scratch.baseAddress, loop.scratch.count)
+      let count = read(descriptor, loop.scratchBuffer.baseAddress, loop.scratchBuffer.count)
       if count > 0 {
         greeted.settle(.success(true))
       } else if count < 0, errno == EAGAIN {

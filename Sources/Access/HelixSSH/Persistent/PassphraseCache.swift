@@ -4,7 +4,7 @@ import HelixModel
 ///
 /// Without the cache, every `ssh` process would prompt again.
 actor PassphraseCache: Prompter {
-  private static let prefix = "Enter passphrase for key '"
+  private static let passphrasePromptPrefix = "Enter passphrase for key '"
 
   private let prompter: any Prompter
   private var answers: [String: SecretValue] = [:]
@@ -14,7 +14,7 @@ actor PassphraseCache: Prompter {
 
   func ask(_ question: String) async throws(PromptFailure) -> SecretValue {
     // PINs are not cached, because repeating a wrong PIN would lock the hardware key.
-    guard question.hasPrefix(Self.prefix) else {
+    guard question.hasPrefix(Self.passphrasePromptPrefix) else {
       return try await prompter.ask(question)
     }
     if let answer = answers[question] { return answer }
@@ -36,7 +36,7 @@ actor PassphraseCache: Prompter {
   /// A wrong passphrase in the cache would fail the login to every host. If only ssh can read the key, the answer is
   /// returned without verification.
   private func verifiedPassphrase(_ question: String) async throws(PromptFailure) -> SecretValue {
-    let path = String(question.dropFirst(Self.prefix.count).prefix { $0 != "'" })
+    let path = String(question.dropFirst(Self.passphrasePromptPrefix.count).prefix { $0 != "'" })
     guard case .success(let file?) = await blocking({ KeyFile.load(path) }),
       case .locked(let text) = file.secret
     else { return try await prompter.ask(question) }

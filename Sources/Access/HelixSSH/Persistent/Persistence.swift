@@ -6,7 +6,7 @@ struct Persistence: Sendable {
   /// The environment variables that a master inherits because a login may need them.
   ///
   /// All other variables are dropped, because they may hold secrets and the master outlives the run.
-  private static let variables = [
+  private static let inheritedVariables = [
     "DISPLAY", "HOME", "KRB5CCNAME", "KRB5_CONFIG", "LOGNAME", "PATH", "SHELL", "SSH_AUTH_SOCK",
     "SSH_SK_HELPER", "SSH_SK_PROVIDER", "TMPDIR", "USER", "WAYLAND_DISPLAY", "XAUTHORITY",
     "XDG_RUNTIME_DIR",
@@ -25,7 +25,9 @@ struct Persistence: Sendable {
   /// Returns the reason that `ssh` cannot be used for a host, or nil if it can be used.
   ///
   /// This method performs blocking I/O.
-  static func obstacle(for settings: SSHSettings, _ environment: OpenSSHEnvironment) -> String? {
+  static func unsupportedReason(for settings: SSHSettings, _ environment: OpenSSHEnvironment)
+    -> String?
+  {
     if settings.transport == .libssh2 { return "the host sets transport: libssh2" }
     if settings.password != nil { return "the host uses password login" }
     return environment.sshProgram == nil ? "ssh is not in PATH" : nil
@@ -41,7 +43,7 @@ struct Persistence: Sendable {
   ) throws(Diagnostic) {
     self.duration = duration
     environment = OpenSSHEnvironment(
-      lines: Self.variables.compactMap { name in
+      lines: Self.inheritedVariables.compactMap { name in
         connections.environment[name].map { "\(name)=\($0)" }
       })
     // Include the working directory, because relative paths depend on it. Include the duration, because ControlPersist
@@ -74,7 +76,7 @@ extension SSHSettings {
     // These settings are not in the arguments, because ssh reads them from files.
     let fromFiles =
       [pinnedKey?.fingerprint ?? "", "\(gssapiAuthentication)"] + methods.map(\.rawValue)
-      + algorithms.map { "\($0.key.rawValue) \($0.value.text)" }.sorted() + needsOpenSSH
+      + algorithms.map { "\($0.key.rawValue) \($0.value.text)" }.sorted() + openSSHReasons
     return arguments.list + stamps + fromFiles + (jumpHost?.loginIdentity ?? [])
   }
 }

@@ -72,7 +72,7 @@ extension PersistentConnections {
   /// If the runtime directory is unset or not private, a directory in /tmp is used instead.
   private var directory: String {
     if let runtime = environment["XDG_RUNTIME_DIR"], runtime.hasPrefix("/"),
-      Self.exposure(of: runtime) == nil
+      Self.permissionProblem(of: runtime) == nil
     {
       return "\(runtime)/helix-infra"
     }
@@ -90,7 +90,7 @@ extension PersistentConnections {
   }
 
   private static func requirePrivate(_ directory: String) throws(Diagnostic) {
-    guard let exposure = exposure(of: directory) else { return }
+    guard let exposure = permissionProblem(of: directory) else { return }
     throw Diagnostic(
       "cannot store SSH control sockets in \(directory)",
       reason: "\(exposure), so other users could use the connections",
@@ -101,7 +101,7 @@ extension PersistentConnections {
   /// Returns the reason that a directory is not private, or nil if it is private.
   ///
   /// Other users could use or replace the sockets in a non-private directory.
-  private static func exposure(of path: String) -> String? {
+  private static func permissionProblem(of path: String) -> String? {
     var status = stat()
     guard lstat(path, &status) == 0 else { return SystemError.current.reason }
     guard status.st_mode & S_IFMT == S_IFDIR else { return "the path is not a directory" }

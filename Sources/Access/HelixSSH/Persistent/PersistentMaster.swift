@@ -30,7 +30,7 @@ struct PersistentMaster: Sendable {
   }
 
   /// Writes the host name and login target to the locked record file.
-  func describe(_ settings: SSHSettings, in file: Int32) throws(SystemError) {
+  func writeRecord(_ settings: SSHSettings, in file: Int32) throws(SystemError) {
     guard ftruncate(file, 0) == 0 else { throw .current }
     try LocalFile.write("\(settings.host.rawValue)\0\(settings.target)".utf8, to: file)
   }

@@ -42,7 +42,7 @@ extension Algorithms.Purpose {
         "diffie-hellman-group18-sha512", "diffie-hellman-group14-sha256",
         "diffie-hellman-group-exchange-sha256",
       ]
-    case .hostKey: HostKeyCheck.preferred
+    case .hostKey: HostKeyCheck.preferredAlgorithms
     case .cipher:
       [
         "aes128-gcm@openssh.com", "aes256-gcm@openssh.com", "chacha20-poly1305@openssh.com",

@@ -31,7 +31,7 @@ enum PersistentShellScript {
   /// The size limit for scripts that the shell reads line by line.
   ///
   /// Longer scripts are read by a separate process, which is faster.
-  private static let lineLimit = 512
+  private static let shortScriptLimit = 512
 
   /// Returns the arguments that embed the first query in the shell's command line.
   ///
@@ -52,7 +52,7 @@ enum PersistentShellScript {
   /// Encodes a query for the shell loop; `mark` is a random delimiter.
   static func bytes(of query: ShellQuery, mark: String) -> [UInt8] {
     let script = query.script
-    let isShort = script.count <= lineLimit || !query.input.isEmpty
+    let isShort = script.count <= shortScriptLimit || !query.input.isEmpty
     let lines = isShort ? script.count { $0 == UInt8(ascii: "\n") } + 1 : 0
     var bytes = Array("\(mark) \(lines) \(script.count) \(query.input.count)\n".utf8)
     bytes += script
@@ -66,29 +66,32 @@ struct QueryOutputReader: Sendable {
   private(set) var collector: OutputCollector
   /// The text after the end marker on the same line; nil until the marker is received.
   private(set) var trailer: String?
-  private let pattern: [UInt8]
+  private let endMarkerBytes: [UInt8]
   /// Buffered bytes that may be the start of the end marker.
-  private(set) var held: [UInt8] = []
+  private(set) var bufferedBytes: [UInt8] = []
 
   /// Creates a reader that keeps at most `limit` bytes of output.
   init(mark: String, limit: Int) {
-    pattern = Array("\n\(mark)".utf8)
+    endMarkerBytes = Array("\n\(mark)".utf8)
     collector = OutputCollector(announced: "", limit: limit)
   }
 
   /// Processes the next bytes of the stream, and discards data after the marker line.
   mutating func take(_ bytes: UnsafeRawBufferPointer) {
     guard trailer == nil else { return }
-    held.append(contentsOf: bytes)
-    guard let start = markerIndex() else { return release(held.count - pattern.count + 1) }
-    release(start)
-    guard let end = held.dropFirst(pattern.count).firstIndex(of: UInt8(ascii: "\n")) else {
+    bufferedBytes.append(contentsOf: bytes)
+    guard let start = markerIndex() else {
+      return flushToCollector(bufferedBytes.count - endMarkerBytes.count + 1)
+    }
+    flushToCollector(start)
+    guard let end = bufferedBytes.dropFirst(endMarkerBytes.count).firstIndex(of: UInt8(ascii: "\n"))
+    else {
       // Give up if the marker line is too long. Only a malicious host would send such a line.
-      if held.count > pattern.count + Self.trailerLimit { finishWithoutStatus() }
+      if bufferedBytes.count > endMarkerBytes.count + Self.trailerLimit { finishWithoutStatus() }
       return
     }
-    trailer = printable(held[pattern.count..<end].drop { $0 == UInt8(ascii: " ") })
-    held = []
+    trailer = printable(bufferedBytes[endMarkerBytes.count..<end].drop { $0 == UInt8(ascii: " ") })
+    bufferedBytes = []
   }
 
   /// The maximum number of bytes after the marker, enough for an exit status and a newline.
@@ -96,19 +99,19 @@ struct QueryOutputReader: Sendable {
 
   private mutating func finishWithoutStatus() {
     trailer = ""
-    held = []
+    bufferedBytes = []
   }
 
   private func markerIndex() -> Int? {
-    held.withUnsafeBytes { held in
+    bufferedBytes.withUnsafeBytes { held in
       guard let base = held.baseAddress else { return nil }
       var start = 0
-      while start + pattern.count <= held.count,
+      while start + endMarkerBytes.count <= held.count,
         let found = memchr(base + start, Int32(UInt8(ascii: "\n")), held.count - start)
       {
         let place = UnsafeRawPointer(found) - base
-        guard place + pattern.count <= held.count else { return nil }
-        if memcmp(found, pattern, pattern.count) == 0 { return place }
+        guard place + endMarkerBytes.count <= held.count else { return nil }
+        if memcmp(found, endMarkerBytes, endMarkerBytes.count) == 0 { return place }
         start = place + 1
       }
       return nil
@@ -118,9 +121,9 @@ struct QueryOutputReader: Sendable {
   /// Moves the first `count` buffered bytes to the collector.
   ///
   /// The caller has checked that these bytes are not part of the end marker.
-  private mutating func release(_ count: Int) {
+  private mutating func flushToCollector(_ count: Int) {
     guard count > 0 else { return }
-    held.withUnsafeBytes { collector.take(UnsafeRawBufferPointer(rebasing: $0[..<count])) }
-    held.removeFirst(count)
+    bufferedBytes.withUnsafeBytes { collector.take(UnsafeRawBufferPointer(rebasing: $0[..<count])) }
+    bufferedBytes.removeFirst(count)
   }
 }

@@ -21,7 +21,7 @@ extension SSHSession {
     var login = Login(settings)
     // If a password is set, list the methods first to avoid offering keys to a password-only server.
     if settings.password != nil, try await refreshAllowedMethods(&login) { return }
-    while let method = login.next {
+    while let method = login.nextMethod {
       do throws(SSHError) {
         let before = login.attempts.allowedMethods
         switch method {
@@ -30,7 +30,7 @@ extension SSHSession {
         case .password: if try await tryPassword(&login) { return }
         }
         if try await refreshAllowedMethods(&login) { return }
-        login.finished(method, before: before)
+        login.recordOutcome(method, before: before)
       } catch .disconnected(.logIn, let serverMessage) {
         login.recordDisconnect(serverMessage)
         throw deadline?.wasUserPrompted == true
@@ -58,14 +58,14 @@ extension SSHSession {
         return .done([])
       }
       let code = libssh2_session_last_errno(handle)
-      return code == LIBSSH2_ERROR_EAGAIN ? .again : .failed(code)
+      return code == LIBSSH2_ERROR_EAGAIN ? .wouldBlock : .failed(code)
     }
   }
 
   private static func step(_ code: Int32) -> Step<LoginOutcome> {
     switch code {
     case 0: .done(.loggedIn)
-    case LIBSSH2_ERROR_EAGAIN: .again
+    case LIBSSH2_ERROR_EAGAIN: .wouldBlock
     case LIBSSH2_ERROR_AUTHENTICATION_FAILED: .done(.refused)
     // libssh2 returns the same code for a rejected signature and for partial success.
     case LIBSSH2_ERROR_PUBLICKEY_UNVERIFIED: .done(.partialSuccess)
@@ -79,10 +79,10 @@ extension SSHSession {
 extension SSHSession {
   /// Offers keys in order until the server accepts one; returns whether the login is complete.
   private func offerKeys(_ login: inout Login, _ files: KeyFiles) async throws(SSHError) -> Bool {
-    if login.keys == nil {
+    if login.remainingKeys == nil {
       let found = try await SigningKeys(login.settings, files: files, agent: agent)
-      login.attempts.skipped += found.skipped
-      login.keys = found.candidates[...]
+      login.attempts.skipped += found.skipReasons
+      login.remainingKeys = found.candidates[...]
       if case .openSSH(let reason) = found.candidates.first { throw .needsOpenSSH(reason) }
     }
     while let key = login.takeKey() {
@@ -90,7 +90,7 @@ extension SSHSession {
       do throws(SSHError) {
         switch try await offer(key, login.settings, files) {
         case .loggedIn: return true
-        case .refused: login.refuse(key.name)
+        case .refused: login.recordRejection(key.name)
         case .partialSuccess:
           login.attempts.accepted.append(key.name)
           login.currentCredential = nil
@@ -116,16 +116,16 @@ extension SSHSession {
     } else {
       shown = try await unlock(key, files).publicKey
     }
-    let (signature, user) = (Signature(blob: key.blob(of: shown)), settings.user)
+    let (signature, user) = (PendingSignature(blob: key.blob(of: shown)), settings.user)
     defer {
-      signing?.cancel()
-      signing = nil
+      signingTask?.cancel()
+      signingTask = nil
     }
     return try await drive("log in with \(key.name)") {
       handle throws(SSHError) -> Step<LoginOutcome> in
       var context: UnsafeMutableRawPointer? = Unmanaged.passUnretained(signature).toOpaque()
       let code = libssh2_userauth_publickey(
-        handle, user, signature.blob, signature.blob.count, Signature.callback, &context)
+        handle, user, signature.blob, signature.blob.count, PendingSignature.callback, &context)
       if case .failed(let error) = signature.state { throw error }
       if let data = signature.takeRequest() { sign(data, signature, key, files) }
       // If no signature has been requested yet, PUBLICKEY_UNVERIFIED means that the server did not reply.
@@ -138,26 +138,26 @@ extension SSHSession {
 
   /// Computes a signature asynchronously, then wakes the parked operations.
   private func sign(
-    _ data: [UInt8], _ signature: Signature, _ key: SigningKey, _ files: KeyFiles
+    _ data: [UInt8], _ signature: PendingSignature, _ key: SigningKey, _ files: KeyFiles
   ) {
-    signing = Task {
+    signingTask = Task {
       do throws(SSHError) {
-        guard let algorithm = Signature.algorithm(in: data) else {
+        guard let algorithm = PendingSignature.algorithm(in: data) else {
           throw .libssh2(operation: "sign", code: 0, detail: "unknown signature type")
         }
         switch key.signer {
         case .agent(let agent, let held):
-          signature.state = .made(try await agent.sign(data, with: held, as: algorithm))
+          signature.state = .signed(try await agent.sign(data, with: held, as: algorithm))
         case .file:
           let secret = try await unlock(key, files)
           let made =
-            secret.isSlow
+            secret.isSlowToSign
             ? await blocking { secret.sign(data, as: algorithm) }
             : secret.sign(data, as: algorithm)
           guard let made else {
             throw .libssh2(operation: "sign", code: 0, detail: "libcrypto refused the key")
           }
-          signature.state = .made(made)
+          signature.state = .signed(made)
         }
       } catch {
         signature.state = .failed(error)
@@ -169,7 +169,7 @@ extension SSHSession {
   /// Returns a file's private key, pausing the login timeout during a passphrase prompt.
   private func unlock(_ key: SigningKey, _ files: KeyFiles) async throws(SSHError) -> PrivateKey {
     guard case .file(let file) = key.signer else { throw .closed }
-    let needsPrompt = await files.mustAsk(for: file)
+    let needsPrompt = await files.needsPassphrase(for: file)
     if needsPrompt { pauseDeadline(forPrompt: true) }
     defer { if needsPrompt { resumeDeadline() } }
     return try await files.unlock(file).mapError(SSHError.keyFile).get()
@@ -191,7 +191,7 @@ extension SSHSession {
     login.currentCredential = nil
     if outcome == .loggedIn { return true }
     if keyboardInteractive.isExpired { throw .passwordExpired }
-    login.pending =
+    login.pendingCredential =
       keyboardInteractive.refusal.map { "keyboard-interactive (\($0))" } ?? "the password"
     return false
   }
@@ -212,7 +212,7 @@ extension SSHSession {
       return Self.step(code)
     }
     login.currentCredential = nil
-    login.pending = "the password"
+    login.pendingCredential = "the password"
     return outcome == .loggedIn
   }
 }

@@ -7,24 +7,24 @@ extension SSHSession {
   func openChannel(for execution: Execution) async throws(SSHError) {
     var pauses = Self.channelRetryDelays[...]
     while true {
-      while channels >= channelLimit {
+      while channelCount >= channelLimit {
         if let failure { throw failure }
         if execution.isAbandoned { throw .closed }
-        retireIdleShell()
-        await withCheckedContinuation { slotQueue.append($0) }
+        closeIdleShell()
+        await withCheckedContinuation { slotWaiters.append($0) }
       }
-      channels += 1
+      channelCount += 1
       do throws(SSHError) {
         return try await serialized { () async throws(SSHError) in
           if execution.isAbandoned { throw .closed }
           try await requestChannel(for: execution)
         }
       } catch {
-        returnSlot()
+        releaseSlot()
         guard case .channelRefused = error else { throw error }
-        if channels > 0 {
+        if channelCount > 0 {
           // The server refused while other channels are open, so its limit is lower than assumed. Reduce our limit.
-          channelLimit = channels
+          channelLimit = channelCount
         } else if let pause = pauses.popFirst() {
           await sleep(pause)
         } else {
@@ -54,8 +54,8 @@ extension SSHSession {
       execution.channel = libssh2_channel_open_ex(handle, "session", 7, window, packet, nil, 0)
       if execution.channel != nil { return .done(()) }
       switch libssh2_session_last_errno(handle) {
-      case LIBSSH2_ERROR_EAGAIN: return .again
-      case LIBSSH2_ERROR_CHANNEL_FAILURE: throw .channelRefused(detail: lastMessage())
+      case LIBSSH2_ERROR_EAGAIN: return .wouldBlock
+      case LIBSSH2_ERROR_CHANNEL_FAILURE: throw .channelRefused(detail: lastErrorMessage())
       case let code: return .failed(code)
       }
     }
@@ -73,7 +73,7 @@ extension SSHSession {
       guard !execution.isAbandoned else { throw .closed }
       onRequest()
       var isFirst = true
-      try await driveCode("start a command") { _ in
+      try await driveCall("start a command") { _ in
         let code = libssh2_channel_process_startup(
           execution.channel, "exec", 4, line, UInt32(line.utf8.count))
         if isFirst, code == LIBSSH2_ERROR_EAGAIN, execution.streams.mayWriteInput {
@@ -86,8 +86,8 @@ extension SSHSession {
     }
   }
 
-  func returnSlot() {
-    channels -= 1
+  func releaseSlot() {
+    channelCount -= 1
     wakeSlotWaiters()
   }
 }
@@ -97,9 +97,9 @@ extension SSHSession {
 extension SSHSession {
   /// Kills an abandoned or failed command and closes its channel.
   func dispose(of execution: Execution) async {
-    defer { returnSlot() }
+    defer { releaseSlot() }
     guard failure == nil else { return }
-    if execution.isStarted, execution.streams.process == nil {
+    if execution.isStarted, execution.streams.remotePID == nil {
       try? await readProcessID(of: execution)
     }
     let killer = Task { await kill(execution) }
@@ -113,28 +113,28 @@ extension SSHSession {
   /// the wait.
   private func readProcessID(of execution: Execution) async throws(SSHError) {
     try await drive("get a command's process ID") { _ throws(SSHError) -> Step<Void> in
-      while execution.streams.process == nil {
+      while execution.streams.remotePID == nil {
         let output = read(execution.channel, stream: 0) { execution.streams.output.take($0) }
         let errors = read(execution.channel, stream: 1) { execution.streams.errors.take($0) }
         if output > 0 || errors > 0 { continue }
-        return libssh2_channel_eof(execution.channel) == 1 ? .done(()) : .again
+        return libssh2_channel_eof(execution.channel) == 1 ? .done(()) : .wouldBlock
       }
       return .done(())
     }
   }
 
   func closeChannel(_ execution: Execution) async throws(SSHError) {
-    try await driveCode("close a channel") { _ in libssh2_channel_close(execution.channel) }
-    try await driveCode("free a channel") { _ in libssh2_channel_free(execution.channel) }
+    try await driveCall("close a channel") { _ in libssh2_channel_close(execution.channel) }
+    try await driveCall("free a channel") { _ in libssh2_channel_free(execution.channel) }
     execution.channel = nil
   }
 
   /// Kills the command's remote processes with a second command, because libssh2 1.10 cannot send signals.
   private func kill(_ execution: Execution) async {
-    guard let process = execution.streams.process else { return }
+    guard let process = execution.streams.remotePID else { return }
     let script = RemoteScript.killScript(
       of: process, escalation: execution.streams.script.escalation)
-    channels += 1
+    channelCount += 1
     // Ignore errors: if the connection is lost, cleanup is left to the host.
     try? await runIgnoringOutput(Execution(script, outputLimit: 0))
   }
@@ -145,7 +145,7 @@ extension SSHSession {
       try await start(execution, ahead: [], {}) { _ in }
       _ = try await exchange(execution, InputSource(.nothing), initialInput: [])
     } catch {
-      returnSlot()
+      releaseSlot()
       throw error
     }
   }

@@ -11,7 +11,7 @@ struct AcceptedKey: Hashable, Sendable {
 extension SSHSession {
   /// Performs the handshake, verifies the host key and authenticates, all within the login timeout.
   func logIn(_ settings: SSHSettings, keyStore: KeyStore) async throws -> AcceptedKey? {
-    deadline = Deadline(limit: settings.loginTimeout)
+    deadline = LoginDeadline(limit: settings.loginTimeout)
     resumeDeadline()
     defer {
       pauseDeadline()
@@ -50,7 +50,8 @@ extension SSHSession {
     }
     for purpose in Algorithms.Purpose.allCases {
       let defaults = purpose == .hostKey ? hostKeys : purpose.defaults
-      let usable = prefer(settings.algorithms.applied(purpose, to: defaults), for: purpose)
+      let usable = setPreferredAlgorithms(
+        settings.algorithms.applied(purpose, to: defaults), for: purpose)
       // Fail if the list is empty, because libssh2 would fall back to its own defaults.
       guard !usable.isEmpty else {
         throw .noCommonAlgorithm(
@@ -64,14 +65,16 @@ extension SSHSession {
       if transport.greeting.version != nil, stage == .greet { stage = .exchangeKeys }
       switch code {
       case 0: return .done(())
-      case LIBSSH2_ERROR_EAGAIN: return .again
+      case LIBSSH2_ERROR_EAGAIN: return .wouldBlock
       default: return .failed(code)
       }
     }
   }
 
   /// Sets the algorithm preference order, and returns the algorithms that libssh2 supports.
-  private func prefer(_ names: [String], for purpose: Algorithms.Purpose) -> [String] {
+  private func setPreferredAlgorithms(_ names: [String], for purpose: Algorithms.Purpose)
+    -> [String]
+  {
     guard let handle else { return [] }
     // Filter unsupported names here, because libssh2 1.10 removes them with a memcpy on overlapping memory.
     let supported = Algorithms.supported(by: handle, for: purpose)
@@ -104,7 +107,7 @@ extension SSHSession {
       guard let file = check.file else {
         throw .hostKey(.unknown(key, name: check.name, file: nil))
       }
-      try await keyStore.files.append(key, name: check.name, to: file)
+      try await keyStore.knownHostsCache.append(key, name: check.name, to: file)
       return AcceptedKey(fingerprint: key.fingerprint, file: file)
     }
   }
@@ -113,10 +116,10 @@ extension SSHSession {
 // MARK: - Login timeout
 
 /// The state of the login timeout, which is paused during prompts.
-struct Deadline {
+struct LoginDeadline {
   let limit: Duration
-  var left: Duration
-  var since = ContinuousClock.now
+  var remainingTime: Duration
+  var resumedAt = ContinuousClock.now
   /// Whether the user was prompted during the login.
   ///
   /// A prompt can last longer than the server's `LoginGraceTime`.
@@ -125,32 +128,32 @@ struct Deadline {
   /// The number of active pauses.
   ///
   /// The timer runs only while this count is zero.
-  var pauses = 1
+  var pauseCount = 1
 
   init(limit: Duration) {
     self.limit = limit
-    left = limit
+    remainingTime = limit
   }
 }
 
 extension SSHSession {
   /// Pauses the login timeout.
   func pauseDeadline(forPrompt: Bool = false) {
-    deadline?.pauses += 1
+    deadline?.pauseCount += 1
     if forPrompt { deadline?.wasUserPrompted = true }
-    guard let timer = deadline?.timer, let since = deadline?.since else { return }
+    guard let timer = deadline?.timer, let since = deadline?.resumedAt else { return }
     loop.cancel(timer)
     deadline?.timer = nil
-    deadline?.left -= ContinuousClock.now - since
-    deadline?.since = .now
+    deadline?.remainingTime -= ContinuousClock.now - since
+    deadline?.resumedAt = .now
   }
 
   /// Resumes the login timeout.
   func resumeDeadline() {
-    deadline?.pauses -= 1
-    guard let deadline, deadline.pauses == 0 else { return }
-    self.deadline?.since = .now
-    self.deadline?.timer = loop.schedule(after: max(.zero, deadline.left)) {
+    deadline?.pauseCount -= 1
+    guard let deadline, deadline.pauseCount == 0 else { return }
+    self.deadline?.resumedAt = .now
+    self.deadline?.timer = loop.schedule(after: max(.zero, deadline.remainingTime)) {
       self.assumeIsolated { $0.fail(.timedOut($0.stage, after: deadline.limit)) }
     }
   }
@@ -158,14 +161,15 @@ extension SSHSession {
 
 /// The known_hosts and private key caches that all sessions share.
 struct KeyStore: Sendable {
-  let files = KnownHostsFiles()
+  let knownHostsCache = KnownHostsFiles()
   let keyFiles: KeyFiles
 
   init(prompter: any Prompter = TerminalPrompter()) { keyFiles = KeyFiles(prompter: prompter) }
 
   /// Returns the host key check for a host.
   func check(for settings: SSHSettings) async throws(SSHError) -> HostKeyCheck {
-    let known = try await files.read(settings.userKnownHostsFiles + settings.globalKnownHostsFiles)
+    let known = try await knownHostsCache.read(
+      settings.userKnownHostsFiles + settings.globalKnownHostsFiles)
     let name = settings.knownHostsName
     return HostKeyCheck(
       name: name.full, knownEntries: known.lookUp(for: name.full, portless: name.portless),

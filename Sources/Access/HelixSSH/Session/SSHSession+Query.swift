@@ -40,13 +40,13 @@ private final class PendingQuery {
   }
 
   /// Returns the bytes that can be written now.
-  func next(_ streams: inout CommandStreams) -> ArraySlice<UInt8> {
+  func writableBytes(_ streams: inout CommandStreams) -> ArraySlice<UInt8> {
     if let password = streams.takePassword() { self.password = password[...] }
     if !password.isEmpty { return password }
     return streams.mayWriteInput ? query : []
   }
 
-  func wrote(_ count: Int) {
+  func markWritten(_ count: Int) {
     if password.isEmpty {
       query = query.dropFirst(count)
       // Release the storage that the empty slice still retains.
@@ -92,7 +92,7 @@ extension SSHSession {
     shells.append(shell)
     do throws(SSHError) {
       try await start(shell.execution, ahead: Array(exchange.query), task.onRequest) {
-        exchange.wrote($0)
+        exchange.markWritten($0)
       }
     } catch {
       await discard(shell)
@@ -136,7 +136,7 @@ extension SSHSession {
         if code < 0, code != LIBSSH2_ERROR_EAGAIN { return .failed(code) }
         let isOver =
           libssh2_channel_eof(execution.channel) == 1 || execution.streams.isPromptUnanswered
-        return isOver ? .done(nil) : .again
+        return isOver ? .done(nil) : .wouldBlock
       }
       guard let result else { return nil }
       shell.isBusy = false
@@ -152,11 +152,11 @@ extension SSHSession {
   ///
   /// Write errors are ignored, because the next read detects a closed shell.
   private func write(_ exchange: PendingQuery, to execution: Execution) -> Bool {
-    let bytes = exchange.next(&execution.streams)
+    let bytes = exchange.writableBytes(&execution.streams)
     guard !bytes.isEmpty else { return false }
     let written = write(bytes, to: execution)
     guard written > 0 else { return false }
-    exchange.wrote(written)
+    exchange.markWritten(written)
     return true
   }
 
@@ -196,7 +196,7 @@ extension SSHSession {
   }
 
   /// Closes an idle shell to free its channel slot.
-  func retireIdleShell() {
+  func closeIdleShell() {
     guard let index = shells.firstIndex(where: { !$0.isBusy }) else { return }
     let shell = shells.remove(at: index)
     // Shut the shell down cleanly. The server counts the session toward its limit until the shell exits.

@@ -10,7 +10,7 @@ final class RunTask {
   /// Whether the caller has stopped waiting for the result.
   private(set) var isAbandoned = false
   /// Whether the session has finished cleaning up the command.
-  private(set) var isOver = false
+  private(set) var isCleanedUp = false
   /// The timer that fails the session if an abandoned command does not exit.
   var cleanupTimer: Timers.ID?
 
@@ -27,7 +27,7 @@ final class RunTask {
   }
 
   func end() {
-    isOver = true
+    isCleanedUp = true
     execution = nil
   }
 }
@@ -74,7 +74,7 @@ extension SSHSession: RemoteSession {
   }
 
   private func abandon(_ task: RunTask) {
-    guard !task.isOver else { return }
+    guard !task.isCleanedUp else { return }
     task.abandon()
     abandonedCommands.begin()
     wakeAll()
@@ -139,7 +139,7 @@ final class Execution {
   /// Whether the server has closed the channel.
   ///
   /// Any remaining input is then discarded.
-  var isOver = false
+  var isChannelClosed = false
   var inputFailure: SSHError?
 
   init(_ script: RemoteScript, outputLimit: Int) {

@@ -16,7 +16,7 @@ extension SSHSession {
       await feeding.value
       throw execution.inputFailure ?? error
     }
-    execution.isOver = true
+    execution.isChannelClosed = true
     wakeAll()
     await feeding.value
     if let failure = execution.inputFailure { throw failure }
@@ -34,7 +34,7 @@ extension SSHSession {
         for code in [output, errors] where code < 0 && code != LIBSSH2_ERROR_EAGAIN {
           return .failed(code)
         }
-        return .again
+        return .wouldBlock
       }
     }
   }
@@ -45,7 +45,7 @@ extension SSHSession {
   private func waitClosed(_ channel: OpaquePointer?) -> Step<Void> {
     switch libssh2_channel_wait_closed(channel) {
     case 0: .done(())
-    case LIBSSH2_ERROR_EAGAIN: .again
+    case LIBSSH2_ERROR_EAGAIN: .wouldBlock
     case let code: .failed(code)
     }
   }
@@ -54,7 +54,7 @@ extension SSHSession {
   func read(
     _ channel: OpaquePointer?, stream: Int32, _ take: (UnsafeRawBufferPointer) -> Void
   ) -> Int32 {
-    let buffer = loop.scratch
+    let buffer = loop.scratchBuffer
     let bytes = buffer.assumingMemoryBound(to: CChar.self)
     let count = libssh2_channel_read_ex(channel, stream, bytes.baseAddress, bytes.count)
     if count > 0 {
@@ -71,11 +71,11 @@ extension SSHSession {
   ///
   /// The status is reliable only after the channel has closed.
   func finish(_ execution: Execution) async throws(SSHError) -> Int {
-    try await driveCode("close a channel") { _ in libssh2_channel_close(execution.channel) }
+    try await driveCall("close a channel") { _ in libssh2_channel_close(execution.channel) }
     let status = exitStatus(of: execution.channel)
-    try await driveCode("free a channel") { _ in libssh2_channel_free(execution.channel) }
+    try await driveCall("free a channel") { _ in libssh2_channel_free(execution.channel) }
     execution.channel = nil
-    returnSlot()
+    releaseSlot()
     return status
   }
 
@@ -100,7 +100,7 @@ extension SSHSession {
       try await writeAll(initialInput, to: execution)
       while !execution.streams.isPromptUnanswered, let chunk = try await source.next() {
         try await writeAll(chunk[...], to: execution)
-        if execution.isOver { return }
+        if execution.isChannelClosed { return }
       }
       try await endInput(of: execution)
     } catch .inputUnreadable(let path, let reason) {
@@ -113,21 +113,21 @@ extension SSHSession {
   }
 
   func endInput(of execution: Execution) async throws(SSHError) {
-    try await driveCode("close a command's standard input") { _ in
-      execution.isOver ? 0 : libssh2_channel_send_eof(execution.channel)
+    try await driveCall("close a command's standard input") { _ in
+      execution.isChannelClosed ? 0 : libssh2_channel_send_eof(execution.channel)
     }
   }
 
   /// Answers sudo's password prompt, if any, and waits until the command itself reads stdin.
   private func waitUntilInputAllowed(_ execution: Execution) async throws(SSHError) {
-    while !execution.streams.mayWriteInput, !execution.isOver {
+    while !execution.streams.mayWriteInput, !execution.isChannelClosed {
       let password = try await drive("wait for a prompt") { _ throws(SSHError) -> Step<[UInt8]> in
         if execution.isAbandoned { throw .closed }
         if let password = execution.streams.takePassword() { return .done(password) }
         let isDecided =
-          execution.streams.mayWriteInput || execution.isOver
+          execution.streams.mayWriteInput || execution.isChannelClosed
           || execution.streams.isPromptUnanswered
-        return isDecided ? .done([]) : .again
+        return isDecided ? .done([]) : .wouldBlock
       }
       try await writeAll(password[...], to: execution)
       if execution.streams.isPromptUnanswered { return }
@@ -139,11 +139,11 @@ extension SSHSession {
     var rest = bytes
     try await drive("write to a command") { _ throws(SSHError) -> Step<Void> in
       guard !execution.isAbandoned else { throw .closed }
-      if execution.isOver { return .done(()) }
+      if execution.isChannelClosed { return .done(()) }
       let written = write(rest, to: execution)
       guard written >= 0 else { return .failed(Int32(truncatingIfNeeded: written)) }
       rest = rest.dropFirst(written)
-      return rest.isEmpty ? .done(()) : .again
+      return rest.isEmpty ? .done(()) : .wouldBlock
     }
   }
 
@@ -152,7 +152,7 @@ extension SSHSession {
     bytes.withUnsafeBufferPointer { buffer in
       buffer.withMemoryRebound(to: CChar.self) { buffer in
         var start = 0
-        while start < buffer.count, transport.pending < Transport.pendingLimit {
+        while start < buffer.count, transport.unsentByteCount < Transport.sendBufferLimit {
           let written = libssh2_channel_write_ex(
             execution.channel, 0, buffer.baseAddress.map { $0 + start }, buffer.count - start)
           if written == 0 || written == Int(LIBSSH2_ERROR_EAGAIN) { break }

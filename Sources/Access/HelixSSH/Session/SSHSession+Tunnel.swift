@@ -6,7 +6,7 @@ import Glibc
 /// Confined to the session's actor. The caller owns the other end, and can use it as an ordinary connection on any
 /// event loop.
 private final class Tunnel {
-  static let chunk = 32 * 1024
+  static let chunkSize = 32 * 1024
 
   let channel: OpaquePointer
   let descriptor: Int32
@@ -65,9 +65,9 @@ extension SSHSession {
         let channel = libssh2_channel_direct_tcpip_ex(handle, host, Int32(port), "127.0.0.1", 22)
         if let channel { return .done(ChannelPointer(pointer: channel)) }
         switch libssh2_session_last_errno(handle) {
-        case LIBSSH2_ERROR_EAGAIN: return .again
+        case LIBSSH2_ERROR_EAGAIN: return .wouldBlock
         case LIBSSH2_ERROR_CHANNEL_FAILURE:
-          throw .tunnelRefused(to: target, detail: lastMessage())
+          throw .tunnelRefused(to: target, detail: lastErrorMessage())
         case let code: return .failed(code)
         }
       }
@@ -85,14 +85,14 @@ extension SSHSession {
         if hasSent || hasReceived { continue }
         if tunnel.isLocalClosed, tunnel.outbound.isEmpty { return .done(()) }
         let isRemoteClosed = libssh2_channel_eof(tunnel.channel) == 1
-        return isRemoteClosed && tunnel.inbound.isEmpty ? .done(()) : .again
+        return isRemoteClosed && tunnel.inbound.isEmpty ? .done(()) : .wouldBlock
       }
     }
     if let watch = tunnel.watch { loop.unwatch(tunnel.descriptor, watch) }
     Glibc.close(tunnel.descriptor)
     // Ignore errors, because freeing the session also frees its channels.
-    try? await driveCode("close a tunnel") { _ in libssh2_channel_close(tunnel.channel) }
-    try? await driveCode("free a tunnel") { _ in libssh2_channel_free(tunnel.channel) }
+    try? await driveCall("close a tunnel") { _ in libssh2_channel_close(tunnel.channel) }
+    try? await driveCall("free a tunnel") { _ in libssh2_channel_free(tunnel.channel) }
     activeOperations -= 1
   }
 
@@ -100,7 +100,7 @@ extension SSHSession {
   private func send(_ tunnel: Tunnel) -> Bool {
     if tunnel.outbound.isEmpty, !tunnel.isLocalClosed {
       var count = 0
-      let bytes = [UInt8](unsafeUninitializedCapacity: Tunnel.chunk) { buffer, filled in
+      let bytes = [UInt8](unsafeUninitializedCapacity: Tunnel.chunkSize) { buffer, filled in
         count = recv(tunnel.descriptor, buffer.baseAddress, buffer.count, Int32(MSG_DONTWAIT))
         filled = max(0, count)
       }
@@ -109,7 +109,9 @@ extension SSHSession {
       }
       tunnel.outbound = bytes[...]
     }
-    guard !tunnel.outbound.isEmpty, transport.pending < Transport.pendingLimit else { return false }
+    guard !tunnel.outbound.isEmpty, transport.unsentByteCount < Transport.sendBufferLimit else {
+      return false
+    }
     let written = tunnel.outbound.withUnsafeBufferPointer { buffer in
       buffer.withMemoryRebound(to: CChar.self) {
         libssh2_channel_write_ex(tunnel.channel, 0, $0.baseAddress, $0.count)

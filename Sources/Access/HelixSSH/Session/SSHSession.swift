@@ -25,21 +25,21 @@ actor SSHSession {
   /// The task that is computing a signature.
   ///
   /// The task may be waiting for a passphrase.
-  var signing: Task<Void, Never>?
+  var signingTask: Task<Void, Never>?
   /// The login timeout.
-  var deadline: Deadline?
+  var deadline: LoginDeadline?
   /// The number of active commands and tunnels.
   var activeOperations = 0
   /// Shells that are kept open for queries, each on a channel.
   var shells: [PersistentShell] = []
   /// The number of channels that are open or opening.
-  var channels = 0
+  var channelCount = 0
   /// The server's channel limit; sshd's default is ten.
   var channelLimit = 10
-  var slotQueue: [CheckedContinuation<Void, Never>] = []
+  var slotWaiters: [CheckedContinuation<Void, Never>] = []
 
   private var watch: EventLoop.WatchID?
-  private var parked: [CheckedContinuation<Void, Never>] = []
+  private var parkedTasks: [CheckedContinuation<Void, Never>] = []
   private var isRequestPending = false
   private var requestQueue: [CheckedContinuation<Void, Never>] = []
   private var keepAliveTimer: Timers.ID?
@@ -83,7 +83,7 @@ extension SSHSession {
     /// The call would block.
     ///
     /// Retry it after a socket event, or after another call makes progress.
-    case again
+    case wouldBlock
     case failed(Int32)
   }
 
@@ -91,7 +91,7 @@ extension SSHSession {
   ///
   /// libssh2 buffers unsolicited packets without a limit. Legitimate channel data is bounded by the window size and
   /// is read continuously.
-  private static let unconsumedLimit = 4 * 1024 * 1024
+  private static let unconsumedByteLimit = 4 * 1024 * 1024
 
   /// Retries a step until it completes, suspending between attempts until there is I/O progress.
   ///
@@ -114,24 +114,24 @@ extension SSHSession {
       case .failed(let code):
         wakeAll()
         throw error(of: code, in: operation)
-      case .again:
-        if transport.unconsumedBytes > Self.unconsumedLimit * (1 + activeOperations) {
+      case .wouldBlock:
+        if transport.unconsumedBytes > Self.unconsumedByteLimit * (1 + activeOperations) {
           fail(.flooded(bytes: transport.unconsumedBytes))
         }
-        if transport.hasReceived { wakeAll() }
-        if transport.hasMore { await Task.yield() } else { await park() }
+        if transport.hasReceivedData { wakeAll() }
+        if transport.hasUnreadData { await Task.yield() } else { await park() }
       }
     }
   }
 
   /// Calls `drive` for a libssh2 function that returns zero, `EAGAIN` or an error code.
-  func driveCode(
+  func driveCall(
     _ operation: String, _ call: (OpaquePointer) -> Int32
   ) async throws(SSHError) {
     try await drive(operation) { handle throws(SSHError) -> Step<Void> in
       switch call(handle) {
       case 0...: .done(())
-      case LIBSSH2_ERROR_EAGAIN: .again
+      case LIBSSH2_ERROR_EAGAIN: .wouldBlock
       case let code: .failed(code)
       }
     }
@@ -157,11 +157,11 @@ extension SSHSession {
   }
 
   private func park() async {
-    await withCheckedContinuation { parked.append($0) }
+    await withCheckedContinuation { parkedTasks.append($0) }
   }
 
   /// Resumes all parked operations.
-  func wakeAll() { parked.resumeAll() }
+  func wakeAll() { parkedTasks.resumeAll() }
 
   private func socketReady(_ readiness: EventLoop.Readiness) {
     transport.handleReadiness(readiness)
@@ -182,7 +182,7 @@ extension SSHSession {
     failure = error
     transport.shutDown()
     agent?.abort()
-    signing?.cancel()
+    signingTask?.cancel()
     wakeAll()
     wakeSlotWaiters()
   }
@@ -218,7 +218,7 @@ extension SSHSession {
   }
 
   /// Resumes the tasks that are waiting for a channel slot.
-  func wakeSlotWaiters() { slotQueue.resumeAll() }
+  func wakeSlotWaiters() { slotWaiters.resumeAll() }
 }
 
 // MARK: - Keepalives
@@ -260,7 +260,7 @@ final class AbandonedCommands {
   private static let limit = Duration.seconds(8)
 
   private var pendingCount = 0
-  private var end: Promise<Void>?
+  private var cleanupPromise: Promise<Void>?
 
   /// Records that a command was abandoned and must be killed.
   func begin() { pendingCount += 1 }
@@ -268,14 +268,14 @@ final class AbandonedCommands {
   /// Records that an abandoned command has been cleaned up.
   func finish() {
     pendingCount -= 1
-    if pendingCount == 0 { end?.settle(.success(())) }
+    if pendingCount == 0 { cleanupPromise?.settle(.success(())) }
   }
 
   /// Waits up to `limit` for all abandoned commands to be cleaned up.
   func wait(on loop: EventLoop) async {
     guard pendingCount > 0 else { return }
     let end = Promise<Void>()
-    self.end = end
+    self.cleanupPromise = end
     try? await end.value(within: Self.limit, on: loop, otherwise: .success(()))
   }
 }
@@ -308,7 +308,7 @@ extension SSHSession {
       fail(error)
       return error
     }
-    let error = SSHError.libssh2(operation: operation, code: code, detail: lastMessage())
+    let error = SSHError.libssh2(operation: operation, code: code, detail: lastErrorMessage())
     // Fail the session on a corrupted packet, because libssh2 would drop the packet and continue.
     let isCorrupted = [
       LIBSSH2_ERROR_INVALID_MAC, LIBSSH2_ERROR_DECRYPT, LIBSSH2_ERROR_OUT_OF_BOUNDARY,
@@ -317,7 +317,7 @@ extension SSHSession {
     return error
   }
 
-  func lastMessage() -> String {
+  func lastErrorMessage() -> String {
     guard let handle else { return "" }
     var text: UnsafeMutablePointer<CChar>?
     var count: Int32 = 0

@@ -18,14 +18,16 @@ struct CommandStreams: Sendable {
   }
 
   /// The remote PID, or nil until the start marker is received.
-  var process: Int? { output.markerPayload.flatMap { Int($0) } }
+  var remotePID: Int? { output.markerPayload.flatMap { Int($0) } }
 
   /// Whether input can be written without sudo reading it as a password.
   var mayWriteInput: Bool { script.escalation?.mayPrompt != true || output.markerPayload != nil }
 
   /// Returns the password and a newline if sudo is waiting at its first prompt, and nil otherwise.
   mutating func takePassword() -> [UInt8]? {
-    guard let password = script.escalation?.password, promptsAnswered < min(answers, prompts) else {
+    guard let password = script.escalation?.password,
+      promptsAnswered < min(maximumAnswerCount, promptCount)
+    else {
       return nil
     }
     promptsAnswered += 1
@@ -35,9 +37,9 @@ struct CommandStreams: Sendable {
   /// Whether sudo is waiting at a prompt that will not be answered.
   ///
   /// This happens if the password was wrong or is being withheld.
-  var isPromptUnanswered: Bool { prompts > answers }
+  var isPromptUnanswered: Bool { promptCount > maximumAnswerCount }
 
-  private var answers: Int { script.escalation?.answers ?? 0 }
+  private var maximumAnswerCount: Int { script.escalation?.promptsToAnswer ?? 0 }
 
   /// Returns the command's result after the channel has closed.
   ///
@@ -56,7 +58,7 @@ struct CommandStreams: Sendable {
   }
 
   /// The number of password prompts received, or zero once the command has started.
-  private var prompts: Int {
+  private var promptCount: Int {
     output.markerPayload == nil ? errors.count(ofNoise: script.prompt) : 0
   }
 }

@@ -16,9 +16,9 @@ actor ConnectionLimiter {
   /// Without this timeout, hosts that accept a connection but never respond could block all other hosts.
   private let handshakeTimeout: Duration
 
-  private var atAddress: [String: Int] = [:]
+  private var permitCountByAddress: [String: Int] = [:]
   /// The permits that count toward the total limit.
-  private var counted: Set<Int> = []
+  private var countedPermits: Set<Int> = []
   private var nextNumber = 0
   private var queue: [(address: String, entry: CheckedContinuation<Permit, Never>)] = []
   private var isTimeoutScheduled = false
@@ -30,35 +30,37 @@ actor ConnectionLimiter {
   }
 
   /// Waits for a permit to connect to an address.
-  func enter(_ address: String) async -> Permit {
+  func acquirePermit(_ address: String) async -> Permit {
     if let permit = issuePermit(at: address) { return permit }
     return await withCheckedContinuation { entry in
       queue.append((address, entry))
-      admit()
+      admitWaiters()
     }
   }
 
   /// Releases a permit and admits waiting connections.
-  func leave(_ permit: Permit) {
-    counted.remove(permit.number)
-    let left = atAddress[permit.address, default: 1] - 1
-    atAddress[permit.address] = left == 0 ? nil : left
-    admit()
+  func releasePermit(_ permit: Permit) {
+    countedPermits.remove(permit.number)
+    let left = permitCountByAddress[permit.address, default: 1] - 1
+    permitCountByAddress[permit.address] = left == 0 ? nil : left
+    admitWaiters()
   }
 
-  private var hasRoom: Bool { counted.count < totalLimit }
+  private var isBelowTotalLimit: Bool { countedPermits.count < totalLimit }
 
   private func issuePermit(at address: String) -> Permit? {
-    guard hasRoom, atAddress[address, default: 0] < addressLimit else { return nil }
-    atAddress[address, default: 0] += 1
+    guard isBelowTotalLimit, permitCountByAddress[address, default: 0] < addressLimit else {
+      return nil
+    }
+    permitCountByAddress[address, default: 0] += 1
     nextNumber += 1
     let number = nextNumber
-    counted.insert(number)
+    countedPermits.insert(number)
     return Permit(address: address, number: number)
   }
 
   /// Admits waiting connections up to the limits, in FIFO order for each address.
-  private func admit() {
+  private func admitWaiters() {
     var waiting: [(address: String, entry: CheckedContinuation<Permit, Never>)] = []
     for (address, entry) in queue {
       if let permit = issuePermit(at: address) {
@@ -68,19 +70,19 @@ actor ConnectionLimiter {
       }
     }
     queue = waiting
-    if !queue.isEmpty, !hasRoom { scheduleHandshakeTimeout() }
+    if !queue.isEmpty, !isBelowTotalLimit { scheduleHandshakeTimeout() }
   }
 
   /// Stops counting the current handshakes toward the total limit after `handshakeTimeout`.
   private func scheduleHandshakeTimeout() {
     guard !isTimeoutScheduled else { return }
     isTimeoutScheduled = true
-    let pending = counted
+    let pending = countedPermits
     Task {
       try? await Task.sleep(for: handshakeTimeout)
       isTimeoutScheduled = false
-      counted.subtract(pending)
-      admit()
+      countedPermits.subtract(pending)
+      admitWaiters()
     }
   }
 }

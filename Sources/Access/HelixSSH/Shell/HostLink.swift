@@ -3,26 +3,26 @@ import HelixModel
 /// Manages the shared connection to a host: connects on first use, and reconnects after a failure.
 actor HostLink {
   /// Returns the link to a jump host.
-  typealias JumpHostLinks = @Sendable (SSHSettings) async throws -> HostLink
+  typealias JumpHostLinkProvider = @Sendable (SSHSettings) async throws -> HostLink
 
   let settings: SSHSettings
   private let keyStore: KeyStore
   private let limiter: ConnectionLimiter
   /// The persistence settings, or nil if the connection closes at the end of the run.
   private let persistence: Persistence?
-  private let jumpHosts: JumpHostLinks
+  private let jumpHosts: JumpHostLinkProvider
   private let report: @Sendable (SSHEvent) -> Void
 
   private var session: (any RemoteSession)?
-  private let connecting = SharedTask<any RemoteSession>()
-  private var isRetired = false
+  private let connectTask = SharedTask<any RemoteSession>()
+  private var isShutDown = false
   /// The reason for falling back from libssh2 to the system's `ssh`, if a fallback has occurred.
-  private var switchReason: String?
+  private var fallbackReason: String?
 
   init(
     _ settings: SSHSettings, keyStore: KeyStore, limiter: ConnectionLimiter,
     persistence: Persistence? = nil,
-    jumpHosts: @escaping JumpHostLinks = { _ in throw SSHError.closed },
+    jumpHosts: @escaping JumpHostLinkProvider = { _ in throw SSHError.closed },
     report: @escaping @Sendable (SSHEvent) -> Void
   ) {
     self.settings = settings
@@ -35,12 +35,12 @@ actor HostLink {
 
   /// Returns a usable session; concurrent callers share one connection attempt.
   func liveSession() async throws -> any RemoteSession {
-    guard !isRetired else { throw SSHError.closed }
+    guard !isShutDown else { throw SSHError.closed }
     if let session {
       if await session.failure == nil { return session }
       drop(session)
     }
-    return try await connecting.value {
+    return try await connectTask.value {
       let session = try await self.makeSession()
       self.session = session
       return session
@@ -57,8 +57,8 @@ actor HostLink {
   /// Closes the session and prevents reconnection.
   ///
   /// A persistent master keeps running.
-  func retire() async {
-    isRetired = true
+  func shutDown() async {
+    isShutDown = true
     await closeSession()
   }
 
@@ -69,7 +69,7 @@ actor HostLink {
   }
 
   private func closeSession() async {
-    await connecting.cancel()
+    await connectTask.cancel()
     let session = self.session
     self.session = nil
     await session?.close()
@@ -107,7 +107,7 @@ extension HostLink {
     if persistence != nil { return try await tryOpenSSHSession(nil) }
     switch TransportSwitch(settings) {
     case .openSSH(let reason): return try await tryOpenSSHSession(reason)
-    case .libssh2 where switchReason != nil: return try await tryOpenSSHSession(switchReason)
+    case .libssh2 where fallbackReason != nil: return try await tryOpenSSHSession(fallbackReason)
     case .libssh2:
       do {
         return try await tryLibssh2Session()
@@ -119,9 +119,9 @@ extension HostLink {
   }
 
   private func tryOpenSSHSession(_ reason: String?) async throws -> any RemoteSession {
-    if let reason, switchReason == nil { report(.openSSHFallback(settings.host, reason: reason)) }
-    switchReason = reason
-    let permit = await limiter.enter(settings.limiterKey)
+    if let reason, fallbackReason == nil { report(.openSSHFallback(settings.host, reason: reason)) }
+    fallbackReason = reason
+    let permit = await limiter.acquirePermit(settings.limiterKey)
     let session = OpenSSHSession(settings, loop: .next(), persistence: persistence) {
       [host = settings.host, report] key in
       report(.touchNeeded(host, key: key))
@@ -134,11 +134,11 @@ extension HostLink {
       } else {
         login = try await session.logIn(keyStore)
       }
-      await limiter.leave(permit)
+      await limiter.releasePermit(permit)
       if let login { reportLogin(at: login.address, login.accepted) }
       return session
     } catch {
-      await limiter.leave(permit)
+      await limiter.releasePermit(permit)
       await session.close()
       throw error
     }
@@ -157,13 +157,13 @@ extension HostLink {
 
   private func tryLibssh2Login() async throws -> any RemoteSession {
     let route = try await Route(settings, jumpHosts: jumpHosts)
-    let permit = await limiter.enter(settings.limiterKey)
+    let permit = await limiter.acquirePermit(settings.limiterKey)
     do {
       let session = try await logIn(over: route)
-      await limiter.leave(permit)
+      await limiter.releasePermit(permit)
       return session
     } catch {
-      await limiter.leave(permit)
+      await limiter.releasePermit(permit)
       throw error
     }
   }
@@ -260,8 +260,8 @@ enum TransportSwitch: Hashable, Sendable {
     case .libssh2: self = .libssh2
     case .auto:
       self =
-        settings.needsOpenSSH.isEmpty
-        ? .libssh2 : .openSSH(settings.needsOpenSSH.joined(separator: "; "))
+        settings.openSSHReasons.isEmpty
+        ? .libssh2 : .openSSH(settings.openSSHReasons.joined(separator: "; "))
     }
   }
 

@@ -13,7 +13,7 @@ struct OutputCollector {
   private var noise: [UInt8] = []
   /// The offset at which the marker search resumes, so that small reads do not rescan the whole buffer.
   private var searchOffset = 0
-  private var kept: [UInt8] = []
+  private var outputBytes: [UInt8] = []
   /// The text after the marker on the same line; nil until the marker is received.
   private(set) var markerPayload: String?
   /// Whether output beyond the limit was discarded.
@@ -32,9 +32,9 @@ struct OutputCollector {
 
   /// Processes the next bytes of the stream.
   mutating func take(_ bytes: UnsafeRawBufferPointer) {
-    guard markerPayload == nil else { return keep(bytes) }
-    let rest = takeNoise(bytes)
-    rest.withUnsafeBytes { keep($0) }
+    guard markerPayload == nil else { return appendOutput(bytes) }
+    let rest = scanForMarker(bytes)
+    rest.withUnsafeBytes { appendOutput($0) }
   }
 
   /// Processes the next bytes of the stream, and forwards the output after the marker instead of storing it.
@@ -42,12 +42,12 @@ struct OutputCollector {
     _ bytes: UnsafeRawBufferPointer, forwardingTo pass: (UnsafeRawBufferPointer) -> Void
   ) {
     guard markerPayload == nil else { return pass(bytes) }
-    let rest = takeNoise(bytes)
+    let rest = scanForMarker(bytes)
     if !rest.isEmpty { rest.withUnsafeBytes { pass($0) } }
   }
 
   /// Searches for the marker line and returns the bytes that follow it.
-  private mutating func takeNoise(_ bytes: UnsafeRawBufferPointer) -> ArraySlice<UInt8> {
+  private mutating func scanForMarker(_ bytes: UnsafeRawBufferPointer) -> ArraySlice<UInt8> {
     noise.append(contentsOf: bytes)
     let start = noise[searchOffset...].firstRange(of: marker)?.lowerBound
     searchOffset = start ?? max(searchOffset, noise.count - marker.count)
@@ -67,23 +67,23 @@ struct OutputCollector {
     searchOffset = max(0, searchOffset - surplus)
   }
 
-  private mutating func keep(_ bytes: UnsafeRawBufferPointer) {
-    let room = limit - kept.count
+  private mutating func appendOutput(_ bytes: UnsafeRawBufferPointer) {
+    let room = limit - outputBytes.count
     if bytes.count > room { isTruncated = true }
-    kept.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes.prefix(max(0, room))))
+    outputBytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes.prefix(max(0, room))))
   }
 
   /// Removes the last line that starts with `word`, and returns the rest of that line.
   mutating func removeLine(_ word: String) -> String? {
-    guard let start = kept.lastRange(of: Array("\n\(word) ".utf8)),
-      let end = kept[start.upperBound...].firstIndex(of: UInt8(ascii: "\n"))
+    guard let start = outputBytes.lastRange(of: Array("\n\(word) ".utf8)),
+      let end = outputBytes[start.upperBound...].firstIndex(of: UInt8(ascii: "\n"))
     else { return nil }
-    defer { kept.removeSubrange(start.lowerBound...end) }
-    return printable(kept[start.upperBound..<end])
+    defer { outputBytes.removeSubrange(start.lowerBound...end) }
+    return printable(outputBytes[start.upperBound..<end])
   }
 
   /// The command's output as text, with invalid UTF-8 replaced.
-  var text: String { String(decoding: kept, as: UTF8.self) }
+  var text: String { String(decoding: outputBytes, as: UTF8.self) }
 
   /// Returns the number of occurrences of `text` before the marker.
   func count(ofNoise text: String) -> Int {

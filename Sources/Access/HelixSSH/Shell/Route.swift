@@ -17,7 +17,7 @@ struct Route: Sendable {
   private let jumpHost: (settings: SSHSettings, link: HostLink)?
 
   /// Connects to the jump hosts, if any.
-  init(_ settings: SSHSettings, jumpHosts: HostLink.JumpHostLinks) async throws {
+  init(_ settings: SSHSettings, jumpHosts: HostLink.JumpHostLinkProvider) async throws {
     self.settings = settings
     loop = .next()
     guard let jumpHost = settings.jumpHost else {
@@ -34,7 +34,7 @@ struct Route: Sendable {
   /// Opens the final hop to the host's sshd.
   func open() async throws -> OpenRoute {
     if let command = settings.proxyCommand {
-      let (descriptor, child) = try ChildProcess.connected(command, loop: loop)
+      let (descriptor, child) = try ChildProcess.startWithSocket(command, loop: loop)
       return OpenRoute(descriptor: descriptor, address: settings.address, proxy: child)
     }
     if let jumpHost {

@@ -4,7 +4,7 @@ extension SSHShellProvider {
   /// A login failure caused by an unknown host key.
   ///
   /// `owner` is the host that presented the key: either the target or one of its jump hosts.
-  private struct Rejection: Sendable {
+  private struct UnknownKeyFailure: Sendable {
     let owner: SSHSettings
     let key: HostKey?
   }
@@ -22,7 +22,7 @@ extension SSHShellProvider {
     var pending: [SSHSettings] = []
     for host in hosts {
       // Skip hosts with invalid settings. The error is reported when the first command runs.
-      if let settings = try? await resolution.settings(of: host) { pending.append(settings) }
+      if let settings = try? await settingsCache.settings(of: host) { pending.append(settings) }
     }
     var (accepted, remaining): ([UnknownHostKey], [UnknownHostKey]) = ([], [])
     while !pending.isEmpty {
@@ -53,7 +53,7 @@ extension SSHShellProvider {
   ) async -> [(target: SSHSettings, key: UnknownHostKey)] {
     var unlisted: [SSHSettings] = []
     for target in targets where await keyStore.lacksEntry(for: target) { unlisted.append(target) }
-    let rejections = await inParallel(unlisted) { await self.rejection(of: $0) }
+    let rejections = await inParallel(unlisted) { await self.probeHostKey(of: $0) }
     let fetched = await inParallel(rejections.values.filter { $0.key == nil }.map(\.owner)) {
       await self.fetchKey(of: $0)
     }
@@ -75,14 +75,14 @@ extension SSHShellProvider {
   /// Tries to log in, and returns the details if the login fails on an unknown host key.
   ///
   /// The connection or the error is saved for the host's first command.
-  private func rejection(of target: SSHSettings) async -> Rejection? {
+  private func probeHostKey(of target: SSHSettings) async -> UnknownKeyFailure? {
     do {
       _ = try await link(to: target).liveSession()
       return nil
     } catch {
       guard let error = error as? SSHError else { return nil }
       reviewFailures[target] = error.diagnostic(target)
-      return error.unknownHostKey(target).map { Rejection(owner: $0.owner, key: $0.key) }
+      return error.unknownHostKey(target).map { UnknownKeyFailure(owner: $0.owner, key: $0.key) }
     }
   }
 
@@ -96,7 +96,7 @@ extension SSHShellProvider {
     guard let file = unknown.file, await keyStore.isUnknown(unknown.key, of: unknown.settings)
     else { return }
     do {
-      try await keyStore.files.append(unknown.key, name: unknown.address, to: file)
+      try await keyStore.knownHostsCache.append(unknown.key, name: unknown.address, to: file)
     } catch {
       var failure = error.diagnostic(unknown.settings)
       // Omit the address from the error, because it may be a secret.

@@ -3,7 +3,7 @@ package import HelixSystem
 
 /// Opens shells over SSH, using one shared connection per host.
 package actor SSHShellProvider: ShellProvider {
-  let resolution: HostSettingsCache
+  let settingsCache: HostSettingsCache
   let report: @Sendable (SSHEvent) -> Void
   let keyStore: KeyStore
   private let keepDuration: Duration?
@@ -39,7 +39,7 @@ package actor SSHShellProvider: ShellProvider {
     sudoPasswords: SudoPasswords = SudoPasswords(),
     report: @escaping @Sendable (SSHEvent) -> Void = { _ in }
   ) {
-    resolution = HostSettingsCache(local: local, policy: hostKeys)
+    settingsCache = HostSettingsCache(local: local, policy: hostKeys)
     self.report = report
     self.sudoPasswords = sudoPasswords
     keyStore = KeyStore(prompter: prompter)
@@ -50,7 +50,7 @@ package actor SSHShellProvider: ShellProvider {
   }
 
   package func shell(to host: Host) async throws -> any Shell {
-    let settings = try await resolution.settings(of: host)
+    let settings = try await settingsCache.settings(of: host)
     if let failure = reviewFailures[settings] {
       // Keep the error for a key that was reported as unknown. Clear any other error, because it may be temporary.
       if !failure.isReported { reviewFailures[settings] = nil }
@@ -67,17 +67,17 @@ package actor SSHShellProvider: ShellProvider {
   }
 
   package func closeAll() async {
-    await retire(links.values)
+    await shutDown(links.values)
     links = [:]
     // Close jump hosts last, after the connections that run through them.
-    await retire(jumpHosts.values)
+    await shutDown(jumpHosts.values)
     jumpHosts = [:]
     await passphrases.close()
   }
 
-  private func retire(_ links: some Collection<HostLink>) async {
+  private func shutDown(_ links: some Collection<HostLink>) async {
     await withTaskGroup(of: Void.self) { group in
-      for link in links { group.addTask { await link.retire() } }
+      for link in links { group.addTask { await link.shutDown() } }
     }
   }
 
@@ -85,8 +85,9 @@ package actor SSHShellProvider: ShellProvider {
   private func persistence(of settings: SSHSettings) async throws -> Persistence? {
     guard let keepDuration else { return nil }
     let connections = connections
-    if let reason = await blocking({ Persistence.obstacle(for: settings, connections.environment) })
-    {
+    if let reason = await blocking({
+      Persistence.unsupportedReason(for: settings, connections.environment)
+    }) {
       if !hasReportedNotPersistent { report(.notPersistent(settings.host, reason: reason)) }
       hasReportedNotPersistent = true
       return nil
@@ -120,8 +121,8 @@ package actor SSHShellProvider: ShellProvider {
 actor HostSettingsCache {
   private let local: LocalUser
   private let policy: HostKeyPolicy
-  private let files = ConfigFiles()
-  private var known: [HostName: (connection: Connection, settings: SSHSettings)] = [:]
+  private let files = ConfigFileCache()
+  private var cachedSettings: [HostName: (connection: Connection, settings: SSHSettings)] = [:]
 
   init(local: LocalUser, policy: HostKeyPolicy) {
     self.local = local
@@ -130,7 +131,9 @@ actor HostSettingsCache {
 
   /// - Throws: every error in the host's options or in ssh's configuration.
   func settings(of host: Host) async throws -> SSHSettings {
-    if let known = known[host.name], known.connection == host.connection { return known.settings }
+    if let known = cachedSettings[host.name], known.connection == host.connection {
+      return known.settings
+    }
     let (local, policy, files) = (local, policy, files)
     // Use the blocking queue, because the first call reads the config files.
     let settings = try await blocking {
@@ -138,7 +141,7 @@ actor HostSettingsCache {
         try SSHSettings(host, local: local, policy: policy, files: files)
       }
     }.get()
-    known[host.name] = (host.connection, settings)
+    cachedSettings[host.name] = (host.connection, settings)
     return settings
   }
 }

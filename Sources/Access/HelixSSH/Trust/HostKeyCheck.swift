@@ -22,15 +22,15 @@ struct HostKeyCheck: Sendable {
   /// Key types listed in known_hosts come first, so that the host presents a known key.
   func algorithms(supported: [String]) -> Result<[String], HostKeyProblem> {
     if let refusal = preflightProblem(supported: supported) { return .failure(refusal) }
-    let wanted = Self.preferred.filter(supported.contains)
+    let wanted = Self.preferredAlgorithms.filter(supported.contains)
     if let pinned {
-      return .success(wanted.filter(Self.signatures(with: pinned.algorithm).contains))
+      return .success(wanted.filter(Self.signatureAlgorithms(with: pinned.algorithm).contains))
     }
     // Rank a key type lower if any known key of that type is revoked, even if another is valid. ssh does the same
     // (order_hostkeyalgs in sshconnect2.c).
-    let known = knownEntries.keys + knownEntries.portless
-    let good = signatures(with: known.filter { !isRevoked($0.key) })
-    let withRevokedKey = signatures(with: known.filter { isRevoked($0.key) })
+    let known = knownEntries.keys + knownEntries.keysWithoutPort
+    let good = signatureAlgorithms(with: known.filter { !isRevoked($0.key) })
+    let withRevokedKey = signatureAlgorithms(with: known.filter { isRevoked($0.key) })
     let groups = [
       wanted.filter { good.contains($0) && !withRevokedKey.contains($0) },
       wanted.filter { good.contains($0) && withRevokedKey.contains($0) },
@@ -41,20 +41,20 @@ struct HostKeyCheck: Sendable {
 
   private func isRevoked(_ key: HostKey) -> Bool { knownEntries.revoked.contains { $0.key == key } }
 
-  private func signatures(with keys: [KnownHosts.KnownKey]) -> Set<String> {
-    Set(keys.flatMap { Self.signatures(with: $0.key.algorithm) })
+  private func signatureAlgorithms(with keys: [KnownHosts.KnownKey]) -> Set<String> {
+    Set(keys.flatMap { Self.signatureAlgorithms(with: $0.key.algorithm) })
   }
 
   private func preflightProblem(supported: [String]) -> HostKeyProblem? {
     func isUsable(_ key: HostKey) -> Bool {
-      Self.signatures(with: key.algorithm).contains {
-        supported.contains($0) && Self.preferred.contains($0)
+      Self.signatureAlgorithms(with: key.algorithm).contains {
+        supported.contains($0) && Self.preferredAlgorithms.contains($0)
       }
     }
     if let pinned {
       return isUsable(pinned) ? nil : .pinUnsupported(pinned, name: name)
     }
-    if knownEntries.keys.isEmpty, knownEntries.portless.isEmpty,
+    if knownEntries.keys.isEmpty, knownEntries.keysWithoutPort.isEmpty,
       let place = knownEntries.authorities.first
     {
       return .onlyAuthority(name: name, at: place)
@@ -73,7 +73,7 @@ struct HostKeyCheck: Sendable {
     if let pinned {
       return key == pinned ? .trusted : .refused(.notPinned(key, name: name, pinned: pinned))
     }
-    if (knownEntries.keys + knownEntries.portless).contains(where: { $0.key == key }) {
+    if (knownEntries.keys + knownEntries.keysWithoutPort).contains(where: { $0.key == key }) {
       return .trusted
     }
     guard knownEntries.keys.isEmpty else {
@@ -86,13 +86,13 @@ struct HostKeyCheck: Sendable {
   }
 
   /// The host key algorithms in order of preference, excluding the obsolete SHA-1 and DSA.
-  static let preferred = [
+  static let preferredAlgorithms = [
     "ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521",
     "rsa-sha2-512", "rsa-sha2-256",
   ]
 
   /// Returns the signature algorithms for a key type.
-  private static func signatures(with algorithm: String) -> [String] {
+  private static func signatureAlgorithms(with algorithm: String) -> [String] {
     algorithm == "ssh-rsa" ? ["rsa-sha2-512", "rsa-sha2-256"] : [algorithm]
   }
 }

@@ -22,14 +22,14 @@ struct KnownHosts: Sendable {
     /// The keys listed under the hostname without a port.
     ///
     /// A matching key is trusted. A mismatch with these keys is not reported as a changed host key.
-    var portless: [KnownKey] = []
+    var keysWithoutPort: [KnownKey] = []
     var revoked: [KnownKey] = []
     var authorities: [Place] = []
   }
 
   private enum Marker { case none, revoked, authority }
 
-  private enum Names {
+  private enum HostField {
     /// Hostname patterns, which may contain the wildcards `*` and `?` or start with `!`.
     case patterns([String])
     case hashed(salt: [UInt8], hash: [UInt8])
@@ -37,7 +37,7 @@ struct KnownHosts: Sendable {
 
   private struct Entry {
     let marker: Marker
-    let names: Names
+    let names: HostField
     let known: KnownKey
   }
 
@@ -64,7 +64,7 @@ struct KnownHosts: Sendable {
       guard matchesFullName || portless.map({ matches(entry.names, $0) }) == true else { continue }
       switch entry.marker {
       case .none where matchesFullName: answer.keys.append(entry.known)
-      case .none: answer.portless.append(entry.known)
+      case .none: answer.keysWithoutPort.append(entry.known)
       case .revoked: answer.revoked.append(entry.known)
       case .authority where matchesFullName: answer.authorities.append(entry.known.place)
       case .authority: break
@@ -103,7 +103,7 @@ extension KnownHosts {
     return Entry(marker: marker, names: names, known: KnownKey(key: key, place: place))
   }
 
-  private static func names(_ field: Substring) -> Names? {
+  private static func names(_ field: Substring) -> HostField? {
     guard field.hasPrefix("|") else {
       return .patterns(field.split(separator: ",").map { $0.lowercased() })
     }
@@ -118,7 +118,7 @@ extension KnownHosts {
 // MARK: - Matching
 
 extension KnownHosts {
-  private func matches(_ names: Names, _ name: String) -> Bool {
+  private func matches(_ names: HostField, _ name: String) -> Bool {
     switch names {
     case .hashed(let salt, let hash):
       var digest = [UInt8](repeating: 0, count: 20)

@@ -81,8 +81,8 @@ extension KeyStore {
       probe, keyStore: self, limiter: limiter,
       report: { if case .touchNeeded = $0 { report($0) } })
     _ = try? await link.liveSession()
-    await link.retire()
-    let stored = try? await files.read([folder.knownHosts])
+    await link.shutDown()
+    let stored = try? await knownHostsCache.read([folder.knownHosts])
     await blocking { folder.remove() }
     return stored?.lookUp(for: settings.knownHostsName.full, portless: nil).keys.first?.key
   }

@@ -8,11 +8,11 @@ actor PieceFeed: InputFeed {
   private let file: SharedFile
   private let level: Int?
   private let mayCompress: Bool
-  private let start: Int
+  private let firstPieceIndex: Int
   private let meter: ProgressMeter
-  private var number: Int
-  private var halfway: ContinuousClock.Instant?
-  private var sampling: Task<[Compression.Sample], Never>?
+  private var nextPieceIndex: Int
+  private var measurementStart: ContinuousClock.Instant?
+  private var samplingTask: Task<[Compression.Sample], Never>?
   /// The error that stopped the feed.
   ///
   /// This error is more specific than the error from the remote command.
@@ -30,20 +30,22 @@ actor PieceFeed: InputFeed {
     self.level = level
     self.mayCompress = mayCompress && level == nil
     self.meter = meter
-    start = block * SharedFile.piecesPerBlock
-    number = start
+    firstPieceIndex = block * SharedFile.piecesPerBlock
+    nextPieceIndex = firstPieceIndex
     nextLevel = level
   }
 
   /// The file offset of the next piece.
-  var position: Int { min(file.size, number * SharedFile.pieceSize) }
+  var position: Int { min(file.size, nextPieceIndex * SharedFile.pieceSize) }
 
   func next() async throws(SSHError) -> [UInt8]? {
-    meter.reached(position)
+    meter.recordBytesSent(position)
     do throws(SSHError) {
-      guard number < file.pieceCount, try await !shouldStartCompressing() else { return nil }
-      let piece = try await file.piece(number, level: level)
-      number += 1
+      guard nextPieceIndex < file.pieceCount, try await !shouldStartCompressing() else {
+        return nil
+      }
+      let piece = try await file.piece(nextPieceIndex, level: level)
+      nextPieceIndex += 1
       return piece
     } catch {
       failure = error
@@ -59,18 +61,18 @@ actor PieceFeed: InputFeed {
   /// the first half fills the network buffers.
   private func shouldStartCompressing() async throws(SSHError) -> Bool {
     guard mayCompress else { return false }
-    let (blocks, pieces) = (number - start).quotientAndRemainder(
+    let (blocks, pieces) = (nextPieceIndex - firstPieceIndex).quotientAndRemainder(
       dividingBy: SharedFile.piecesPerBlock)
     if pieces == SharedFile.piecesPerBlock / 2, isCheckDue(after: blocks + 1) {
-      halfway = .now
+      measurementStart = .now
       sampleNextBlock()
     }
-    guard pieces == 0, let began = halfway, let sampling else { return false }
-    halfway = nil
+    guard pieces == 0, let began = measurementStart, let samplingTask else { return false }
+    measurementStart = nil
     let time = (ContinuousClock.now - began) / .seconds(1)
     let bandwidth = Double(SharedFile.blockSize / 2) / max(time, 1e-6)
     nextLevel = Compression.level(
-      bandwidth: bandwidth, remaining: file.size - position, await sampling.value)
+      bandwidth: bandwidth, remaining: file.size - position, await samplingTask.value)
     return nextLevel != nil
   }
 
@@ -80,8 +82,8 @@ actor PieceFeed: InputFeed {
 
   /// Compresses a sample of the next block in the background.
   private func sampleNextBlock() {
-    let piece = min(number + SharedFile.piecesPerBlock / 2, file.pieceCount - 1)
-    sampling = Task { [file] in (try? await file.samples(ofPiece: piece)) ?? [] }
+    let piece = min(nextPieceIndex + SharedFile.piecesPerBlock / 2, file.pieceCount - 1)
+    samplingTask = Task { [file] in (try? await file.samples(ofPiece: piece)) ?? [] }
   }
 }
 
@@ -90,11 +92,11 @@ actor PieceFeed: InputFeed {
 /// The reported byte count never decreases.
 final class ProgressMeter: Sendable {
   private struct State {
-    var reported = -1
-    var last: ContinuousClock.Instant?
+    var lastReportedBytes = -1
+    var lastReportTime: ContinuousClock.Instant?
   }
 
-  private static let pause = Duration.milliseconds(200)
+  private static let reportInterval = Duration.milliseconds(200)
 
   private let total: Int
   private let report: @Sendable (FileTransfer.Progress) -> Void
@@ -108,19 +110,20 @@ final class ProgressMeter: Sendable {
   /// Records the number of bytes sent.
   ///
   /// Completion is reported only by `finish`, after the host has verified the checksum.
-  func reached(_ sent: Int) {
+  func recordBytesSent(_ sent: Int) {
     let isWorthReporting = state.withLock { state in
-      let isEarly = state.last.map { ContinuousClock.now - $0 < Self.pause } ?? false
-      guard sent > state.reported, sent < total, !isEarly else { return false }
-      state.reported = sent
-      state.last = .now
+      let isEarly =
+        state.lastReportTime.map { ContinuousClock.now - $0 < Self.reportInterval } ?? false
+      guard sent > state.lastReportedBytes, sent < total, !isEarly else { return false }
+      state.lastReportedBytes = sent
+      state.lastReportTime = .now
       return true
     }
     if isWorthReporting { report(.init(sent: sent, total: total)) }
   }
 
   /// The last reported byte count.
-  var sent: Int { max(0, state.withLock { $0.reported }) }
+  var bytesSent: Int { max(0, state.withLock { $0.lastReportedBytes }) }
 
   /// Reports that the transfer is complete.
   func finish() { report(.init(sent: total, total: total)) }

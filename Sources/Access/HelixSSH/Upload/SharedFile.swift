@@ -43,7 +43,7 @@ actor SharedFile {
     fileprivate let device: UInt
     fileprivate let inode: UInt
     let size: Int
-    fileprivate let changed: [Int]
+    fileprivate let modificationTime: [Int]
 
     fileprivate init?(_ descriptor: Int32) {
       var status = stat()
@@ -51,7 +51,7 @@ actor SharedFile {
       device = UInt(status.st_dev)
       inode = UInt(status.st_ino)
       size = Int(status.st_size)
-      changed = [status.st_mtim.tv_sec, status.st_mtim.tv_nsec]
+      modificationTime = [status.st_mtim.tv_sec, status.st_mtim.tv_nsec]
     }
   }
 
@@ -69,7 +69,7 @@ actor SharedFile {
   private let descriptor: Int32
   private var cache: [PieceKey: Task<Result<[UInt8], SSHError>, Never>] = [:]
   /// The cache keys, least recently used first.
-  private var order: [PieceKey] = []
+  private var evictionOrder: [PieceKey] = []
   private var samples: [Int: [Compression.Sample]] = [:]
   /// The number of pieces read from disk.
   private(set) var readCount = 0
@@ -108,8 +108,8 @@ extension SharedFile {
 
   private func task(for key: PieceKey) -> Task<Result<[UInt8], SSHError>, Never> {
     if let task = cache[key] {
-      order.removeAll { $0 == key }
-      order.append(key)
+      evictionOrder.removeAll { $0 == key }
+      evictionOrder.append(key)
       return task
     }
     readCount += 1
@@ -120,8 +120,8 @@ extension SharedFile {
       }
     }
     cache[key] = task
-    order.append(key)
-    if order.count > Self.cacheCapacity { cache[order.removeFirst()] = nil }
+    evictionOrder.append(key)
+    if evictionOrder.count > Self.cacheCapacity { cache[evictionOrder.removeFirst()] = nil }
     return task
   }
 
@@ -169,7 +169,7 @@ extension SharedFile {
   }
 
   /// Returns the number of leading blocks whose checksums match `sums`.
-  func countOfBlocks(with sums: [String]) async throws(SSHError) -> Int {
+  func matchingBlockCount(with sums: [String]) async throws(SSHError) -> Int {
     for (number, sum) in sums.enumerated() {
       let start = number * Self.blockSize
       guard start + Self.blockSize <= size else { return number }

@@ -39,7 +39,7 @@ struct Upload {
         try await attempt()
         return meter.finish()
       } catch let error as SSHError {
-        guard isRetryable(error), let pause = retryPolicy.pause(), pause < remainingTime else {
+        guard isRetryable(error), let pause = retryPolicy.nextDelay(), pause < remainingTime else {
           throw error
         }
         try await Task.sleep(for: pause)
@@ -61,12 +61,12 @@ struct Upload {
   private mutating func attempt() async throws {
     let state = try await readState()
     hasConnected = true
-    var block = try await file.countOfBlocks(with: state.blocks)
-    if state.unpacker == nil { level = nil }
+    var block = try await file.matchingBlockCount(with: state.blockChecksums)
+    if state.decompressCommand == nil { level = nil }
     repeat {
       retryPolicy.noteProgress(blocks: block)
       let feed = PieceFeed(
-        file, from: block, level: level, mayCompress: state.unpacker != nil, meter: meter)
+        file, from: block, level: level, mayCompress: state.decompressCommand != nil, meter: meter)
       let reached = try await receive(feed, fromBlock: block, state)
       block = reached / SharedFile.blockSize
       level = await feed.nextLevel
@@ -90,8 +90,8 @@ extension Upload {
     let output: CommandOutput
     do {
       let script = UploadScripts.receive(
-        transfer, size: file.size, keeping: block, checksummer: state.checksummer,
-        unpacker: level == nil ? "cat" : state.unpacker ?? "cat")
+        transfer, size: file.size, keeping: block, checksummer: state.checksumCommand,
+        unpacker: level == nil ? "cat" : state.decompressCommand ?? "cat")
       output = try await run(script, input: .feed(feed))
     } catch {
       throw await feed.failure ?? error
@@ -140,7 +140,7 @@ extension Upload {
     } catch SSHError.commandTimedOut {
       throw SSHError.upload(
         .timedOut(
-          destination: transfer.destination, after: transfer.timeout, sent: meter.sent,
+          destination: transfer.destination, after: transfer.timeout, sent: meter.bytesSent,
           total: file.size))
     }
   }
@@ -149,26 +149,26 @@ extension Upload {
 /// The retry limit and exponential backoff for an interrupted transfer.
 struct RetryPolicy {
   /// The maximum number of consecutive retries without progress.
-  private static let tries = 6
-  private static let firstPause = Duration.milliseconds(500)
+  private static let maximumRetries = 6
+  private static let initialDelay = Duration.milliseconds(500)
 
-  private var failures = 0
-  private var blocks = 0
+  private var failureCount = 0
+  private var highestBlockCount = 0
 
   /// Records the number of valid blocks on the host, and resets the failure count if the upload has advanced.
   mutating func noteProgress(blocks count: Int) {
-    guard count > blocks else { return }
-    blocks = count
-    failures = 0
+    guard count > highestBlockCount else { return }
+    highestBlockCount = count
+    failureCount = 0
   }
 
   /// Returns the delay before the next retry, or nil if no retries remain.
   ///
   /// The delay doubles with each retry.
-  mutating func pause() -> Duration? {
-    guard failures < Self.tries else { return nil }
-    defer { failures += 1 }
-    return Self.firstPause * (1 << failures)
+  mutating func nextDelay() -> Duration? {
+    guard failureCount < Self.maximumRetries else { return nil }
+    defer { failureCount += 1 }
+    return Self.initialDelay * (1 << failureCount)
   }
 }
 

@@ -40,20 +40,20 @@ enum UploadScripts {
 /// The state of a host before an upload: its available tools and the blocks already uploaded.
 struct UploadState: Hashable, Sendable {
   /// The command that prints the SHA-256 of its input.
-  private(set) var checksummer = "sha256sum"
+  private(set) var checksumCommand = "sha256sum"
   /// The command that decompresses gzip data; nil if the host has none.
-  private(set) var unpacker: String?
+  private(set) var decompressCommand: String?
   /// The SHA-256 of each complete block at the destination, in order.
-  private(set) var blocks: [String] = []
+  private(set) var blockChecksums: [String] = []
 
   init(_ text: String) {
     for line in text.split(separator: "\n") {
       let words = line.split(separator: " ").map(String.init)
       switch (words.first, words.last) {
-      case ("checksummer", "openssl"): checksummer = "openssl dgst -sha256 -r"
-      case ("unpacker", "gzip"): unpacker = "gzip -dc"
-      case ("unpacker", "zstd"): unpacker = "zstd -dc"
-      case ("block", let sum?): blocks.append(sum)
+      case ("checksummer", "openssl"): checksumCommand = "openssl dgst -sha256 -r"
+      case ("unpacker", "gzip"): decompressCommand = "gzip -dc"
+      case ("unpacker", "zstd"): decompressCommand = "zstd -dc"
+      case ("block", let sum?): blockChecksums.append(sum)
       default: break
       }
     }

@@ -23,14 +23,14 @@ package struct AtomicFile: Sendable {
   /// - Throws: a `Diagnostic` when there is no such file, or it cannot be read.
   package init(reading path: String) throws(Diagnostic) {
     self.path = path
-    guard let real = realpath(path, nil) else { throw Self.unreadable(path, code: errno) }
+    guard let real = realpath(path, nil) else { throw Self.readError(path, code: errno) }
     target = String(cString: real)
     free(real)
     let descriptor = open(target, O_RDONLY | O_NONBLOCK | O_CLOEXEC)
-    guard descriptor >= 0 else { throw Self.unreadable(path, code: errno) }
+    guard descriptor >= 0 else { throw Self.readError(path, code: errno) }
     defer { close(descriptor) }
     var status = stat()
-    guard fstat(descriptor, &status) == 0 else { throw Self.unreadable(path, code: errno) }
+    guard fstat(descriptor, &status) == 0 else { throw Self.readError(path, code: errno) }
     guard status.st_mode & S_IFMT == S_IFREG else {
       throw Diagnostic(
         "\"\(path)\" is not a regular file", remedy: "specify a file, not a directory or device")
@@ -39,7 +39,7 @@ package struct AtomicFile: Sendable {
     do {
       bytes = try LocalFile.read(descriptor, limit: Self.maxSize)
     } catch {
-      throw Self.unreadable(path, code: error.code)
+      throw Self.readError(path, code: error.code)
     }
   }
 
@@ -85,7 +85,7 @@ package struct AtomicFile: Sendable {
   package static func exists(_ path: String) throws(Diagnostic) -> Bool {
     var status = stat()
     if lstat(path, &status) == 0 { return true }
-    guard errno == ENOENT || errno == ENOTDIR else { throw unreadable(path, code: errno) }
+    guard errno == ENOENT || errno == ENOTDIR else { throw readError(path, code: errno) }
     return false
   }
 
@@ -99,7 +99,7 @@ package struct AtomicFile: Sendable {
     }
   }
 
-  static func unreadable(_ path: String, code: Int32) -> Diagnostic {
+  static func readError(_ path: String, code: Int32) -> Diagnostic {
     code == ENOENT
       ? Diagnostic("\"\(path)\" does not exist", remedy: "correct the path")
       : Diagnostic(
@@ -125,7 +125,7 @@ private struct StagedFile {
     if let old, link(target, old) != 0 {
       let code = errno
       unlink(path)
-      throw Self.failure(target, code: code)
+      throw Self.writeError(target, code: code)
     }
   }
 
@@ -133,7 +133,7 @@ private struct StagedFile {
     do {
       try LocalFile.move(path, to: target)
     } catch {
-      throw Self.failure(target, code: error.code)
+      throw Self.writeError(target, code: error.code)
     }
   }
 
@@ -146,7 +146,7 @@ private struct StagedFile {
     if let old { unlink(old) }
   }
 
-  private static func failure(_ path: String, code: Int32) -> Diagnostic {
+  private static func writeError(_ path: String, code: Int32) -> Diagnostic {
     Diagnostic("cannot write \"\(path)\"", reason: String(cString: strerror(code)))
   }
 }
@@ -160,11 +160,11 @@ package enum NewFile {
     do {
       try LocalFile.create(path, bytes, mode: mode)
     } catch {
-      throw failure(path, code: error.code)
+      throw writeError(path, code: error.code)
     }
   }
 
-  private static func failure(_ path: String, code: Int32) -> Diagnostic {
+  private static func writeError(_ path: String, code: Int32) -> Diagnostic {
     code == EEXIST
       ? Diagnostic(
         "\"\(path)\" already exists", reason: "this command never overwrites an existing file",

@@ -12,15 +12,15 @@ package struct EditorTempFile: Sendable {
   /// The editor inherits the descriptor, so the lock stays held even if this process is killed.
   private let lock: Int32
 
-  private static let prefix = "helix-edit-"
+  private static let folderPrefix = "helix-edit-"
 
   /// Removes directories left behind by killed edit sessions.
   ///
   /// A directory is stale if it belongs to this user and is not locked.
   private static func removeStaleFolders(_ parent: String) {
     for name in (try? FileManager.default.contentsOfDirectory(atPath: parent)) ?? []
-    where name.hasPrefix(prefix) {
-      guard let lock = locked("\(parent)/\(name)", O_CLOEXEC) else { continue }
+    where name.hasPrefix(folderPrefix) {
+      guard let lock = lockFolder("\(parent)/\(name)", O_CLOEXEC) else { continue }
       wipe("\(parent)/\(name)")
       close(lock)
     }
@@ -29,7 +29,7 @@ package struct EditorTempFile: Sendable {
   /// Locks a directory; returns nil if it belongs to another user, is a symlink, or is already locked.
   ///
   /// The checks are needed because the parent directory may be world-writable.
-  private static func locked(_ folder: String, _ flags: Int32 = 0) -> Int32? {
+  private static func lockFolder(_ folder: String, _ flags: Int32 = 0) -> Int32? {
     let descriptor = open(folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | flags)
     guard descriptor >= 0 else { return nil }
     var status = stat()
@@ -52,12 +52,12 @@ package struct EditorTempFile: Sendable {
   package init(name: String, _ text: [UInt8]) throws(Diagnostic) {
     for parent in Self.candidateFolders where Self.isInMemory(parent) {
       Self.removeStaleFolders(parent)
-      var template = Array("\(parent)/\(Self.prefix)XXXXXX".utf8CString)
+      var template = Array("\(parent)/\(Self.folderPrefix)XXXXXX".utf8CString)
       // mkdtemp creates the directory with mode 700.
       guard mkdtemp(&template) != nil else { continue }
       let created = String(
         decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
-      guard let lock = Self.locked(created) else { continue }
+      guard let lock = Self.lockFolder(created) else { continue }
       folder = created
       self.lock = lock
       path = "\(folder)/\(name)"

@@ -4,7 +4,7 @@ package import HelixModel
 /// The age identities to install in a cluster, formatted as a key file.
 package struct ClusterAgeIdentities: Sendable {
   let findings: [IdentityFinding]
-  private let chosen: IdentityFinding?
+  private let selectedFinding: IdentityFinding?
 
   /// Selects the identities to install.
   ///
@@ -22,21 +22,21 @@ package struct ClusterAgeIdentities: Sendable {
     }
     // If a project key is configured, never fall back to a personal key.
     let hasProjectKey = findings.contains(where: \.isConfigured)
-    chosen = usable.first { !$0.identities.isEmpty && $0.isConfigured == hasProjectKey }
+    selectedFinding = usable.first { !$0.identities.isEmpty && $0.isConfigured == hasProjectKey }
   }
 
   /// The selected identities; empty if none is usable.
-  package var identities: [any AgeIdentity] { chosen?.identities ?? [] }
+  package var identities: [any AgeIdentity] { selectedFinding?.identities ?? [] }
 
   /// The source of the selected identities.
-  package var source: String? { chosen?.source }
+  package var source: String? { selectedFinding?.source }
 
   /// Whether the identities come from `secrets.identity`.
-  package var isConfigured: Bool { chosen?.isConfigured == true }
+  package var isConfigured: Bool { selectedFinding?.isConfigured == true }
 
   /// - Throws: a `Diagnostic` if there is no usable identity. The message lists the sources searched.
   package func text() throws(Diagnostic) -> SecretValue {
-    if let absent = findings.first(where: \.isAbsent) {
+    if let absent = findings.first(where: \.isConfiguredFileMissing) {
       throw Diagnostic(
         "the project's age key is not on this machine",
         reason: "the cluster needs the key from \(absent.source), and that file does not exist",

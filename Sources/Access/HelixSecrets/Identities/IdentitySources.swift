@@ -19,7 +19,7 @@ package struct IdentityFinding: Sendable {
   /// Whether the source is the `secrets.identity` file and that file is missing.
   ///
   /// An operator with a personal key does not need the file.
-  package var isAbsent: Bool = false
+  package var isConfiguredFileMissing: Bool = false
 
   /// The public keys of the identities.
   package var recipients: [String] { identities.flatMap(\.recipients) }
@@ -30,7 +30,7 @@ package struct IdentityFinding: Sendable {
 /// Identities from all sources are combined. An unreadable source does not prevent using the others.
 package struct IdentitySources: Sendable {
   /// Runs a key command and returns its stdout.
-  package typealias Runner =
+  package typealias KeyCommandRunner =
     @Sendable (_ program: Program) throws(Diagnostic) -> [UInt8]
 
   /// A program that prints identities.
@@ -45,18 +45,18 @@ package struct IdentitySources: Sendable {
   }
 
   /// The environment variables that specify key commands.
-  package static let programs = ["SOPS_AGE_KEY_CMD", "SOPS_AGE_SSH_PRIVATE_KEY_CMD"]
+  package static let keyCommandVariables = ["SOPS_AGE_KEY_CMD", "SOPS_AGE_SSH_PRIVATE_KEY_CMD"]
 
   private let environment: [String: String]
   private let home: String
   /// The `secrets.identity` path from cluster.yaml.
   private let configuredFile: String?
   private let keys: AgeKeys
-  private let run: Runner
+  private let run: KeyCommandRunner
 
   package init(
     environment: [String: String], home: String, configuredFile: String? = nil, keys: AgeKeys,
-    run: @escaping Runner
+    run: @escaping KeyCommandRunner
   ) {
     self.environment = environment
     self.home = home
@@ -68,8 +68,8 @@ package struct IdentitySources: Sendable {
   /// Loads every source that is configured or exists in a default location.
   package func findings() -> [IdentityFinding] {
     [
-      configuredFile.map(configured),
-      text("SOPS_AGE_KEY"),
+      configuredFile.map(loadConfiguredFile),
+      loadFromVariable("SOPS_AGE_KEY"),
       variable("SOPS_AGE_KEY_FILE").map {
         file($0, as: "SOPS_AGE_KEY_FILE (\($0))", isFromEnvironment: true)
       },
@@ -98,10 +98,10 @@ package struct IdentitySources: Sendable {
     return "\(folder)/sops/age/keys.txt"
   }
 
-  private func configured(_ path: String) -> IdentityFinding {
+  private func loadConfiguredFile(_ path: String) -> IdentityFinding {
     var finding = file(path, as: "cluster.yaml (\(path))")
     finding.isConfigured = true
-    finding.isAbsent = existingPath(path) == nil
+    finding.isConfiguredFileMissing = existingPath(path) == nil
     return finding
   }
 
@@ -115,7 +115,7 @@ package struct IdentitySources: Sendable {
   }
 
   /// Parses the whitespace-separated keys in an environment variable.
-  private func text(_ name: String) -> IdentityFinding? {
+  private func loadFromVariable(_ name: String) -> IdentityFinding? {
     guard let text = variable(name) else { return nil }
     let keys = text.split(whereSeparator: \.isNewline).filter { !$0.hasPrefix("#") }
     let lines = keys.flatMap { $0.split(whereSeparator: \.isWhitespace) }.joined(separator: "\n")
@@ -126,9 +126,9 @@ package struct IdentitySources: Sendable {
 
   /// A closure that runs the key commands for a given recipient; nil if no key command is set.
   package var identitiesOfRecipient: (@Sendable (_ recipient: String) -> [any AgeIdentity])? {
-    guard Self.programs.contains(where: { variable($0) != nil }) else { return nil }
+    guard Self.keyCommandVariables.contains(where: { variable($0) != nil }) else { return nil }
     return { recipient in
-      Self.programs.compactMap { self.program($0, for: recipient) }.flatMap(\.identities)
+      Self.keyCommandVariables.compactMap { self.program($0, for: recipient) }.flatMap(\.identities)
     }
   }
 

@@ -27,7 +27,7 @@ package struct IdentityVerification {
       }
     }
     let isBroken = clusterIdentities.findings.contains {
-      $0.isConfigured && !$0.isAbsent && $0.problem != nil
+      $0.isConfigured && !$0.isConfiguredFileMissing && $0.problem != nil
     }
     let hasProjectKey = clusterIdentities.isConfigured || isBroken
     var check = IdentityCheck(recipients: [])
@@ -40,7 +40,7 @@ package struct IdentityVerification {
     }
     check.fingerprints = Set(recipients(of: clusterIdentities.identities).keys)
     if !hasProjectKey {
-      check.personal = IdentityCheck.Personal(
+      check.personal = IdentityCheck.PerOperatorIdentities(
         source: clusterIdentities.source, files: scan.filesByAgeRecipient(config),
         recipients: recipients(of: clusterIdentities.findings.flatMap(\.identities)))
     }
@@ -89,11 +89,12 @@ package struct IdentityVerification {
   private func isMeantForCluster(
     _ file: RepositoryScan.File, _ document: EncryptedDocument, _ clusterRecipients: Set<String>
   ) -> Bool {
-    file.decision?.rule.map { listsAny($0, clusterRecipients) }
+    file.decision?.rule.map { ruleListsAnyRecipient($0, clusterRecipients) }
       ?? isEncryptedForAny(document, clusterRecipients)
   }
 
-  private func listsAny(_ rule: CreationRule, _ clusterRecipients: Set<String>) -> Bool {
+  private func ruleListsAnyRecipient(_ rule: CreationRule, _ clusterRecipients: Set<String>) -> Bool
+  {
     rule.keyGroups.contains { $0.keys.contains { clusterRecipients.contains($0.name) } }
   }
 
@@ -104,7 +105,8 @@ package struct IdentityVerification {
   }
 
   private func missingRuleErrors(_ clusterRecipients: Set<String>) -> [Diagnostic] {
-    guard let rules = config?.rules, !rules.contains(where: { listsAny($0, clusterRecipients) })
+    guard let rules = config?.rules,
+      !rules.contains(where: { ruleListsAnyRecipient($0, clusterRecipients) })
     else { return [] }
     return [
       Diagnostic(

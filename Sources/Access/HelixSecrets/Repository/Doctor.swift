@@ -73,7 +73,8 @@ extension DoctorInput {
     let keys = (config?.rules ?? []).flatMap(\.keyGroups).flatMap(\.keys)
     let hasOnlyUnrelatedKeys =
       !recipients.isEmpty && !keys.contains { recipients.contains($0.name) }
-    var problems = findings.filter { !$0.isAbsent || hasOnlyUnrelatedKeys }.compactMap(\.problem)
+    var problems = findings.filter { !$0.isConfiguredFileMissing || hasOnlyUnrelatedKeys }
+      .compactMap(\.problem)
     if recipients.isEmpty, needsAge {
       problems.append(
         Diagnostic(

@@ -60,16 +60,16 @@ package struct GitWorkingTree: Sendable {
   package func wouldCommit(_ path: String) -> Bool {
     guard isRepository else { return false }
     // Exit status 1 means that the path is not ignored.
-    return Self.run(["check-ignore", "-q", "--", absolute(path)])?.status == 1
-      && isInside(path)
+    return Self.run(["check-ignore", "-q", "--", absolutePath(path)])?.status == 1
+      && isInsideRepository(path)
   }
 
-  private func isInside(_ path: String) -> Bool {
+  private func isInsideRepository(_ path: String) -> Bool {
     guard let root = Self.git("rev-parse", "--show-toplevel") else { return false }
-    return absolute(path).hasPrefix(root.trimmingCharacters(in: .newlines) + "/")
+    return absolutePath(path).hasPrefix(root.trimmingCharacters(in: .newlines) + "/")
   }
 
-  private func absolute(_ path: String) -> String {
+  private func absolutePath(_ path: String) -> String {
     URL(fileURLWithPath: path).resolvingSymlinksInPath().path
   }
 

@@ -22,12 +22,13 @@ package enum RepositoryCheck {
 
   static func findings(_ file: RepositoryScan.File) -> [Diagnostic] {
     switch file.content {
-    case .identities(let lines): lines.map { keyFile(file.path, $0) }
-    case .secret: [secretFile(file.path)]
-    case .secretManifest(let place): [secretManifest(file, place)]
-    case .fingerprintKey: [fingerprintKey(file.path)]
+    case .identities(let lines): lines.map { exposedIdentityError(file.path, $0) }
+    case .secret: [exposedSecretError(file.path)]
+    case .secretManifest(let place): [plaintextManifestError(file, place)]
+    case .fingerprintKey: [exposedFingerprintKeyError(file.path)]
     case .broken(let problem): problem.diagnostics
-    case .plain(let places): places.first.map { [plain(file, $0, places.count)] } ?? []
+    case .plain(let places):
+      places.first.map { [unencryptedFileError(file, $0, places.count)] } ?? []
     case .encrypted(let document): findings(file, document)
     }
   }
@@ -45,7 +46,7 @@ package enum RepositoryCheck {
     return findings
   }
 
-  private static func keyFile(_ path: String, _ line: Int) -> Diagnostic {
+  private static func exposedIdentityError(_ path: String, _ line: Int) -> Diagnostic {
     Diagnostic(
       "git would commit this age identity",
       reason: "anyone with a clone could decrypt everything that is encrypted for it",
@@ -54,14 +55,14 @@ package enum RepositoryCheck {
       at: SourceLocation(file: path, line: line, column: 1))
   }
 
-  private static func secretFile(_ path: String) -> Diagnostic {
+  private static func exposedSecretError(_ path: String) -> Diagnostic {
     Diagnostic(
       "git would commit this plaintext secret", reason: "every clone would contain its value",
       remedy: "\(untrackCommand(path)); if it was ever pushed, rotate the secret",
       at: SourceLocation(file: path))
   }
 
-  private static func fingerprintKey(_ path: String) -> Diagnostic {
+  private static func exposedFingerprintKeyError(_ path: String) -> Diagnostic {
     Diagnostic(
       "git would commit this fingerprint key",
       reason: "with the key and a saved plan, anyone can brute-force secret values offline",
@@ -78,7 +79,7 @@ package enum RepositoryCheck {
     return "(echo \(word) >> .gitignore; git rm --cached --force --ignore-unmatch \(word))"
   }
 
-  private static func plain(
+  private static func unencryptedFileError(
     _ file: RepositoryScan.File, _ place: ValueLocation, _ count: Int
   ) -> Diagnostic {
     let others = count > 1 ? " and \(count - 1) more" : ""
@@ -88,7 +89,7 @@ package enum RepositoryCheck {
       remedy: encryptRemedy(file), at: place.location)
   }
 
-  private static func secretManifest(_ file: RepositoryScan.File, _ place: ValueLocation)
+  private static func plaintextManifestError(_ file: RepositoryScan.File, _ place: ValueLocation)
     -> Diagnostic
   {
     Diagnostic(

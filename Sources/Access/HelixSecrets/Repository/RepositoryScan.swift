@@ -136,7 +136,7 @@ private struct FileScanner: Sendable {
       return nil
     }
     if status.st_mode & S_IFMT == S_IFDIR, access(path, R_OK | X_OK) != 0 {
-      throw AtomicFile.unreadable(path, code: errno)
+      throw AtomicFile.readError(path, code: errno)
     }
     guard status.st_mode & S_IFMT == S_IFREG,
       status.st_size <= Self.maxSize || isSecret(path, by: decision(for: path)?.rule)

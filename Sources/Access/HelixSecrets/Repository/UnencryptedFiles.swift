@@ -12,14 +12,14 @@ package struct UnencryptedFiles: Sendable {
 
   package init(secretsFolder: String, fingerprintKey: FingerprintKeyFile, manifests: [String] = [])
   {
-    self.manifests = manifests.map(Self.absolute)
-    self.secretsFolder = Self.absolute(secretsFolder)
-    keyFile = Self.absolute(fingerprintKey.path)
+    self.manifests = manifests.map(Self.absolutePath)
+    self.secretsFolder = Self.absolutePath(secretsFolder)
+    keyFile = Self.absolutePath(fingerprintKey.path)
   }
 
   /// Whether a file is a fingerprint key, either at the configured path or at the default path in any directory.
   func isFingerprintKey(_ path: String) -> Bool {
-    let path = Self.absolute(path)
+    let path = Self.absolutePath(path)
     return path == keyFile || path.hasSuffix("/\(FingerprintKeyFile.defaultPath)")
   }
 
@@ -27,7 +27,7 @@ package struct UnencryptedFiles: Sendable {
   ///
   /// Only single-line files count as secrets. This excludes manifests and encrypted files in the same directory.
   func isSecret(_ path: String, _ bytes: [UInt8]) -> Bool {
-    let path = Self.absolute(path) as NSString
+    let path = Self.absolutePath(path) as NSString
     let name = path.lastPathComponent
     guard path.deletingLastPathComponent == secretsFolder, !name.hasPrefix("."),
       ![".md", ".j2", ".pub"].contains(where: { name.hasSuffix($0) })
@@ -36,10 +36,10 @@ package struct UnencryptedFiles: Sendable {
   }
 
   func isManifest(_ path: String) -> Bool {
-    manifests.contains { (Self.absolute(path) + "/").hasPrefix($0 + "/") }
+    manifests.contains { (Self.absolutePath(path) + "/").hasPrefix($0 + "/") }
   }
 
-  private static func absolute(_ path: String) -> String {
+  private static func absolutePath(_ path: String) -> String {
     URL(fileURLWithPath: path).standardizedFileURL.path
   }
 }

@@ -35,7 +35,7 @@ package final class CombinedSecretStore: SecretStore {
         throw Diagnostics(of: error).all[0]
       }
     }
-    if let place = SOPSSecrets.Place(name) { return try sopsSecrets.value(at: place) }
+    if let place = SOPSSecrets.SecretLocation(name) { return try sopsSecrets.value(at: place) }
     return try lookUp(name)
   }
 
@@ -71,8 +71,8 @@ package final class CombinedSecretStore: SecretStore {
     return ((try? folder.names()) ?? []) + keys
   }
 
-  private func place(of name: SecretName, in file: String) -> SOPSSecrets.Place {
-    SOPSSecrets.Place(file: file, document: 0, steps: [.key(name.rawValue)])
+  private func place(of name: SecretName, in file: String) -> SOPSSecrets.SecretLocation {
+    SOPSSecrets.SecretLocation(file: file, document: 0, steps: [.key(name.rawValue)])
   }
 
   private func duplicateError(_ name: SecretName, _ places: [String]) -> Diagnostic {

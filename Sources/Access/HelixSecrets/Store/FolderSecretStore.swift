@@ -40,8 +40,8 @@ package final class FolderSecretStore: SecretStore {
   private func read(_ name: SecretName) throws(Diagnostic) -> SecretValue {
     guard isFileName(name.rawValue) else { throw invalidNameError(name) }
     let path = "\(folder)/\(name.rawValue)"
-    guard let target = resolved(path) else { throw notFoundError(name) }
-    guard let root = resolved(folder), target.hasPrefix(root + "/") else {
+    guard let target = realPath(path) else { throw notFoundError(name) }
+    guard let root = realPath(folder), target.hasPrefix(root + "/") else {
       throw outsideSymlinkError(path)
     }
     let bytes: [UInt8]
@@ -53,7 +53,7 @@ package final class FolderSecretStore: SecretStore {
     for file in Set(["\(root)/\(name.rawValue)", target]) where GitIndex.isTracked(file) {
       throw trackedError(path)
     }
-    return SecretValue(try checked(bytes, path: path))
+    return SecretValue(try validatedContents(bytes, path: path))
   }
 
   /// Whether `name` is a plain file name; hidden files are excluded because editors and git create them.
@@ -62,7 +62,7 @@ package final class FolderSecretStore: SecretStore {
   }
 
   /// Validates a secret file and returns its contents without the trailing newline.
-  private func checked(_ file: [UInt8], path: String) throws(Diagnostic) -> [UInt8] {
+  private func validatedContents(_ file: [UInt8], path: String) throws(Diagnostic) -> [UInt8] {
     let bytes = file.last == 0x0A ? Array(file.dropLast()) : file
     guard bytes.contains(where: { $0 > 0x20 }) else { throw emptyError(path) }
     guard !bytes.contains(where: { [0x00, 0x0A, 0x0D].contains($0) }) else {
@@ -74,7 +74,7 @@ package final class FolderSecretStore: SecretStore {
 }
 
 /// Resolves symlinks; returns nil if the path does not exist.
-private func resolved(_ path: String) -> String? {
+private func realPath(_ path: String) -> String? {
   guard let real = realpath(path, nil) else { return nil }
   defer { free(real) }
   return String(cString: real)

@@ -17,7 +17,7 @@ package struct KeyedFingerprinter: Fingerprinter {
 
   package func fingerprint(of text: TemplateText) throws(Diagnostic) -> String? {
     let filled = try secrets.fill(text)
-    return filled.missing == nil ? fingerprint(ofValue: filled.value.reveal()) : nil
+    return filled.firstMissingName == nil ? fingerprint(ofValue: filled.value.reveal()) : nil
   }
 
   package func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String?
@@ -80,15 +80,15 @@ package struct FingerprintKeyFile: Sendable {
     // Make git ignore the default directory. Errors are discarded so that `plan` works in a read-only checkout. If git
     // would still commit the key, `secrets check` reports it.
     defer { if path == Self.defaultPath { try? LocalFile.ignoreInGit(Self.defaultFolder) } }
-    if let key = try stored() { return key }
+    if let key = try readStoredKey() { return key }
     try create()
-    guard let key = try stored() else {
+    guard let key = try readStoredKey() else {
       throw saveError("the file disappeared after it was created", code: ENOENT)
     }
     return key
   }
 
-  private func stored() throws(Diagnostic) -> SecretValue? {
+  private func readStoredKey() throws(Diagnostic) -> SecretValue? {
     let bytes: [UInt8]
     do {
       bytes = try PrivateFile.read(path)

@@ -6,13 +6,13 @@ private import Synchronization
 /// Reads values from SOPS-encrypted files, decrypting each file once.
 package final class SOPSSecrets: Sendable {
   /// The file, document and path of a value.
-  struct Place: Hashable, Sendable {
+  struct SecretLocation: Hashable, Sendable {
     var file: String
     var document: Int
     var steps: [PathStep]
   }
 
-  private typealias Values = [Place: SecretValue]
+  private typealias Values = [SecretLocation: SecretValue]
 
   private let decryptor: SOPSFileDecryptor
   private let files = Mutex<[String: Result<Values, Diagnostic>]>([:])
@@ -22,7 +22,7 @@ package final class SOPSSecrets: Sendable {
   }
 
   /// - Throws: a `Diagnostic` if the file cannot be decrypted or has no such value.
-  func value(at place: Place) throws(Diagnostic) -> SecretValue {
+  func value(at place: SecretLocation) throws(Diagnostic) -> SecretValue {
     if let value = try valueIfPresent(at: place) { return value }
     throw Diagnostic(
       "\(place.file) has no value at \(place.steps.sopsPath)",
@@ -30,7 +30,7 @@ package final class SOPSSecrets: Sendable {
   }
 
   /// - Throws: a `Diagnostic` if the file cannot be decrypted. In that case, it is unknown whether the value exists.
-  func valueIfPresent(at place: Place) throws(Diagnostic) -> SecretValue? {
+  func valueIfPresent(at place: SecretLocation) throws(Diagnostic) -> SecretValue? {
     let values = try files.withLock { (files) throws(Diagnostic) in
       if let known = files[place.file] { return try known.get() }
       let opened: Result<Values, Diagnostic>
@@ -48,7 +48,7 @@ package final class SOPSSecrets: Sendable {
   /// Returns the top-level keys of the first document; empty if the file cannot be decrypted.
   func topLevelKeys(of file: String) -> [String] {
     // This lookup decrypts and caches the file.
-    _ = try? valueIfPresent(at: Place(file: file, document: 0, steps: []))
+    _ = try? valueIfPresent(at: SecretLocation(file: file, document: 0, steps: []))
     guard case .success(let values)? = files.withLock({ $0[file] }) else { return [] }
     let keys = values.keys.filter { $0.document == 0 }.compactMap { place -> String? in
       if case .key(let key)? = place.steps.first { key } else { nil }
@@ -61,13 +61,14 @@ package final class SOPSSecrets: Sendable {
     var values: Values = [:]
     for (place, value) in document.values {
       guard let bytes = value.plaintextBytes else { continue }
-      values[Place(file: file, document: place.document, steps: place.steps)] = SecretValue(bytes)
+      values[SecretLocation(file: file, document: place.document, steps: place.steps)] =
+        SecretValue(bytes)
     }
     return values
   }
 }
 
-extension SOPSSecrets.Place {
+extension SOPSSecrets.SecretLocation {
   /// Parses a name created by `SecretName(place:_:)`.
   init?(_ name: SecretName) {
     guard let mark = name.rawValue.firstRange(of: "[\""),

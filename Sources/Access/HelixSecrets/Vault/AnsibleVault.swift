@@ -32,14 +32,14 @@ package final class AnsibleVault: Sendable {
   package func decrypt(
     _ text: String, at place: SourceLocation, toHide: Bool = false
   ) throws(Diagnostic) -> [UInt8]? {
-    guard !settings.isLocked || toHide else { return nil }
+    guard !settings.skipsDecryption || toHide else { return nil }
     let vaulted: VaultText
     do throws(VaultText.Problem) {
       vaulted = try VaultText(text)
     } catch {
-      throw Self.unreadable(error, at: place)
+      throw Self.invalidDataError(error, at: place)
     }
-    let passwords = loaded()
+    let passwords = loadPasswords()
     guard let plaintext = decrypted(vaulted, with: passwords) else {
       throw decryptionError(of: vaulted, passwords, at: place)
     }
@@ -55,7 +55,7 @@ package final class AnsibleVault: Sendable {
     }.first
   }
 
-  private func loaded() -> [Password] {
+  private func loadPasswords() -> [Password] {
     passwords.withLock { passwords in
       if let passwords { return passwords }
       var loaded: [Password] = []
@@ -68,13 +68,16 @@ package final class AnsibleVault: Sendable {
   }
 
   private var sources: [VaultSource] {
-    let named = settings.identities + (settings.passwordFile.map { [labelled($0)] } ?? [])
-    return (named + (settings.promptsForPassword ? [labelled(VaultSettings.prompts[1])] : [])).map {
-      VaultSource($0, defaultLabel: settings.defaultLabel)
-    }
+    let named = settings.identities + (settings.passwordFile.map { [withDefaultLabel($0)] } ?? [])
+    return
+      (named
+      + (settings.promptsForPassword ? [withDefaultLabel(VaultSettings.promptSourceNames[1])] : []))
+      .map {
+        VaultSource($0, defaultLabel: settings.defaultLabel)
+      }
   }
 
-  private func labelled(_ source: String) -> String { "\(settings.defaultLabel)@\(source)" }
+  private func withDefaultLabel(_ source: String) -> String { "\(settings.defaultLabel)@\(source)" }
 
   private func value(
     of source: VaultSource, after earlier: [Password]
@@ -82,7 +85,7 @@ package final class AnsibleVault: Sendable {
     do throws(Diagnostic) {
       if source.isPrompt {
         let question = "Vault password (\(source.label)): "
-        guard !settings.isLocked, let value = ask(question), !value.reveal().isEmpty else {
+        guard !settings.skipsDecryption, let value = ask(question), !value.reveal().isEmpty else {
           throw Diagnostic("no password was entered")
         }
         return .success(value)
@@ -114,7 +117,7 @@ extension AnsibleVault {
     guard !sources.isEmpty else { return ExtraEnvironment() }
     var files: [String: SecretValue] = [:]
     var identities: [String] = []
-    for password in loaded() {
+    for password in loadPasswords() {
       guard case .success(let value) = password.value else { continue }
       // Refer to the password file through an environment variable. Ansible expands variables in paths.
       let variable = "HELIX_VAULT_PASSWORD_\(files.count)"
@@ -122,13 +125,13 @@ extension AnsibleVault {
       identities.append("\(password.source.label)@$\(variable)")
     }
     if files.isEmpty {
-      guard settings.isLocked else {
+      guard settings.skipsDecryption else {
         throw Diagnostic(
-          "no vault password is available", reason: "tried \(describeAttempts(loaded()))",
+          "no vault password is available", reason: "tried \(describeAttempts(loadPasswords()))",
           remedy: "correct --vault-id, --vault-password-file or ansible.cfg")
       }
       files["HELIX_VAULT_PASSWORD_0"] = SecretValue("none")
-      identities.append(labelled("$HELIX_VAULT_PASSWORD_0"))
+      identities.append(withDefaultLabel("$HELIX_VAULT_PASSWORD_0"))
     }
     var variables = [
       "ANSIBLE_ASK_VAULT_PASS": "false",
@@ -146,7 +149,7 @@ extension AnsibleVault {
 // MARK: - Messages
 
 extension AnsibleVault {
-  private static func unreadable(
+  private static func invalidDataError(
     _ problem: VaultText.Problem, at place: SourceLocation
   ) -> Diagnostic {
     let reason =

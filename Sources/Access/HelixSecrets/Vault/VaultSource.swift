@@ -22,7 +22,7 @@ struct VaultSource: CustomStringConvertible {
   }
 
   var description: String { "\(source) (vault id \"\(label)\")" }
-  var isPrompt: Bool { VaultSettings.prompts.contains(source) }
+  var isPrompt: Bool { VaultSettings.promptSourceNames.contains(source) }
   /// Whether the source is an executable script rather than a password file.
   var isProgram: Bool { !isFolder && access(path, X_OK) == 0 }
 
@@ -39,12 +39,12 @@ struct VaultSource: CustomStringConvertible {
 
   /// Returns the password from the file or from the script's output.
   func read() throws(Diagnostic) -> [UInt8] {
-    let password = isProgram ? try output() : try content()
+    let password = isProgram ? try runPasswordScript() : try readPasswordFile()
     guard !password.isEmpty else { throw Diagnostic("the password is empty") }
     return password
   }
 
-  private func content() throws(Diagnostic) -> [UInt8] {
+  private func readPasswordFile() throws(Diagnostic) -> [UInt8] {
     guard !isFolder else { throw Diagnostic("the path is a directory") }
     guard let data = FileManager.default.contents(atPath: path) else {
       throw Diagnostic(String(cString: strerror(errno)).lowercased())
@@ -53,7 +53,7 @@ struct VaultSource: CustomStringConvertible {
   }
 
   /// Runs the script; as in Ansible, a script named `*-client` receives the vault ID.
-  private func output() throws(Diagnostic) -> [UInt8] {
+  private func runPasswordScript() throws(Diagnostic) -> [UInt8] {
     let name = (path as NSString).deletingPathExtension
     let arguments = name.hasSuffix("-client") && isLabelled ? ["--vault-id", label] : []
     let environment = ProcessInfo.processInfo.environment.map { "\($0.key)=\($0.value)" }

@@ -13,7 +13,7 @@ extension ApplyRun {
       // Approval of the first round also covers the later rounds.
       round.approvedDigest = digest
       round.settings.autoApprove = true
-      return plan.pending.isEmpty
+      return plan.pendingChanges.isEmpty
     }
   }
 

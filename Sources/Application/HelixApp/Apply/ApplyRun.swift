@@ -94,7 +94,7 @@ package struct ApplyRun: Sendable {
       if approvalStop.isRequested { throw Failure(.interrupted) }
       await applied?.writeMissingRecords(session.connections.shells, fence: held?.fence)
       var summary: RunSummary?
-      if !plan.pending.isEmpty {
+      if !plan.pendingChanges.isEmpty {
         summary = try await execute(plan, overview, applied, session, run, held, progress, signals)
       } else {
         if let applied { await session.storeAppliedState(plan, applied, nil, fence: held?.fence) }
@@ -105,7 +105,7 @@ package struct ApplyRun: Sendable {
         if parent == nil { await checkEndpoint(after: plan, session, signals) }
         await session.close()
       }
-      try conclude(RunOutcome(plan: plan, summary: summary), lost: await held?.loss)
+      try conclude(RunOutcome(plan: plan, summary: summary), lost: await held?.lossReason)
       return (plan, project.digest)
     } catch {
       await held?.release()
@@ -122,7 +122,7 @@ package struct ApplyRun: Sendable {
     let stop = StopRequest()
     signals.forward(to: stop)
     let warning = try? await unlessStopped(stop) {
-      try await session.endpointWarning(afterChanges: !plan.pending.isEmpty)
+      try await session.endpointWarning(afterChanges: !plan.pendingChanges.isEmpty)
     }
     if let warning { ui.report([warning]) }
   }
@@ -163,7 +163,7 @@ package struct ApplyRun: Sendable {
       isUnattended: settings.autoApprove && self.saved == nil)
     let saved: SavedPlan? = try self.saved?.resolvingAddresses(as: currentPlan)
     if let saved {
-      try saved.refuseApplied(now: currentPlan)
+      try saved.refuseIfAlreadyApplied(now: currentPlan)
       try saved.refuseChangedFacts(now: currentPlan, key: session.fingerprints)
     }
     var plan = saved?.plan ?? currentPlan
@@ -192,7 +192,7 @@ package struct ApplyRun: Sendable {
     let overview = await session.overview(of: plan)
     let lost = (session.project.request.lost ?? []).joined(separator: ",")
     let name = asksForClusterName ? session.project.inventory.cluster?.name.value : nil
-    if !plan.pending.isEmpty, !settings.autoApprove {
+    if !plan.pendingChanges.isEmpty, !settings.autoApprove {
       try await ui.awaitApproval(
         of: lost.isEmpty
           ? "Apply this plan?" : "Apply this plan? \(lost) must never be started again.",
@@ -215,7 +215,8 @@ package struct ApplyRun: Sendable {
     let advice = limit.map { " To apply the changes on the other hosts, add: --limit '\($0)'" }
     ui.note("Nothing was applied.\(advice ?? "")\n\n")
     // Omit connection errors, which were already printed during fact gathering.
-    throw Failure(.refused, plan.refusals.filter { !plan.notes.unreachable.values.contains($0) })
+    throw Failure(
+      .refused, plan.refusals.filter { !plan.notes.unreachableHosts.values.contains($0) })
   }
 
   private var changedFilesError: Diagnostic {
@@ -230,7 +231,7 @@ package struct ApplyRun: Sendable {
     _ run: RunIdentity, _ held: HeldLock?, _ progress: any RunProgress, _ signals: StopSignals
   ) async throws -> RunSummary {
     // Another run may have taken the lock while the approval was pending.
-    if let loss = await held?.loss { throw Failure(.locked, loss) }
+    if let loss = await held?.lossReason { throw Failure(.locked, loss) }
     let record = try parent?.record ?? RunRecord()
     var sinks: [any EventSink] = [record]
     sinks.append(ui.eventStream ?? progress)
@@ -295,7 +296,7 @@ extension Plan {
       guard let host = change.address.host else { return nil }
       refused.insert(host)
     }
-    let others = pending.contains { $0.address.host.map { !refused.contains($0) } ?? false }
+    let others = pendingChanges.contains { $0.address.host.map { !refused.contains($0) } ?? false }
     guard others, refused.count <= 5 else { return nil }
     return ([limit ?? "all"] + refused.sorted().map { "!\($0)" }).joined(separator: ",")
   }

@@ -21,7 +21,7 @@ extension RunOutcome {
   /// Whether a PodDisruptionBudget blocked a node removal before any removal step completed.
   private var isRemovalBlocked: Bool {
     guard let summary, summary.hasOnlyDeferrals else { return false }
-    let removals = Set(plan.pending.filter { $0.action == .delete }.flatMap(\.steps))
+    let removals = Set(plan.pendingChanges.filter { $0.action == .delete }.flatMap(\.steps))
     return summary.failures.allSatisfy { removals.contains($0.step) }
       && !summary.stepResults.contains { $0.outcome == .done && removals.contains($0.step) }
   }

@@ -14,7 +14,7 @@ extension RunOverview {
 
       var rank: Int { action == .delete || action == .replace ? 0 : values.isEmpty ? 2 : 1 }
     }
-    let keyed = plan.pending.map { change -> (key: Key, host: String) in
+    let keyed = plan.pendingChanges.map { change -> (key: Key, host: String) in
       let host = change.address.scope.name
       let values = change.fields.flatMap { $0.recordedValues(change.action) }.uniqued()
       let key = Key(

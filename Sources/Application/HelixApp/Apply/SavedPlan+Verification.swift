@@ -12,7 +12,7 @@ extension SavedPlan {
   ) throws {
     let addresses = differingChanges(now: plan)
     guard addresses.isEmpty else {
-      if let diagnostic = keyMismatch(now: key) { throw Failure(.refused, diagnostic) }
+      if let diagnostic = keyMismatchError(now: key) { throw Failure(.refused, diagnostic) }
       throw Failure(
         .refused,
         addresses.map { address in
@@ -39,9 +39,9 @@ extension SavedPlan {
     }
   }
 
-  func refuseApplied(now plan: Plan) throws {
+  func refuseIfAlreadyApplied(now plan: Plan) throws {
     let remaining = Set(plan.changes.filter(\.isDifference).map(\.address))
-    let wanted = self.plan.pending.map(\.address)
+    let wanted = self.plan.pendingChanges.map(\.address)
     guard !wanted.isEmpty, remaining.isDisjoint(with: wanted) else { return }
     throw Failure(
       .refused,
@@ -56,7 +56,7 @@ extension SavedPlan {
     let changed = changedFacts(now: plan)
     guard changed.isEmpty else {
       throw Failure(
-        .refused, [keyMismatch(now: key)].compactMap(\.self) + changed.map(\.diagnostic))
+        .refused, [keyMismatchError(now: key)].compactMap(\.self) + changed.map(\.diagnostic))
     }
   }
 }

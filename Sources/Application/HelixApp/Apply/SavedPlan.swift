@@ -9,7 +9,7 @@ package struct SavedPlan: Codable, Sendable {
   /// The name of the `sources` entry that stores the identifier of the fingerprint key.
   ///
   /// No source file has this name.
-  private static let fingerprintKey = "fingerprint key"
+  private static let fingerprintKeyEntryName = "fingerprint key"
 
   var format = SavedPlan.formatName
   var request: PlanRequest
@@ -34,7 +34,7 @@ package struct SavedPlan: Codable, Sendable {
   ) {
     self.request = request
     self.sources = sources
-    self.sources[Self.fingerprintKey] = Self.identifier(of: key)
+    self.sources[Self.fingerprintKeyEntryName] = Self.identifier(of: key)
     self.hosts = hosts
     self.plan = plan
     let counts = plan.counts
@@ -52,7 +52,7 @@ extension SavedPlan {
   /// - Throws: `Diagnostics` if the file is not a plan, or has a format that this version does not support.
   package static func read(path: String) throws -> SavedPlan {
     guard let data = FileManager.default.contents(atPath: path) else {
-      throw invalid(
+      throw invalidPlanError(
         "cannot read the saved plan \"\(path)\"",
         reason: "the file does not exist or is not readable",
         remedy: "create a plan: helix-infra plan --out \(shellQuoted(path))")
@@ -64,13 +64,13 @@ extension SavedPlan {
     }
     let head = try? JSONDecoder().decode(Head.self, from: data)
     guard let head, head.format == formatName else {
-      throw invalid(
+      throw invalidPlanError(
         "\"\(path)\" is not a saved plan",
         reason: "the file is not a JSON document with the format \"\(formatName)\"",
         remedy: "pass a file written by helix-infra plan --out")
     }
     guard head.plan.format == Plan.currentFormat else {
-      throw invalid(
+      throw invalidPlanError(
         "\"\(path)\" was created by a different version of helix-infra",
         reason: "its format is \(head.plan.format); this version reads \(Plan.currentFormat)",
         remedy: "run helix-infra plan again")
@@ -80,13 +80,13 @@ extension SavedPlan {
     do {
       return try decoder.decode(SavedPlan.self, from: data)
     } catch {
-      throw invalid(
+      throw invalidPlanError(
         "\"\(path)\" is corrupt", reason: "parts of the saved plan are missing or malformed",
         remedy: "run helix-infra plan again")
     }
   }
 
-  private static func invalid(
+  private static func invalidPlanError(
     _ summary: String, reason: String, remedy: String
   ) -> Diagnostics {
     Diagnostics(Diagnostic(summary, reason: reason, remedy: remedy))
@@ -95,14 +95,14 @@ extension SavedPlan {
   /// Returns the files that have changed since the plan was made.
   func changedSources(now: [String: String]) -> [String] {
     Set(sources.keys).union(now.keys)
-      .filter { $0 != Self.fingerprintKey && sources[$0] != now[$0] }.sorted()
+      .filter { $0 != Self.fingerprintKeyEntryName && sources[$0] != now[$0] }.sorted()
   }
 
   /// Returns an error if the plan was created with a different fingerprint key.
   ///
   /// Returns nil if the keys match or the plan does not record its key.
-  func keyMismatch(now key: KeyedFingerprinter) -> Diagnostic? {
-    guard let then = sources[Self.fingerprintKey], then != Self.identifier(of: key) else {
+  func keyMismatchError(now key: KeyedFingerprinter) -> Diagnostic? {
+    guard let then = sources[Self.fingerprintKeyEntryName], then != Self.identifier(of: key) else {
       return nil
     }
     return Diagnostic(
@@ -115,17 +115,17 @@ extension SavedPlan {
 
   /// Returns an identifier for the key without revealing the key's value.
   private static func identifier(of key: KeyedFingerprinter) -> String {
-    key.fingerprint(ofValue: Array(fingerprintKey.utf8))
+    key.fingerprint(ofValue: Array(fingerprintKeyEntryName.utf8))
   }
 
   /// Returns the facts that have changed since planning, considering only facts used by pending changes.
   func changedFacts(now: Plan) -> [ChangedFact] {
     let present = Dictionary(
-      now.changes.flatMap(\.relied).map { (FactKey($0), $0.summary) },
+      now.changes.flatMap(\.usedFacts).map { (FactKey($0), $0.summary) },
       uniquingKeysWith: { first, _ in first })
     var seen: Set<FactKey> = []
-    return plan.pending.flatMap { change in
-      change.relied.compactMap { usedFact -> ChangedFact? in
+    return plan.pendingChanges.flatMap { change in
+      change.usedFacts.compactMap { usedFact -> ChangedFact? in
         let key = FactKey(usedFact)
         guard present[key] != usedFact.summary, seen.insert(key).inserted else { return nil }
         return ChangedFact(
@@ -144,7 +144,7 @@ extension SavedPlan {
       now.changes.map { ($0.address, $0) }, uniquingKeysWith: { first, _ in first })
     let savedSteps = plan.graph.stepWork
     let currentSteps = now.graph.stepWork
-    return plan.pending.filter { change in
+    return plan.pendingChanges.filter { change in
       guard let other = present[change.address] else { return true }
       return change.action != other.action || change.status != other.status
         || change.steps.map { savedSteps[$0] } != other.steps.map { currentSteps[$0] }

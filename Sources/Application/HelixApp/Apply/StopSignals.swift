@@ -6,7 +6,7 @@ internal import Synchronization
 
 /// Converts SIGINT, SIGHUP and SIGTERM into a stop request until `end()` is called.
 package final class StopSignals {
-  private let numbers: [Int32]
+  private let signalNumbers: [Int32]
   private let sources: [any DispatchSourceSignal]
   private let target: Target
 
@@ -20,7 +20,7 @@ package final class StopSignals {
   /// Whether the signal handlers are installed.
   ///
   /// While the handlers are installed, SIGINT, SIGHUP and SIGTERM do not terminate the process.
-  package static var areHandled: Bool { isInstalled.withLock { $0 } }
+  package static var areHandlersInstalled: Bool { isInstalled.withLock { $0 } }
 
   /// The stop request that currently receives signals.
   private final class Target: Sendable {
@@ -37,10 +37,10 @@ package final class StopSignals {
     // Keep ignoring SIGHUP under nohup, so that the run survives when the terminal closes.
     let ignoresHangUp =
       unsafeBitCast(signal(SIGHUP, SIG_IGN), to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
-    numbers = [SIGINT, SIGTERM] + (ignoresHangUp ? [] : [SIGHUP])
+    signalNumbers = [SIGINT, SIGTERM] + (ignoresHangUp ? [] : [SIGHUP])
     let target = Target(stop)
     self.target = target
-    sources = numbers.map { number in
+    sources = signalNumbers.map { number in
       if var handler = Self.removedHandlers.withLock({ $0[number] }) {
         sigaction(number, &handler, nil)
       } else {
@@ -61,7 +61,7 @@ package final class StopSignals {
   package func end() {
     Self.isInstalled.withLock { $0 = false }
     for source in sources { source.cancel() }
-    for number in numbers {
+    for number in signalNumbers {
       var handler = sigaction()
       sigaction(number, nil, &handler)
       Self.removedHandlers.withLock { [handler] in $0[number] = handler }
@@ -78,7 +78,7 @@ package func unlessStopped<Value: Sendable>(
 ) async throws -> Value {
   let working = Task { try await work() }
   let watching = Task {
-    await stop.requested()
+    await stop.waitForRequest()
     if stop.isRequested { working.cancel() }
   }
   defer { watching.cancel() }

@@ -6,7 +6,7 @@ import HelixSpec
 extension CommandContext {
   /// Returns the inputs and changes of a plan for its run record; nil if the run will have no record.
   func overview(of plan: Plan) async -> RunOverview? {
-    guard !plan.pending.isEmpty || !plan.deferredScopes.isEmpty else { return nil }
+    guard !plan.pendingChanges.isEmpty || !plan.deferredScopes.isEmpty else { return nil }
     var git: RunOverview.Revision?
     if let shell = try? await connections.shells.shell(to: .thisMachine) {
       git = await .read(

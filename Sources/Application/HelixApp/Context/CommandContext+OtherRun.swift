@@ -10,7 +10,7 @@ extension CommandContext {
       plan.changes.contains(where: \.isDifference)
     else { return nil }
     var requests: [HostName: [FactRequest]] = [:]
-    for server in cluster.k3s.servers where plan.notes.unreachable[server] == nil {
+    for server in cluster.k3s.servers where plan.notes.unreachableHosts[server] == nil {
       requests[server] = [LockQuery.fact.request]
     }
     let observer = Observer(

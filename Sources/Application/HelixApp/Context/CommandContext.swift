@@ -96,14 +96,14 @@ package struct CommandContext {
   ///
   /// To detect such files, secrets are decrypted only if a task removes a line.
   private func withholdSecretFiles(from observation: inout Observation) {
-    var records = AppliedState(observation).known
+    var records = AppliedState(observation).recordedDigests
     var cached: Redactor?
     SecretFiles.detect(in: observation, tasks: project.tasks, addingTo: &records) { text in
       let redactor = cached ?? declaredSecretsRedactor()
       cached = redactor
       return redactor.redacted(text) != text
     }
-    SecretFiles.withhold(records, from: &observation)
+    SecretFiles.redact(records, from: &observation)
   }
 
   /// Returns a redactor for the project's secrets.
@@ -152,10 +152,10 @@ package struct CommandContext {
       return (plan, applied)
     }
     let selected = Set(project.hosts)
-    applied.missingRecords = ServiceFiles.missingRecords(in: observation)
+    applied.missingRecordScripts = ServiceFiles.pendingRecordScripts(in: observation)
       .filter { selected.contains($0.key) }
-    plan.warnings += project.managedFiles?.warnings(applied.known) ?? []
-    applied.attribute(&plan, sources: project.digest, except: Catalogue.selfDriftingTypes)
+    plan.warnings += project.managedFiles?.warnings(applied.recordedDigests) ?? []
+    applied.assignOrigins(&plan, sources: project.digest, except: Catalogue.selfDriftingTypes)
     return (plan, applied)
   }
 
@@ -181,7 +181,7 @@ package struct CommandContext {
     let done = summary?.stepResults.filter { $0.outcome == .done }.map(\.step) ?? []
     if project.operation?.leavesDrift == true {
       if !done.isEmpty {
-        await applied.store(applied.unsettledRecords, connections.shells, fence: fence)
+        await applied.store(applied.intentionalDriftRecords, connections.shells, fence: fence)
       }
       return
     }
@@ -197,7 +197,7 @@ package struct CommandContext {
 
   /// Returns a warning if the cluster's endpoint does not respond after the k3s role was applied.
   ///
-  /// If `afterChanges` is true, the check is retried for 30 seconds, because a program such as kube-vip may still be
+  /// If `decryptsModifiedFiles` is true, the check is retried for 30 seconds, because a program such as kube-vip may still be
   /// starting.
   func endpointWarning(afterChanges: Bool) async throws -> Diagnostic? {
     guard project.plays.contains(where: { $0.roles.contains(RoleSpec.k3s.name) }),
@@ -246,7 +246,7 @@ package struct CommandContext {
 extension ClusterSpec {
   /// Returns the source location that specifies a k3s version.
   func place(of release: String) -> Diagnostic.Place? {
-    let written = [k3s.version] + (upgrade?.through ?? [])
+    let written = [k3s.version] + (upgrade?.intermediateVersions ?? [])
     return written.first { $0.value.description == release }.map { .source($0.location) }
   }
 }

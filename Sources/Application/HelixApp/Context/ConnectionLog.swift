@@ -6,12 +6,12 @@ import Logging
 struct ConnectionLog: Sendable {
   private let logger: Logger
   /// Hosts whose address is a secret.
-  private let hidden: Set<HostName>
+  private let hostsWithSecretAddress: Set<HostName>
   private let warn: @Sendable (Diagnostic) -> Void
 
   init(_ settings: ConnectionSettings, hiding hidden: Set<HostName>) {
     let level = settings.logLevel
-    self.hidden = hidden
+    self.hostsWithSecretAddress = hidden
     warn = { if level != .error { settings.warn($0) } }
     var logger = Logger(label: "helix.ssh") { StreamLogHandler.standardError(label: $0) }
     logger.logLevel = Logger.Level(rawValue: level.rawValue) ?? .warning
@@ -24,22 +24,25 @@ struct ConnectionLog: Sendable {
     case .connected(let host, let address):
       logger.debug(
         "connected",
-        metadata: ["host": "\(host)", "address": hidden.contains(host) ? "secret" : "\(address)"])
+        metadata: [
+          "host": "\(host)",
+          "address": hostsWithSecretAddress.contains(host) ? "secret" : "\(address)",
+        ])
     case .acceptedHostKey(let host, let fingerprint, let file):
-      warning("added the new host key \(fingerprint) to \(file)", on: host)
+      reportWarning("added the new host key \(fingerprint) to \(file)", on: host)
     case .openSSHFallback(let host, let reason):
       logger.debug(
         "connecting with the system's ssh", metadata: ["host": "\(host)", "why": "\(reason)"])
     case .notPersistent(let host, let reason):
-      warning("persistent connections are not supported with libssh2: \(reason)", on: host)
+      reportWarning("persistent connections are not supported with libssh2: \(reason)", on: host)
     case .touchNeeded(let host, let key):
-      warning("touch your security key \(key)", on: host)
+      reportWarning("touch your security key \(key)", on: host)
     case .requested(let host):
       logger.debug("command sent", metadata: ["host": "\(host)"])
     }
   }
 
-  private func warning(_ text: String, on host: HostName) {
+  private func reportWarning(_ text: String, on host: HostName) {
     warn(Diagnostic(text, at: .host(host, address: nil), severity: .warning))
   }
 }

@@ -41,9 +41,9 @@ extension ConnectionSettings {
     return hosts.map { host in
       var host = host
       let own = host.connection
-      host.connection.password = own.password ?? login.flatMap(\.unlessEmpty)
+      host.connection.password = own.password ?? login.flatMap(\.nilIfEmpty)
       host.connection.becomeMethod.password =
-        own.becomeMethod.password ?? becomePassword.flatMap { $0.unlessEmpty ?? login?.unlessEmpty }
+        own.becomeMethod.password ?? becomePassword.flatMap { $0.nilIfEmpty ?? login?.nilIfEmpty }
       return host
     }
   }
@@ -79,5 +79,5 @@ private actor TypedPasswords {
 }
 
 extension SecretValue {
-  fileprivate var unlessEmpty: SecretValue? { reveal().isEmpty ? nil : self }
+  fileprivate var nilIfEmpty: SecretValue? { reveal().isEmpty ? nil : self }
 }

@@ -8,9 +8,9 @@ import HelixSystem
 /// The connections to an inventory's hosts for the duration of one command.
 package struct HostConnections {
   package let shells: HostShells
-  private let remote: any ShellProvider
+  private let remoteShellProvider: any ShellProvider
   /// The background task that closes existing persistent connections when `--keep-connections` is 0.
-  private let closing: Task<Void, Never>?
+  private let closingTask: Task<Void, Never>?
 
   /// Resolves the secrets in the hosts' connection settings, and prompts for passwords if the options require it.
   ///
@@ -55,19 +55,19 @@ package struct HostConnections {
     let provider = SSHShellProvider(
       hostKeys: hostKeys, keepFor: keep == .zero ? nil : keep, sudoPasswords: options.sudoPasswords,
       report: { log.record($0) })
-    remote = provider
+    remoteShellProvider = provider
     try await HostKeyReview(settings: options, hidden: Set(hidden))
       .run(on: hosts.filter { (contacted ?? reached)?.contains($0.name) ?? true }, provider)
     // Persistent connections expire anyway, so an error here does not fail the run.
-    closing = keep == .zero ? Task { try? await PersistentConnections().closeAll() } : nil
+    closingTask = keep == .zero ? Task { try? await PersistentConnections().closeAll() } : nil
     let asked = zip(known, hosts).first { $0.0.connection.becomeMethod.password == nil }?.1
     var ansible = ansible
     ansible.files[HostShells.becomePasswordFile] = asked?.connection.becomeMethod.password
     shells = HostShells(
-      hosts: hosts, remote: remote, ansible: ansible, localHosts: localHosts,
+      hosts: hosts, remote: remoteShellProvider, ansible: ansible, localHosts: localHosts,
       sudoPasswords: options.sudoPasswords,
       isPermanent: {
-        SSHShellProvider.isAboutHostKey($0) || BecomeProblem.isAboutRefusedPassword($0)
+        SSHShellProvider.isHostKeyError($0) || BecomeProblem.isAboutRefusedPassword($0)
       })
   }
 
@@ -120,8 +120,8 @@ package struct HostConnections {
   }
 
   package func close() async {
-    await remote.closeAll()
-    await closing?.value
+    await remoteShellProvider.closeAll()
+    await closingTask?.value
   }
 }
 

@@ -15,14 +15,14 @@ struct HostKeyReview: Sendable {
       await settings.confirm?(notice(keys), question(keys)) ?? false
     }
     guard !remaining.isEmpty else { return }
-    var error = list(remaining)
+    var error = unknownKeysDiagnostic(remaining)
     error.reason = "helix-infra logs in only to hosts whose key is in known_hosts or the inventory"
     error.remedy = UnknownHostKey.remedy
     settings.warn(error)
   }
 
   private func notice(_ keys: [UnknownHostKey]) -> Diagnostic {
-    var notice = list(keys)
+    var notice = unknownKeysDiagnostic(keys)
     notice.severity = .warning
     notice.remedy =
       "compare each fingerprint with the output of this command on the host:"
@@ -35,7 +35,7 @@ struct HostKeyReview: Sendable {
     return "Add \(keys.count == 1 ? "this key" : "these keys") to \(files)?"
   }
 
-  private func list(_ keys: [UnknownHostKey]) -> Diagnostic {
+  private func unknownKeysDiagnostic(_ keys: [UnknownHostKey]) -> Diagnostic {
     let names = keys.map { key in
       let omitsAddress = hidden.contains(key.host) || key.address == key.host.rawValue
       return "\(key.isJumpHost ? "jump host " : "")\(key.host)"

@@ -55,7 +55,7 @@ extension SecretsContext {
   func decrypting(_ bytes: [UInt8], as path: String) throws(SOPSProblem) -> SOPSDocument {
     try SOPSDocument.open(
       try EncryptedDocument(bytes, format: SOPSFormat(path: path), file: path),
-      with: opener.keyring)
+      with: decryptor.keyring)
   }
 }
 

@@ -13,18 +13,18 @@ package struct SecretsContext {
   /// The `secrets` section of cluster.yaml, if any.
   package let spec: SecretsSpec?
   let sources: IdentitySources
-  package let findings: [IdentityFinding]
-  package let opener: SOPSFileDecryptor
+  package let identityFindings: [IdentityFinding]
+  package let decryptor: SOPSFileDecryptor
   package let tools: EncryptionTools
   private let environment: [String: String]
   private let vaultedValues: (any SecretStore)?
   /// The manifest paths to scan for plaintext Secrets.
-  private var manifests: [String] = []
+  private var manifestPaths: [String] = []
 
   /// - Throws: a `Diagnostic` when cluster.yaml exists but cannot be read.
   package init(inventory: String) throws {
     self.init(try InventoryReader.secrets(folder: inventory, reader: DiskSourceReader()))
-    manifests = try InventoryReader.manifestPaths(folder: inventory, reader: DiskSourceReader())
+    manifestPaths = try InventoryReader.manifestPaths(folder: inventory, reader: DiskSourceReader())
   }
 
   /// Creates the secrets context for an inventory.
@@ -43,17 +43,17 @@ package struct SecretsContext {
     environment = ProcessInfo.processInfo.environment
     sources = IdentitySources(
       environment: environment.filter {
-        isInteractive || !IdentitySources.programs.contains($0.key)
+        isInteractive || !IdentitySources.keyCommandVariables.contains($0.key)
       },
       home: HomeDirectory.path, configuredFile: spec?.identity?.value,
       keys: isInteractive ? Self.keys : AgeKeys(ssh: EncryptionKeys()), run: Self.run)
-    findings = sources.findings()
+    identityFindings = sources.findings()
     let pgp = GPGProgram(environment: environment)
-    opener = SOPSFileDecryptor(
+    decryptor = SOPSFileDecryptor(
       keyring: Keyring(
-        identities: findings.flatMap(\.identities), pgp: isInteractive ? pgp : nil,
+        identities: identityFindings.flatMap(\.identities), pgp: isInteractive ? pgp : nil,
         identitiesOfRecipient: sources.identitiesOfRecipient),
-      findings: findings)
+      findings: identityFindings)
     tools = EncryptionTools(
       age: Self.keys, pgp: pgp, now: Timestamp(secondsSince1970: Int(Date().timeIntervalSince1970)))
   }
@@ -86,7 +86,7 @@ extension SecretsContext {
   /// Loads the rules from `SOPS_CONFIG`, or from the nearest `.sops.yaml`.
   ///
   /// - Throws: all errors in the rules.
-  package func config() throws(Diagnostics) -> SOPSConfig.Search {
+  package func config() throws(Diagnostics) -> SOPSConfig.SearchResult {
     try SOPSConfig.find(
       named: nil, environment: environment, from: workingDirectory,
       reader: DiskSourceReader())
@@ -102,16 +102,16 @@ extension SecretsContext {
       isRepository: git.isRepository,
       unencrypted: UnencryptedFiles(
         secretsFolder: secretsFolder, fingerprintKey: FingerprintKeyFile(environment: environment),
-        manifests: manifests))
+        manifests: manifestPaths))
   }
 
   /// Selects the age identities that may be installed in the cluster.
   func clusterIdentities() throws(Diagnostics) -> ClusterAgeIdentities {
-    let configured = ClusterAgeIdentities(findings)
+    let configured = ClusterAgeIdentities(identityFindings)
     guard !configured.isConfigured else { return configured }
     let config = try config().config
     return ClusterAgeIdentities(
-      findings, named: Set(scan(config: config).filesByAgeRecipient(config).keys))
+      identityFindings, named: Set(scan(config: config).filesByAgeRecipient(config).keys))
   }
 
   /// Verifies that the cluster's age identities can decrypt the repository's files.
@@ -136,8 +136,8 @@ extension SecretsContext {
   {
     CombinedSecretStore(
       folder: FolderSecretStore(folder: directory), files: spec?.files.map(\.value) ?? [],
-      sopsSecrets: SOPSSecrets(opener), vaultedValues: vaultedValues,
-      identities: identities ?? ClusterAgeIdentities(findings))
+      sopsSecrets: SOPSSecrets(decryptor), vaultedValues: vaultedValues,
+      identities: identities ?? ClusterAgeIdentities(identityFindings))
   }
 
   private var workingDirectory: String { FileManager.default.currentDirectoryPath }
@@ -152,10 +152,10 @@ extension SecretsContext {
     guard let config = found,
       let decision = config.decision(for: path, workingFolder: workingDirectory)
     else {
-      guard let own else { throw noRecipients(path, found) }
+      guard let own else { throw noRecipientsError(path, found) }
       return EncryptionOptions(groups: own)
     }
-    guard let rule = decision.rule else { throw noRule(path, config) }
+    guard let rule = decision.rule else { throw noMatchingRuleError(path, config) }
     return EncryptionOptions(
       groups: own ?? rule.keyGroups, threshold: own == nil ? rule.shamirThreshold : nil,
       rule: rule.selection, macOnlyEncrypted: rule.macOnlyEncrypted)
@@ -168,8 +168,8 @@ extension SecretsContext {
     let found = try config().config
     guard let config = found,
       let decision = config.decision(for: path, workingFolder: workingDirectory)
-    else { throw noRecipients(path, found) }
-    guard let rule = decision.rule else { throw noRule(path, config) }
+    else { throw noRecipientsError(path, found) }
+    guard let rule = decision.rule else { throw noMatchingRuleError(path, config) }
     return rule
   }
 
@@ -189,8 +189,8 @@ extension SecretsContext {
     }
   }
 
-  private func noRecipients(_ path: String, _ config: SOPSConfig?) -> Diagnostic {
-    let own = findings.flatMap(\.recipients).first { $0.hasPrefix("age1") }
+  private func noRecipientsError(_ path: String, _ config: SOPSConfig?) -> Diagnostic {
+    let own = identityFindings.flatMap(\.recipients).first { $0.hasPrefix("age1") }
     let remedy = own.map { own in
       guard config == nil, let directory = manifestDirectory(of: path) else {
         return "add this line to .sops.yaml: creation_rules: [{ age: \(own) }]"
@@ -206,7 +206,7 @@ extension SecretsContext {
       remedy: remedy ?? "first " + AccessAdvice.keygenAdvice)
   }
 
-  private func noRule(_ path: String, _ config: SOPSConfig) -> Diagnostic {
+  private func noMatchingRuleError(_ path: String, _ config: SOPSConfig) -> Diagnostic {
     Diagnostic(
       "no creation rule in \(config.file) matches \(path)",
       reason:
@@ -220,7 +220,8 @@ extension SecretsContext {
   /// Returns nil if the directory name is unsafe to use in a regular expression.
   private func manifestDirectory(of path: String) -> String? {
     let file = URL(fileURLWithPath: path).standardizedFileURL.path
-    return ([ProjectRules.manifests] + manifests).lazy.compactMap { listed -> String? in
+    return ([ProjectRules.defaultManifestsDirectory] + manifestPaths).lazy.compactMap {
+      listed -> String? in
       let absolute = URL(fileURLWithPath: listed).standardizedFileURL.path
       let directory = absolute == file ? (file as NSString).deletingLastPathComponent : absolute
       guard file.hasPrefix(directory + "/"), directory.hasPrefix(workingDirectory + "/") else {
@@ -234,7 +235,7 @@ extension SecretsContext {
   ///
   /// The recipients are copied from the first existing rule that includes one of the user's keys.
   private func manifestRuleRemedy(_ path: String, _ config: SOPSConfig) -> String? {
-    let own = Set(findings.flatMap(\.recipients))
+    let own = Set(identityFindings.flatMap(\.recipients))
     let keys = (config.rules ?? []).filter { $0.keyGroups.count == 1 }.map { $0.keyGroups[0].keys }
       .first { $0.allSatisfy { $0.kind == "age" } && $0.contains { own.contains($0.name) } }
     guard let keys, let directory = manifestDirectory(of: path),

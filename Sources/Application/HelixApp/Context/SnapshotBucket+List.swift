@@ -17,7 +17,7 @@ extension SnapshotBucket {
   /// Returns the newest snapshot, skipping snapshots known to require a different token.
   ///
   /// A snapshot without a token hash in its metadata can only be verified after it is downloaded.
-  package func newest(
+  package func newestSnapshot(
     openedBy token: SecretName, _ secrets: any SecretStore
   ) throws -> EtcdSnapshot? {
     // Read the token first, so that a missing token is reported even if there are no snapshots.
@@ -45,7 +45,7 @@ extension SnapshotBucket {
     guard let hash = metadata.first(where: { $0.key.lowercased() == "k3s-token-hash" }) else {
       return .unknown
     }
-    return try hash.value.scalarText == Self.digest(secrets.value(of: token)) ? .matches : .other
+    return try hash.value.scalarText == Self.tokenHash(secrets.value(of: token)) ? .matches : .other
   }
 
   /// Copies a snapshot and its k3s metadata to another directory of the bucket.
@@ -57,7 +57,7 @@ extension SnapshotBucket {
   }
 
   /// Returns the token hash that k3s stores with a snapshot; see `EtcdSnapshot.Token`.
-  private static func digest(_ token: SecretValue) -> String {
+  private static func tokenHash(_ token: SecretValue) -> String {
     var password = String(decoding: token.reveal(), as: UTF8.self)
       .trimmingCharacters(in: .whitespacesAndNewlines)
     if password.hasPrefix("K10"), let mark = password.range(of: "::") {

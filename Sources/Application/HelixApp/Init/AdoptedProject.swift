@@ -111,7 +111,7 @@ package struct AdoptedProject {
   package func write() throws -> [String] {
     try ProjectWriter.write(
       files, appending: additions, secrets: secrets,
-      ignoring: [key?.file].compactMap(ProjectWriter.pattern))
+      ignoring: [key?.file].compactMap(ProjectWriter.gitignorePattern))
   }
 
   /// Returns the path of the new playbook.

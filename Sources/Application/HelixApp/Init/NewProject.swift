@@ -9,8 +9,8 @@ import HelixSystem
 /// The project that `init` writes for a cluster that does not exist yet.
 package struct NewProject {
   package static let inventoryDirectory = "inventory"
-  private static let upgradePath: String = "playbooks/upgrade.yaml"
-  private static let token = SecretName("k3s-token")
+  private static let upgradePlaybookPath: String = "playbooks/upgrade.yaml"
+  private static let tokenSecretName = SecretName("k3s-token")
 
   private let inventory: NewInventory
   private let version: K3sVersion
@@ -66,10 +66,10 @@ package struct NewProject {
 
   /// Generates the token and writes the project.
   package func write() throws -> (paths: [String], warnings: [Diagnostic]) {
-    let secrets = try NewSecrets([Self.token: .random()], recipient: key?.recipient)
+    let secrets = try NewSecrets([Self.tokenSecretName: .random()], recipient: key?.recipient)
     var files = files(secretsSection: secrets.clusterSection())
-    if try !AtomicFile.exists(Self.upgradePath) {
-      files.append((Self.upgradePath, Self.upgradePlaybook))
+    if try !AtomicFile.exists(Self.upgradePlaybookPath) {
+      files.append((Self.upgradePlaybookPath, Self.upgradePlaybook))
     }
     if let key { files.append((ProjectRules.file, ProjectRules.text(for: key.recipient))) }
     let paths = try ProjectWriter.write(files, secrets: secrets, ignoring: ignoredPatterns)
@@ -79,7 +79,7 @@ package struct NewProject {
   private var ignoredPatterns: [String] {
     // The second pattern re-includes subdirectories, because Git does not look inside excluded directories.
     ["/secrets/**", "!/secrets/**/", "!/secrets/**/*.sops.yaml", "*.kubeconfig"]
-      + [key?.file, HomeDirectory.path + "/.kube/"].compactMap(ProjectWriter.pattern)
+      + [key?.file, HomeDirectory.path + "/.kube/"].compactMap(ProjectWriter.gitignorePattern)
   }
 
   private func files(secretsSection: String) -> [(path: String, text: String)] {
@@ -110,7 +110,7 @@ package struct NewProject {
       version: \(version)
       servers: server
       agents: agent
-      token: { secret: \(Self.token.rawValue) }\(endpoint)
+      token: { secret: \(Self.tokenSecretName.rawValue) }\(endpoint)
       server-config:
         secrets-encryption: true\(networkSettings)
 
@@ -175,7 +175,7 @@ package struct NewProject {
       upgrade:controller:
         desc: Upgrade through system-upgrade-controller, if upgrade.strategy is controller
         interactive: true
-        cmds: ['helix-infra apply \(upgradePath) {{.CLI_ARGS}}']
+        cmds: ['helix-infra apply \(upgradePlaybookPath) {{.CLI_ARGS}}']
 
     """
 }

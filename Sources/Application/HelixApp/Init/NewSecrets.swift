@@ -11,11 +11,11 @@ package struct NewSecrets {
   /// Warnings that explain why secrets are stored in plaintext in a repository that uses SOPS.
   package private(set) var warnings: [Diagnostic] = []
   /// The new contents of the SOPS file, and the existing file to replace, if any.
-  private(set) var encrypted: (bytes: [UInt8], replaced: AtomicFile?)?
+  private(set) var encryptedFile: (bytes: [UInt8], replaced: AtomicFile?)?
   /// The plaintext files to create, sorted by path.
-  private(set) var plaintext: [(path: String, value: SecretValue)] = []
+  private(set) var plaintextFiles: [(path: String, value: SecretValue)] = []
   /// The plaintext files that already contain one of the secrets.
-  private(set) var existingPlaintext: [String] = []
+  private(set) var existingPlaintextPaths: [String] = []
   private var usesSOPS = false
 
   /// Returns the `secrets:` section of cluster.yaml with a leading blank line, or an empty string if SOPS is unused.
@@ -32,7 +32,7 @@ package struct NewSecrets {
   package init(_ secrets: [SecretName: SecretValue], recipient: String? = nil) throws {
     let context = SecretsContext(SecretsSpec())
     var missing = secrets
-    try skipPlaintext(in: &missing)
+    try skipExistingPlaintextSecrets(in: &missing)
     do {
       if try AtomicFile.exists(Self.sopsFile) {
         try extendSOPSFile(with: missing, context)
@@ -40,25 +40,27 @@ package struct NewSecrets {
         try createSOPSFile(with: missing, recipient: recipient, context)
       }
     } catch let problem as SOPSProblem {
-      throw Failure(.failed, context.opener.diagnostics(for: problem))
+      throw Failure(.failed, context.decryptor.diagnostics(for: problem))
     }
     guard !usesSOPS else { return }
     for (name, value) in missing.sortedByName {
       guard !value.reveal().contains(where: { [0x00, 0x0A, 0x0D].contains($0) }) else {
         throw Self.multilineSecretError(name)
       }
-      plaintext.append((Self.path(of: name), value))
+      plaintextFiles.append((Self.path(of: name), value))
     }
   }
 
-  private mutating func skipPlaintext(in secrets: inout [SecretName: SecretValue]) throws {
+  private mutating func skipExistingPlaintextSecrets(in secrets: inout [SecretName: SecretValue])
+    throws
+  {
     let store = FolderSecretStore(folder: Self.directory)
     for name in try store.names() {
       guard let value = secrets.removeValue(forKey: name) else { continue }
       guard try store.value(of: name) == value else {
-        throw Self.conflict(name, in: Self.path(of: name))
+        throw Self.conflictError(name, in: Self.path(of: name))
       }
-      existingPlaintext.append(Self.path(of: name))
+      existingPlaintextPaths.append(Self.path(of: name))
     }
   }
 
@@ -73,7 +75,7 @@ package struct NewSecrets {
       if let stored = document.values.first(where: { $0.place.steps.first == .key(name.rawValue) })
       {
         guard stored.value == .text(value.reveal()) else {
-          throw Self.conflict(name, in: file.path)
+          throw Self.conflictError(name, in: file.path)
         }
       } else if let extended = try context.adding(name, value, to: document) {
         bytes = extended
@@ -85,7 +87,7 @@ package struct NewSecrets {
       }
     }
     usesSOPS = true
-    if bytes != file.bytes { encrypted = (bytes, file) }
+    if bytes != file.bytes { encryptedFile = (bytes, file) }
   }
 
   private mutating func createSOPSFile(
@@ -93,7 +95,7 @@ package struct NewSecrets {
   ) throws {
     if let recipient {
       let options = EncryptionOptions(groups: [KeyGroup([try context.ageKey(recipient)])])
-      encrypted = (try context.encrypting(secrets, as: Self.sopsFile, options: options), nil)
+      encryptedFile = (try context.encrypting(secrets, as: Self.sopsFile, options: options), nil)
       usesSOPS = true
       return
     }
@@ -109,7 +111,7 @@ package struct NewSecrets {
         let document = try? context.decrypting(bytes, as: Self.sopsFile),
         secrets.keys.allSatisfy(document.encrypts)
       else { continue }
-      encrypted = (bytes, nil)
+      encryptedFile = (bytes, nil)
       usesSOPS = true
       return
     }
@@ -123,7 +125,7 @@ package struct NewSecrets {
 
   private static func path(of name: SecretName) -> String { "\(directory)/\(name.rawValue)" }
 
-  private static func conflict(_ name: SecretName, in path: String) -> Diagnostic {
+  private static func conflictError(_ name: SecretName, in path: String) -> Diagnostic {
     Diagnostic(
       "\(path) already contains the secret \"\(name.rawValue)\" with another value",
       reason: "init never replaces a secret, because another cluster may depend on it",

@@ -3,10 +3,12 @@ import HelixModel
 /// The SOPS creation rules that `init` generates.
 enum ProjectRules {
   static let file: String = ".sops.yaml"
-  static let manifests: String = "manifests"
+  static let defaultManifestsDirectory: String = "manifests"
 
   /// Returns a `.sops.yaml` that encrypts every value in secrets/, and the values of Secrets in manifests.
-  static func text(for recipient: String, manifests directory: String = manifests) -> String {
+  static func text(for recipient: String, manifests directory: String = defaultManifestsDirectory)
+    -> String
+  {
     #"""
     creation_rules:
       - path_regex: ^secrets/.*\.sops\.yaml$

@@ -28,11 +28,11 @@ package enum ProjectWriter {
     appending additions: [(path: String, text: String)] = [],
     secrets: NewSecrets, ignoring patterns: [String] = []
   ) throws -> [String] {
-    try refuseExisting(files.map(\.path) + secrets.plaintext.map(\.path))
+    try refuseExisting(files.map(\.path) + secrets.plaintextFiles.map(\.path))
     var extended = try additions.map { try AtomicFile(reading: $0.path).appending($0.text) }
-    let unencrypted = secrets.existingPlaintext + secrets.plaintext.map(\.path)
-    let ignored = try ignore(["/.helix-infra/"] + patterns + unencrypted.map { "/\($0)" })
-    try unencrypted.forEach(refuseCommitted)
+    let unencrypted = secrets.existingPlaintextPaths + secrets.plaintextFiles.map(\.path)
+    let ignored = try addToGitignore(["/.helix-infra/"] + patterns + unencrypted.map { "/\($0)" })
+    try unencrypted.forEach(refuseIfGitWouldCommit)
     var created: [String] = []
     func create(_ path: String, _ bytes: [UInt8], mode: mode_t) throws {
       try createParent(of: path)
@@ -41,10 +41,10 @@ package enum ProjectWriter {
     }
     do {
       for (path, text) in files { try create(path, Array(text.utf8), mode: 0o644) }
-      for (path, value) in secrets.plaintext {
+      for (path, value) in secrets.plaintextFiles {
         try create(path, value.reveal() + [0x0A], mode: 0o600)
       }
-      if let (bytes, replaced) = secrets.encrypted {
+      if let (bytes, replaced) = secrets.encryptedFile {
         if let replaced {
           extended.append((replaced, bytes))
         } else {
@@ -62,7 +62,7 @@ package enum ProjectWriter {
   /// Returns the `.gitignore` pattern for a path; nil if the path is outside the project.
   ///
   /// Paths such as ~/.kube can be inside the project, because the project may be the home directory.
-  static func pattern(for path: String?) -> String? {
+  static func gitignorePattern(for path: String?) -> String? {
     guard let path else { return nil }
     let root = LocalFile.workingFolder + "/"
     let absolute = path.hasPrefix("/") ? path : root + path.trimmingPrefix("./")
@@ -70,7 +70,7 @@ package enum ProjectWriter {
   }
 
   /// Appends any missing patterns to `.gitignore`, and returns the file's path if the file changed.
-  private static func ignore(_ patterns: [String]) throws -> [String] {
+  private static func addToGitignore(_ patterns: [String]) throws -> [String] {
     let file = try AtomicFile.exists(gitignore) ? try AtomicFile(reading: gitignore) : nil
     let old = file?.bytes ?? []
     let lines = old.split { $0 == 0x0A || $0 == 0x0D }.map { String(decoding: $0, as: UTF8.self) }
@@ -84,7 +84,7 @@ package enum ProjectWriter {
     return [gitignore]
   }
 
-  private static func refuseCommitted(_ path: String) throws {
+  private static func refuseIfGitWouldCommit(_ path: String) throws {
     guard GitWorkingTree().wouldCommit(path) else { return }
     throw Diagnostic(
       "git would commit the plaintext secret \(path)",

@@ -25,14 +25,14 @@ package struct UserAgeKey {
   /// SSH keys are skipped: replacing a login key must not make the secrets unreadable.
   static func findOrCreate() throws -> UserAgeKey {
     let context = SecretsContext(SecretsSpec())
-    for finding in context.findings {
+    for finding in context.identityFindings {
       guard let recipient = finding.recipients.first(where: { $0.hasPrefix("age1") }) else {
         continue
       }
       return UserAgeKey(recipient: recipient, source: finding.source, isNew: false)
     }
     let path = context.sources.defaultKeyFile
-    let unusable = context.findings.first {
+    let unusable = context.identityFindings.first {
       $0.source == path || $0.source.hasPrefix("SOPS_AGE_KEY")
     }
     if let unusable {

@@ -6,7 +6,7 @@ import Synchronization
 
 extension AnsibleVault {
   /// The process-wide cache of vaults, which avoids repeated password prompts.
-  private static let known = Mutex<[VaultSettings: AnsibleVault]>([:])
+  private static let cache = Mutex<[VaultSettings: AnsibleVault]>([:])
 
   /// Returns a vault that uses the passwords from Ansible's configuration and any passwords set by `add`.
   ///
@@ -21,7 +21,7 @@ extension AnsibleVault {
       throw Diagnostics(error)
     }
     add(&settings)
-    return known.withLock { known in
+    return cache.withLock { known in
       let vault =
         known[settings]
         ?? AnsibleVault(settings) { question in TerminalPrompter().askAndWait(question) }

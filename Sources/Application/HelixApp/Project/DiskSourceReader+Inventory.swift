@@ -11,7 +11,7 @@ extension DiskSourceReader {
   ///
   /// Vars plugins are disabled because helix-infra reads the variable files itself and keeps their secrets hidden. As a
   /// result, Ansible does not need a vault password.
-  private static let settings = [
+  private static let inventoryEnvironment = [
     "ANSIBLE_FORCE_COLOR": "false", "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED": "true",
     "ANSIBLE_NOCOLOR": "true", "ANSIBLE_VARS_ENABLED": "", "LC_ALL": "C.UTF-8",
   ]
@@ -44,7 +44,7 @@ extension DiskSourceReader {
       let culprit = files.first { file in lines.contains { $0.contains("/\(file)") } }
       throw Diagnostic(
         "ansible-inventory failed to list the hosts",
-        reason: Self.cause(in: lines) ?? "it exited with status \(result.status)",
+        reason: Self.failureCause(in: lines) ?? "it exited with status \(result.status)",
         remedy:
           "fix the inventory until this command succeeds: ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=1 \(commandLine)"
           + (culprit.map { "; if \($0) is not an inventory source, move it out of the directory" }
@@ -60,7 +60,7 @@ extension DiskSourceReader {
   /// Returns the error from the first inventory plugin that failed.
   ///
   /// Ansible tries the remaining plugins afterwards, and its final error is generic.
-  private static func cause(in lines: [String]) -> String? {
+  private static func failureCause(in lines: [String]) -> String? {
     guard let first = lines.firstIndex(where: { $0.contains("Failed to parse") }) else {
       return lines.first { $0.contains("ERROR") } ?? lines.last
     }
@@ -72,7 +72,7 @@ extension DiskSourceReader {
   private func run(_ words: [String], _ commandLine: String) throws(Diagnostic) -> Program.Result {
     let vaultEnvironment = try vault?.environment() ?? ExtraEnvironment()
     do {
-      let environment = try ProgramEnvironment(adding: vaultEnvironment, Self.settings)
+      let environment = try ProgramEnvironment(adding: vaultEnvironment, Self.inventoryEnvironment)
       defer { withExtendedLifetime(environment) {} }
       return try Program(words, environment: environment.variables)
         .run(until: .now + .seconds(Self.timeoutMinutes * 60))

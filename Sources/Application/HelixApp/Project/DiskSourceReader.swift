@@ -10,24 +10,25 @@ package final class DiskSourceReader: SourceReader {
   private let checksums = Mutex<[String: String]>([:])
   let vault: AnsibleVault?
   /// The contents of files that are not written yet, keyed by the components of their resolved paths.
-  private let unsaved: [[String]: String]
+  private let unsavedFiles: [[String]: String]
 
   /// - Parameters:
   ///   - vault: The vault that decrypts values; nil if no input can be encrypted.
   ///   - unsaved: File contents by path, which are read and listed as if they were on disk.
   package init(vault: AnsibleVault? = nil, unsaved: [String: String] = [:]) {
     self.vault = vault
-    self.unsaved = Dictionary(unsaved.map { (Self.resolved($0.key), $0.value) }) { $1 }
+    self.unsavedFiles = Dictionary(unsaved.map { (Self.resolvedPathComponents($0.key), $0.value) })
+    { $1 }
   }
 
   /// Returns the components of the absolute path without symbolic links; the path need not exist.
-  private static func resolved(_ path: String) -> [String] {
+  private static func resolvedPathComponents(_ path: String) -> [String] {
     if let real = realpath(path.isEmpty ? "." : path, nil) {
       defer { free(real) }
       return String(cString: real).split(separator: "/").map { String($0) }
     }
     guard !path.isEmpty else { return [] }
-    let parent = resolved((path as NSString).deletingLastPathComponent)
+    let parent = resolvedPathComponents((path as NSString).deletingLastPathComponent)
     return parent + [(path as NSString).lastPathComponent]
   }
 
@@ -70,7 +71,7 @@ package final class DiskSourceReader: SourceReader {
     return try names(in: path) != nil
   }
 
-  package func kustomized(_ folder: String) throws(Diagnostic) -> String {
+  package func kustomizeOutput(_ folder: String) throws(Diagnostic) -> String {
     let call = "kubectl kustomize \(folder)"
     let result: Program.Result
     do throws(Program.Failure) {
@@ -113,14 +114,16 @@ package final class DiskSourceReader: SourceReader {
   }
 
   package func bytes(of path: String) throws(Diagnostic) -> [UInt8]? {
-    if !unsaved.isEmpty, let text = unsaved[Self.resolved(path)] { return Array(text.utf8) }
+    if !unsavedFiles.isEmpty, let text = unsavedFiles[Self.resolvedPathComponents(path)] {
+      return Array(text.utf8)
+    }
     guard let isDirectory = try isDirectory(path) else { return nil }
     guard !isDirectory else {
       throw Diagnostic(
         "\"\(path)\" is a directory", remedy: "specify a file, or move the directory")
     }
     guard let data = FileManager.default.contents(atPath: path) else {
-      throw Self.unreadable(path, code: access(path, R_OK) == 0 ? EIO : errno)
+      throw Self.unreadableError(path, code: access(path, R_OK) == 0 ? EIO : errno)
     }
     let bytes = Array(data)
     // Skip the checksum of a machine-specific ansible.cfg, because another machine may apply the plan.
@@ -131,17 +134,17 @@ package final class DiskSourceReader: SourceReader {
   }
 
   package func names(in folder: String) throws(Diagnostic) -> [String]? {
-    let saved = try savedNames(in: folder)
-    guard !unsaved.isEmpty else { return saved }
-    let parent = Self.resolved(folder)
-    let added = unsaved.keys.filter { $0.starts(with: parent) }
+    let saved = try namesOnDisk(in: folder)
+    guard !unsavedFiles.isEmpty else { return saved }
+    let parent = Self.resolvedPathComponents(folder)
+    let added = unsavedFiles.keys.filter { $0.starts(with: parent) }
       .compactMap { $0.dropFirst(parent.count).first }
     return added.isEmpty ? saved : ((saved ?? []) + added).uniqued().sorted()
   }
 
-  private func savedNames(in folder: String) throws(Diagnostic) -> [String]? {
+  private func namesOnDisk(in folder: String) throws(Diagnostic) -> [String]? {
     guard try isDirectory(folder) == true else { return nil }
-    guard let stream = opendir(folder) else { throw Self.unreadable(folder, code: errno) }
+    guard let stream = opendir(folder) else { throw Self.unreadableError(folder, code: errno) }
     defer { closedir(stream) }
     var names: [String] = []
     errno = 0
@@ -156,7 +159,7 @@ package final class DiskSourceReader: SourceReader {
       if name != ".", name != ".." { names.append(name) }
       errno = 0
     }
-    guard errno == 0 else { throw Self.unreadable(folder, code: errno) }
+    guard errno == 0 else { throw Self.unreadableError(folder, code: errno) }
     return names.sorted()
   }
 
@@ -165,7 +168,7 @@ package final class DiskSourceReader: SourceReader {
     var status = stat()
     if stat(path, &status) == 0 { return status.st_mode & S_IFMT == S_IFDIR }
     let code = errno
-    guard code == ENOENT || code == ENOTDIR else { throw Self.unreadable(path, code: code) }
+    guard code == ENOENT || code == ENOTDIR else { throw Self.unreadableError(path, code: code) }
     // A dangling symbolic link is an error, not an absent file.
     guard lstat(path, &status) == 0 else { return nil }
     let target = try? FileManager.default.destinationOfSymbolicLink(atPath: path)
@@ -175,7 +178,7 @@ package final class DiskSourceReader: SourceReader {
       remedy: "restore that file, or remove the link")
   }
 
-  private static func unreadable(_ path: String, code: Int32) -> Diagnostic {
+  private static func unreadableError(_ path: String, code: Int32) -> Diagnostic {
     Diagnostic(
       "cannot read \"\(path)\"", reason: String(cString: strerror(code)).lowercased(),
       remedy: "check its owner and permissions: ls -ld \(shellQuoted(path))")

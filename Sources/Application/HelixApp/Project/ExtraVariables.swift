@@ -23,12 +23,12 @@ enum ExtraVariables {
       return try mapping(file: String(argument.dropFirst()), reader: reader)
     }
     if argument.hasPrefix("{") || argument.hasPrefix("[") {
-      return try mapping(text: argument, file: commandLine)
+      return try mapping(text: argument, file: optionName)
     }
-    return try pairs(argument, reader: reader)
+    return try parsePairs(argument, reader: reader)
   }
 
-  private static let commandLine = "--extra-vars"
+  private static let optionName = "--extra-vars"
 
   private static func mapping(
     file: String, reader: any SourceReader
@@ -58,10 +58,10 @@ enum ExtraVariables {
   }
 
   /// Parses `key=value` pairs; values are strings, as in Ansible.
-  private static func pairs(
+  private static func parsePairs(
     _ argument: String, reader: any SourceReader
   ) throws(Diagnostics) -> Mapping {
-    let whole = YAMLNode(.text(argument), at: SourceLocation(file: commandLine, line: 1, column: 1))
+    let whole = YAMLNode(.text(argument), at: SourceLocation(file: optionName, line: 1, column: 1))
     let pairs = FreeForm(
       argument, in: whole, sources: reader, noun: "variable", otherForm: "{name: value} or @file")
     return Mapping(try pairs.entries())

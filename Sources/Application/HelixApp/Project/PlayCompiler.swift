@@ -9,14 +9,14 @@ import HelixSpec
 struct PlayCompiler {
   private let catalogue: Catalogue
   private let inventory: Inventory
-  private let ansible: AnsibleOptions
-  private let lost: [String]
+  private let ansibleOptions: AnsibleOptions
+  private let lostNodeNames: [String]
 
   init(_ request: PlanRequest, _ catalogue: Catalogue, _ inventory: Inventory) {
     self.catalogue = catalogue
     self.inventory = inventory
-    lost = request.lost ?? []
-    ansible = AnsibleOptions(
+    lostNodeNames = request.lost ?? []
+    ansibleOptions = AnsibleOptions(
       inventory: inventory.hostsFiles, playbooks: request.playbooks, limit: request.limit,
       tags: request.tags, skipTags: request.skipTags, extraVariables: request.extraVariables,
       builtInRoles: catalogue.specs.roles)
@@ -29,8 +29,8 @@ struct PlayCompiler {
     _ plays: [PlayCall]
   ) throws(Diagnostics) -> (plays: [PlayCall], desired: DesiredState) {
     var result = try desiredState(of: plays)
-    if !lost.isEmpty {
-      let removal = RemoveNodes(names: lost, isLost: true)
+    if !lostNodeNames.isEmpty {
+      let removal = RemoveNodes(names: lostNodeNames, isLost: true)
       result.desired.stages.insert(
         try catalogue.stage("remove lost nodes", of: removal, inventory), at: 0)
     }
@@ -57,10 +57,10 @@ struct PlayCompiler {
       var playItems: [Stage.Item] = []
       for var item in plays[number].items.flatMap(splitLoop) {
         if case .role(var call) = item {
-          call.earlier = given
+          call.earlierHostsByRole = given
           call.given = all
           later.removeFirst()
-          call.later = Set(later)
+          call.laterRoles = Set(later)
           given[call.role, default: []] += call.hosts
           item = .role(call)
         }
@@ -92,7 +92,7 @@ struct PlayCompiler {
     problems += conflicts
     guard problems.isEmpty else { throw Diagnostics(problems) }
     let stages = try stages(of: plays, items)
-    return (plays, DesiredState(stages: try declared.joining(stages)))
+    return (plays, DesiredState(stages: try declared.mergingAndGroupingTasks(stages)))
   }
 
   /// Converts the plays to plan stages.
@@ -103,14 +103,15 @@ struct PlayCompiler {
   ) throws(Diagnostics) -> [Stage] {
     var stages: [Stage] = []
     for (number, play) in plays.enumerated() {
-      let delegatedPlays = plays[number...].prefix { $0.ansible != nil }
+      let delegatedPlays = plays[number...].prefix { $0.ansiblePlay != nil }
       guard !delegatedPlays.isEmpty else {
         stages.append(Stage(title: play.name, items: items[number]))
         continue
       }
-      guard number == 0 || plays[number - 1].ansible == nil else { continue }
+      guard number == 0 || plays[number - 1].ansiblePlay == nil else { continue }
       let resource = try AnsiblePlays(
-        delegatedPlays.compactMap(\.ansible), on: delegatedPlays.flatMap(\.hosts), ansible,
+        delegatedPlays.compactMap(\.ansiblePlay), on: delegatedPlays.flatMap(\.hosts),
+        ansibleOptions,
         inventory: inventory)
       stages.append(Stage(title: play.name, items: [Stage.Item(resources: [resource])]))
     }
@@ -165,7 +166,7 @@ extension PlayCall {
   var roles: [String] { items.compactMap(\.role) }
 
   /// The delegated play; nil if the play runs natively.
-  var ansible: AnsiblePlay? {
+  var ansiblePlay: AnsiblePlay? {
     if case .ansible(let play) = items.first { play } else { nil }
   }
 

@@ -7,7 +7,7 @@ extension Project {
   /// The hosts of the plays that `ansible-playbook` runs.
   var ansibleHosts: Set<HostName> {
     guard desired.requiredFacts[.ansible] != nil else { return [] }
-    return Set(plays.filter { $0.ansible != nil }.flatMap(\.hosts))
+    return Set(plays.filter { $0.ansiblePlay != nil }.flatMap(\.hosts))
   }
 
   /// Returns the environment for `ansible-playbook`, with the vault passwords and the answers to prompts.

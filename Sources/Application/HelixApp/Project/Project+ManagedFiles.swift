@@ -10,7 +10,7 @@ extension Project {
     else { return nil }
     // The file list is complete only if no play is delegated to Ansible. A delegated play may write any file, and
     // `delegate_to` lets it write to any host.
-    let isNative = plays.allSatisfy { $0.ansible == nil }
+    let isNative = plays.allSatisfy { $0.ansiblePlay == nil }
     let included = isNative ? request.playbooks + plays.map(\.location.file) : []
     return ManagedFiles(
       tasks: tasks, playbooks: request.playbooks.map(identifier), covering: included.map(identifier)

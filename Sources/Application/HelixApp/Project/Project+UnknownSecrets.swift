@@ -8,7 +8,7 @@ extension Project {
   /// Returns a warning for each undefined secret referenced by the k3s settings.
   ///
   /// This check does not need a decryption key.
-  package func unknownSecrets() -> [Diagnostic] {
+  package func unknownSecretWarnings() -> [Diagnostic] {
     guard let cluster = inventory.cluster else { return [] }
     let files = cluster.secrets?.files.map(\.value) ?? []
     // Ignore unreadable files here, because `plan` reports them.

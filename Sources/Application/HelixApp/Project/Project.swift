@@ -72,7 +72,7 @@ package struct Project {
     project.vault = vault
     project.sources = reader.sources
     // Use a separate reader, so that unrelated playbooks are not recorded as sources of a saved plan.
-    project.warnings += try project.unappliedSections(DiskSourceReader(vault: vault))
+    project.warnings += try project.unappliedSectionWarnings(DiskSourceReader(vault: vault))
     return project
   }
 
@@ -219,7 +219,7 @@ extension Inventory {
 
 extension Project {
   /// Returns a warning for each cluster.yaml section that has no effect because no playbook includes its role.
-  func unappliedSections(_ reader: some SourceReader) throws(Diagnostics) -> [Diagnostic] {
+  func unappliedSectionWarnings(_ reader: some SourceReader) throws(Diagnostics) -> [Diagnostic] {
     var warnings: [Diagnostic] = []
     let (manifests, age) = (ManifestsRole.role.name, SOPSAgeRole.role.name)
     let remedy = "add it to the roles of a play, after \(RoleSpec.k3s.name)"

@@ -3,11 +3,11 @@ package import HelixModel
 
 /// Redacts the journals of several hosts in batches, including secrets that span two batches.
 package struct JournalRedactor: Sendable {
-  package let text: TextRedactor
+  package let textRedactor: TextRedactor
   /// The messages of each host's last log record, kept because the record may continue in the next batch.
   private var lastRecords: [HostName: [String]] = [:]
 
-  package init(_ text: TextRedactor) { self.text = text }
+  package init(_ text: TextRedactor) { self.textRedactor = text }
 
   /// Redacts the next messages of a host.
   package mutating func redacted(_ batch: [String], of host: HostName) -> [String] {
@@ -18,6 +18,6 @@ package struct JournalRedactor: Sendable {
       return size > LoggedObjects.maximumValueLength || LoggedObjects.startsRecord(message.utf8)
     }
     lastRecords[host] = Array(messages[(start ?? 0)...])
-    return text.redacted(messages: messages).suffix(batch.count)
+    return textRedactor.redacted(messages: messages).suffix(batch.count)
   }
 }

@@ -8,9 +8,9 @@ package import HelixSpec
 /// The secrets to redact from logs and other output of the hosts and the cluster.
 package struct KnownSecrets {
   /// The errors for referenced or stored secrets that could not be read on this machine.
-  package private(set) var unreadable: [Diagnostic] = []
+  package private(set) var readErrors: [Diagnostic] = []
   private var values: [(name: String, value: SecretValue)] = []
-  private var seen: Set<SecretValue> = []
+  private var seenValues: Set<SecretValue> = []
 
   /// Reads all stored secrets, and the plain-text credentials in the inventory and in the environment.
   package init(
@@ -23,10 +23,10 @@ package struct KnownSecrets {
         parts.add(try store.value(of: name))
         add(parts.values, named: name.rawValue)
       } catch {
-        if !unreadable.contains(error) { unreadable.append(error) }
+        if !readErrors.contains(error) { readErrors.append(error) }
       }
     }
-    add(Self.literals(in: inventory), named: "in the inventory")
+    add(Self.literalCredentials(in: inventory), named: "in the inventory")
     var variables = LiteralCredentials()
     for (name, value) in environment { variables.add(value, named: name) }
     add(variables.values, named: "in the environment")
@@ -34,7 +34,7 @@ package struct KnownSecrets {
 
   /// Adds secret values, which are replaced by `name` in redacted text.
   package mutating func add(_ secrets: [SecretValue], named name: String) {
-    for value in secrets where seen.insert(value).inserted {
+    for value in secrets where seenValues.insert(value).inserted {
       // Encrypted files also contain Boolean settings; do not treat "false" as a secret.
       guard String(decoding: value.reveal(), as: UTF8.self).lowercased() != "false" else {
         continue
@@ -63,7 +63,7 @@ package struct KnownSecrets {
     return (names + values).map(\.withoutCodings) + values.filter { $0 != $0.withoutCodings }
   }
 
-  private static func literals(in inventory: Inventory) -> [SecretValue] {
+  private static func literalCredentials(in inventory: Inventory) -> [SecretValue] {
     var found = LiteralCredentials()
     for entry in Set(inventory.hosts.flatMap(\.variables.entries)) {
       found.add(entry.value, named: entry.key)

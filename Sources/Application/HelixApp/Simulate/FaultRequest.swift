@@ -44,7 +44,7 @@ package struct FaultRequest {
       case "step": step = halves[1]
       case "kind":
         kind = SimulatedFault.Kind(rawValue: halves[1])
-        if kind == nil { throw Self.unknownKind(halves[1]) }
+        if kind == nil { throw Self.unknownKindError(halves[1]) }
       default: throw Self.syntaxError(text, String(part))
       }
     }
@@ -52,7 +52,7 @@ package struct FaultRequest {
     self.kind = kind
   }
 
-  private static func unknownKind(_ word: String) -> Diagnostic {
+  private static func unknownKindError(_ word: String) -> Diagnostic {
     let known = SimulatedFault.Kind.allCases.map(\.rawValue)
     return Diagnostic(
       "unknown fault kind \"\(word)\"",
@@ -84,10 +84,10 @@ extension FaultRequest {
     switch kind {
     case .fail, .badChange, .broken, .disconnect:
       let affected = step == nil ? Array(steps.prefix(1)) : steps
-      guard !affected.isEmpty else { throw noStep(on: host) }
+      guard !affected.isEmpty else { throw noStepError(on: host) }
       return affected.map { SimulatedFault(kind, step: $0.id) }
     case .lost, .reboot, .voterDies:
-      guard host != nil || step != nil else { throw missingHost }
+      guard host != nil || step != nil else { throw missingHostError }
       let triggerStep = step == nil ? nil : steps.first
       return [SimulatedFault(kind, host: host ?? triggerStep?.host, step: triggerStep?.id)]
     case .ctrlC:
@@ -126,13 +126,13 @@ extension FaultRequest {
       remedy: suggestion(for: step, among: names) ?? "list the steps: helix-infra graph")
   }
 
-  private func noStep(on host: HostName?) -> Diagnostic {
+  private func noStepError(on host: HostName?) -> Diagnostic {
     Diagnostic(
       host.map { "no step in the plan runs on \($0)" } ?? "the plan has no steps",
       remedy: "specify a host or a step in the plan; to list them, run: helix-infra graph")
   }
 
-  private var missingHost: Diagnostic {
+  private var missingHostError: Diagnostic {
     Diagnostic(
       "--fault \"\(text)\" does not specify a host",
       reason: "kind=\(kind.rawValue) requires a host",

@@ -56,7 +56,7 @@ package struct SimulationBatch {
 
 /// The document that `simulate --json` prints.
 package struct SimulationReport: Codable {
-  package struct Voters: Codable {
+  package struct VoterCounts: Codable {
     package var up: Int
     package var of: Int
   }
@@ -66,12 +66,12 @@ package struct SimulationReport: Codable {
     package var text: String
   }
 
-  package struct Moment: Codable {
+  package struct TraceEvent: Codable {
     package var seconds: Double
     package var text: String
   }
 
-  package struct End: Codable {
+  package struct StepResult: Codable {
     package var step: StepID
     var title: String
     package var outcome: String
@@ -79,10 +79,10 @@ package struct SimulationReport: Codable {
   }
 
   /// The complete trace of one run.
-  package struct Story: Codable {
+  package struct RunTrace: Codable {
     package var seed: UInt64
-    package var moments: [Moment] = []
-    package var ends: [End] = []
+    package var moments: [TraceEvent] = []
+    package var ends: [StepResult] = []
   }
 
   var format = "helix-infra/simulation"
@@ -91,25 +91,25 @@ package struct SimulationReport: Codable {
   package var steps: Int
   /// The number of runs with each verdict.
   package var outcomes: [String: Int] = [:]
-  package var fewestVoters: Voters?
+  package var fewestVoters: VoterCounts?
   package var violations: [Violation] = []
-  package var story: Story
+  package var story: RunTrace
 
   init(runs: Int, seed: UInt64, steps: Int) {
     self.runs = runs
     self.seed = seed
     self.steps = steps
-    story = Story(seed: seed)
+    story = RunTrace(seed: seed)
   }
 
   mutating func setTrace(_ result: Simulation.Result, seed: UInt64) {
-    story = Story(
+    story = RunTrace(
       seed: seed,
       moments: result.trace.map {
-        Moment(seconds: Double($0.milliseconds) / 1000, text: $0.text)
+        TraceEvent(seconds: Double($0.milliseconds) / 1000, text: $0.text)
       },
       ends: result.outcomes.map { step, outcome in
-        End(
+        StepResult(
           step: step.id, title: step.title, outcome: outcome.name, reason: outcome.failureReason)
       })
   }

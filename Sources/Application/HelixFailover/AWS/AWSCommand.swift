@@ -18,7 +18,7 @@ enum AWSCommand {
   /// Parses the output of a script that calls `helix_aws` into one JSON value per call.
   ///
   /// - Throws: a `Diagnostic` if a call failed or the output is incomplete.
-  static func answers(_ answer: FactAnswer, count: Int) throws(Diagnostic) -> [YAMLNode] {
+  static func parseResponses(_ answer: FactAnswer, count: Int) throws(Diagnostic) -> [YAMLNode] {
     let answers = try JSONReader.readAll(answer.output)
     for answer in answers {
       if let error = failure(in: answer) { throw error }
@@ -109,12 +109,12 @@ enum AWSAccount {
         helix_aws sts get-caller-identity --query Account
         """,
       parse: { (answer) throws(Diagnostic) in
-        try AWSCommand.answers(answer, count: 1)[0].text ?? ""
+        try AWSCommand.parseResponses(answer, count: 1)[0].text ?? ""
       }, summary: \.self)
   }
 
   /// Returns an error if the credentials belong to an account other than the configured one.
-  static func refusal(_ account: String, wanted: Located<String>?) -> Diagnostic? {
+  static func mismatchError(_ account: String, wanted: Located<String>?) -> Diagnostic? {
     guard let wanted, wanted.value != account else { return nil }
     return Diagnostic(
       "the AWS credentials are for account \(account), but aws.yaml specifies account \(wanted.value)",

@@ -11,7 +11,7 @@ package enum AWSFailoverRole: BuiltInRole {
     for call: RoleCall, inventory: Inventory
   ) throws(Diagnostics) -> [any Resource] {
     let cluster = try call.clusterSpec(in: inventory, for: role).name.value
-    guard let spec = inventory.aws else { throw Diagnostics(noTargets(call)) }
+    guard let spec = inventory.aws else { throw Diagnostics(noTargetsError(call)) }
     let targets = try spec.targets.map { (target) throws(Diagnostics) in
       try stack(of: target, cluster, spec)
     }
@@ -34,10 +34,10 @@ package enum AWSFailoverRole: BuiltInRole {
       account: spec.account, cluster: cluster, location: target.name.location)
     switch target.platform {
     case .ec2:
-      try refuseUnreachable(target, spec)
+      try requireSSHAccess(target, spec)
       stack.machines = template
     case .eks: stack.isScaledUp = fact(EKSState.fact(template)) { $0.nodes > 0 }
-    case .ecs: stack.isScaledUp = fact(ECSState.fact(template)) { $0.tasks > 0 }
+    case .ecs: stack.isScaledUp = fact(ECSState.fact(template)) { $0.totalTaskCount > 0 }
     }
     return stack
   }
@@ -67,7 +67,7 @@ package enum AWSFailoverRole: BuiltInRole {
   /// Rejects a target that has no SSH access configured.
   ///
   /// Its machines would be billed but unusable.
-  private static func refuseUnreachable(
+  private static func requireSSHAccess(
     _ target: AWSSpec.Target, _ spec: AWSSpec
   ) throws(Diagnostics) {
     let missing =
@@ -85,7 +85,7 @@ package enum AWSFailoverRole: BuiltInRole {
       })
   }
 
-  private static func noTargets(_ call: RoleCall) -> Diagnostic {
+  private static func noTargetsError(_ call: RoleCall) -> Diagnostic {
     Diagnostic(
       "role \(role.name) has no failover targets", reason: "the inventory has no aws.yaml",
       remedy: "create aws.yaml (see docs/guides/failover.md), or remove the role from the playbook",

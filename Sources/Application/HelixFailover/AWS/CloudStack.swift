@@ -20,21 +20,21 @@ struct CloudStack: Resource {
     ResourceAddress(.provider("aws"), kind: Self.kind, name: template.name)
   }
   private var state: Fact<StackState> { StackState.fact(template, region: region) }
-  private var owner: Fact<String> { AWSAccount.fact(region: region) }
+  private var accountFact: Fact<String> { AWSAccount.fact(region: region) }
   var requiredFacts: [FactQuery] {
-    [FactQuery(owner, on: .aws), FactQuery(state, on: .aws)]
+    [FactQuery(accountFact, on: .aws), FactQuery(state, on: .aws)]
       + (machines.map { [FactQuery(TargetMachines.fact($0), on: .aws)] } ?? [])
       + (isScaledUp.map { [FactQuery($0, on: .aws)] } ?? [])
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    if let why = AWSAccount.refusal(try facts.read(owner, on: .aws), wanted: account) {
+    if let why = AWSAccount.mismatchError(try facts.read(accountFact, on: .aws), wanted: account) {
       return .refused(why)
     }
     if let machines, case .changed(let changes) = try facts.read(state, on: .aws) {
       // Defer an update that would shrink a group. Shrinking also terminates stopped machines, whose disks may hold the
       // cluster's data.
-      let sizes = try facts.read(TargetMachines.fact(machines), on: .aws).sizes
+      let sizes = try facts.read(TargetMachines.fact(machines), on: .aws).countsByRole
       let (servers, agents) = (machines.target.servers, machines.target.agents)
       if sizes[.server, default: 0] > servers || sizes[.agent, default: 0] > agents {
         return .deferred(
@@ -59,7 +59,7 @@ struct CloudStack: Resource {
       return .change(
         change(
           .create, "stack does not exist",
-          template.resources.map { FieldChange($0.name, after: plain($0.type)) }))
+          template.resources.map { FieldChange($0.name, after: shortTypeName($0.type)) }))
     case .changed(let changes):
       let resized = changes.filter {
         $0.action != "Add" && ["AWS::ECS::Service", "AWS::EKS::Nodegroup"].contains($0.type)
@@ -95,17 +95,17 @@ struct CloudStack: Resource {
 
   private func field(_ change: StackState.PlannedChange) -> FieldChange {
     switch change.action {
-    case "Add": FieldChange(change.resource, after: plain(change.type))
-    case "Remove": FieldChange(change.resource, before: plain(change.type))
+    case "Add": FieldChange(change.resource, after: shortTypeName(change.type))
+    case "Remove": FieldChange(change.resource, before: shortTypeName(change.type))
     default:
       FieldChange(
-        change.resource, before: plain(change.type),
+        change.resource, before: shortTypeName(change.type),
         after: change.isReplaced ? "replaced" : "updated")
     }
   }
 
   /// Shortens a type name for display: `AWS::EC2::VPC` becomes `EC2 VPC`.
-  private func plain(_ type: String) -> String {
+  private func shortTypeName(_ type: String) -> String {
     type.replacing("AWS::", with: "").replacing("::", with: " ")
   }
 
@@ -120,12 +120,12 @@ struct CloudStack: Resource {
           [
             .feed(
               StdinScript(
-                "deploy the template", script: deployment, input: TemplateText(template.text)))
+                "deploy the template", script: deployScript, input: TemplateText(template.text)))
           ], timeout: 3600)
       ])
   }
 
-  private var deployment: String {
+  private var deployScript: String {
     renderScript(
       PackageResources.aws_deploy_stack_sh, ["stack": template.name, "cluster": cluster],
       using: [.awsCLI(region: region)])
@@ -143,23 +143,23 @@ struct FormerStacks: Resource {
   var address: ResourceAddress {
     ResourceAddress(.provider("aws"), kind: "former-stacks", name: region)
   }
-  private var owner: Fact<String> { AWSAccount.fact(region: region) }
-  var requiredFacts: [FactQuery] { [FactQuery(owner, on: .aws), FactQuery(fact, on: .aws)] }
+  private var accountFact: Fact<String> { AWSAccount.fact(region: region) }
+  var requiredFacts: [FactQuery] { [FactQuery(accountFact, on: .aws), FactQuery(fact, on: .aws)] }
 
-  private struct Former: Sendable, Hashable {
+  private struct RemovedStack: Sendable, Hashable {
     var name: String
     /// The total desired capacity of the stack's Auto Scaling groups, plus the number of running ECS tasks.
     var machines: Int
   }
 
-  private var fact: Fact<[Former]> {
-    Fact<[Former]>(
+  private var fact: Fact<[RemovedStack]> {
+    Fact<[RemovedStack]>(
       "aws-stacks:\(region)",
       command: renderScript(
         PackageResources.aws_stacks_fact_sh, ["prefix": StackTemplate.name(cluster, "")],
         using: [.awsCLI(region: region)]),
       parse: { (answer) throws(Diagnostic) in
-        let answers = try AWSCommand.answers(answer, count: 3).map { $0.list ?? [] }
+        let answers = try AWSCommand.parseResponses(answer, count: 3).map { $0.list ?? [] }
         let stacks = answers[0].filter { AWSTags($0)["helix-cluster"] == self.cluster }
           .compactMap { $0.mapping?["name"]?.text }
         return stacks.filter { !self.declared.contains($0) }.map { stack in
@@ -172,13 +172,13 @@ struct FormerStacks: Resource {
                 || AWSTags(group)["eks:cluster-name"] == stack
             } + answers[2].filter { $0.mapping?["name"]?.text == stack }
           let sizes = parts.compactMap { $0.mapping?["size"]?.scalarText.flatMap { Int($0) } }
-          return Former(name: stack, machines: sizes.reduce(0, +))
+          return RemovedStack(name: stack, machines: sizes.reduce(0, +))
         }
       }, summary: { $0.map(\.name).joined(separator: " ") })
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    if let why = AWSAccount.refusal(try facts.read(owner, on: .aws), wanted: account) {
+    if let why = AWSAccount.mismatchError(try facts.read(accountFact, on: .aws), wanted: account) {
       return .refused(why)
     }
     let former = try facts.read(fact, on: .aws)

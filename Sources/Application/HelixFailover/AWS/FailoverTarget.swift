@@ -43,7 +43,7 @@ package struct FailoverTarget: Sendable {
   }
 
   /// The error for an EKS target that lacks the settings for a failover.
-  var notASite: Diagnostic {
+  var restoreNotConfiguredError: Diagnostic {
     Diagnostic(
       "target \(target.name.value) has no \"restore\"",
       reason: "a failover to EKS restores namespaces from a Velero backup",
@@ -54,7 +54,7 @@ package struct FailoverTarget: Sendable {
   package var stateRequests: [FactRequest] {
     let stack = StackState.fact(template.template, region: target.region.value).request
     return [stack] + (target.platform == .ec2 ? machinesRequests : [])
-      + (record.map { [$0.current.request] } ?? [])
+      + (record.map { [$0.stateFact.request] } ?? [])
   }
 
   private var record: DNSRecord? {
@@ -67,21 +67,23 @@ package struct FailoverTarget: Sendable {
   /// Returns any problems with the target's DNS record.
   ///
   /// Without this check, they would appear only at the end of a failover.
-  func dnsObstacles(_ observation: Observation) throws(Diagnostic) -> [Diagnostic] {
+  func dnsProblems(_ observation: Observation) throws(Diagnostic) -> [Diagnostic] {
     guard let record,
-      let problem = record.problem(try record.current.value(in: observation, of: .aws))
+      let problem = record.problem(try record.stateFact.value(in: observation, of: .aws))
     else { return [] }
     return [problem]
   }
 
   /// Returns a problem for each k3s setting that does not work on EC2.
-  func k3sObstacles(_ inventory: Inventory) -> [Diagnostic] {
+  func k3sSettingProblems(_ inventory: Inventory) -> [Diagnostic] {
     guard let spec = inventory.cluster,
       let cluster = try? K3sCluster(spec, inventory: inventory, managed: [])
     else { return [] }
-    guard cluster.keysFromHosts.isEmpty else { return [notInherited(cluster)] }
+    guard cluster.keysFromHostConfig.isEmpty else { return [uninheritedSettingsError(cluster)] }
     var problems: [Diagnostic] = []
-    if case .folder = spec.k3s.artifacts, target.autoscale != nil { problems.append(noMirror) }
+    if case .folder = spec.k3s.artifacts, target.autoscale != nil {
+      problems.append(mirrorRequiredError)
+    }
     let settings = cluster.serverSettings
     // k3s exits if the configured interface is missing. The host-gw backend needs all nodes in one subnet, but the
     // stack has two subnets.
@@ -104,7 +106,7 @@ package struct FailoverTarget: Sendable {
     return problems
   }
 
-  var noMirror: Diagnostic {
+  var mirrorRequiredError: Diagnostic {
     Diagnostic(
       "the elastic group of \(target.name.value) cannot install k3s from a directory on this machine",
       reason: "cluster.yaml sets k3s.artifacts.folder, but its instances download k3s themselves",
@@ -112,10 +114,10 @@ package struct FailoverTarget: Sendable {
       at: target.name.location)
   }
 
-  private func notInherited(_ cluster: K3sCluster) -> Diagnostic {
+  private func uninheritedSettingsError(_ cluster: K3sCluster) -> Diagnostic {
     Diagnostic(
       "target \(target.name.value) needs these settings in cluster.yaml: "
-        + cluster.keysFromHosts.joined(separator: ", "),
+        + cluster.keysFromHostConfig.joined(separator: ", "),
       reason: "they are set in k3s_config, which the target's hosts may not inherit",
       remedy: "move them to k3s.server-config", at: .source(target.name.location))
   }
@@ -161,7 +163,7 @@ package struct FailoverTarget: Sendable {
   func value<Value>(of fact: Fact<Value>, in observation: Observation) throws(Diagnostic) -> Value {
     // Verify the account first. The wrong account lists no machines, so the cluster would appear to be absent.
     let account = try account.value(in: observation, of: .aws)
-    if let why = AWSAccount.refusal(account, wanted: template.spec.account) { throw why }
+    if let why = AWSAccount.mismatchError(account, wanted: template.spec.account) { throw why }
     return try fact.value(in: observation, of: .aws)
   }
 }

@@ -22,30 +22,32 @@ struct MachineGroup: Resource {
   var hasServers = false
 
   var address: ResourceAddress { ResourceAddress(.provider("aws"), kind: "group", name: name) }
-  private var owner: Fact<String> { AWSAccount.fact(region: region) }
+  private var accountFact: Fact<String> { AWSAccount.fact(region: region) }
   var dependencies: [Dependency] { Dependency.on(after) }
-  var requiredFacts: [FactQuery] { [FactQuery(owner, on: .aws), FactQuery(current, on: .aws)] }
+  var requiredFacts: [FactQuery] {
+    [FactQuery(accountFact, on: .aws), FactQuery(groupStateFact, on: .aws)]
+  }
 
   /// Returns the `describe-instances` arguments that list the group's machines.
   ///
   /// `states` is a comma-separated list of the instance states to include.
-  private func machines(_ states: String, _ query: String) -> String {
+  private func describeInstancesArguments(_ states: String, _ query: String) -> String {
     "ec2 describe-instances --filters Name=tag:aws:autoscaling:groupName,Values=\(name)"
       + " Name=instance-state-name,Values=\(states) --query '\(query)'"
   }
 
   /// The group's desired capacity and the states of its machines; nil if the group does not exist.
-  private var current: Fact<Machines?> {
+  private var groupStateFact: Fact<Machines?> {
     Fact<Machines?>(
       "aws-group:\(name)",
       command: """
         \(ScriptLibrary.awsCLI(region: region))
         helix_aws autoscaling describe-auto-scaling-groups --auto-scaling-group-names \(name) \\
           --query "AutoScalingGroups[].[DesiredCapacity, Instances[?LifecycleState=='InService'].[HealthStatus, InstanceId]]" || exit
-        helix_aws \(machines("pending,running,stopping,stopped,shutting-down,terminated", "Reservations[].Instances[].[State.Name, InstanceId]"))
+        helix_aws \(describeInstancesArguments("pending,running,stopping,stopped,shutting-down,terminated", "Reservations[].Instances[].[State.Name, InstanceId]"))
         """,
       parse: { (answer) throws(Diagnostic) in
-        let answers = try AWSCommand.answers(answer, count: 2)
+        let answers = try AWSCommand.parseResponses(answer, count: 2)
         guard let group = answers[0].list?.first?.list,
           let wanted = group.first?.scalarText.flatMap({ Int($0) })
         else { return nil }
@@ -60,38 +62,41 @@ struct MachineGroup: Resource {
             ?? (health == "Unhealthy")
         }
         return Machines(
-          wanted: wanted, states: listed.map(\.state).filter { $0 != "terminated" },
-          lost: lost.map(\.id))
-      }, summary: { $0.map { "\($0.wanted): \($0.states.joined(separator: " "))" } ?? "absent" })
+          desiredCapacity: wanted, states: listed.map(\.state).filter { $0 != "terminated" },
+          terminatedIDs: lost.map(\.id))
+      },
+      summary: {
+        $0.map { "\($0.desiredCapacity): \($0.states.joined(separator: " "))" } ?? "absent"
+      })
   }
 
   private struct Machines: Sendable, Hashable {
-    var wanted: Int
+    var desiredCapacity: Int
     var states: [String]
     /// The IDs of terminated machines that are still members of the group.
     ///
     /// They remain members because automatic replacement is suspended.
-    var lost: [String]
+    var terminatedIDs: [String]
 
-    var running: Int { states.count { $0 == "running" } }
+    var runningCount: Int { states.count { $0 == "running" } }
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     // Verify the account first. In the wrong account, the group does not exist and would be treated as empty.
-    if let why = AWSAccount.refusal(try facts.read(owner, on: .aws), wanted: account) {
+    if let why = AWSAccount.mismatchError(try facts.read(accountFact, on: .aws), wanted: account) {
       return .refused(why)
     }
-    let now = try facts.read(current, on: .aws)
-    let running = now?.running ?? 0
+    let now = try facts.read(groupStateFact, on: .aws)
+    let running = now?.runningCount ?? 0
     switch purpose {
     case .run(let size):
-      guard now?.wanted != size || running != size else {
+      guard now?.desiredCapacity != size || running != size else {
         return .unchanged(reason: "running instances: \(size)")
       }
-      let lost = now?.lost ?? []
+      let lost = now?.terminatedIDs ?? []
       // Refuse if only some servers are lost. If all are lost, the failover restores a snapshot on new servers.
       if hasServers, let first = lost.first, lost.count < size {
-        return .refused(lostServer(first))
+        return .refused(terminatedServerError(first))
       }
       return .change(
         change(
@@ -105,7 +110,7 @@ struct MachineGroup: Resource {
       return .change(
         change(running, 0, "cluster must not run at this site", [stop, waitUntilStopped]))
     case .terminate:
-      guard let now, now.wanted > 0 || !now.states.isEmpty else {
+      guard let now, now.desiredCapacity > 0 || !now.states.isEmpty else {
         return .unchanged(reason: "group has no instances")
       }
       return .change(
@@ -130,7 +135,7 @@ struct MachineGroup: Resource {
       ])
   }
 
-  private func replacement(of machine: String) -> String {
+  private func replacementCommand(of machine: String) -> String {
     "aws autoscaling terminate-instance-in-auto-scaling-group --region \(region) --instance-id"
       + " \(shellQuoted(machine)) --no-should-decrement-desired-capacity"
   }
@@ -138,16 +143,16 @@ struct MachineGroup: Resource {
   private func replace(_ machine: String) -> Instruction {
     .run(
       titled: "replace the terminated instance \(machine)",
-      "\(ScriptLibrary.awsCLI(region: region))\n\(replacement(of: machine))")
+      "\(ScriptLibrary.awsCLI(region: region))\n\(replacementCommand(of: machine))")
   }
 
-  private func lostServer(_ machine: String) -> Diagnostic {
+  private func terminatedServerError(_ machine: String) -> Diagnostic {
     Diagnostic(
       "server \(machine) of \(name) was terminated",
       reason: "a new server can only join while the remaining ones have etcd's quorum, and nodes"
         + " restart if it was the first, whose address is the cluster's endpoint",
       remedy: "fail back; or, if the cluster is still running, launch a new server with this"
-        + " command and then resume the failover: \(replacement(of: machine))",
+        + " command and then resume the failover: \(replacementCommand(of: machine))",
       at: location.map { .source($0) })
   }
 
@@ -177,20 +182,21 @@ struct MachineGroup: Resource {
   }
 
   private func waitUntilRunning(_ size: Int) -> Instruction {
-    count(
+    waitForInstanceCount(
       "running", size, "the number of running instances in \(name) is \(size)",
       launching: (group: name, region: region))
   }
 
   private var waitUntilStopped: Instruction {
-    count("pending,running,stopping", 0, "the instances of \(name) are stopped")
+    waitForInstanceCount("pending,running,stopping", 0, "the instances of \(name) are stopped")
   }
 
   private var waitUntilTerminated: Instruction {
-    count("pending,running,stopping,stopped,shutting-down", 0, "\(name) has no instances")
+    waitForInstanceCount(
+      "pending,running,stopping,stopped,shutting-down", 0, "\(name) has no instances")
   }
 
-  private func count(
+  private func waitForInstanceCount(
     _ states: String, _ wanted: Int, _ condition: String,
     launching: (group: String, region: String)? = nil
   ) -> Instruction {
@@ -199,7 +205,7 @@ struct MachineGroup: Resource {
         condition,
         script: """
           \(ScriptLibrary.awsCLI(region: region))
-          [ "$(aws \(machines(states, "length(Reservations[].Instances[])")))" = \(wanted) ]
+          [ "$(aws \(describeInstancesArguments(states, "length(Reservations[].Instances[])")))" = \(wanted) ]
           """,
         timeout: 900, interval: 5, launching: launching))
   }

@@ -18,7 +18,7 @@ struct ConsoleHostKeys: Resource {
     if let denial = booting.compactMap(\.consoleDenial).first { return .refused(denial) }
     let wait = Wait.onEC2(
       "the instances of \(name) have printed their SSH host keys",
-      script: TargetMachines.haveKeys(target.template), timeout: 900, interval: 5)
+      script: TargetMachines.hostKeyCheckScript(target.template), timeout: 900, interval: 5)
     return .change(
       ResourceChange(
         .create, fields: booting.map { FieldChange("machine", after: $0.id) },
@@ -43,7 +43,7 @@ struct MachineNames: Resource {
     let names = machines.all.filter { !$0.isSetUp }.compactMap(\.node)
     let listed = Wait.onEC2(
       "EC2 lists the new tags on the instances of \(name)",
-      script: TargetMachines.haveTags(target.template), timeout: 300, interval: 2)
+      script: TargetMachines.tagCheckScript(target.template), timeout: 300, interval: 2)
     return .change(
       ResourceChange(
         .create, fields: names.map { FieldChange("node", after: $0) },

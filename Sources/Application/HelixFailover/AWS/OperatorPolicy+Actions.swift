@@ -5,7 +5,7 @@ extension OperatorPolicy {
   ///
   /// DescribeStacks without a stack name also needs `ListStacks` (botocore's description of `StackName`), and
   /// `aws cloudformation deploy` calls GetTemplateSummary (awscli/customizations/cloudformation/deployer.py).
-  static let stackCommands: Permissions = [
+  static let stackPermissions: Permissions = [
     .anyResource: [
       "autoscaling:Describe*", "cloudformation:DescribeStacks", "cloudformation:ListStacks",
       "ec2:Describe*", "ecs:DescribeClusters", "ecs:ListClusters",
@@ -17,7 +17,7 @@ extension OperatorPolicy {
     ],
   ]
 
-  static let machineCommands: Permissions = [
+  static let machinePermissions: Permissions = [
     .groups: [
       "autoscaling:SetDesiredCapacity", "autoscaling:SuspendProcesses",
       "autoscaling:TerminateInstanceInAutoScalingGroup", "autoscaling:UpdateAutoScalingGroup",
@@ -27,12 +27,12 @@ extension OperatorPolicy {
     ],
   ]
 
-  static let bucketCommands: Permissions = [
+  static let bucketPermissions: Permissions = [
     .snapshots: ["s3:GetObject", "s3:ListBucket"],
     .clusterRecord: ["s3:DeleteObject", "s3:PutObject"],
   ]
 
-  static let dnsCommands: Permissions = [
+  static let dnsPermissions: Permissions = [
     .dns: [
       "route53:ChangeResourceRecordSets", "route53:GetChange", "route53:ListResourceRecordSets",
     ]
@@ -45,24 +45,27 @@ extension OperatorPolicy {
   /// The permissions that CloudFormation needs to manage each resource type on the operator's behalf.
   ///
   /// They come from "handlers" in each type's resource schema (cfn-lint 1.64). Permissions for properties that the
-  /// templates never set are omitted. The `Describe` actions of EC2 and Auto Scaling are in `stackCommands`.
-  static let handlers: [String: Permissions] = [
-    "AWS::EC2::VPC": tagged("ec2:CreateVpc", "ec2:DeleteVpc", "ec2:ModifyVpcAttribute"),
-    "AWS::EC2::InternetGateway": tagged("ec2:CreateInternetGateway", "ec2:DeleteInternetGateway"),
+  /// templates never set are omitted. The `Describe` actions of EC2 and Auto Scaling are in `stackPermissions`.
+  static let permissionsByResourceType: [String: Permissions] = [
+    "AWS::EC2::VPC": permissionsWithTagging(
+      "ec2:CreateVpc", "ec2:DeleteVpc", "ec2:ModifyVpcAttribute"),
+    "AWS::EC2::InternetGateway": permissionsWithTagging(
+      "ec2:CreateInternetGateway", "ec2:DeleteInternetGateway"),
     "AWS::EC2::VPCGatewayAttachment": [
       .viaCloudFormation: ["ec2:AttachInternetGateway", "ec2:DetachInternetGateway"]
     ],
-    "AWS::EC2::RouteTable": tagged("ec2:CreateRouteTable", "ec2:DeleteRouteTable"),
+    "AWS::EC2::RouteTable": permissionsWithTagging("ec2:CreateRouteTable", "ec2:DeleteRouteTable"),
     "AWS::EC2::Route": [
       .viaCloudFormation: ["ec2:CreateRoute", "ec2:DeleteRoute", "ec2:ReplaceRoute"]
     ],
-    "AWS::EC2::Subnet": tagged("ec2:CreateSubnet", "ec2:DeleteSubnet", "ec2:ModifySubnetAttribute"),
+    "AWS::EC2::Subnet": permissionsWithTagging(
+      "ec2:CreateSubnet", "ec2:DeleteSubnet", "ec2:ModifySubnetAttribute"),
     "AWS::EC2::SubnetRouteTableAssociation": [
       .viaCloudFormation: [
         "ec2:AssociateRouteTable", "ec2:DisassociateRouteTable", "ec2:ReplaceRouteTableAssociation",
       ]
     ],
-    "AWS::EC2::SecurityGroup": tagged(
+    "AWS::EC2::SecurityGroup": permissionsWithTagging(
       "ec2:AuthorizeSecurityGroup*", "ec2:CreateSecurityGroup", "ec2:DeleteSecurityGroup",
       "ec2:RevokeSecurityGroup*"),
     "AWS::EC2::SecurityGroupIngress": [
@@ -71,7 +74,8 @@ extension OperatorPolicy {
         "ec2:UpdateSecurityGroupRuleDescriptionsIngress",
       ]
     ],
-    "AWS::EC2::LaunchTemplate": tagged("ec2:CreateLaunchTemplate*", "ec2:DeleteLaunchTemplate"),
+    "AWS::EC2::LaunchTemplate": permissionsWithTagging(
+      "ec2:CreateLaunchTemplate*", "ec2:DeleteLaunchTemplate"),
     // Auto Scaling checks that the caller could launch the template's instances (Amazon EC2 Auto Scaling User Guide,
     // "Launch template support").
     "AWS::AutoScaling::AutoScalingGroup": [
@@ -129,10 +133,11 @@ extension OperatorPolicy {
     "AWS::EKS::PodIdentityAssociation": [.eks: ["eks:*"], .roles: ["iam:PassRole", "iam:Get*"]],
     "AWS::SecretsManager::Secret": [.joinScripts: ["secretsmanager:*"]],
     "AWS::Logs::LogGroup": [.anyResource: ["logs:DescribeLogGroups"], .logs: ["logs:*"]],
-    "AWS::EC2::EIP": tagged("ec2:AllocateAddress", "ec2:DisassociateAddress", "ec2:ReleaseAddress"),
-    "AWS::ElasticLoadBalancingV2::LoadBalancer": balancing,
-    "AWS::ElasticLoadBalancingV2::TargetGroup": balancing,
-    "AWS::ElasticLoadBalancingV2::Listener": balancing,
+    "AWS::EC2::EIP": permissionsWithTagging(
+      "ec2:AllocateAddress", "ec2:DisassociateAddress", "ec2:ReleaseAddress"),
+    "AWS::ElasticLoadBalancingV2::LoadBalancer": loadBalancerPermissions,
+    "AWS::ElasticLoadBalancingV2::TargetGroup": loadBalancerPermissions,
+    "AWS::ElasticLoadBalancingV2::Listener": loadBalancerPermissions,
     "AWS::ECS::Cluster": [
       .anyResource: ["ecs:ListServices", "elasticloadbalancing:DescribeTargetHealth"],
       .ecs: ["ecs:*"],
@@ -148,14 +153,14 @@ extension OperatorPolicy {
   /// The permissions for load balancers.
   ///
   /// They cannot be restricted by resource name, because CloudFormation shortens the names.
-  private static let balancing: Permissions = [
+  private static let loadBalancerPermissions: Permissions = [
     .viaCloudFormation: ["elasticloadbalancing:*"], .serviceRoles: ["iam:CreateServiceLinkedRole"],
   ]
 
   /// Returns permissions for the given EC2 actions and for tagging.
   ///
   /// CloudFormation copies the stack's tags to these resources.
-  private static func tagged(_ actions: String...) -> Permissions {
+  private static func permissionsWithTagging(_ actions: String...) -> Permissions {
     [.viaCloudFormation: actions + ["ec2:CreateTags", "ec2:DeleteTags"]]
   }
 }

@@ -44,7 +44,8 @@ package struct OperatorPolicy: Sendable {
 
   /// The policy document in JSON.
   package var text: String {
-    let needed: [Permissions] = commandPermissions + resourceTypes.compactMap { Self.handlers[$0] }
+    let needed: [Permissions] =
+      commandPermissions + resourceTypes.compactMap { Self.permissionsByResourceType[$0] }
     let statements = Scope.allCases.compactMap { (scope: Scope) -> String? in
       let actions: [String] = needed.flatMap { $0[scope] ?? [] }
       return actions.isEmpty ? nil : statement(scope, actions.uniqued().sorted())
@@ -88,10 +89,10 @@ package struct OperatorPolicy: Sendable {
   ///
   /// `sts:GetCallerIdentity` is omitted because it requires no permission.
   private var commandPermissions: [Permissions] {
-    var all = [Self.stackCommands]
-    if uses(.ec2) { all.append(Self.machineCommands) }
-    if snapshotBucket != nil { all.append(Self.bucketCommands) }
-    if !records.isEmpty { all.append(Self.dnsCommands) }
+    var all = [Self.stackPermissions]
+    if uses(.ec2) { all.append(Self.machinePermissions) }
+    if snapshotBucket != nil { all.append(Self.bucketPermissions) }
+    if !dnsRecords.isEmpty { all.append(Self.dnsPermissions) }
     return all
   }
 
@@ -99,7 +100,7 @@ package struct OperatorPolicy: Sendable {
     spec.targets.contains { $0.platform == platform }
   }
 
-  private var records: [(zone: String, name: String)] {
+  private var dnsRecords: [(zone: String, name: String)] {
     spec.targets.compactMap { (target: AWSSpec.Target) -> (zone: String, name: String)? in
       guard case .route53(let zone, let name, _) = target.dns else { return nil }
       return (zone: zone, name: name)
@@ -137,7 +138,7 @@ extension OperatorPolicy {
   }
 
   /// A wildcard pattern that matches all of the cluster's stacks, including the stacks of removed targets.
-  private var names: String { "\(StackTemplate.name(cluster, ""))*" }
+  private var stackNamePattern: String { "\(StackTemplate.name(cluster, ""))*" }
 
   private var partition: String {
     let region = (spec.region ?? spec.targets.first?.region)?.value ?? ""
@@ -155,8 +156,9 @@ extension OperatorPolicy {
     let store = s3 + (snapshotBucket ?? "")
     switch scope {
     case .anyResource, .viaCloudFormation: return ["*"]
-    case .stacks: return [arn("cloudformation", "stack/\(names)")]
-    case .groups: return [arn("autoscaling", "autoScalingGroup:*:autoScalingGroupName/\(names)")]
+    case .stacks: return [arn("cloudformation", "stack/\(stackNamePattern)")]
+    case .groups:
+      return [arn("autoscaling", "autoScalingGroup:*:autoScalingGroupName/\(stackNamePattern)")]
     case .instances: return [arn("ec2", "instance/*")]
     case .images: return ["arn:\(partition):ssm:*::parameter/aws/service/debian/*"]
     case .roles:
@@ -171,13 +173,13 @@ extension OperatorPolicy {
         + (uses(.eks) ? [arn("iam", "role/AWSServiceRoleForAmazonEKS*")] : [])
     case .eks:
       return ["cluster", "nodegroup", "addon", "podidentityassociation", "access-entry"].map {
-        arn("eks", "\($0)/\(names)")
+        arn("eks", "\($0)/\(stackNamePattern)")
       }
     case .ecs:
       let types = ["cluster", "service", "service-deployment", "task-definition"]
-      return types.map { arn("ecs", "\($0)/\(names)") }
-    case .logs: return [arn("logs", "log-group:/ecs/\(names)")]
-    case .joinScripts: return [arn("secretsmanager", "secret:\(names)")]
+      return types.map { arn("ecs", "\($0)/\(stackNamePattern)") }
+    case .logs: return [arn("logs", "log-group:/ecs/\(stackNamePattern)")]
+    case .joinScripts: return [arn("secretsmanager", "secret:\(stackNamePattern)")]
     case .buckets: return spec.buckets.map { s3 + $0.value }
     case .backupUser: return [arn("iam", "user/\(StackTemplate.name(cluster, "backup"))")]
     case .snapshots: return [store, "\(store)/*"]
@@ -188,7 +190,9 @@ extension OperatorPolicy {
       }
     case .dns:
       // The aws CLI accepts a zone ID with or without the prefix "/hostedzone/".
-      let zones: [String] = records.map { "hostedzone/\($0.zone.split(separator: "/").last ?? "")" }
+      let zones: [String] = dnsRecords.map {
+        "hostedzone/\($0.zone.split(separator: "/").last ?? "")"
+      }
       return (zones + ["change/*"]).map { "arn:\(partition):route53:::\($0)" }
     }
   }
@@ -205,15 +209,16 @@ extension OperatorPolicy {
   private func condition(of scope: Scope) -> String? {
     switch scope {
     case .viaCloudFormation:
-      return Self.test(
+      return Self.conditionJSON(
         "ForAnyValue:StringEquals", "aws:CalledVia", ["cloudformation.amazonaws.com"])
     case .instances:
-      return Self.test("StringLike", "ec2:ResourceTag/aws:autoscaling:groupName", [names])
+      return Self.conditionJSON(
+        "StringLike", "ec2:ResourceTag/aws:autoscaling:groupName", [stackNamePattern])
     case .dns:
       // This condition also allows read requests, because `ForAllValues` is true if the key is absent.
-      return Self.test(
+      return Self.conditionJSON(
         "ForAllValues:StringEquals", "route53:ChangeResourceRecordSetsNormalizedRecordNames",
-        records.map { Self.normalized($0.name) })
+        dnsRecords.map { Self.normalizedRecordName($0.name) })
     case .anyResource, .stacks, .groups, .images, .roles, .serviceRoles, .eks, .ecs, .logs,
       .joinScripts, .buckets,
       .backupUser, .snapshots, .clusterRecord:
@@ -221,13 +226,15 @@ extension OperatorPolicy {
     }
   }
 
-  private static func test(_ comparison: String, _ key: String, _ values: [String]) -> String {
+  private static func conditionJSON(_ comparison: String, _ key: String, _ values: [String])
+    -> String
+  {
     "{ \(quoted(comparison)): { \(quoted(key)): \(flowList(values.uniqued())) } }"
   }
 
   /// Returns a record name as Route 53 passes it to IAM: in lower case, without the final dot, and with an octal escape
   /// for a wildcard (Route 53 Developer Guide, "Using IAM policy conditions for fine-grained access control").
-  private static func normalized(_ name: String) -> String {
+  private static func normalizedRecordName(_ name: String) -> String {
     let relative = name.hasSuffix(".") ? String(name.dropLast()) : name
     return relative.lowercased().replacing("*", with: "\\052")
   }

@@ -47,7 +47,7 @@ enum StackState: Sendable, Hashable {
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> StackState {
-    let answers = try AWSCommand.answers(answer, count: 1)
+    let answers = try AWSCommand.parseResponses(answer, count: 1)
     switch answers[0].text {
     case nil: throw Diagnostic("cannot parse the response from CloudFormation")
     case "absent", "REVIEW_IN_PROGRESS": return .absent

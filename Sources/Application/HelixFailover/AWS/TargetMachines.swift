@@ -56,16 +56,16 @@ package struct TargetMachines: Sendable, Hashable {
   package var stage: TargetStage?
   package var all: [TargetMachine]
   /// The number of machines that were set up but are stopping, stopped or restarting.
-  package var stopped = 0
+  package var stoppedCount = 0
   /// The number of machines of each role, whether or not they run.
-  var sizes: [TargetMachine.Role: Int] = [:]
+  var countsByRole: [TargetMachine.Role: Int] = [:]
 
-  package var exist: Bool { stopped > 0 || !all.isEmpty }
+  package var hasMachines: Bool { stoppedCount > 0 || !all.isEmpty }
 
   package init(stage: TargetStage?, all: [TargetMachine], stopped: Int = 0) {
     self.stage = stage
     self.all = all
-    self.stopped = stopped
+    self.stoppedCount = stopped
   }
 
   static func fact(_ template: TargetTemplate) -> Fact<TargetMachines> {
@@ -77,14 +77,14 @@ package struct TargetMachines: Sendable, Hashable {
   }
 
   /// Returns a script that succeeds when every new machine has printed its host keys.
-  static func haveKeys(_ template: TargetTemplate) -> String {
+  static func hostKeyCheckScript(_ template: TargetTemplate) -> String {
     renderScript(PackageResources.aws_host_keys_printed_sh, using: [library(template)])
   }
 
   /// Returns a script that succeeds once EC2 lists the host key tag of every machine.
   ///
   /// The EC2 API is eventually consistent (botocore's description of DescribeInstances).
-  static func haveTags(_ template: TargetTemplate) -> String {
+  static func tagCheckScript(_ template: TargetTemplate) -> String {
     """
     \(library(template))
     untagged=$(helix_machines_without_key aws) && [ -z "$untagged" ]
@@ -107,7 +107,7 @@ package struct TargetMachines: Sendable, Hashable {
   private static func parse(
     _ answer: FactAnswer, of template: TargetTemplate
   ) throws(Diagnostic) -> TargetMachines {
-    let answers = try AWSCommand.answers(answer, count: 2)
+    let answers = try AWSCommand.parseResponses(answer, count: 2)
     let consoles = answers.dropFirst(2).compactMap(\.mapping)
     var machines: [(started: String, machine: TargetMachine)] = []
     var found = TargetMachines(stage: answers[0].text.flatMap(TargetStage.init), all: [])
@@ -119,16 +119,16 @@ package struct TargetMachines: Sendable, Hashable {
         })
       else { continue }
       let text = { (key: String) in instance.mapping?[key]?.text ?? "" }
-      found.sizes[role, default: 0] += 1
+      found.countsByRole[role, default: 0] += 1
       guard text("state") == "running" else {
-        if tags[nodeTag] != nil { found.stopped += 1 }
+        if tags[nodeTag] != nil { found.stoppedCount += 1 }
         continue
       }
       guard !text("name").isEmpty else { throw missingPublicName(id) }
       let printed = consoles.last { $0["id"]?.text == id && hostKey(on: $0) != nil }
       let denied: YAMLNode? = consoles.last { $0["id"]?.text == id }?["denied"]
-      let node = try checked(tags, nodeTag, of: id, isNodeName)
-      let key = try checked(tags, keyTag, of: id, isHostKey)
+      let node = try validatedTag(tags, nodeTag, of: id, isNodeName)
+      let key = try validatedTag(tags, keyTag, of: id, isHostKey)
       let machine = TargetMachine(
         role: role, id: id, publicName: text("name"), publicAddress: text("address"), node: node,
         hostKey: key ?? printed.flatMap(hostKey), isSetUp: node != nil && key != nil,
@@ -152,7 +152,7 @@ package struct TargetMachines: Sendable, Hashable {
   /// Validates and returns the value of a helix-infra tag.
   ///
   /// Tags are untrusted, because any authorized user of the account can edit them.
-  private static func checked(
+  private static func validatedTag(
     _ tags: AWSTags, _ key: String, of id: String, _ isValid: (String) -> Bool
   ) throws(Diagnostic) -> String? {
     guard let value = tags[key], !value.isEmpty else { return nil }

@@ -14,7 +14,7 @@ extension TargetTemplate {
   /// The name of the secret that stores the join script for elastic instances.
   var joinSecret: String { "\(name)-join" }
 
-  var machines: [StackTemplate.Resource] {
+  var machineResources: [StackTemplate.Resource] {
     let snapshots =
       target.snapshotBucket.map { [("snapshots", BucketTemplate.policy(on: [$0.value]))] } ?? []
     var resources = launchTemplate("Machine", policies: snapshots)

@@ -18,10 +18,10 @@ extension TargetTemplate {
     return listeners.isEmpty ? nil : "!Join [\" \", [\(addresses.joined(separator: ", "))]]"
   }
 
-  var ecs: [StackTemplate.Resource] {
+  var ecsResources: [StackTemplate.Resource] {
     role(
       "ExecutionRole", service: "ecs-tasks.amazonaws.com",
-      managed: ["service-role/AmazonECSTaskExecutionRolePolicy"], policies: secretAccess)
+      managed: ["service-role/AmazonECSTaskExecutionRolePolicy"], policies: secretAccessPolicies)
       + [
         .init("Cluster", "AWS::ECS::Cluster", properties: "ClusterName: \(name)"),
         .init(
@@ -30,7 +30,7 @@ extension TargetTemplate {
       ] + balancer + target.services.flatMap { [task(of: $0)] + service($0) }
   }
 
-  private var secretAccess: [(name: String, document: String)] {
+  private var secretAccessPolicies: [(name: String, document: String)] {
     let references = Set(target.services.flatMap(\.secrets.values)).sorted()
     let kinds = [("ssm", "ssm:GetParameters"), ("secretsmanager", "secretsmanager:GetSecretValue")]
     let statements = kinds.compactMap { service, action -> String? in

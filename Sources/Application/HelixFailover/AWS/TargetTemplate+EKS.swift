@@ -7,12 +7,12 @@ import HelixSpec
 /// A target without `restore` gets only a control plane and an empty node group.
 extension TargetTemplate {
   /// The name prefix of the node group that receives traffic and has the volumes.
-  static let fixedNodes = "agents"
+  static let fixedNodeGroupPrefix = "agents"
 
   /// The number of fixed nodes while the target is in use.
   var fixedNodeCount: Int { max(target.agents, 1) }
 
-  var eks: [StackTemplate.Resource] {
+  var eksResources: [StackTemplate.Resource] {
     // This mode enables access entries, which grant access to additional operators.
     let access = target.isSite ? "\nAccessConfig: { AuthenticationMode: API_AND_CONFIG_MAP }" : ""
     let cluster = StackTemplate.Resource(
@@ -35,8 +35,9 @@ extension TargetTemplate {
     }
     // The group uses one subnet, because a new node must start in the zone of the existing EBS volumes.
     let fixed = nodeGroup(
-      "Nodes", "[\(subnetList.first ?? "")]", maximum: fixedNodeCount, named(Self.fixedNodes))
-    return base + [fixed] + ingress + storage + backupAccess + elasticNodes
+      "Nodes", "[\(subnetList.first ?? "")]", maximum: fixedNodeCount,
+      nameAndAMIProperties(Self.fixedNodeGroupPrefix))
+    return base + [fixed] + ingress + ebsDriverRole + veleroRole + elasticNodes
   }
 
   /// Returns a node group name that includes a hash of the settings that require node replacement.
@@ -49,7 +50,7 @@ extension TargetTemplate {
     return "\(group)-\(shortDigest(settings.joined(separator: " ")).prefix(8))"
   }
 
-  private func named(_ group: String) -> String {
+  private func nameAndAMIProperties(_ group: String) -> String {
     "\nNodegroupName: \(nodeGroupName(group))\nAmiType: AL2023_\(isARM ? "ARM_64" : "x86_64")_STANDARD"
   }
 
@@ -89,13 +90,13 @@ extension TargetTemplate {
   /// The IAM role for the EBS CSI driver.
   ///
   /// The driver itself is installed during a failover, because it cannot become active without nodes.
-  private var storage: [StackTemplate.Resource] {
+  private var ebsDriverRole: [StackTemplate.Resource] {
     podRole(
       "Storage", for: ["ebs-csi-controller-sa"], in: "kube-system",
       managed: ["service-role/AmazonEBSCSIDriverPolicy"])
   }
 
-  private var backupAccess: [StackTemplate.Resource] {
+  private var veleroRole: [StackTemplate.Resource] {
     guard let bucket = target.veleroBucket, let schedule = target.restore?.veleroSchedule else {
       return []
     }
@@ -122,7 +123,8 @@ extension TargetTemplate {
       """
     return [
       nodeGroup(
-        "ElasticNodes", subnets, maximum: limits.upperBound, named(ElasticGroup.name) + marks)
+        "ElasticNodes", subnets, maximum: limits.upperBound,
+        nameAndAMIProperties(ElasticGroup.name) + marks)
     ]
       + podRole(
         "Autoscaler", for: [ElasticGroup.autoscaler], in: "kube-system",

@@ -18,11 +18,12 @@ struct TargetTemplate {
       resources: network)
     switch target.platform {
     case .ec2:
-      stack.resources += firewall(ports: target.ports, operators: spec.allowedNetworks) + machines
-    case .eks: stack.resources += eks
+      stack.resources +=
+        firewall(ports: target.ports, operators: spec.allowedNetworks) + machineResources
+    case .eks: stack.resources += eksResources
     case .ecs:
       let ports = target.ports + target.services.compactMap(\.port)
-      stack.resources += firewall(ports: ports, operators: []) + ecs
+      stack.resources += firewall(ports: ports, operators: []) + ecsResources
       stack.addresses = balancerAddresses
     }
     return stack

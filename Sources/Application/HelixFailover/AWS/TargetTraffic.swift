@@ -123,14 +123,14 @@ struct DNSRecord: Resource {
 
   var address: ResourceAddress { ResourceAddress(.provider("aws"), kind: "record", name: name) }
   var dependencies: [Dependency] { Dependency.on(after) }
-  var requiredFacts: [FactQuery] { [FactQuery(current, on: .aws)] }
+  var requiredFacts: [FactQuery] { [FactQuery(stateFact, on: .aws)] }
 
   /// The current state of the record in Route 53.
-  struct Current: Sendable, Hashable {
+  struct RecordState: Sendable, Hashable {
     var addresses: [String] = []
-    var seconds = 0
+    var ttlSeconds = 0
     /// The reason why the record cannot be updated; nil if it can.
-    var obstacle: String?
+    var unsupportedReason: String?
   }
 
   /// The record name as listed by Route 53, with `*` replaced by an octal escape (aws/aws-cli#2701).
@@ -140,8 +140,8 @@ struct DNSRecord: Resource {
   ///
   /// Route 53 returns names with a trailing dot. If the requested name does not exist, the list starts at the next
   /// name.
-  var current: Fact<Current> {
-    Fact<Current>(
+  var stateFact: Fact<RecordState> {
+    Fact<RecordState>(
       "aws-record:\(name)",
       command: """
         \(ScriptLibrary.awsCLI(region: region))
@@ -150,45 +150,48 @@ struct DNSRecord: Resource {
         """,
       parse: { (answer) throws(Diagnostic) in
         let wanted = self.name.hasSuffix(".") ? self.listedName : "\(self.listedName)."
-        let all = (try AWSCommand.answers(answer, count: 1)[0].list ?? []).compactMap(\.mapping)
-          .filter { $0["Name"]?.text?.lowercased() == wanted.lowercased() }
-        var current = Current()
+        let all = (try AWSCommand.parseResponses(answer, count: 1)[0].list ?? []).compactMap(
+          \.mapping
+        )
+        .filter { $0["Name"]?.text?.lowercased() == wanted.lowercased() }
+        var current = RecordState()
         for record in all {
           let type = record["Type"]?.text ?? ""
           if type == "CNAME" || type == "A" && record["AliasTarget"] != nil {
-            current.obstacle = type == "CNAME" ? "the record is a CNAME" : "the record is an alias"
+            current.unsupportedReason =
+              type == "CNAME" ? "the record is a CNAME" : "the record is an alias"
           } else if type == "A", record["SetIdentifier"] != nil {
-            current.obstacle = "the record uses a routing policy (such as weighted)"
+            current.unsupportedReason = "the record uses a routing policy (such as weighted)"
           } else if type == "A" {
             current.addresses = (record["ResourceRecords"]?.list ?? []).compactMap {
               $0.mapping?["Value"]?.text
             }
-            current.seconds = record["TTL"]?.scalarText.flatMap { Int($0) } ?? 0
+            current.ttlSeconds = record["TTL"]?.scalarText.flatMap { Int($0) } ?? 0
           }
         }
         return current
-      }, summary: { $0.obstacle ?? $0.addresses.joined(separator: " ") })
+      }, summary: { $0.unsupportedReason ?? $0.addresses.joined(separator: " ") })
   }
 
   /// Returns an error if Route 53 would reject the change, or a warning if a long TTL would delay it.
-  func problem(_ current: Current) -> Diagnostic? {
-    if let obstacle = current.obstacle {
+  func problem(_ current: RecordState) -> Diagnostic? {
+    if let obstacle = current.unsupportedReason {
       return Diagnostic(
         "cannot update DNS record \(name)", reason: "\(obstacle) in Route 53",
         remedy: "change it to a simple A record, or set dns: { command: … } in aws.yaml",
         at: location.map { .source($0) })
     }
-    guard current.seconds > 300 else { return nil }
+    guard current.ttlSeconds > 300 else { return nil }
     return Diagnostic(
       "after a failover, clients may use the old addresses of \(name) for up to"
-        + " \(current.seconds / 60) minutes",
-      reason: "the record's TTL in Route 53 is \(current.seconds) s",
+        + " \(current.ttlSeconds / 60) minutes",
+      reason: "the record's TTL in Route 53 is \(current.ttlSeconds) s",
       remedy: "lower the TTL to 60 s",
       at: location.map { .source($0) }, severity: .warning)
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let current = try facts.read(current, on: .aws)
+    let current = try facts.read(stateFact, on: .aws)
     if let problem = problem(current), problem.severity == .error { return .refused(problem) }
     guard Set(current.addresses) != Set(addresses) else {
       return .unchanged(reason: "DNS record is up to date")
@@ -204,13 +207,14 @@ struct DNSRecord: Resource {
         ], reason: "traffic must go to the active site",
         steps: [
           step(
-            "point", "point \(name) at \(addresses.joined(separator: ", "))", on: .aws, run: change,
+            "point", "point \(name) at \(addresses.joined(separator: ", "))", on: .aws,
+            run: updateScript,
             timeout: 600)
         ]))
   }
 
   /// The script that updates the record and waits until it has propagated to all Route 53 name servers.
-  var change: String {
+  var updateScript: String {
     let records = addresses.map { "{\"Value\":\(quoted($0))}" }.joined(separator: ",")
     let batch =
       "{\"Changes\":[{\"Action\":\"UPSERT\",\"ResourceRecordSet\":{\"Name\":\(quoted(name)),"

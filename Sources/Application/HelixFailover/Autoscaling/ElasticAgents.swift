@@ -14,7 +14,7 @@ struct StartElasticAgents: ClusterOperation {
     -> [any Resource]
   {
     guard case .mirror(let mirror) = spec.k3s.artifacts else {
-      throw Diagnostics(group.target.noMirror)
+      throw Diagnostics(group.target.mirrorRequiredError)
     }
     let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
     return [ElasticAgents(group: group, api: ClusterAPI(cluster: cluster), mirror: mirror)]
@@ -68,7 +68,8 @@ struct ElasticAgents: Resource {
       ], timeout: 300)
     let cleanups = cluster.servers.map(\.host).filter { facts.isReachable($0) }.map {
       step(
-        "timer-\($0)", "install the timer that deletes lost elastic nodes on \($0)", on: $0, timer)
+        "timer-\($0)", "install the timer that deletes lost elastic nodes on \($0)", on: $0,
+        cleanupTimerInstructions)
     }
     return .change(
       ResourceChange(
@@ -82,7 +83,7 @@ struct ElasticAgents: Resource {
           join,
           step(
             "script", "store the join script in Secrets Manager", on: .aws, after: [join.id],
-            publication(script)),
+            publishInstructions(script)),
         ]))
   }
 
@@ -96,7 +97,7 @@ struct ElasticAgents: Resource {
       mirror: mirror, installs: installs, token: "\(learned: Self.token)")
   }
 
-  private func publication(_ script: JoinScript) -> [Instruction] {
+  private func publishInstructions(_ script: JoinScript) -> [Instruction] {
     // Pipe through `cat`, because the script's stdin is a socket and cannot be opened as /dev/stdin.
     let store = """
       \(awsCLI)
@@ -116,7 +117,7 @@ struct ElasticAgents: Resource {
     ]
   }
 
-  private var timer: [Instruction] {
+  private var cleanupTimerInstructions: [Instruction] {
     let path = "/var/lib/helix-infra/\(Self.unit)"
     let script = renderScript(
       PackageResources.delete_elastic_nodes_sh, ["label": ElasticGroup.key], using: [.kubectl])

@@ -67,9 +67,10 @@ struct ElasticGroup: Sendable {
   }
 
   /// Returns the phase that deletes the autoscaler and the join token; nil if the cluster has no autoscaler.
-  static func removal(from objects: ClusterObjects) -> PhaseChange? {
+  static func autoscalerRemovalPhase(from objects: ClusterObjects) -> PhaseChange? {
     let own = ObjectName(namespace: AutoscalerObjects.namespace, name: autoscaler)
-    guard objects.pausable.contains(where: { $0.kind == .deployment && $0.name == own }) else {
+    guard objects.pausableObjects.contains(where: { $0.kind == .deployment && $0.name == own })
+    else {
       return nil
     }
     // The Deployment is deleted last, because the next run uses it to detect an incomplete removal.
@@ -92,7 +93,7 @@ extension ClusterObjects {
   func nodeAgentProblem(for target: AWSSpec.Target) -> Diagnostic? {
     guard target.autoscale != nil, let schedule = target.restore?.veleroSchedule else { return nil }
     let name = ObjectName(namespace: schedule.namespace, name: "node-agent")
-    guard let agent = pausable.first(where: { $0.kind == .daemonSet && $0.name == name }),
+    guard let agent = pausableObjects.first(where: { $0.kind == .daemonSet && $0.name == name }),
       !agent.toleratedKeys.contains(where: ["", ElasticGroup.key].contains)
     else { return nil }
     // For the backup failure, see `BackupPodVolumes` in vmware-tanzu/velero pkg/podvolume/backupper.go.

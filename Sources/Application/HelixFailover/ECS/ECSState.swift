@@ -6,7 +6,7 @@ struct ECSState: Sendable {
   /// The key of the tag that records which run is using the services.
   ///
   /// The value is a command name and a run ID, such as `drill 1f3a`.
-  static let useTag = "helix-use"
+  static let usageTag = "helix-use"
   /// The tag with the time at which the last drill passed.
   static let drillTag = "helix-drill-passed"
 
@@ -19,14 +19,14 @@ struct ECSState: Sendable {
   var use: String?
   var lastDrill: Int?
   /// The desired number of tasks of each service.
-  var sizes: [String: Int] = [:]
+  var desiredTaskCounts: [String: Int] = [:]
   /// The addresses of the load balancer.
   var addresses: [String] = []
 
-  var tasks: Int { sizes.values.reduce(0, +) }
+  var totalTaskCount: Int { desiredTaskCounts.values.reduce(0, +) }
 
   /// Whether the services may be receiving traffic, because they were started by a failover or manually.
-  var mayServe: Bool { use.map { !$0.hasPrefix("drill ") } ?? (tasks > 0) }
+  var mayServe: Bool { use.map { !$0.hasPrefix("drill ") } ?? (totalTaskCount > 0) }
 
   static func fact(_ template: TargetTemplate) -> Fact<ECSState> {
     Fact<ECSState>(
@@ -35,18 +35,19 @@ struct ECSState: Sendable {
         PackageResources.ecs_state_fact_sh, ["cluster": template.name],
         using: [.awsCLI(region: template.target.region.value)]),
       parse: { (answer) throws(Diagnostic) in
-        let answers = try AWSCommand.answers(answer, count: 3)
+        let answers = try AWSCommand.parseResponses(answer, count: 3)
         let tags = (answers[0].mapping?["tags"]?.list ?? []).compactMap(\.mapping)
         func tag(_ key: String) -> String? { tags.first { $0["key"]?.text == key }?["value"]?.text }
         var state = ECSState(
-          arn: answers[0].mapping?["arn"]?.text, use: tag(useTag),
+          arn: answers[0].mapping?["arn"]?.text, use: tag(usageTag),
           lastDrill: tag(drillTag).flatMap { Int($0) })
         for service in (answers[1].list ?? []).compactMap(\.mapping) {
-          state.sizes[service["name"]?.text ?? ""] = service["size"]?.scalarText.flatMap { Int($0) }
+          state.desiredTaskCounts[service["name"]?.text ?? ""] = service["size"]?.scalarText.flatMap
+          { Int($0) }
         }
         state.addresses = words(of: answers[2].text ?? "").map { String($0) }
         return state
-      }, summary: { "\($0.use ?? "unused"), \($0.tasks) tasks" })
+      }, summary: { "\($0.use ?? "unused"), \($0.totalTaskCount) tasks" })
   }
 }
 
@@ -64,7 +65,7 @@ extension FailoverTarget {
   }
 
   /// A warning for each service whose load balancer port is already used by another service.
-  var sharedPorts: [Diagnostic] {
+  var portConflictWarnings: [Diagnostic] {
     target.services.compactMap { service in
       guard let port = service.publicPort ?? service.port, let first = template.listeners[port],
         first != service.name

@@ -39,7 +39,7 @@ struct ServiceFailover: TargetFailover {
     let plan = try await home.machinesPlan(of: target, ui)
     ui.show(.machinesPlan(plan))
     ui.show(.serviceOutline(target, .failover, site: name))
-    ui.report(target.sharedPorts)
+    ui.report(target.portConflictWarnings)
     guard plan.refusals.isEmpty else { throw Failure(.refused) }
   }
 
@@ -57,7 +57,8 @@ struct ServiceFailover: TargetFailover {
             remedy: "check the target: helix-infra failover status \(name)"))
     }
     try await run(
-      .failback, "Switch traffic back, and stop the services of \(name)?", to: trafficSite())
+      .failback, "Switch traffic back, and stop the services of \(name)?",
+      to: failbackTrafficTarget())
   }
 
   func drill() async throws {
@@ -65,7 +66,7 @@ struct ServiceFailover: TargetFailover {
       throw Failure(.refused, ECSState.drillRefusal)
     }
     // Check the DNS record explicitly. A drill does not switch traffic, so it would otherwise miss DNS problems.
-    let obstacles = try target.dnsObstacles(await home.queryAWS(target.stateRequests))
+    let obstacles = try target.dnsProblems(await home.queryAWS(target.stateRequests))
     guard obstacles.isEmpty else { throw Failure(.refused, obstacles) }
     try await run(.drill, "Start the services of \(name), and stop them after the drill?")
   }
@@ -74,7 +75,7 @@ struct ServiceFailover: TargetFailover {
   ///
   /// The active target receives the traffic if it shares this target's DNS record. A warning is reported if the cluster
   /// is not serving at the selected site.
-  private func trafficSite() async throws -> FailoverTarget? {
+  private func failbackTrafficTarget() async throws -> FailoverTarget? {
     guard target.target.dns != nil,
       let record = try await ClusterRecordFile(home.inventory, home.secrets)?.read()?.record
     else { return nil }
@@ -96,7 +97,7 @@ struct ServiceFailover: TargetFailover {
     _ command: FailoverNotice.ServiceCommand, _ question: String, to site: FailoverTarget? = nil
   ) async throws {
     ui.show(.serviceOutline(target, command, site: site?.name ?? .home))
-    ui.report(target.sharedPorts)
+    ui.report(target.portConflictWarnings)
     if !home.settings.autoApprove {
       try await ui.awaitApproval(
         of: question, typing: name.rawValue, otherwise: "use --auto-approve")
@@ -155,7 +156,7 @@ private struct ECSServices: TargetServices {
     )
   }
 
-  private func stable(_ service: String) -> Instruction {
+  private func waitUntilStable(_ service: String) -> Instruction {
     .wait(
       Wait.onEC2(
         "service \(service) is stable",
@@ -169,12 +170,12 @@ private struct ECSServices: TargetServices {
   /// Updates the stack, unless that would scale running services to 0.
   private func updateStack() async throws {
     let state = try await state()
-    guard state.tasks > 0 else {
+    guard state.totalTaskCount > 0 else {
       return try await runner.apply(
         "update the stack of \(name)", StartMachines(target: target), at: home)
     }
     let reason = "the stack of \(name) is not updated while its tasks run"
-    if let new = target.target.services.first(where: { state.sizes[$0.name] == nil }) {
+    if let new = target.target.services.first(where: { state.desiredTaskCounts[$0.name] == nil }) {
       throw Failure(
         .refused,
         Diagnostic(
@@ -199,9 +200,9 @@ private struct ECSServices: TargetServices {
     }
     let use = "\(command.rawValue) \(UUID().uuidString.prefix(8).lowercased())"
     try await runner.apply(
-      change("claim \(name) for this \(command.rawValue)", [tag(ECSState.useTag, use, state)]),
+      change("claim \(name) for this \(command.rawValue)", [tag(ECSState.usageTag, use, state)]),
       at: home)
-    runner.permit = { [home, target, name] in
+    runner.checkOwnership = { [home, target, name] in
       guard try await home.read(target.ecsState, of: target).use != use else { return }
       throw Diagnostic(
         "another failover command has taken over target \(name)",
@@ -214,7 +215,7 @@ private struct ECSServices: TargetServices {
     try await runner.apply(
       change(
         "start the services of \(name)",
-        services.map { scale($0.name, to: $0.count) } + services.map { stable($0.name) }),
+        services.map { scale($0.name, to: $0.count) } + services.map { waitUntilStable($0.name) }),
       at: home)
   }
 
@@ -241,14 +242,14 @@ private struct ECSServices: TargetServices {
   func stop(passedDrill: Bool) async throws {
     let state = try await state()
     // Scale down the services that ECS reports, because aws.yaml may have changed since they were started.
-    var instructions = state.sizes.keys.sorted().map { scale($0, to: 0) }
+    var instructions = state.desiredTaskCounts.keys.sorted().map { scale($0, to: 0) }
     if passedDrill {
       instructions.append(tag(ECSState.drillTag, "\(Int(Date().timeIntervalSince1970))", state))
     }
     instructions.append(
       ecs(
-        "remove the tag \(ECSState.useTag)",
-        "untag-resource --resource-arn \(shellQuoted(state.arn ?? "")) --tag-keys \(ECSState.useTag)"
+        "remove the tag \(ECSState.usageTag)",
+        "untag-resource --resource-arn \(shellQuoted(state.arn ?? "")) --tag-keys \(ECSState.usageTag)"
       ))
     try await runner.apply(change("stop the services of \(name)", instructions), at: home)
   }

@@ -22,8 +22,8 @@ struct EKSCommands {
     """
   }
 
-  func setUse(_ use: EKSState.Use?, _ state: EKSState) -> Instruction {
-    let tag = EKSState.useTag
+  func setUsageTag(_ use: EKSState.UsageState?, _ state: EKSState) -> Instruction {
+    let tag = EKSState.usageTag
     let call =
       use.map { "tag-resource --tags \(tag)=\($0.rawValue)" } ?? "untag-resource --tag-keys \(tag)"
     return .run(
@@ -68,8 +68,8 @@ struct EKSCommands {
         [ "$(printf '%s\\n' "$states" | grep -cx True)" -ge \(size) ]
         """, timeout: 900, interval: 5)
     return [
-      scale(TargetTemplate.fixedNodes, to: .full),
-      instances(of: TargetTemplate.fixedNodes, "running", are: size),
+      scale(TargetTemplate.fixedNodeGroupPrefix, to: .full),
+      waitForInstances(of: TargetTemplate.fixedNodeGroupPrefix, "running", are: size),
       .wait(ready),
     ]
   }
@@ -78,12 +78,12 @@ struct EKSCommands {
   ///
   /// The fixed nodes stop first, because they run the autoscaler, which would add new elastic nodes.
   var stopNodes: [Instruction] {
-    [TargetTemplate.fixedNodes, ElasticGroup.name].flatMap {
-      [scale($0, to: .off), instances(of: $0, "pending,running", are: 0)]
+    [TargetTemplate.fixedNodeGroupPrefix, ElasticGroup.name].flatMap {
+      [scale($0, to: .off), waitForInstances(of: $0, "pending,running", are: 0)]
     }
   }
 
-  private func instances(of group: String, _ states: String, are count: Int) -> Instruction {
+  private func waitForInstances(of group: String, _ states: String, are count: Int) -> Instruction {
     .wait(
       Wait.onEC2(
         "node group \(group) of \(cluster) has \(count) instances",

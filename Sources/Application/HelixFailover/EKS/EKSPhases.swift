@@ -37,7 +37,7 @@ struct EKSPhases {
     let objects = try await site.objects()
     let leftovers = (target.target.restore?.namespaces ?? []).filter(objects.namespaces.contains)
     guard resuming || leftovers.isEmpty else {
-      throw Failure(.refused, leftoversRefusal(leftovers))
+      throw Failure(.refused, existingNamespacesError(leftovers))
     }
     let state = try await site.state()
     // If nodes are already running, wait for at most their current number. The stack update was skipped, so a changed
@@ -45,8 +45,8 @@ struct EKSPhases {
     let count = target.template.fixedNodeCount
     let size = state.nodes == 0 ? count : max(1, min(count, state.fixedNodes))
     // Pause backups before Velero starts on the nodes. An overdue schedule would back up the empty cluster.
-    var instructions = resuming ? [] : WorkloadPause(objects: objects).backups
-    if state.use == nil { instructions.append(commands.setUse(.restoring, state)) }
+    var instructions = resuming ? [] : WorkloadPause(objects: objects).backupPauseInstructions
+    if state.use == nil { instructions.append(commands.setUsageTag(.restoring, state)) }
     try await apply(
       "start the nodes of \(name)", reason: "nodes are needed to run the workloads",
       instructions + commands.startNodes(awaiting: size) + commands.addons)
@@ -59,16 +59,16 @@ struct EKSPhases {
       commands.storageClasses + commands.manifests(inventory: home.path))
     let objects = try await site.objects()
     let created = (target.target.restore?.namespaces ?? []).filter(objects.namespaces.contains)
-    guard created.isEmpty else { throw Failure(.refused, leftoversRefusal(created)) }
+    guard created.isEmpty else { throw Failure(.refused, existingNamespacesError(created)) }
     if let problem = objects.nodeAgentProblem(for: target.target) {
       throw Failure(.refused, problem)
     }
     try await apply(
       "pause the backups of \(name)", reason: "the namespaces are not restored yet",
-      WorkloadPause(objects: objects).backups)
+      WorkloadPause(objects: objects).backupPauseInstructions)
   }
 
-  private func leftoversRefusal(_ namespaces: [String]) -> Diagnostic {
+  private func existingNamespacesError(_ namespaces: [String]) -> Diagnostic {
     Diagnostic(
       "target \(name) already has the namespace \(namespaces.joined(separator: ", "))",
       reason: "Velero skips existing objects and volumes, so the restore would keep their old data",
@@ -87,7 +87,9 @@ struct EKSPhases {
         NamespaceRestore(objects, $0, backup: backup, excludedWorkloads: workloads)
       }
     }
-    guard var current = restore(try await site.objects()) else { throw target.missingRestore }
+    guard var current = restore(try await site.objects()) else {
+      throw target.missingRestoreSettingsError
+    }
     // Delete the namespaces from an earlier attempt. No data is lost, because the site has not served traffic.
     if !current.canContinue, !current.objects.velero.restores.isEmpty {
       try await deleteRestoredNamespaces(current.objects)
@@ -99,7 +101,7 @@ struct EKSPhases {
     if let failure = (restore(try await site.objects()) ?? current).failure { throw failure }
     try await apply(
       "mark \(name) as restored", reason: "the restore is verified",
-      [commands.setUse(.restored, site.state())])
+      [commands.setUsageTag(.restored, site.state())])
   }
 
   /// Deletes only the namespaces restored by helix-infra, and waits until their EBS volumes are deleted.
@@ -119,10 +121,11 @@ struct EKSPhases {
       ["delete", "namespaces", "--ignore-not-found", "--wait=false"] + namespaces,
       titled: "delete \(namespaces.joined(separator: ", "))")
     // Reset the tag first, so that the emptied cluster does not count as restored after a record repair.
-    var instructions = [commands.setUse(.restoring, try await site.state())]
-    instructions += WorkloadPause(objects: objects).backups + [deletion]
+    var instructions = [commands.setUsageTag(.restoring, try await site.state())]
+    instructions += WorkloadPause(objects: objects).backupPauseInstructions + [deletion]
     instructions += commands.startNodes(awaiting: 1) + [.wait(deleted)]
-    instructions += api.patching(objects.velero.expiryOfRestores, titled: "forget the restore")
+    instructions += api.patchInstructions(
+      objects.velero.staleRestorePatches, titled: "forget the restore")
     try await apply(
       "delete the restored namespaces at \(name)", reason: "the next restore must not find them",
       instructions)
@@ -162,6 +165,6 @@ struct EKSPhases {
     try await stop()
     try await apply(
       "mark \(name) as unused", reason: "it has no restored namespaces",
-      [commands.setUse(nil, state)])
+      [commands.setUsageTag(nil, state)])
   }
 }

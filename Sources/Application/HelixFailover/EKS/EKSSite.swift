@@ -31,7 +31,7 @@ struct EKSSite: SitePlatform {
   func addState(_ observation: Observation, to status: inout TargetStatus) async throws {
     status.machines = try await addresses().count
     // Ignore errors from the version check, so that an older CLI or a missing permission does not fail the status.
-    if let warning = try? await home.read(target.eksSupport, of: target) {
+    if let warning = try? await home.read(target.eksVersionSupportFact, of: target) {
       status.problems.append(warning)
     }
   }
@@ -44,7 +44,9 @@ struct EKSSite: SitePlatform {
   func objects() async throws -> ClusterObjects {
     let writing = Fact<Bool>(
       "aws-eks-kubeconfig", command: EKSCommands(target: target).kubeconfigScript,
-      parse: { (answer) throws(Diagnostic) in try AWSCommand.answers(answer, count: 1).isEmpty },
+      parse: { (answer) throws(Diagnostic) in
+        try AWSCommand.parseResponses(answer, count: 1).isEmpty
+      },
       summary: { _ in "" })
     _ = try await home.read(writing, of: target)
     let fact = ClusterObjects.fact(through: target.api)
@@ -63,7 +65,7 @@ struct EKSSite: SitePlatform {
   }
 
   func prepare(in move: FailoverSites) async throws {
-    let record = await move.held.record
+    let record = await move.heldRecord.record
     let hasOwnData = [record.place, record.restore?.source].contains(target.name)
     try await phases(move).start(resuming: hasOwnData)
   }

@@ -6,16 +6,16 @@ struct EKSState: Sendable {
   /// The value of the cluster's usage tag.
   ///
   /// The tag is set whenever the cluster may contain restored namespaces.
-  enum Use: String, Sendable {
+  enum UsageState: String, Sendable {
     case restoring
     case restored
   }
 
-  static let useTag = "helix-use"
+  static let usageTag = "helix-use"
 
   /// The cluster's ARN; nil if the cluster does not exist.
   var arn: String?
-  var use: Use?
+  var use: UsageState?
   /// The number of pending and running instances in all node groups.
   var nodes = 0
   /// The number of pending and running instances in the fixed group.
@@ -39,14 +39,16 @@ struct EKSState: Sendable {
         PackageResources.eks_state_fact_sh, ["cluster": template.name],
         using: [.awsCLI(region: template.target.region.value)]),
       parse: { (answer) throws(Diagnostic) in
-        let answers = try AWSCommand.answers(answer, count: 2)
+        let answers = try AWSCommand.parseResponses(answer, count: 2)
         let (cluster, instances) = (answers[0].mapping, answers[1].list ?? [])
         let fixed = instances.filter {
-          AWSTags($0)["eks:nodegroup-name"]?.hasPrefix(TargetTemplate.fixedNodes) == true
+          AWSTags($0)["eks:nodegroup-name"]?.hasPrefix(TargetTemplate.fixedNodeGroupPrefix) == true
         }
         let running = fixed.filter { $0.mapping?["state"]?.text == "running" }
         // Treat an unknown tag value as `restoring`, so that the cluster is not considered unused.
-        let use = cluster?["tags"]?.mapping?[useTag]?.text.map { Use(rawValue: $0) ?? .restoring }
+        let use = cluster?["tags"]?.mapping?[usageTag]?.text.map {
+          UsageState(rawValue: $0) ?? .restoring
+        }
         return EKSState(
           arn: cluster?["arn"]?.text, use: use, nodes: instances.count,
           fixedNodes: fixed.count,
@@ -59,7 +61,7 @@ extension FailoverTarget {
   var eksState: Fact<EKSState> { EKSState.fact(template) }
 
   /// A fact that returns a warning if the target's Kubernetes version is no longer in standard support.
-  var eksSupport: Fact<Diagnostic?> {
+  var eksVersionSupportFact: Fact<Diagnostic?> {
     let version = target.version
     // Fall back to `status` (such as "standard-support"), because CLI versions before 2025 lack `versionStatus`.
     return Fact<Diagnostic?>(
@@ -70,7 +72,7 @@ extension FailoverTarget {
           --query 'clusterVersions[0].versionStatus || clusterVersions[0].status'
         """,
       parse: { (answer) throws(Diagnostic) in
-        let status = try AWSCommand.answers(answer, count: 1)[0].text?.lowercased() ?? ""
+        let status = try AWSCommand.parseResponses(answer, count: 1)[0].text?.lowercased() ?? ""
         guard let version, !status.hasPrefix("standard") else { return nil }
         let isExtended = status.hasPrefix("extended")
         return Diagnostic(

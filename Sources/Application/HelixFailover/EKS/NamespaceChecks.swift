@@ -4,18 +4,20 @@ import HelixSpec
 /// Validation of the namespaces that move to or from an EKS target.
 extension ClusterObjects {
   /// Returns an error if a namespace configured for the EKS target could not be restored from this site's data.
-  func obstacleToNamespaces(of target: AWSSpec.Target, in backup: String?) -> Diagnostic? {
+  func namespaceRestoreProblem(of target: AWSSpec.Target, in backup: String?) -> Diagnostic? {
     guard let restore = target.restore, let schedule = restore.veleroSchedule,
       !restore.namespaces.isEmpty
     else { return nil }
     let source = backup.map { ObjectName(namespace: schedule.namespace, name: $0) }
-    let unsaved = source.flatMap { unsavedClaims(target, restore, $0) }
-    if api.isEKS { return droppedNamespace(target, restore) ?? unsaved }
-    return missingNamespace(target, restore) ?? unmappedClasses(target, restore) ?? unsaved
-      ?? source.flatMap { oversizedClaims(target, restore, $0) }
+    let unsaved = source.flatMap { claimsWithoutBackupError(target, restore, $0) }
+    if api.isEKS { return unlistedNamespaceError(target, restore) ?? unsaved }
+    return missingNamespaceError(target, restore) ?? missingStorageClassError(target, restore)
+      ?? unsaved
+      ?? source.flatMap { oversizedClaimsError(target, restore, $0) }
   }
 
-  private func droppedNamespace(_ target: AWSSpec.Target, _ restore: AWSSpec.Restore) -> Diagnostic?
+  private func unlistedNamespaceError(_ target: AWSSpec.Target, _ restore: AWSSpec.Restore)
+    -> Diagnostic?
   {
     let restored = velero.restores.flatMap(\.namespaces)
     guard let dropped = restored.first(where: { !restore.namespaces.contains($0) }) else {
@@ -28,7 +30,8 @@ extension ClusterObjects {
       at: target.name.location)
   }
 
-  private func missingNamespace(_ target: AWSSpec.Target, _ restore: AWSSpec.Restore) -> Diagnostic?
+  private func missingNamespaceError(_ target: AWSSpec.Target, _ restore: AWSSpec.Restore)
+    -> Diagnostic?
   {
     guard let missing = restore.namespaces.first(where: { !namespaces.contains($0) }) else {
       return nil
@@ -39,7 +42,7 @@ extension ClusterObjects {
       at: target.name.location)
   }
 
-  private func unsavedClaims(
+  private func claimsWithoutBackupError(
     _ target: AWSSpec.Target, _ restore: AWSSpec.Restore, _ backup: ObjectName
   ) -> Diagnostic? {
     let unsaved = claims.keys.filter {
@@ -54,7 +57,8 @@ extension ClusterObjects {
       at: target.name.location)
   }
 
-  private func unmappedClasses(_ target: AWSSpec.Target, _ restore: AWSSpec.Restore) -> Diagnostic?
+  private func missingStorageClassError(_ target: AWSSpec.Target, _ restore: AWSSpec.Restore)
+    -> Diagnostic?
   {
     let unmapped = claims.filter {
       restore.namespaces.contains($0.key.namespace)
@@ -70,7 +74,7 @@ extension ClusterObjects {
   /// Returns an error if the files of a claim would not fit into its EBS volume.
   ///
   /// The local-path provisioner does not enforce a claim's size. The EBS driver rounds the size up to a whole GiB.
-  private func oversizedClaims(
+  private func oversizedClaimsError(
     _ target: AWSSpec.Target, _ restore: AWSSpec.Restore, _ backup: ObjectName
   ) -> Diagnostic? {
     let gibibyte = Double(1 << 30)

@@ -52,7 +52,7 @@ struct NamespaceRestore: ModifierRules {
       ],
     ]
     let api = objects.api
-    let rules = [internalBalancers] + (isDrill ? drillRules : [])
+    let rules = [internalLoadBalancerRule] + (isDrill ? drillRules : [])
     let creations = [
       api.apply(configMap(name, rules), titled: "create ConfigMap \(name)"),
       api.apply(manifest, titled: "create Restore \(name)"),
@@ -72,7 +72,7 @@ struct NamespaceRestore: ModifierRules {
   ///
   /// Velero restores LoadBalancer Services with their type unchanged (pkg/restore/actions/service_action.go). EKS would
   /// give them public load balancers by default, even if they were private at the primary site.
-  private var internalBalancers: ManifestValue {
+  private var internalLoadBalancerRule: ManifestValue {
     let patch: ManifestValue = [
       "metadata": ["annotations": ["service.beta.kubernetes.io/aws-load-balancer-internal": "true"]]
     ]
@@ -86,7 +86,9 @@ struct NamespaceRestore: ModifierRules {
   ///
   /// Velero restores a Job's pods even if the Job itself is excluded.
   private var drillRules: [ManifestValue] {
-    let jobs = settings.namespaces.map { rule("pods", in: $0, labelled: "job-name", skipping) }
+    let jobs = settings.namespaces.map {
+      rule("pods", in: $0, labelled: "job-name", skipPodPatches)
+    }
     return jobs + (excludedWorkloads ?? []).flatMap(rules)
   }
 
@@ -97,7 +99,7 @@ struct NamespaceRestore: ModifierRules {
     func named(_ resource: String, _ suffix: String, _ patches: [ManifestValue]) -> ManifestValue {
       rule(
         resource, in: workload.name.namespace,
-        matching: "^\(literal(workload.name.name))\(suffix)$", patches)
+        matching: "^\(regexEscaped(workload.name.name))\(suffix)$", patches)
     }
     let scaledDown = [set("/spec/replicas", 0)]
     let (hash, random) = ("-[a-z0-9]{5,10}", "-[a-z0-9]{5}")
@@ -105,20 +107,20 @@ struct NamespaceRestore: ModifierRules {
     case .deployment:
       return [
         named(workload.kind.type, "", scaledDown), named("replicasets.apps", hash, scaledDown),
-        named("pods", hash + random, skipping),
+        named("pods", hash + random, skipPodPatches),
       ]
     case .statefulSet:
-      return [named(workload.kind.type, "", scaledDown), named("pods", "-[0-9]+", skipping)]
+      return [named(workload.kind.type, "", scaledDown), named("pods", "-[0-9]+", skipPodPatches)]
     case .daemonSet:
       let nowhere = [set("/spec/template/spec/nodeSelector", ["helix.infra/drill": "none"])]
-      return [named(workload.kind.type, "", nowhere), named("pods", random, skipping)]
+      return [named(workload.kind.type, "", nowhere), named("pods", random, skipPodPatches)]
     case .cronJob, .job, .schedule, .location: return []
     }
   }
 
   /// The error for an incomplete Restore, or nil if all namespaces and the files of all claims were restored.
   var failure: Diagnostic? {
-    guard let reason = incompleteness else { return nil }
+    guard let reason = failureReason else { return nil }
     return Diagnostic(
       "Velero did not restore backup \(backup.name) completely", reason: reason,
       remedy:
@@ -126,7 +128,7 @@ struct NamespaceRestore: ModifierRules {
         + " \(shellQuoted(backup.namespace)) \(existing?.name.name ?? "")")
   }
 
-  private var incompleteness: String? {
+  private var failureReason: String? {
     guard let existing, existing.phase == "Completed" else {
       return "the Restore has the phase \"\(existing?.phase ?? "")\""
     }
@@ -151,9 +153,9 @@ extension FailoverTarget {
   /// Returns the workloads in the restored namespaces that have external side effects.
   func workloadsWithSideEffects(among objects: ClusterObjects) -> [PausableObject] {
     let images = DrillIsolation.sideEffectImages(keepingVelero: false)
-    return objects.pausable.filter { object in
+    return objects.pausableObjects.filter { object in
       target.restore?.namespaces.contains(object.name.namespace) == true
-        && (target.stoppedInDrills.contains { $0.value == "\(object.name)" }
+        && (target.deploymentsStoppedInDrills.contains { $0.value == "\(object.name)" }
           || object.images.contains { image in images.contains { image.contains($0) } })
     }
   }

@@ -10,8 +10,8 @@ extension K3sSite {
     try await move.runner.apply("start k3s", StartRestoredServer(), at: hosts())
     try await move.runner.apply(
       "stop workloads that could affect production",
-      IsolateCopy(
-        others: move.target.target.stoppedInDrills.map(\.value),
+      IsolateDrillCluster(
+        additionalWorkloads: move.target.target.deploymentsStoppedInDrills.map(\.value),
         keepsVelero: move.target.target.restore?.veleroSchedule != nil),
       at: hosts())
     if move.restoresVolumes { try await pauseDrill(in: move) }

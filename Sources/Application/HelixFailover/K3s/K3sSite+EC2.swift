@@ -22,7 +22,7 @@ extension K3sSite {
 
   func addState(_ observation: Observation, to status: inout TargetStatus) throws {
     let target = status.target
-    status.problems += target.k3sObstacles(home.inventory)
+    status.problems += target.k3sSettingProblems(home.inventory)
     status.machines = try target.machines(observation).all.count
   }
 
@@ -34,7 +34,7 @@ extension K3sSite {
   }
 
   func startMachines(for purpose: TargetHostsFile.Purpose, in move: FailoverSites) async throws {
-    let wereStopped = try await listMachines().stopped > 0
+    let wereStopped = try await listMachines().stoppedCount > 0
     try await move.runner.apply(
       "start the instances of \(name)", StartMachines(target: target), at: home)
     var machines = try await listMachines().all

@@ -11,7 +11,7 @@ extension K3sSite {
       // If the first server is down, ask the other servers whether workloads are paused. One failed server must not
       // block a move.
       let objects = try? await site.objects()
-      return objects?.pausable.contains { $0.resumePatch != nil } ?? false
+      return objects?.pausableObjects.contains { $0.resumePatch != nil } ?? false
     }
   }
 
@@ -25,7 +25,7 @@ extension K3sSite {
         let replaced = try await replaceClaims(objects, at: site, in: move)
         try await move.run(command, "restore backup \(backup)", backup, replaced, at: name)
         let restored = try await site.objects()
-        if let failure = restored.interference(with: restore) { throw failure }
+        if let failure = restored.unexpectedMountError(with: restore) { throw failure }
         try requireBoundClaims(restored, restore, in: move)
       }
     }
@@ -39,12 +39,14 @@ extension K3sSite {
     let restore = try move.requiredRestore()
     let continues =
       try move.velero(objects).canContinue(restoring: backup)
-      && objects.interference(with: restore) == nil
+      && objects.unexpectedMountError(with: restore) == nil
     let current = continues ? objects : try await replaceClaims(objects, at: site, in: move)
     try await move.runner.apply(move.velero(current).restore(backup), at: site)
     let restored = try await site.objects()
     let phases = try move.velero(restored)
-    if let failure = restored.interference(with: restore) ?? phases.failure(restoring: backup) {
+    if let failure = restored.unexpectedMountError(with: restore)
+      ?? phases.failure(restoring: backup)
+    {
       throw failure
     }
     try await move.runner.apply(phases.cleanup, at: site)
@@ -61,7 +63,7 @@ extension K3sSite {
     }
     try await move.runner.apply(objects.claimReplacement(for: restore), at: site)
     let kept = objects.volumes(for: restore).flatMap { volume in
-      volume.volumes.map { (claim: "\(volume.claim)", place: $0.place) }
+      volume.volumes.map { (claim: "\(volume.claim)", place: $0.dataLocation) }
     }
     move.ui.show(.keptVolumes(kept))
     return try await site.objects()

@@ -18,7 +18,7 @@ struct K3sSite: SitePlatform {
       return try await startMachines(for: .failover, in: move)
     }
     try await logIn()
-    let active = await move.held.record.place
+    let active = await move.heldRecord.record.place
     // If the primary site is inactive, stop it first. Servers that could not read the cluster record may still be
     // running with stale data.
     if active != .home { try await stop(movedTo: active, in: move) }
@@ -32,7 +32,7 @@ struct K3sSite: SitePlatform {
     if name == .home {
       try await move.runner.apply(
         "stop k3s at the primary site",
-        FenceSite(movedTo: destination, generation: move.held.record.number),
+        FenceSite(movedTo: destination, generation: move.heldRecord.record.number),
         at: home,
         skipsUnreachableHosts: true)
     } else {

@@ -16,7 +16,7 @@ extension FailoverSites {
 
   func startElasticGroup(at site: SiteName) async throws {
     guard let group = ElasticGroup(try failoverTarget(site)) else { return }
-    try await runner.attempt(
+    try await runner.runBestEffort(
       "the elastic group of \(site) was not started",
       remedy: "fix the cause, then run the same command again"
     ) {
@@ -29,20 +29,22 @@ extension FailoverSites {
     guard try name == .home || failoverTarget(name).target.autoscale == nil else {
       return
     }
-    try await runner.attempt(
+    try await runner.runBestEffort(
       "the autoscaler and the join token of the former site were not deleted",
       remedy:
         "delete the Deployment kube-system/\(ElasticGroup.autoscaler), and the token with k3s token delete"
     ) {
       let site = try loadSite(name)
-      guard let removal = try await ElasticGroup.removal(from: site.objects()) else { return }
+      guard let removal = try await ElasticGroup.autoscalerRemovalPhase(from: site.objects()) else {
+        return
+      }
       try await runner.apply(removal, at: site, skipsUnreachableHosts: true)
     }
   }
 
   private func deletePoolMachines(runningAt target: SiteName) async throws {
     guard home.inventory.linode != nil else { return }
-    try await runner.attempt(
+    try await runner.runBestEffort(
       "the instances of the Linode pools were not deleted, and are still billed",
       remedy: "fix the cause, then run: helix-infra failover apply \(target)"
     ) {
@@ -54,7 +56,7 @@ extension FailoverSites {
 
   private func resumePools() async throws {
     guard home.inventory.linode != nil else { return }
-    try await runner.attempt(
+    try await runner.runBestEffort(
       "the Linode pools were not resumed",
       remedy: "fix the cause, then apply a playbook with the role \(LinodePoolRole.role.name)"
     ) {

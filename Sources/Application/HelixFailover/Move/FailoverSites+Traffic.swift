@@ -4,7 +4,7 @@ import HelixSpec
 /// The phase that switches traffic to the active site.
 extension FailoverSites {
   func switchTraffic(to site: SiteName) async throws {
-    try await resetFormerRecords(except: site)
+    try await resetDNSOfStoppedTargets(except: site)
     let isHome = site == .home
     let addresses =
       try await isHome ? home.homeAddresses(of: target) : home.platform(of: target.name).addresses()
@@ -18,12 +18,12 @@ extension FailoverSites {
   ///
   /// This is needed because AWS reassigns the addresses of stopped machines to other customers. The DNS record updated
   /// by this move is skipped.
-  private func resetFormerRecords(except site: SiteName) async throws {
+  private func resetDNSOfStoppedTargets(except site: SiteName) async throws {
     for name in siteTargets where name != site {
       let former = try failoverTarget(name)
       guard former.hasDNSRecord(otherThanThatOf: target),
         let machines = try? await home.platform(of: name).cloudState().machines,
-        machines.stopped > 0
+        machines.stoppedCount > 0
       else { continue }
       try await runner.apply(
         "reset the DNS record of \(name)",

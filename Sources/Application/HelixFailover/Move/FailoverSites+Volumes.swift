@@ -17,7 +17,7 @@ extension FailoverSites {
     try await home.platform(of: name).objects()
   }
 
-  func markOwnData(at name: SiteName) async throws {
+  func markVolumeRestorePending(at name: SiteName) async throws {
     let site = try loadSite(name)
     // Keep an `unpaused` mark, because an interrupted run may already have restored a snapshot at this site.
     guard let server = site.firstServer, try await site.restoreMark() != .unpaused else { return }
@@ -51,7 +51,9 @@ extension FailoverSites {
       try await runner.apply(velero(objects).backup(named: backup), at: site)
       let saved = try await self.objects(at: name)
       try requireCoverage(saved, by: backup)
-      if let obstacle = saved.obstacleToNamespaces(of: target.target, in: backup) { throw obstacle }
+      if let obstacle = saved.namespaceRestoreProblem(of: target.target, in: backup) {
+        throw obstacle
+      }
     case .commands(_, let command):
       try await run(command, "take backup \(backup)", backup, objects, at: name)
     }
@@ -61,21 +63,21 @@ extension FailoverSites {
   func pauseWorkloads(at name: SiteName) async throws {
     let site = try loadSite(name)
     guard let mark = try await site.restoreMark(), mark != .paused else { return }
-    if try await !site.isServed() {
+    if try await !site.isAPIReady() {
       let servers = mark == .stopped ? site.servers : Array(site.servers.prefix(1))
       for server in servers {
         try await runner.apply(RestoreMark.start(server, isLast: server == servers.last), at: site)
       }
     }
     let pause = WorkloadPause(objects: try await site.objects())
-    try await runner.apply(pause.first(for: requiredRestore()), at: site)
+    try await runner.apply(pause.initialPause(for: requiredRestore()), at: site)
   }
 
   func selectBackup(at name: SiteName, recorded wanted: String?) async throws -> String {
     let (site, restore) = (try home.platform(of: name).hosts(), try requiredRestore())
     var objects = try await objects(at: name)
     if restore.veleroSchedule != nil, objects.needsBackup(for: restore) {
-      try await runner.apply(velero(objects).readiness(for: wanted), at: site)
+      try await runner.apply(velero(objects).readinessPhase(for: wanted), at: site)
       objects = try await self.objects(at: name)
     }
     // For Velero, treat "latest" as the newest backup. An earlier run may have recorded that name if it had no volumes
@@ -138,20 +140,20 @@ extension FailoverSites {
 
   func velero(_ objects: ClusterObjects) throws -> VeleroPhases {
     let restore = try requiredRestore()
-    guard let schedule = restore.veleroSchedule else { throw target.missingRestore }
+    guard let schedule = restore.veleroSchedule else { throw target.missingRestoreSettingsError }
     return VeleroPhases(
       objects: objects, schedule: schedule, volumes: objects.volumes(for: restore))
   }
 
   func requiredRestore() throws -> AWSSpec.Restore {
-    guard let restore = target.target.restore else { throw target.missingRestore }
+    guard let restore = target.target.restore else { throw target.missingRestoreSettingsError }
     return restore
   }
 }
 
 extension FailoverTarget {
   /// The error reported if a restore is pending but the target has no `restore` setting in aws.yaml.
-  var missingRestore: Diagnostic {
+  var missingRestoreSettingsError: Diagnostic {
     Diagnostic(
       "a restore of volumes is pending, but target \(target.name.value) has no \"restore\"",
       reason: "without the restore, workloads would start with empty volumes",

@@ -16,7 +16,7 @@ final class FailoverSites: ClusterSites {
   let ui: any FailoverInterface
   let choices: FailoverChoices
   private let snapshots: SiteSnapshots
-  let held: HeldRecord
+  let heldRecord: HeldRecord
   let runner: PhaseRunner
 
   init(
@@ -28,9 +28,9 @@ final class FailoverSites: ClusterSites {
     choices = failover.choices
     ui = failover.ui
     snapshots = failover.snapshots
-    self.held = held
+    self.heldRecord = held
     runner = try PhaseRunner(home.settings, ui, recorder, started: started)
-    runner.permit = { try await held.check() }
+    runner.checkOwnership = { try await held.check() }
   }
 
   /// Loads the hosts of a site that runs k3s; throws for an EKS target, which has no hosts file.
@@ -79,8 +79,8 @@ final class FailoverSites: ClusterSites {
     return newest
   }
 
-  func keep(_ snapshot: ClusterRecord.Snapshot) async throws -> ClusterRecord.Snapshot {
-    try snapshots.keep(snapshot)
+  func preserveSnapshot(_ snapshot: ClusterRecord.Snapshot) async throws -> ClusterRecord.Snapshot {
+    try snapshots.preserve(snapshot)
   }
 
   func stop(_ site: SiteName, movedTo destination: SiteName) async throws {
@@ -102,7 +102,8 @@ final class FailoverSites: ClusterSites {
 
   func start(_ site: SiteName) async throws {
     try await runner.apply(
-      "allow k3s to start at site \(site)", FenceSite(movedTo: nil, generation: held.record.number),
+      "allow k3s to start at site \(site)",
+      FenceSite(movedTo: nil, generation: heldRecord.record.number),
       at: loadSite(site),
       skipsUnreachableHosts: true)
     try await runner.apply("start k3s", StartRestoredServer(), at: loadSite(site))
@@ -125,18 +126,18 @@ final class FailoverSites: ClusterSites {
   func completeFailback() async throws {
     // After a failback from EKS, take a new backup. The backup taken on EKS contains only some namespaces.
     if !hasEtcd(target.name) {
-      try await runner.attempt(
+      try await runner.runBestEffort(
         "no backup was taken after the failback", remedy: "take one from the schedule with velero"
       ) { _ = try await backUpVolumes(at: .home) }
     }
-    try await runner.attempt(
+    try await runner.runBestEffort(
       "no snapshot was saved after the failback", remedy: "save one: helix-infra etcd save"
     ) {
       try await runner.apply(
         "save a snapshot", SaveSnapshot(name: "after-failback", copyDirectory: nil), at: home,
         skipsUnreachableHosts: true)
     }
-    try await runner.attempt(
+    try await runner.runBestEffort(
       "old snapshots of failovers and drills were not deleted",
       remedy: "allow s3:DeleteObject in the bucket, or delete them yourself"
     ) { try snapshots.prune(targets: siteTargets) }

@@ -17,7 +17,7 @@ package struct FailoverSituation {
   /// The newest snapshot of the active site.
   package var newest: ClusterRecord.Snapshot?
   /// The newest snapshot of each site, regardless of its token.
-  package var others: [ClusterRecord.Snapshot]
+  package var newestSnapshotPerSite: [ClusterRecord.Snapshot]
 
   package var record: ClusterRecord { stored.record }
 
@@ -51,14 +51,14 @@ extension Failover {
       hasUnreachableServers: survey.report(of: site)?.unreachableServers.isEmpty == false,
       survey: survey, fallbackHasData: try hasData(stored.record.fallbackSite, survey),
       newest: try snapshots.newest(of: site),
-      others: try snapshots.newestOfEach([.home] + file.targets))
+      newestSnapshotPerSite: try snapshots.newestPerSite([.home] + file.targets))
   }
 
   private func hasData(_ site: SiteName?, _ survey: SiteSurvey) throws -> Bool {
     guard let site else { return false }
     // Prefer the servers' status if available, because an interrupted run may have restarted a target's machines.
     if let report = survey.report(of: site) { return report.siteState != .gone }
-    return try survey.machines(of: site).stopped > 0
+    return try survey.machines(of: site).stoppedCount > 0
   }
 
   /// Returns the repair that `--place` asks for.
@@ -66,8 +66,8 @@ extension Failover {
     guard let site = choices.activeSite else { return nil }
     let request = RecordRepair.Request(
       cluster: cluster, site: site, target: name,
-      snapshots: try snapshots.newestOfEach([.home] + file.targets),
-      kept: try snapshots.kept().max { $0.saved < $1.saved })
+      snapshots: try snapshots.newestPerSite([.home] + file.targets),
+      preservedSnapshot: try snapshots.preservedSnapshots().max { $0.saved < $1.saved })
     return try RecordRepair(request, survey)
   }
 
@@ -86,17 +86,19 @@ extension Failover {
       let away = isHome ? record.target ?? record.destination ?? name : record.place
       guard name == away else { throw Failure(.refused, wrongTargetRefusal(away)) }
     } else if isHome, !record.isRestorePending {
-      if situation.state == .running, !isPlanned { throw Failure(.refused, healthyRefusal(record)) }
+      if situation.state == .running, !isPlanned {
+        throw Failure(.refused, clusterStillRunningError(record))
+      }
       // Refuse `--planned` for a stopped cluster only in the `serving` stage. If the move itself stopped the cluster,
       // the same command line must be able to resume it.
       if situation.state != .running, isPlanned, record.stage == .serving {
-        throw Failure(.refused, cannotBePlanned)
+        throw Failure(.refused, plannedMoveUnavailableError)
       }
     }
     if let origin = try originAfterEKS(for: destination, situation) { return origin }
     if let name = choices.snapshot {
       guard name == record.snapshot?.name, let chosen = record.snapshot else {
-        return .snapshot(try snapshots.named(name, of: [.home] + file.targets))
+        return .snapshot(try snapshots.findSnapshot(name, of: [.home] + file.targets))
       }
       // Keep the destination's data if an earlier run has already restored this snapshot there.
       return destination == record.place && situation.state != .gone ? .ownData : .snapshot(chosen)
@@ -112,7 +114,7 @@ extension Failover {
       let origin = record.origin(
         for: destination, situation.state, newest: situation.newest,
         fallbackHasData: situation.fallbackHasData)
-    else { throw noSnapshot(record.place) }
+    else { throw noSnapshotError(record.place) }
     // Skip the data loss checks if a restore is pending, because the active site has not served traffic yet.
     guard !record.isRestorePending else { return origin }
     // Refuse to return to the former site's data, because the unreachable active site may have served traffic.
@@ -162,16 +164,16 @@ extension Failover {
     }
     if let name = choices.snapshot {
       return .volumes(
-        isFinal: state == .running, try snapshots.named(name, of: [.home]))
+        isFinal: state == .running, try snapshots.findSnapshot(name, of: [.home]))
     }
     guard
       let origin = record.originAfterEKS(
         state, homeHasData: situation.survey.home.siteState != .gone)
-    else { throw noSnapshot(.home) }
+    else { throw noSnapshotError(.home) }
     return origin
   }
 
-  private func healthyRefusal(_ record: ClusterRecord) -> Diagnostic {
+  private func clusterStillRunningError(_ record: ClusterRecord) -> Diagnostic {
     Diagnostic(
       "cluster \(cluster) is still running at the primary site",
       reason: "a failover would start a second copy of the cluster",
@@ -181,7 +183,7 @@ extension Failover {
           : "to abort the failover in progress, run: \(record.abortCommand)"))
   }
 
-  private var cannotBePlanned: Diagnostic {
+  private var plannedMoveUnavailableError: Diagnostic {
     Diagnostic(
       "cannot save a final snapshot: cluster \(cluster) is not responding at the primary site",
       reason: "--planned requires a healthy cluster",
@@ -223,23 +225,23 @@ extension Failover {
         + " --snapshot \(newest.name)")
   }
 
-  func heldRefusal(by run: RunIdentity) -> Diagnostic {
+  func lockHeldError(by run: RunIdentity) -> Diagnostic {
     Diagnostic(
       "\(run.userAndHost) holds the failover lock of cluster \(cluster)",
       reason: "the lock holder may still be running",
       remedy: "wait for that run to finish; if it is no longer running, add --take-over")
   }
 
-  func inUseRefusal(_ record: ClusterRecord) -> Diagnostic {
+  func drillNotAllowedError(_ record: ClusterRecord) -> Diagnostic {
     Diagnostic(
       "cannot run a drill: cluster \(cluster) is at site"
         + " \(record.place)\(record.destination.map { " and is being moved to \($0)" } ?? "")",
       reason: "a drill would terminate instances that the cluster may need",
-      remedy: record.nextCommand.map { "finish the move first: \($0)" }
+      remedy: record.resumeCommand.map { "finish the move first: \($0)" }
         ?? "fail back first: helix-infra failover back \(record.place)")
   }
 
-  func noSnapshot(_ site: SiteName) -> Diagnostic {
+  func noSnapshotError(_ site: SiteName) -> Diagnostic {
     let token = snapshots.cluster.k3s.token.value.rawValue
     return Diagnostic(
       "site \(site) has no snapshot in bucket \(snapshots.bucket.name) that the token"

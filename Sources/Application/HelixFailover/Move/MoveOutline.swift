@@ -9,7 +9,7 @@ package struct MoveOutline {
     /// The destination has its own data.
     case kept
     /// The data is left behind, because the target has no `restore` setting.
-    case left
+    case leftBehind
     /// The volumes are restored from a backup that the move takes.
     case finalBackup
     /// The volumes are restored from the named backup, or from the newest backup if the name is nil.
@@ -26,7 +26,7 @@ package struct MoveOutline {
   /// The names of the Linode pools.
   package let pools: [String]
   /// The other targets, stopped or active, whose DNS records will be reset to the primary site's addresses.
-  package let formerRecords: [SiteName]
+  package let targetsNeedingDNSReset: [SiteName]
 
   /// The name of the existing backup to restore, if any.
   var backup: String? {
@@ -58,7 +58,7 @@ extension Failover {
     return MoveOutline(
       target: target, destination: destination, situation: situation, origin: origin,
       volumes: volumes, coverage: try await coverage(volumes, situation),
-      pools: home.inventory.linode?.pools.map(\.name.value) ?? [], formerRecords: others)
+      pools: home.inventory.linode?.pools.map(\.name.value) ?? [], targetsNeedingDNSReset: others)
   }
 
   private func volumes(
@@ -70,15 +70,17 @@ extension Failover {
       case .neverLeft: .kept
       case .ownData where !continuesRestore: .kept
       case .lastSnapshot where target.target.restore != nil: .finalBackup
-      case .lastSnapshot: .left
+      case .lastSnapshot: .leftBehind
       case .volumes(isFinal: true, _): .finalBackup
-      case .snapshot where target.target.restore == nil && record.restore == nil: .left
+      case .snapshot where target.target.restore == nil && record.restore == nil: .leftBehind
       case .ownData, .snapshot, .volumes: .backup(choices.backup ?? record.restore?.backup)
       }
     if case .backup = volumes {
-      guard target.target.restore != nil else { throw Failure(.refused, target.missingRestore) }
+      guard target.target.restore != nil else {
+        throw Failure(.refused, target.missingRestoreSettingsError)
+      }
     } else if choices.backup != nil {
-      throw Failure(.refused, unusedBackup)
+      throw Failure(.refused, unusedBackupOptionError)
     }
     return volumes
   }
@@ -87,7 +89,7 @@ extension Failover {
     guard target.missingManifests.isEmpty else { throw Failure(.refused, target.missingManifests) }
   }
 
-  var unusedBackup: Diagnostic {
+  var unusedBackupOptionError: Diagnostic {
     Diagnostic(
       "--backup has no effect here",
       reason: target.target.restore == nil
@@ -113,7 +115,7 @@ extension Failover {
     }
     let coverage = VolumeCoverage(objects, target.target, backup: name)
     if let obstacle = coverage.obstacle
-      ?? objects.obstacleToNamespaces(of: target.target, in: coverage.backup?.name)
+      ?? objects.namespaceRestoreProblem(of: target.target, in: coverage.backup?.name)
     {
       throw Failure(.refused, obstacle)
     }

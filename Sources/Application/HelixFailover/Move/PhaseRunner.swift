@@ -12,10 +12,10 @@ final class PhaseRunner {
   private let settings: RunSettings
   let ui: any FailoverInterface
   private let record: RunRecord
-  private var completed: FailoverNotice.Phases = []
+  private var completedPhases: FailoverNotice.Phases = []
   private var started: ContinuousClock.Instant
   /// Runs before each step, and throws if another run has taken over.
-  var permit: @Sendable () async throws -> Void = {}
+  var checkOwnership: @Sendable () async throws -> Void = {}
 
   init(
     _ settings: RunSettings, _ ui: any FailoverInterface, _ recorder: CommandRecorder,
@@ -28,12 +28,14 @@ final class PhaseRunner {
   }
 
   /// Discards the recorded durations, and restarts the timer.
-  func restartTiming() { (completed, started) = ([], .now) }
+  func restartTiming() { (completedPhases, started) = ([], .now) }
 
   /// The completed phases and their durations, which add up to the time since the start.
   var phases: FailoverNotice.Phases {
     let elapsed = Int((ContinuousClock.now - started).components.seconds)
-    return completed + [("checks between phases", completed.reduce(elapsed) { $0 - $1.seconds })]
+    return completedPhases + [
+      ("checks between phases", completedPhases.reduce(elapsed) { $0 - $1.seconds })
+    ]
   }
 
   /// Applies an operation at a site, or applies `role` if `operation` is nil.
@@ -49,7 +51,7 @@ final class PhaseRunner {
     run.settings.autoApprove = true
     // Disable the preflight checks, because the active-site check would refuse the move itself.
     run.settings.catalogue.preflights = []
-    run.parent = ApplyRun.Parent(record: record, permit: permit)
+    run.parent = ApplyRun.Parent(record: record, permit: checkOwnership)
     run.parent?.skipsUnreachableHosts = skipsUnreachableHosts
     do {
       try await run.run()
@@ -59,11 +61,11 @@ final class PhaseRunner {
       ui.report(failure.diagnostics)
       throw Failure(failure.status)
     }
-    completed.append((title, Int((ContinuousClock.now - start).components.seconds)))
+    completedPhases.append((title, Int((ContinuousClock.now - start).components.seconds)))
   }
 
   /// Runs optional work, and reports a failure as a warning instead of failing the move.
-  func attempt(
+  func runBestEffort(
     _ summary: String, remedy: String, _ work: () async throws -> Void
   ) async throws {
     do {

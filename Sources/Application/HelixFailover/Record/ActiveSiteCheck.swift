@@ -46,7 +46,7 @@ extension Inventory {
 
 extension ClusterRecord {
   /// Returns the error for an inactive site that is still running k3s.
-  func stray(_ site: SiteName) -> Diagnostic {
+  func inactiveSiteRunningError(_ site: SiteName) -> Diagnostic {
     let command =
       place == .home
       ? "helix-infra failover back \(site)" : "helix-infra failover apply \(place)"
@@ -54,7 +54,7 @@ extension ClusterRecord {
       "k3s is running at site \(site), but the active site of cluster \(cluster) is \(place)",
       reason:
         "the servers there have not read the cluster record, so two copies of the cluster may be running",
-      remedy: "stop k3s at the inactive site: \(nextCommand ?? command)")
+      remedy: "stop k3s at the inactive site: \(resumeCommand ?? command)")
   }
 
   /// Returns the warnings for an apply at a site.
@@ -70,7 +70,7 @@ extension ClusterRecord {
           "cluster \(cluster) \(state), so it must not run"
             + " \(here == .home ? "on these hosts" : "at site \(here)")",
           reason: "starting k3s here would run a second copy of the cluster with stale data",
-          remedy: nextCommand.map { "resume the move: \($0)" }
+          remedy: resumeCommand.map { "resume the move: \($0)" }
             ?? (place == .home
               ? "omit --inventory to use the primary site"
               : "to manage an ec2 target, add -i inventory/hosts-\(place).yaml; or fail"
@@ -82,14 +82,14 @@ extension ClusterRecord {
         Diagnostic(
           "the volumes of cluster \(cluster) have not been restored at site \(place)",
           reason: "an apply could start the paused workloads with empty volumes",
-          remedy: "resume the move: \(nextCommand ?? abortCommand)"))
+          remedy: "resume the move: \(resumeCommand ?? abortCommand)"))
     }
     guard let destination, destination != here else { return [] }
     guard let run, !run.hasExited else {
       return [
         Diagnostic(
           "the move to site \(destination) did not finish",
-          remedy: "to resume it, run: \(nextCommand ?? ""); to abort it, run: \(abortCommand)",
+          remedy: "to resume it, run: \(resumeCommand ?? ""); to abort it, run: \(abortCommand)",
           severity: .warning)
       ]
     }

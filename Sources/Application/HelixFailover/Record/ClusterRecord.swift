@@ -92,7 +92,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   package var allowsDrill: Bool { stage == .serving && destination == nil && place == .home }
 
   /// The command that resumes the move in progress; nil if there is none.
-  package var nextCommand: String? {
+  package var resumeCommand: String? {
     destination.map { destination in
       let isHome = destination == .home
       return "helix-infra failover \(isHome ? "back" : "apply") \(target ?? destination)"

@@ -40,7 +40,7 @@ struct ClusterRecordFile: ClusterRecordStore {
   /// Throws if the installed aws CLI does not support conditional writes.
   ///
   /// The check sends no request to S3.
-  func refuseOlderCLI() throws {
+  func requireSupportedCLI() throws {
     let skeleton = try bucket.runS3API(["put-object", "--generate-cli-skeleton"], secrets)
     guard skeleton.status == 0, !skeleton.output.contains("IfMatch") else { return }
     throw Diagnostic(
@@ -53,14 +53,14 @@ struct ClusterRecordFile: ClusterRecordStore {
   func fetch() async throws -> Content {
     let file = try SecretFile([])
     defer { withExtendedLifetime(file) {} }
-    let answer = try await ask(["get-object", "--key", key, file.path])
+    let answer = try await runS3Command(["get-object", "--key", key, file.path])
     if answer.status != 0 {
       guard !answer.errors.contains("(NoSuchKey)") else { return .missing }
-      throw unreachable(answer.errors)
+      throw accessError(answer.errors)
     }
     guard let version = try JSONReader.read(answer.output).mapping?["ETag"]?.text,
       let body = FileManager.default.contents(atPath: file.path)
-    else { throw unreachable("cannot parse the output of the aws CLI") }
+    else { throw accessError("cannot parse the output of the aws CLI") }
     return Self.decode(body, version: version)
   }
 
@@ -101,15 +101,15 @@ struct ClusterRecordFile: ClusterRecordStore {
     let file = try SecretFile(Array(try encoder.encode(record)))
     defer { withExtendedLifetime(file) {} }
     let condition = version.map { ["--if-match", $0] } ?? ["--if-none-match", "*"]
-    let answer = try await ask(
+    let answer = try await runS3Command(
       ["put-object", "--key", key, "--body", file.path] + (sendsConditions ? condition : []))
     if answer.status == 0 {
       // Ignore a failure to write the generation marker, because the record itself has already been written.
-      _ = try? await ask(["put-object", "--key", "\(generationPrefix)\(record.number)"])
+      _ = try? await runS3Command(["put-object", "--key", "\(generationPrefix)\(record.number)"])
       return try JSONReader.read(answer.output).mapping?["ETag"]?.text
     }
-    let refusals = Self.failedConditions + ["(NoSuchKey)"]
-    guard refusals.contains(where: answer.errors.contains) else { throw unreachable(answer.errors) }
+    let refusals = Self.conditionFailureCodes + ["(NoSuchKey)"]
+    guard refusals.contains(where: answer.errors.contains) else { throw accessError(answer.errors) }
     return nil
   }
 
@@ -123,12 +123,12 @@ struct ClusterRecordFile: ClusterRecordStore {
   /// Call it before `fetch()`, so that a concurrent write cannot make the record look outdated.
   func highestGeneration() async throws -> Int? {
     let directory = "\(ClusterRecordPath.directory(cluster))/"
-    let answer = try await ask([
+    let answer = try await runS3Command([
       "list-objects-v2", "--prefix", directory, "--query", "Contents[].Key",
     ])
     // Tolerate a denied listing, so that a plan works with credentials that can only read the record.
     if answer.errors.contains("(AccessDenied)") { return nil }
-    guard answer.status == 0 else { throw unreachable(answer.errors) }
+    guard answer.status == 0 else { throw accessError(answer.errors) }
     let keys = try JSONReader.readAll(answer.output).flatMap { $0.list ?? [] }.compactMap(\.text)
     return keys.compactMap { key in
       if key.hasPrefix(generationPrefix) { return Int(key.dropFirst(generationPrefix.count)) }
@@ -141,15 +141,17 @@ struct ClusterRecordFile: ClusterRecordStore {
   /// Runs an `aws s3api` command on a separate thread.
   ///
   /// The command takes about half a second and must not block other steps.
-  func ask(_ arguments: [String]) async throws -> (status: Int, output: String, errors: String) {
+  func runS3Command(_ arguments: [String]) async throws -> (
+    status: Int, output: String, errors: String
+  ) {
     do {
       return try await onOwnThread { try bucket.runS3API(arguments, secrets) }
     } catch let why as Diagnostic where why.severity == .warning {
-      throw unreachable(why.reason ?? why.summary)
+      throw accessError(why.reason ?? why.summary)
     }
   }
 
-  func unreachable(_ reason: String) -> Diagnostic {
+  func accessError(_ reason: String) -> Diagnostic {
     if !bucket.hasKeys, reason.contains("(AccessDenied)") {
       return Diagnostic(
         "cannot access the cluster record of \(cluster)", reason: reason,

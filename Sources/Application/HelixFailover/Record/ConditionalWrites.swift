@@ -19,18 +19,18 @@ extension ClusterRecordFile {
   /// (botocore's description of PutObject, `IfMatch` and `IfNoneMatch`).
   func probeConditionalWrites() async throws -> ConditionalWrites {
     let put = ["put-object", "--key", "\(ClusterRecordPath.directory(cluster))/probe/conditions"]
-    let created = try await ask(put)
-    guard created.status == 0 else { throw unreachable(created.errors) }
+    let created = try await runS3Command(put)
+    guard created.status == 0 else { throw accessError(created.errors) }
     let otherETag = "\"\(String(repeating: "0", count: 32))\""
     var result = ConditionalWrites.enforced
     for condition in [["--if-match", otherETag], ["--if-none-match", "*"]] {
-      let answer = try await ask(put + condition)
+      let answer = try await runS3Command(put + condition)
       if answer.status == 0 {
         result = .ignored
       } else if ["(NotImplemented)", "(501)"].contains(where: answer.errors.contains) {
         return .rejected
-      } else if !Self.failedConditions.contains(where: answer.errors.contains) {
-        throw unreachable(answer.errors)
+      } else if !Self.conditionFailureCodes.contains(where: answer.errors.contains) {
+        throw accessError(answer.errors)
       }
     }
     return result
@@ -39,9 +39,9 @@ extension ClusterRecordFile {
   /// The error codes of a failed conditional write.
   ///
   /// If two writes overlap, the second fails with `ConditionalRequestConflict` (409).
-  static let failedConditions = ["(PreconditionFailed)", "(ConditionalRequestConflict)"]
+  static let conditionFailureCodes = ["(PreconditionFailed)", "(ConditionalRequestConflict)"]
 
-  var unenforcedConditions: Diagnostic {
+  var unenforcedConditionsWarning: Diagnostic {
     Diagnostic(
       "the object store for s3://\(bucket.name) does not enforce conditional writes",
       reason: "two operators who start at the same time could both move cluster \(cluster)",

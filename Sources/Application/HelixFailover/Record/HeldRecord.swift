@@ -31,7 +31,7 @@ package struct StoredRecord: Hashable, Sendable {
 package actor HeldRecord {
   package private(set) var record: ClusterRecord
   /// The time at which the run acquired the record, in seconds since 1970.
-  let acquired: Int
+  let acquisitionTime: Int
   private var version: String?
   private let store: any ClusterRecordStore
   /// The read in flight, shared by all steps that start while it is pending.
@@ -54,7 +54,7 @@ package actor HeldRecord {
     self.store = store
     let former = stored.record.run
     let now = Int(clock.wallTime / 1000)
-    acquired = now
+    acquisitionTime = now
     try await change {
       // Raise the generation to the current time, because servers ignore generations older than the last one they saw.
       // If the record was lost or rolled back, only the time is certain to exceed the generations stored on unreachable
@@ -78,7 +78,7 @@ package actor HeldRecord {
     } else {
       // Check whether the write succeeded anyway. If its response was lost, the retry fails the condition.
       let found = try await store.read()
-      guard let found, found.record == next else { throw Self.lost(to: found?.record) }
+      guard let found, found.record == next else { throw Self.lockLostError(to: found?.record) }
       version = found.version
     }
     record = next
@@ -90,7 +90,7 @@ package actor HeldRecord {
     pendingRead = read
     defer { pendingRead = nil }
     let found = try await read.value
-    guard found?.record == record else { throw Self.lost(to: found?.record) }
+    guard found?.record == record else { throw Self.lockLostError(to: found?.record) }
   }
 
   /// Releases the record regardless of the run's outcome; the next run resumes from the recorded state.
@@ -100,7 +100,7 @@ package actor HeldRecord {
     try? await change { $0.run = nil }
   }
 
-  private static func lost(to record: ClusterRecord?) -> Diagnostic {
+  private static func lockLostError(to record: ClusterRecord?) -> Diagnostic {
     let who = record?.run.map { "\($0.userAndHost) took over the lock with \"\($0.command)\"" }
     return Diagnostic(
       "this run no longer holds the failover lock",

@@ -21,7 +21,7 @@ package struct RecordRepair {
     /// The newest snapshot of each site.
     var snapshots: [ClusterRecord.Snapshot] = []
     /// The newest snapshot selected by an earlier move.
-    var kept: ClusterRecord.Snapshot?
+    var preservedSnapshot: ClusterRecord.Snapshot?
   }
 
   /// Returns nil if the record needs no repair.
@@ -39,11 +39,11 @@ package struct RecordRepair {
     let state = try survey.state(of: site)
     var record = survey.evidence.repairedRecord(
       of: request.cluster, site: site, state: state, target: request.target)
-    record.snapshot = request.kept
+    record.snapshot = request.preservedSnapshot
     replacement = StoredRecord(record, version: survey.version)
     sitesToStop = survey.straySites(by: record)
     let running = sitesToStop.joined(separator: " and ")
-    if state == .gone, let reason = Self.reasonAgainstEmptySite(request, running: running) {
+    if state == .gone, let reason = Self.emptySiteRejectionReason(request, running: running) {
       throw Failure(
         .refused,
         Diagnostic(
@@ -64,7 +64,7 @@ package struct RecordRepair {
   /// Returns the reason why a site without data cannot be the active site; nil if it can.
   ///
   /// A target without machines is accepted only if it saved the newest snapshot.
-  private static func reasonAgainstEmptySite(_ request: Request, running: String) -> String? {
+  private static func emptySiteRejectionReason(_ request: Request, running: String) -> String? {
     guard running.isEmpty else {
       return "the repair would stop the cluster that is running at site \(running)"
     }

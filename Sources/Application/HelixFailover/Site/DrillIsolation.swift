@@ -9,7 +9,7 @@ import HelixPlan
 struct DrillIsolation: Resource {
   let host: HostName
   /// Additional Deployments, StatefulSets and DaemonSets to stop, as `namespace/name`.
-  let others: [String]
+  let additionalWorkloads: [String]
   /// Whether Velero keeps running to restore volumes.
   ///
   /// If so, `WorkloadPause` makes the backup locations read-only.
@@ -48,7 +48,7 @@ struct DrillIsolation: Resource {
         PackageResources.quiet_copy_sh,
         [
           "actors": Self.sideEffectImages(keepingVelero: keepsVelero).joined(separator: "|"),
-          "others": others.joined(separator: " "),
+          "others": additionalWorkloads.joined(separator: " "),
         ],
         using: [.kubectl]))
   }

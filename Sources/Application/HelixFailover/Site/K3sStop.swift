@@ -17,7 +17,7 @@ struct K3sStop: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let state = try facts.read(K3sHostState.fact, on: host)
     let runs = state.units.values.contains { $0.isActive || $0.isStarting || $0.isEnabled }
-    guard state.movedTo != movedTo?.rawValue || movedTo != nil && runs else {
+    guard state.failoverSite != movedTo?.rawValue || movedTo != nil && runs else {
       return .unchanged(reason: movedTo == nil ? "k3s is allowed to start" : "k3s is not running")
     }
     let title = movedTo == nil ? "allow k3s to start on \(host)" : "stop k3s on \(host)"
@@ -26,7 +26,7 @@ struct K3sStop: Resource {
         .update,
         fields: [
           FieldChange(
-            "cluster", before: state.movedTo ?? "here", after: movedTo?.rawValue ?? "here")
+            "cluster", before: state.failoverSite ?? "here", after: movedTo?.rawValue ?? "here")
         ],
         reason: movedTo.map { "cluster belongs at site \($0)" } ?? "this site is the active site",
         disruption: movedTo == nil ? nil : "stops k3s and all pods on \(host)",

@@ -88,18 +88,18 @@ struct Site {
   }
 
   /// Returns whether the API of any server is ready.
-  func isServed() async throws -> Bool {
-    servingServer(in: try await observe(servingRequests)) != nil
+  func isAPIReady() async throws -> Bool {
+    firstReadyServer(in: try await observe(apiReadinessRequests)) != nil
   }
 
   /// Lists the objects through the first server whose API is ready.
   func objects() async throws -> ClusterObjects {
-    let observation = try await observe(servingRequests) { observation in
-      guard let server = servingServer(in: observation) else { return [:] }
+    let observation = try await observe(apiReadinessRequests) { observation in
+      guard let server = firstReadyServer(in: observation) else { return [:] }
       let request = ClusterObjects.fact(through: KubernetesAPI(server: server)).request
       return observation.answer(request.id, on: server) == nil ? [server: [request]] : [:]
     }
-    guard let server = servingServer(in: observation) else {
+    guard let server = firstReadyServer(in: observation) else {
       throw Diagnostic(
         "no server at site \(inventory.site) is responding",
         reason: "volumes and workloads are listed through the Kubernetes API",
@@ -109,12 +109,12 @@ struct Site {
       in: observation, of: server)
   }
 
-  private var servingRequests: [HostName: [FactRequest]] {
-    Dictionary(uniqueKeysWithValues: servers.map { ($0, [ClusterObjects.isServed.request]) })
+  private var apiReadinessRequests: [HostName: [FactRequest]] {
+    Dictionary(uniqueKeysWithValues: servers.map { ($0, [ClusterObjects.apiReadyFact.request]) })
   }
 
-  private func servingServer(in observation: Observation) -> HostName? {
-    servers.first { observation.value(of: ClusterObjects.isServed, on: $0) == true }
+  private func firstReadyServer(in observation: Observation) -> HostName? {
+    servers.first { observation.value(of: ClusterObjects.apiReadyFact, on: $0) == true }
   }
 
   /// Reads facts with the aws CLI.

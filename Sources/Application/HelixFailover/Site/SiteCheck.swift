@@ -110,7 +110,7 @@ extension SiteCheckFiles {
   /// Returns the text of the check script for a site's servers.
   static func text(at site: SiteName) -> String {
     """
-    # Checks whether this server's site is the active one; \(GeneratedFile.mark)
+    # Checks whether this server's site is the active one; \(GeneratedFile.marker)
     # usage: place-check [leave]
     \(renderScript(PackageResources.site_check_sh, ["here": site.rawValue], using: [.siteGeneration]))
 

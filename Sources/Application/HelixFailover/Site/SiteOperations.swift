@@ -90,16 +90,16 @@ struct FenceSite: ClusterOperation {
 }
 
 /// Stops the workloads in a drill cluster that could affect production.
-struct IsolateCopy: ClusterOperation {
+struct IsolateDrillCluster: ClusterOperation {
   /// Further workloads to stop, as `namespace/name`.
-  let others: [String]
+  let additionalWorkloads: [String]
   let keepsVelero: Bool
 
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
     spec.k3s.servers.prefix(1).map {
-      DrillIsolation(host: $0, others: others, keepsVelero: keepsVelero)
+      DrillIsolation(host: $0, additionalWorkloads: additionalWorkloads, keepsVelero: keepsVelero)
     }
   }
 }

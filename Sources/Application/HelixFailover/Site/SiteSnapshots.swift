@@ -36,13 +36,13 @@ struct SiteSnapshots {
 
   private func snapshot(_ snapshot: EtcdSnapshot, of site: SiteName) -> ClusterRecord.Snapshot {
     ClusterRecord.Snapshot(
-      name: snapshot.name, folder: bucket(of: site).folder, saved: snapshot.savedByName,
+      name: snapshot.name, folder: bucket(of: site).folder, saved: snapshot.timestampFromName,
       from: site.rawValue)
   }
 
   /// Returns a site's newest snapshot, skipping snapshots known to need a different token.
   func newest(of site: SiteName) throws -> ClusterRecord.Snapshot? {
-    try bucket(of: site).newest(openedBy: cluster.k3s.token.value, secrets).map {
+    try bucket(of: site).newestSnapshot(openedBy: cluster.k3s.token.value, secrets).map {
       snapshot($0, of: site)
     }
   }
@@ -86,27 +86,27 @@ struct SiteSnapshots {
   }
 
   /// Returns the copies of the snapshots that earlier moves selected.
-  func kept() throws -> [ClusterRecord.Snapshot] {
+  func preservedSnapshots() throws -> [ClusterRecord.Snapshot] {
     var kept = bucket
     kept.folder = ClusterRecordPath.directory(cluster.name.value)
     return try kept.list(secrets).filter { $0.name != "record.json" }.map {
       ClusterRecord.Snapshot(
-        name: $0.name, folder: kept.folder, saved: $0.savedByName, from: "an earlier move")
+        name: $0.name, folder: kept.folder, saved: $0.timestampFromName, from: "an earlier move")
     }
   }
 
   /// Returns the newest snapshot of each site, regardless of its token.
-  func newestOfEach(_ sites: [SiteName]) throws -> [ClusterRecord.Snapshot] {
+  func newestPerSite(_ sites: [SiteName]) throws -> [ClusterRecord.Snapshot] {
     try sites.compactMap { site in
-      try bucket(of: site).list(secrets).max { $0.savedByName < $1.savedByName }.map {
+      try bucket(of: site).list(secrets).max { $0.timestampFromName < $1.timestampFromName }.map {
         snapshot($0, of: site)
       }
     }
   }
 
   /// - Throws: a `Diagnostic` when no site has saved a snapshot with this name.
-  func named(_ name: String, of sites: [SiteName]) throws -> ClusterRecord.Snapshot {
-    if let found = try kept().first(where: { $0.name == name }) { return found }
+  func findSnapshot(_ name: String, of sites: [SiteName]) throws -> ClusterRecord.Snapshot {
+    if let found = try preservedSnapshots().first(where: { $0.name == name }) { return found }
     var all: [String] = []
     for site in sites {
       let list = try bucket(of: site).list(secrets)
@@ -120,7 +120,7 @@ struct SiteSnapshots {
   }
 
   /// Copies a snapshot to a directory that k3s does not prune.
-  func keep(_ snapshot: ClusterRecord.Snapshot) throws -> ClusterRecord.Snapshot {
+  func preserve(_ snapshot: ClusterRecord.Snapshot) throws -> ClusterRecord.Snapshot {
     var kept = snapshot
     kept.folder = ClusterRecordPath.directory(cluster.name.value)
     guard kept != snapshot else { return snapshot }
@@ -150,7 +150,7 @@ struct SiteSnapshots {
       var own = bucket
       own.folder = directory
       let old = try own.list(secrets).filter { snapshotTime(in: $0.name) != nil }
-        .sorted { $0.savedByName > $1.savedByName }.dropFirst(Self.retention)
+        .sorted { $0.timestampFromName > $1.timestampFromName }.dropFirst(Self.retention)
       // Also delete the metadata object that k3s stores for each snapshot (pkg/etcd/s3/s3.go).
       for key in old.flatMap({ ["\(directory)/.metadata/\($0.name)", "\(directory)/\($0.name)"] }) {
         let answer = try bucket.runS3API(["delete-object", "--key", key], secrets)
@@ -166,7 +166,7 @@ extension EtcdSnapshot {
   /// The creation time, parsed from the snapshot's name.
   ///
   /// k3s appends this timestamp (pkg/etcd/snapshot.go). It stays the same when the snapshot is copied.
-  fileprivate var savedByName: Int { snapshotTime(in: name) ?? savedAt }
+  fileprivate var timestampFromName: Int { snapshotTime(in: name) ?? savedAt }
 }
 
 /// Parses the timestamp at the end of a snapshot's name.

@@ -43,7 +43,7 @@ package struct SiteSurvey {
     let machines = try machines(of: site)
     for server in machines.all where server.role == .server { _ = try server.requiredHostKey() }
     // Stopped machines keep their data.
-    return machines.stopped > 0 ? .down : .gone
+    return machines.stoppedCount > 0 ? .down : .gone
   }
 
   /// Writes a target's hosts file if its servers are running, and returns whether the file was written.
@@ -112,7 +112,7 @@ extension SiteSurvey {
     }
     let evidence = RecordEvidence(
       generations: generations + [try await file.highestGeneration()],
-      targetsWithMachines: file.targets.filter { (try? machines[$0]?.get())?.exist == true })
+      targetsWithMachines: file.targets.filter { (try? machines[$0]?.get())?.hasMachines == true })
     let content = try await file.fetch()
     let record: Result<ClusterRecord, Diagnostic>
     switch content {

@@ -30,7 +30,7 @@ struct TargetHostsFile {
   func write(_ machines: [TargetMachine], for purpose: Purpose) throws {
     guard let cluster = inventory.cluster, !machines.isEmpty else { return }
     try OwnerOnlyFile.write(Data(text(machines, for: purpose).utf8), to: path)
-    let read = try Project.inventory(path, vault: .configured { $0.isLocked = true })
+    let read = try Project.inventory(path, vault: .configured { $0.skipsDecryption = true })
     let servers = machines.count { $0.role == .server }
     guard read.cluster?.k3s.servers.count == servers,
       read.cluster?.k3s.agents.count == machines.count - servers
@@ -71,7 +71,7 @@ struct TargetHostsFile {
         """ + providerID
     }
     let groups = [(TargetMachine.Role.server, cluster.k3s.servers), (.agent, cluster.k3s.agents)]
-      .flatMap { role, hosts in common(hosts).map { (group: $0, role: role) } }
+      .flatMap { role, hosts in commonGroups(hosts).map { (group: $0, role: role) } }
     let members = Dictionary(grouping: groups, by: \.group).sorted { $0.key < $1.key }.map {
       group, roles in
       let names = named.filter { member in roles.contains { $0.role == member.machine.role } }
@@ -116,7 +116,7 @@ struct TargetHostsFile {
   static let drillDirectory = "helix-drill"
 
   /// Returns the groups that contain all of the hosts.
-  private func common(_ hosts: [HostName]) -> [String] {
+  private func commonGroups(_ hosts: [HostName]) -> [String] {
     let groups = hosts.compactMap { inventory.host($0).map { Set($0.groups) } }
     guard let first = groups.first else { return [] }
     return groups.reduce(first) { $0.intersection($1) }.subtracting(["all", "ungrouped"]).sorted()

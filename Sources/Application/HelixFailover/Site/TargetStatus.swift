@@ -61,21 +61,21 @@ package struct TargetStatus {
     let state = try target.state(observation)
     stack = state.description
     if let problem = state.problem { problems.append(problem) }
-    problems += try target.dnsObstacles(observation)
+    problems += try target.dnsProblems(observation)
     guard target.target.platform == .ecs else {
       return try await home.platform(of: target.name).addState(observation, to: &self)
     }
     let services = try await home.read(target.ecsState, of: target)
-    (machines, lastServiceDrill) = (services.tasks, services.lastDrill)
+    (machines, lastServiceDrill) = (services.totalTaskCount, services.lastDrill)
     addresses = services.addresses
     problems +=
-      target.sharedPorts + [target.unfinishedDrill(services, .warning)].compactMap(\.self)
+      target.portConflictWarnings + [target.unfinishedDrill(services, .warning)].compactMap(\.self)
   }
 
   private mutating func checkSnapshot(_ home: Site, _ record: ClusterRecord?, now: Int) throws {
     let snapshots = try SiteSnapshots(home)
     let site = record?.place ?? .home
-    guard let newest = try snapshots.newestOfEach([site]).first ?? record?.snapshot else {
+    guard let newest = try snapshots.newestPerSite([site]).first ?? record?.snapshot else {
       throw Diagnostic(
         "no snapshot is available for a failover", remedy: "save a snapshot: helix-infra etcd save",
         at: location)
@@ -84,7 +84,9 @@ package struct TargetStatus {
     if let obstacle = snapshots.obstacle(to: newest, token) { throw obstacle }
     snapshot = newest
     isTokenUnverified = token == .unknown
-    guard let limit = target.target.recoveryPoint, now - newest.saved > limit else { return }
+    guard let limit = target.target.recoveryPointObjective, now - newest.saved > limit else {
+      return
+    }
     throw Diagnostic(
       "the newest snapshot for \(target.target.name.value) is \(DurationText(seconds: now - newest.saved).oneUnit()) old",
       reason: "aws.yaml allows a maximum age of \(DurationText(seconds: limit).oneUnit())",

@@ -23,7 +23,7 @@ extension ClusterObjects {
       }
     }
     // Delete unfinished Jobs that mount a replaced claim, because they may belong to an earlier restore attempt.
-    let jobs = pausable.filter { job in
+    let jobs = pausableObjects.filter { job in
       job.kind == .job && !job.isFinished && replaced.contains { job.mounts($0.claim) }
     }
     let lines = replaced.map { "\($0.claim.namespace) \($0.claim.name) \($0.emptyClaim)\n" }
@@ -31,8 +31,8 @@ extension ClusterObjects {
       "replace the claims",
       script: renderScript(PackageResources.replace_claims_sh, using: [api.kubectl]),
       input: TemplateText(lines.joined()))
-    var instructions = api.patching(retained, titled: "retain the old volumes")
-    instructions += api.patching(
+    var instructions = api.patchInstructions(retained, titled: "retain the old volumes")
+    instructions += api.patchInstructions(
       WorkloadPause(objects: self).remainingPatches(for: restore), titled: "pause workloads")
     instructions += jobs.map {
       api.run(
@@ -42,14 +42,15 @@ extension ClusterObjects {
     return PhaseChange(
       type: "claims", title: "replace the node-bound claims", host: api.host,
       fields: replaced.map {
-        FieldChange("\($0.claim)", before: $0.volumes.first?.place, after: "a new, empty volume")
+        FieldChange(
+          "\($0.claim)", before: $0.volumes.first?.dataLocation, after: "a new, empty volume")
       } + jobs.map { FieldChange("Job \($0.name)", before: "unfinished") },
       reason: "the backup is restored into new volumes, and the old ones are kept",
       instructions: instructions + [.feed(replace)])
   }
 
   /// Returns an error if an unpaused controller has started a pod that mounts a replaced claim.
-  func interference(with restore: AWSSpec.Restore) -> Diagnostic? {
+  func unexpectedMountError(with restore: AWSSpec.Restore) -> Diagnostic? {
     let claims = volumes(for: restore).map(\.claim)
     guard let mount = mounts.first(where: { claims.contains($0.claim) }) else { return nil }
     return Diagnostic(

@@ -16,7 +16,7 @@ struct ClusterObjects: Sendable {
   /// All claims, except claims for ephemeral volumes.
   let claims: [ObjectName: Claim]
   let namespaces: [String]
-  let pausable: [PausableObject]
+  let pausableObjects: [PausableObject]
   /// The nodes that have `movedTaint`.
   let taintedNodes: [String]
   let velero: VeleroObjects
@@ -65,7 +65,7 @@ struct ClusterObjects: Sendable {
   }
 
   /// Whether a server's API is ready.
-  static let isServed = Fact<Bool>(
+  static let apiReadyFact = Fact<Bool>(
     "failover-api-ready", command: "\(ScriptLibrary.kubectl)\nhelix_kubectl get --raw /readyz",
     parse: { (answer) throws(Diagnostic) in answer.status == 0 }, summary: { "\($0)" })
 
@@ -101,7 +101,8 @@ struct ClusterObjects: Sendable {
     }.reduce(into: [:]) {
       $0[$1.name] = Claim($1)
     }
-    pausable = try ObjectRow<PausableObject.Column>.all(in: output).compactMap(PausableObject.init)
+    pausableObjects = try ObjectRow<PausableObject.Column>.all(in: output).compactMap(
+      PausableObject.init)
     let rows = try ObjectRow<ClusterColumn>.all(in: output)
     namespaces = rows.filter { $0.kind == "Namespace" }.map(\.name.name)
     taintedNodes = rows.filter { $0.words(.taints).contains(Self.movedTaint) }.map(\.name.name)

@@ -14,7 +14,7 @@ extension KubernetesAPI {
   var isEKS: Bool { host == .aws }
 
   /// Returns an instruction that applies the patches in order, or an empty array if there are no patches.
-  func patching(_ patches: [ObjectPatch], titled title: String) -> [Instruction] {
+  func patchInstructions(_ patches: [ObjectPatch], titled title: String) -> [Instruction] {
     guard !patches.isEmpty else { return [] }
     let lines = patches.map { "\($0.type) \($0.name.namespace) \($0.name.name) \($0.json)\n" }
     let script = renderScript(PackageResources.patch_objects_sh, using: [kubectl])

@@ -36,13 +36,13 @@ extension ModifierRules {
   }
 
   /// Escapes an object's name for a regular expression.
-  func literal(_ name: String) -> String { name.replacing(".", with: "[.]") }
+  func regexEscaped(_ name: String) -> String { name.replacing(".", with: "[.]") }
 
   /// The patches that prevent a pod from running and its volumes from being restored.
   ///
   /// All skipped pods get the same name. Velero creates the first pod in each namespace, and skips the rest because the
   /// name already exists.
-  var skipping: [ManifestValue] {
+  var skipPodPatches: [ManifestValue] {
     [
       set("/metadata/name", "helix-restore-skipped"), set("/metadata/annotations", [:]),
       set("/metadata/finalizers", []), set("/spec/ephemeralContainers", []),

@@ -34,7 +34,8 @@ struct NodeVolume: Sendable {
       guard let first = (bound + replaced).first, claim?.words(.ownerKinds) != ["Pod"] else {
         continue
       }
-      let manifest = if let claim { try unbound(claim) } else { first.replacedClaim ?? "" }
+      let manifest =
+        if let claim { try unboundClaimManifest(claim) } else { first.replacedClaim ?? "" }
       found.append(
         NodeVolume(
           claim: name, uid: claim?[.uid], isBound: claim?[.volume].isEmpty == false,
@@ -65,7 +66,9 @@ struct NodeVolume: Sendable {
     "volume.beta.kubernetes.io/storage-provisioner",
   ]
 
-  private static func unbound(_ claim: ObjectRow<ClaimColumn>) throws(Diagnostic) -> String {
+  private static func unboundClaimManifest(_ claim: ObjectRow<ClaimColumn>) throws(Diagnostic)
+    -> String
+  {
     func field(_ column: ClaimColumn, without keys: [String] = []) throws(Diagnostic)
       -> ManifestValue
     {
@@ -133,7 +136,7 @@ struct PersistentVolume: Sendable {
   }
 
   /// The location of the data, such as `worker-1:/var/lib/rancher/k3s/storage/pvc-1_shop_db`.
-  var place: String { [node, path ?? name].compactMap(\.self).joined(separator: ":") }
+  var dataLocation: String { [node, path ?? name].compactMap(\.self).joined(separator: ":") }
 
   /// Returns the node name if the selector terms match exactly one node.
   ///

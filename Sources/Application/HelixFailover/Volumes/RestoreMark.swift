@@ -23,7 +23,7 @@ enum RestoreMark: String, Sendable {
     }, summary: { $0?.rawValue ?? "" })
 
   /// Returns the instruction that writes the marker file, or removes the file if `mark` is nil.
-  static func setting(_ mark: RestoreMark?) -> Instruction {
+  static func updateInstruction(_ mark: RestoreMark?) -> Instruction {
     mark.map { .write(FileWrite(path: path, content: TemplateText("\($0.rawValue)\n"))) }
       ?? .run(script: "rm -f \(path)")
   }
@@ -35,7 +35,7 @@ enum RestoreMark: String, Sendable {
       type: "volume-restore", title: "mark the restore of volumes as \(state) on \(server)",
       host: server, fields: [FieldChange("restore", after: state)],
       reason: "workloads must not run before their volumes are restored",
-      instructions: [setting(mark)], timeout: 120)
+      instructions: [updateInstruction(mark)], timeout: 120)
   }
 
   /// Returns the phase that starts k3s on a server.
@@ -43,7 +43,8 @@ enum RestoreMark: String, Sendable {
   /// For the last server, the phase also waits until the API is ready.
   static func start(_ server: HostName, isLast: Bool) -> PhaseChange {
     let isReady = Wait(
-      "the Kubernetes API on \(server) is ready", script: ClusterObjects.isServed.request.command,
+      "the Kubernetes API on \(server) is ready",
+      script: ClusterObjects.apiReadyFact.request.command,
       timeout: 600)
     return PhaseChange(
       type: "volume-restore", title: "start k3s on \(server)", host: server,

@@ -131,7 +131,7 @@ struct VeleroObjects: Sendable {
   }
 
   /// Returns the instructions that discard the former site's Restores and unfinished Backups after an etcd restore.
-  func resetOfSnapshotState(_ api: KubernetesAPI) -> [Instruction] {
+  func staleStateCleanup(_ api: KubernetesAPI) -> [Instruction] {
     // Delete in-progress Backup objects so that Velero imports them again from the bucket. Otherwise, Velero would mark
     // them as failed (pkg/cmd/server/server.go), even if they completed after the etcd snapshot.
     let unfinished = backups.filter { $0.phase == "InProgress" }.map {
@@ -142,11 +142,11 @@ struct VeleroObjects: Sendable {
         ],
         titled: "forget the unfinished Backup \($0.name)")
     }
-    return api.patching(expiryOfRestores, titled: "reset Velero's state") + unfinished
+    return api.patchInstructions(staleRestorePatches, titled: "reset Velero's state") + unfinished
   }
 
   /// The patches that make Velero synchronize each backup location immediately.
-  var resynchronization: [ObjectPatch] {
+  var resyncPatches: [ObjectPatch] {
     locations.map {
       ObjectPatch(
         type: "backupstoragelocations.velero.io", name: $0.name,
@@ -158,7 +158,7 @@ struct VeleroObjects: Sendable {
   ///
   /// The Restores are not deleted, because Velero would also delete their files in the bucket
   /// (pkg/controller/restore_controller.go).
-  var expiryOfRestores: [ObjectPatch] {
+  var staleRestorePatches: [ObjectPatch] {
     restores.map {
       ObjectPatch(
         type: "restores.velero.io", name: $0.name,

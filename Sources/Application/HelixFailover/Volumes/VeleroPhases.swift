@@ -44,7 +44,7 @@ struct VeleroPhases {
   }
 
   /// Returns the phase that waits until Velero has imported the backups and can restore files.
-  func readiness(for backup: String?) throws(Diagnostic) -> PhaseChange {
+  func readinessPhase(for backup: String?) throws(Diagnostic) -> PhaseChange {
     let known = objects.velero.backups.first {
       $0.name.namespace == namespace && $0.name.name == backup
     }
@@ -75,8 +75,8 @@ struct VeleroPhases {
     return PhaseChange(
       type: "backup", title: "wait for Velero", host: objects.api.host,
       reason: "Velero restores the volumes",
-      instructions: objects.api.patching(
-        objects.velero.resynchronization, titled: "request a list of backups")
+      instructions: objects.api.patchInstructions(
+        objects.velero.resyncPatches, titled: "request a list of backups")
         + waits.map(Instruction.wait))
   }
 

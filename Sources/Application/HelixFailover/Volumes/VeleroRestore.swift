@@ -75,7 +75,7 @@ struct VeleroRestore: ModifierRules {
         "conditions": ["groupResource": "pods", "namespaces": [.text(namespace)]],
         "mergePatches": [["patchData": .text(merged.json)]],
       ],
-      rule("pods", in: namespace, skipping + [set("/metadata/ownerReferences", [owner])]),
+      rule("pods", in: namespace, skipPodPatches + [set("/metadata/ownerReferences", [owner])]),
     ]
   }
 
@@ -100,7 +100,7 @@ struct VeleroRestore: ModifierRules {
       ["name": .text(backup.volume), "mountPath": "/restores/\(backup.volume)"]
     }
     return rule(
-      "pods", in: pod.namespace, matching: "^\(literal(pod.name))$",
+      "pods", in: pod.namespace, matching: "^\(regexEscaped(pod.name))$",
       [
         set("/metadata/name", .text(pod.name)), set("/spec/schedulingGates", []),
         set("/metadata/labels/\(Self.label.replacing("/", with: "~1"))", "restoring"),

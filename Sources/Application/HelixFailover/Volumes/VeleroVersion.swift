@@ -22,7 +22,8 @@ extension ClusterObjects {
   func veleroProblem(in namespace: String, for use: VeleroUse) -> Diagnostic? {
     let server = ObjectName(namespace: namespace, name: "velero")
     guard
-      let image = pausable.first(where: { $0.kind == .deployment && $0.name == server })?.images
+      let image = pausableObjects.first(where: { $0.kind == .deployment && $0.name == server })?
+        .images
         .first,
       let tag = image.firstRange(of: ":v1."),
       let minor = Int(image[tag.upperBound...].prefix { $0 != "." }), minor < use.minimum.minor

@@ -7,7 +7,7 @@ package struct VolumeCoverage: Sendable {
     /// The selected Velero backup has the volume's files.
     case covered
     /// The restore command is responsible for the volume, so helix-infra cannot check its backup.
-    case declared
+    case handledByCommand
     case excluded
     /// The target has no `restore` setting.
     case unconfigured
@@ -43,7 +43,7 @@ package struct VolumeCoverage: Sendable {
     // Check the node agent only for EC2 targets, because an EKS target has a separate Velero installation.
     var agent = target.platform == .ec2 ? objects.nodeAgentProblem(for: target) : nil
     agent?.severity = .warning
-    warnings = check.unknownWorkloads + [agent].compactMap(\.self)
+    warnings = check.unknownWorkloadWarnings + [agent].compactMap(\.self)
   }
 }
 
@@ -67,7 +67,7 @@ private struct CoverageCheck {
     guard volume.volumes.contains(where: \.isProvisioned) else {
       return .uncovered("its volume was created manually, so a new claim would get none")
     }
-    guard schedule != nil else { return .declared }
+    guard schedule != nil else { return .handledByCommand }
     if let backup, objects.velero.volumeBackup(of: volume.claim, in: backup.name) != nil {
       return .covered
     }
@@ -81,7 +81,7 @@ private struct CoverageCheck {
         ? "there is no backup" : "no completed PodVolumeBackup; Velero needs a running pod")
   }
 
-  private func uncovered(by backup: VeleroObjects.Backup?) -> [String] {
+  private func claimsNotCovered(by backup: VeleroObjects.Backup?) -> [String] {
     objects.volumes.compactMap { volume in
       guard case .uncovered(let reason) = status(of: volume, in: backup) else { return nil }
       return "\(volume.claim) (\(reason))"
@@ -95,12 +95,14 @@ private struct CoverageCheck {
       if let problem = objects.veleroProblem(in: schedule.namespace, for: .restore) {
         return problem
       }
-      guard backup?.phase == "Completed" else { return unusable(backup, wanted, schedule) }
+      guard backup?.phase == "Completed" else {
+        return unusableBackupError(backup, wanted, schedule)
+      }
     }
-    let claims = uncovered(by: backup)
+    let claims = claimsNotCovered(by: backup)
     guard !claims.isEmpty else { return nil }
     let complete = schedule.flatMap {
-      objects.velero.completedBackups(of: $0).first { uncovered(by: $0).isEmpty }
+      objects.velero.completedBackups(of: $0).first { claimsNotCovered(by: $0).isEmpty }
     }
     return Diagnostic(
       "not all volumes can be restored"
@@ -113,7 +115,7 @@ private struct CoverageCheck {
       at: target.name.location)
   }
 
-  private func unusable(
+  private func unusableBackupError(
     _ backup: VeleroObjects.Backup?, _ wanted: String?, _ schedule: ObjectName
   ) -> Diagnostic {
     let summary =
@@ -129,12 +131,12 @@ private struct CoverageCheck {
       at: target.name.location)
   }
 
-  var unknownWorkloads: [Diagnostic] {
-    let known = objects.pausable.filter {
+  var unknownWorkloadWarnings: [Diagnostic] {
+    let known = objects.pausableObjects.filter {
       [.deployment, .statefulSet, .daemonSet].contains($0.kind)
     }
     .map { "\($0.name)" }
-    return (target.restore?.paused ?? []).filter { !known.contains($0) }.map {
+    return (target.restore?.pausedWorkloads ?? []).filter { !known.contains($0) }.map {
       Diagnostic(
         "the workload \"\($0)\" under restore.pause does not exist",
         remedy: suggestion(for: $0, among: known) ?? "remove it from aws.yaml",

@@ -16,22 +16,25 @@ struct WorkloadPause {
   ///
   /// Only the initial pause suspends Jobs. A Job created later may belong to a restore command, and must not be resumed
   /// with the workloads.
-  func first(for restore: AWSSpec.Restore) -> PhaseChange {
-    let jobs = objects.pausable.filter { $0.kind == .job && !$0.isFinished && !$0.installsChart }
-    let paused = (affected(by: restore) + jobs).filter { $0.pause != nil }
+  func initialPause(for restore: AWSSpec.Restore) -> PhaseChange {
+    let jobs = objects.pausableObjects.filter {
+      $0.kind == .job && !$0.isFinished && !$0.installsChart
+    }
+    let paused = (objectsAffected(by: restore) + jobs).filter { $0.pause != nil }
     return PhaseChange(
       type: "pause", title: "pause workloads and backups", host: objects.api.host,
       fields: paused.map { FieldChange("\($0.kind.rawValue) \($0.name)", after: "paused") },
       reason: "the volumes are not restored yet",
-      instructions: objects.api.patching(
+      instructions: objects.api.patchInstructions(
         paused.compactMap(\.pause), titled: "pause workloads and backups")
-        + objects.velero.resetOfSnapshotState(objects.api) + [RestoreMark.setting(.paused)])
+        + objects.velero.staleStateCleanup(objects.api) + [RestoreMark.updateInstruction(.paused)])
   }
 
   /// The instructions that pause Velero's schedules, and make its locations read-only.
-  var backups: [Instruction] {
-    objects.api.patching(
-      objects.pausable.filter { $0.kind == .schedule || $0.kind == .location }.compactMap(\.pause),
+  var backupPauseInstructions: [Instruction] {
+    objects.api.patchInstructions(
+      objects.pausableObjects.filter { $0.kind == .schedule || $0.kind == .location }.compactMap(
+        \.pause),
       titled: "pause backups")
   }
 
@@ -39,21 +42,21 @@ struct WorkloadPause {
   ///
   /// Such objects have become active or were added to aws.yaml since then.
   func remainingPatches(for restore: AWSSpec.Restore) -> [ObjectPatch] {
-    affected(by: restore).compactMap(\.pause)
+    objectsAffected(by: restore).compactMap(\.pause)
   }
 
   /// Returns the objects to pause other than Jobs, with the controllers first.
-  private func affected(by restore: AWSSpec.Restore) -> [PausableObject] {
+  private func objectsAffected(by restore: AWSSpec.Restore) -> [PausableObject] {
     let claims = objects.volumes(for: restore).map(\.claim)
     var controllers: [PausableObject] = []
     var others: [PausableObject] = []
-    for object in objects.pausable {
+    for object in objects.pausableObjects {
       switch object.kind {
       case .deployment, .statefulSet, .daemonSet:
         let isGitOps = object.images.contains { image in
           Self.gitOpsImages.contains { image.contains($0) }
         }
-        if isGitOps || restore.paused.contains("\(object.name)") {
+        if isGitOps || restore.pausedWorkloads.contains("\(object.name)") {
           controllers.append(object)
         } else if claims.contains(where: object.mounts) {
           others.append(object)
@@ -75,7 +78,7 @@ struct WorkloadPause {
 
   /// Returns the phase that resumes paused objects and removes the failover taint; nil if there is nothing to do.
   func resume(_ scope: Scope) throws(Diagnostic) -> PhaseChange? {
-    let paused = objects.pausable.filter {
+    let paused = objects.pausableObjects.filter {
       $0.resumePatch != nil && (scope == .all || $0.kind != .schedule && $0.kind != .location)
     }
     let unmarked: ManifestValue = [NodeVolume.claimAnnotation: .null]
@@ -85,7 +88,7 @@ struct WorkloadPause {
     for object in paused.reversed() {
       if let patch = try object.resume() { patches.append(patch) }
     }
-    var instructions = objects.api.patching(patches, titled: "resume workloads")
+    var instructions = objects.api.patchInstructions(patches, titled: "resume workloads")
     if !objects.taintedNodes.isEmpty {
       let taint = ClusterObjects.movedTaint
       // Ignore errors, because kubectl fails if a server's timer has just removed the taint.
@@ -117,6 +120,7 @@ extension ClusterObjects {
 
 extension AWSSpec.Restore {
   func includes(_ claim: ObjectName) -> Bool {
-    !excluded.contains("\(claim)") && (namespaces.isEmpty || namespaces.contains(claim.namespace))
+    !excludedClaims.contains("\(claim)")
+      && (namespaces.isEmpty || namespaces.contains(claim.namespace))
   }
 }

@@ -188,31 +188,31 @@ struct ExecLine: Encodable {
 /// The number of hosts with each outcome of `exec`.
 struct ExecTally: Equatable {
   private(set) var hosts: Int
-  private(set) var done = 0
-  private(set) var failed = 0
-  private(set) var unreachable = 0
+  private(set) var succeededCount = 0
+  private(set) var failedCount = 0
+  private(set) var unreachableCount = 0
   private var highestStatus = 0
 
   init(hosts: Int) { self.hosts = hosts }
 
   mutating func count(_ answer: ParallelExec.Answer) {
     switch answer.outcome {
-    case .ended(let output) where output.status == 0: done += 1
+    case .ended(let output) where output.status == 0: succeededCount += 1
     case .ended(let output):
-      failed += 1
+      failedCount += 1
       highestStatus = max(highestStatus, output.status)
     case .unreachable:
-      unreachable += 1
+      unreachableCount += 1
       highestStatus = Self.unreachableStatus
     }
   }
 
   /// The number of hosts on which the command was interrupted or not started.
-  var interrupted: Int { hosts - done - failed - unreachable }
+  var interruptedCount: Int { hosts - succeededCount - failedCount - unreachableCount }
 
   /// The exit status of `exec`.
   var status: Int32 {
-    interrupted > 0
+    interruptedCount > 0
       ? ExitStatus.interrupted.rawValue : Int32(min(highestStatus, Self.unreachableStatus))
   }
 

@@ -65,7 +65,7 @@ package struct HelixInfra: AsyncParsableCommand {
     var status = ExitCode.success
     let hints = UsageHints(arguments: Array(CommandLine.arguments.dropFirst()))
     do {
-      if let mistake = hints.misusedVersion { throw ValidationError(mistake) }
+      if let mistake = hints.versionOptionError { throw ValidationError(mistake) }
       var command = try await asyncParseAsRoot()
       if var command = command as? any AsyncParsableCommand {
         try await command.run()
@@ -74,8 +74,8 @@ package struct HelixInfra: AsyncParsableCommand {
       }
     } catch {
       status = exitCode(for: error)
-      var text = HelpSections.movingSharedLast(in: fullMessage(for: error))
-      if status == .validationFailure, let hint = hints.unknownCommand {
+      var text = HelpSections.movingSharedSectionsToEnd(in: fullMessage(for: error))
+      if status == .validationFailure, let hint = hints.unknownCommandHint {
         let unexpected = text.prefix { $0 != "\n" }
         text = "Error: \(hint)" + text.dropFirst(unexpected.count)
       }

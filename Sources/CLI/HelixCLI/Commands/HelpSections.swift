@@ -9,7 +9,7 @@ enum HelpSections {
   /// Moves the SSH and vault sections, if present, to the end of a help text.
   ///
   /// ArgumentParser always prints titled sections before a command's own options.
-  static func movingSharedLast(in help: String) -> String {
+  static func movingSharedSectionsToEnd(in help: String) -> String {
     let paragraphs = help.trimmingCharacters(in: .newlines).components(separatedBy: "\n\n")
     let shared = [ssh, vault].flatMap { title in
       paragraphs.filter { $0.hasPrefix("\(title.uppercased()):\n") }

@@ -56,7 +56,7 @@ struct HistoryCommand: AsyncParsableCommand {
   }
 
   private func localRuns() throws -> [HistoryText] {
-    let running = RunHistory.running()
+    let running = RunHistory.activeRuns()
     return try RunHistory.list().map { entry in
       let events = try RunHistory.read(entry.path).lines.map(\.event)
       return HistoryText(
@@ -100,7 +100,7 @@ struct HistoryCommand: AsyncParsableCommand {
     let entry = try RunHistory.find(record)
     // Check whether the run is active before reading its record. In the opposite order, a run that has just finished
     // could appear aborted.
-    let isRunning = RunHistory.running().contains(entry)
+    let isRunning = RunHistory.activeRuns().contains(entry)
     let reading = try RunHistory.read(entry.path)
     let lines = reading.lines
     let run = RunExcerpt(started: entry.started, events: lines.map(\.event))

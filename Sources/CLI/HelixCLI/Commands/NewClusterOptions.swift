@@ -52,7 +52,8 @@ struct NewClusterOptions: ParsableArguments {
           reason: "a virtual IP moves between the servers",
           remedy: "pass an unused address in the servers' network to --vip"))
     }
-    let ambiguities = misplacedNames(in: Array(CommandLine.arguments.dropFirst()), name: name)
+    let ambiguities = misplacedNameDiagnostics(
+      in: Array(CommandLine.arguments.dropFirst()), name: name)
     if ambiguities.contains(where: { $0.severity == .error }) { throw Diagnostics(ambiguities) }
     let project = try NewProject(
       inventory, version: k3sVersion, virtualIP: vip, vault: options.vault.vault())
@@ -69,7 +70,7 @@ struct NewClusterOptions: ParsableArguments {
   ///
   /// Nothing is reported if the user gave a cluster name. The diagnostic is an error if the address is the only
   /// unqualified host name. Otherwise it is a warning.
-  private func misplacedNames(in arguments: [String], name: String) -> [Diagnostic] {
+  private func misplacedNameDiagnostics(in arguments: [String], name: String) -> [Diagnostic] {
     let values = server + agent + [user ?? ""]
     guard arguments.count(where: { $0 == name }) <= values.count(where: { $0 == name }) else {
       return []

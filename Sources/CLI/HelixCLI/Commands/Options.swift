@@ -197,7 +197,7 @@ struct PlanDetailOptions: ParsableArguments {
     }
     var text = PlanText(style: style, detail: verbose ? .steps : summary ? .summary : .changes)
     if outputStreamsAreShared() {
-      text.errorsAbove = Set(plan.notes.unreachable.values)
+      text.errorsAbove = Set(plan.notes.unreachableHosts.values)
       text.errorsBelow = Set(errors)
     }
     return text.render(plan, hostCount: hostCount, estimate: estimate)
@@ -261,13 +261,15 @@ struct ConnectionOptions: ParsableArguments {
   var persistDuration: PersistDuration? {
     get throws {
       if let keepConnections { return keepConnections }
-      guard let text = ProcessInfo.processInfo.environment[PersistDuration.variable], !text.isEmpty
+      guard let text = ProcessInfo.processInfo.environment[PersistDuration.environmentVariable],
+        !text.isEmpty
       else {
         return nil
       }
       guard let time = PersistDuration(argument: text) else {
         throw ValidationError(
-          "invalid \(PersistDuration.variable) \"\(text)\": \(PersistDuration.formatHint)")
+          "invalid \(PersistDuration.environmentVariable) \"\(text)\": \(PersistDuration.formatHint)"
+        )
       }
       return time
     }
@@ -307,7 +309,7 @@ struct ParallelismOptions: ParsableArguments {
 /// The time for which connections stay open after a run, such as `10m`, `90s`, `1h` or `0`.
 struct PersistDuration: ExpressibleByArgument, Hashable {
   /// The environment variable that sets the default for `--keep-connections`.
-  static let variable = "HELIX_KEEP_CONNECTIONS"
+  static let environmentVariable = "HELIX_KEEP_CONNECTIONS"
   static let formatHint =
     "use a duration such as 90s, 10m or 1h, up to 24h, or 0 to close connections"
 

@@ -71,7 +71,7 @@ struct PlanCommand: AsyncParsableCommand {
       if let allUnreachableError = await reachability.allUnreachableError {
         throw Failure(.failed, allUnreachableError)
       }
-      let isDone = plan.pending.isEmpty && plan.deferred.isEmpty
+      let isDone = plan.pendingChanges.isEmpty && plan.deferred.isEmpty
       if detailedExitcode, !isDone { throw Failure(.changesPending) }
     }
   }
@@ -79,23 +79,24 @@ struct PlanCommand: AsyncParsableCommand {
 
 /// Counts the reachable and unreachable hosts.
 private actor ReachabilityCounter: EventSink {
-  private var reachable = 0
-  private var unreachable = 0
+  private var reachableCount = 0
+  private var unreachableCount = 0
 
   func report(_ event: Event) {
     switch event {
-    case .hostAnswered: reachable += 1
-    case .hostSilent: unreachable += 1
+    case .factGatheringFinished: reachableCount += 1
+    case .factGatheringFailed: unreachableCount += 1
     default: break
     }
   }
 
   /// The error to report if every queried host was unreachable; otherwise nil.
   var allUnreachableError: Diagnostic? {
-    guard reachable == 0, unreachable > 0 else { return nil }
+    guard reachableCount == 0, unreachableCount > 0 else { return nil }
     return Diagnostic(
-      unreachable == 1
-        ? "the host could not be queried" : "none of the \(unreachable) hosts could be queried",
+      unreachableCount == 1
+        ? "the host could not be queried"
+        : "none of the \(unreachableCount) hosts could be queried",
       reason: "a plan requires the current state of at least one host",
       remedy: "fix the errors above, then run plan again")
   }
@@ -237,14 +238,14 @@ struct ValidateCommand: AsyncParsableCommand {
       let vault = try self.project.vault.vault(isLocked: true)
       let project = try Project.load(
         self.project.request(playbooks: playbooks), catalogue: .all, vault: vault)
-      console.report(project.warnings + project.unknownSecrets())
+      console.report(project.warnings + project.unknownSecretWarnings())
       for plays in project.desired.resources.compactMap({ $0 as? AnsiblePlays }) {
         // The syntax check needs a vault password only if the tasks themselves are encrypted.
         let environment =
           try self.project.vault.isGiven ? vault.environment() : ExtraEnvironment()
         let output = try await LocalShell.withWholeEnvironment(as: .ansible, environment).run(
           Command("sh -s", input: .text(plays.syntaxCheck), become: .never, timeout: .seconds(600)))
-        guard output.status == 0 else { throw Diagnostics(plays.failure(output)) }
+        guard output.status == 0 else { throw Diagnostics(plays.syntaxCheckDiagnostic(output)) }
       }
       let resources = Array(project.desired.resources)
       console.writeOutput(

@@ -33,7 +33,7 @@ struct ReportCommand: AsyncParsableCommand {
   func run() async throws {
     try await Console(common).reportingErrors { console in
       let (page, input) = try isSavedPlan ? planPage() : runPage()
-      guard resolved(input) != resolved(out) else {
+      guard resolvedPath(input) != resolvedPath(out) else {
         throw Failure(
           .invalidInput,
           Diagnostic(
@@ -69,12 +69,12 @@ struct ReportCommand: AsyncParsableCommand {
     let entry = try RunHistory.find(source)
     // Check whether the run is active before reading its record. In the opposite order, a run that has just finished
     // could appear aborted.
-    let isRunning = RunHistory.running().contains(entry)
+    let isRunning = RunHistory.activeRuns().contains(entry)
     let timeline = RunTimeline(try RunHistory.read(entry.path).lines)
     return (RunReport(timeline: timeline, isRunning: isRunning).page, entry.path)
   }
 
-  private func resolved(_ path: String) -> String {
+  private func resolvedPath(_ path: String) -> String {
     URL(filePath: path).absoluteURL.resolvingSymlinksInPath().path
   }
 }

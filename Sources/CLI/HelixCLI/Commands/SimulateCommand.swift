@@ -81,7 +81,7 @@ struct SimulateCommand: AsyncParsableCommand {
 
   private static func refusal(of plan: Plan) -> Failure {
     // Omit connection errors, which were already printed during fact gathering.
-    let causes = plan.refusals.filter { !plan.notes.unreachable.values.contains($0) }
+    let causes = plan.refusals.filter { !plan.notes.unreachableHosts.values.contains($0) }
     let outcome = Diagnostic(
       "cannot simulate a refused plan", reason: "apply would not run any of its steps",
       remedy: "fix the errors above, then simulate a new plan")

@@ -41,7 +41,7 @@ struct StatusCommand: AsyncParsableCommand {
       let selection = try HostSelection.read(limit, in: try inventory.read(), onlyToNodes: true)
       console.report(selection.inventory.warnings)
       guard let cluster = selection.inventory.cluster else {
-        throw Diagnostics(Self.noCluster(in: selection.inventory.directory))
+        throw Diagnostics(Self.noClusterError(in: selection.inventory.directory))
       }
       let query = try StatusQuery(
         cluster, inventory: selection.inventory, shown: selection.names)
@@ -63,7 +63,7 @@ struct StatusCommand: AsyncParsableCommand {
     }
   }
 
-  static func noCluster(in directory: String) -> Diagnostic {
+  static func noClusterError(in directory: String) -> Diagnostic {
     Diagnostic(
       "no cluster is defined", reason: "the inventory has no cluster.yaml",
       remedy:
@@ -79,7 +79,7 @@ private struct UnreachableHostFilter: EventSink {
   init(_ sink: any EventSink) { self.sink = sink }
 
   func report(_ event: Event) async {
-    if case .hostSilent = event { return }
+    if case .factGatheringFailed = event { return }
     await sink.report(event)
   }
 }

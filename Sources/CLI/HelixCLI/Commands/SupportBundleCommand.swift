@@ -51,7 +51,7 @@ struct SupportBundleCommand: AsyncParsableCommand {
       let selection = try HostSelection.read(limit, in: try inventory.read(), onlyToNodes: true)
       console.report(selection.inventory.warnings)
       guard let cluster = selection.inventory.cluster else {
-        throw Diagnostics(StatusCommand.noCluster(in: selection.inventory.directory))
+        throw Diagnostics(StatusCommand.noClusterError(in: selection.inventory.directory))
       }
       let collector = try SupportCollector(cluster, selection, renderer: SupportBundleText())
       let now = SystemClock().wallTime
@@ -68,7 +68,7 @@ struct SupportBundleCommand: AsyncParsableCommand {
         archive.add("\(name)/\(file)", text)
       }
       try archive.create(at: path)
-      console.writeOutput(bundle.summary(path: path, unreadableSecrets: known.unreadable) + "\n")
+      console.writeOutput(bundle.summary(path: path, unreadableSecrets: known.readErrors) + "\n")
     }
   }
 

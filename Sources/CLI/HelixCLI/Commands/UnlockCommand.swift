@@ -75,7 +75,7 @@ struct UnlockCommand: AsyncParsableCommand {
       console.writeOutput(
         try LockDocument(cluster: cluster, report, removed: removed).jsonDocument())
     } else if !removed.isEmpty {
-      console.writeOutput(text.removed(removed))
+      console.writeOutput(text.removalMessage(removed))
     }
     if !mayRemove, let holder = report.activeHolder {
       throw Failure(.locked, stillLockedError(holder))

@@ -33,7 +33,7 @@ struct VaultOptions: ParsableArguments {
   /// - Throws: `Diagnostics` if ansible.cfg is invalid.
   func vault(isLocked: Bool = false) throws(Diagnostics) -> AnsibleVault {
     try AnsibleVault.configured { settings in
-      settings.isLocked = isLocked
+      settings.skipsDecryption = isLocked
       settings.identities += identities
       settings.identities += passwordFiles.map { "\(settings.defaultLabel)@\($0)" }
       settings.promptsForPassword = settings.promptsForPassword || asks

@@ -15,13 +15,15 @@ struct DriftText {
   var diagnostics: [Diagnostic] { plan.warnings + plan.refusals }
 
   /// The output lines, which are empty if all resources were compared and no drift was found.
-  var lines: [String] { differences + uncompared + unreachable }
+  var lines: [String] { differenceLines + uncomparedResourceLines + unreachableHostLines }
 
-  private var differences: [String] {
+  private var differenceLines: [String] {
     let all = plan.changes.filter { $0.action != .none }
-    let causes = all.filter { !plan.notes.consequences.contains($0.address) }
+    let causes = all.filter { !plan.notes.triggeredChanges.contains($0.address) }
     // If only follow-up changes such as restarts remain, list them. A plan with changes must never print "No drift".
-    let shown = causes.isEmpty && uncompared.isEmpty && unreachable.isEmpty ? all : causes
+    let shown =
+      causes.isEmpty && uncomparedResourceLines.isEmpty && unreachableHostLines.isEmpty
+      ? all : causes
     return shown.map { change in
       let label: String? =
         switch change.status {
@@ -34,9 +36,10 @@ struct DriftText {
   }
 
   /// The lines for deferred and refused resources on reachable hosts, one per host and reason.
-  private var uncompared: [String] {
+  private var uncomparedResourceLines: [String] {
     let rows = plan.changes.compactMap { change -> (address: ResourceAddress, text: String)? in
-      let isUnreachable = change.address.host.map { plan.notes.unreachable[$0] != nil } ?? false
+      let isUnreachable =
+        change.address.host.map { plan.notes.unreachableHosts[$0] != nil } ?? false
       guard change.action == .none, !isUnreachable else { return nil }
       switch change.status {
       case .planned: return nil
@@ -50,10 +53,12 @@ struct DriftText {
     }
   }
 
-  private var unreachable: [String] {
+  private var unreachableHostLines: [String] {
     let affected = plan.changes.filter { $0.status != .planned }.compactMap(\.address.host)
     return affected.uniqued().compactMap { host in
-      plan.notes.unreachable[host].map { "\(host)  could not be checked: \(printable($0.summary))" }
+      plan.notes.unreachableHosts[host].map {
+        "\(host)  could not be checked: \(printable($0.summary))"
+      }
     }
   }
 }

@@ -39,8 +39,9 @@ struct ExecText {
 
   func summary(_ tally: ExecTally, seconds: Double) -> String {
     let counts = [
-      (tally.done, "done"), (tally.failed, "failed"), (tally.unreachable, "unreachable"),
-      (tally.interrupted, "interrupted"),
+      (tally.succeededCount, "done"), (tally.failedCount, "failed"),
+      (tally.unreachableCount, "unreachable"),
+      (tally.interruptedCount, "interrupted"),
     ]
     let words = counts.filter { $0.0 > 0 }.map { "\($0) \($1)" }.joined(separator: ", ")
     return "Exec: \(words) in \(Int(seconds.rounded())) s.\n"

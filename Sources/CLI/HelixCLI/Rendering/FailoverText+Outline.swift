@@ -13,10 +13,10 @@ extension FailoverText {
     }
     guard move.origin != .neverLeft else {
       let siteName = situation.record.place
-      return numbered(
+      return numberedList(
         strays + ["keep \(siteName) as the active site, and delete the instances at other sites"])
     }
-    let steps = numbered(strays + dataSteps(move) + finalSteps(move))
+    let steps = numberedList(strays + dataSteps(move) + finalSteps(move))
     if case .kept = move.volumes { return steps }
     return steps + (situation.record.isRestorePending ? "" : volumes(move.coverage))
   }
@@ -26,7 +26,7 @@ extension FailoverText {
     let (spec, destination, situation) = (move.target.target, move.destination, move.situation)
     let siteName = situation.record.place
     var steps: [String?] = []
-    if spec.platform == .eks { return eksSteps(move) + [exclusions(move)] }
+    if spec.platform == .eks { return eksSteps(move) + [exclusionStep(move)] }
     if destination != .home {
       steps.append(
         "start \(counted(spec.servers, "server")) and \(counted(spec.agents, "agent")) of type"
@@ -51,7 +51,7 @@ extension FailoverText {
       if siteName != destination { steps.append(stopStep(situation)) }
       steps.append("restore the snapshot at \(destination)")
     }
-    return steps + [volumeStep(move), exclusions(move)]
+    return steps + [volumeStep(move), exclusionStep(move)]
   }
 
   /// Returns the steps that move workloads and their data to or from an EKS target.
@@ -66,7 +66,7 @@ extension FailoverText {
     ]
     let backup: String
     switch move.volumes {
-    case .kept, .left:
+    case .kept, .leftBehind:
       return steps + [
         situation.record.place == move.destination ? nil : stopStep(situation),
         "resume the cluster at \(move.destination) with that site's existing data",
@@ -84,7 +84,8 @@ extension FailoverText {
     if situation.record.place != move.destination { steps.append(stopStep(situation)) }
     guard isHome else {
       return steps + [
-        autoscaling(spec), "restore only the namespaces \(namespaces) at \(name), from \(backup)",
+        autoscalingStep(spec),
+        "restore only the namespaces \(namespaces) at \(name), from \(backup)",
       ]
     }
     var etcd = "resume the primary site with its own etcd"
@@ -111,20 +112,21 @@ extension FailoverText {
     let stop = "scale the services of \(spec.name.value) to 0"
     let steps: [String?] =
       switch command {
-      case .failover: [start, checks(of: spec), trafficStep(of: spec, at: spec.site)]
-      case .failback: [checks(of: spec), trafficStep(of: spec, at: site), stop]
-      case .drill: [start, checks(of: spec), stop]
+      case .failover: [start, healthCheckStep(of: spec), trafficStep(of: spec, at: spec.site)]
+      case .failback: [healthCheckStep(of: spec), trafficStep(of: spec, at: site), stop]
+      case .drill: [start, healthCheckStep(of: spec), stop]
       }
-    return numbered(steps) + "  The active site does not change, and nothing is stopped there.\n"
+    return numberedList(steps)
+      + "  The active site does not change, and nothing is stopped there.\n"
   }
 
-  private func autoscaling(_ spec: AWSSpec.Target) -> String? {
+  private func autoscalingStep(_ spec: AWSSpec.Target) -> String? {
     spec.autoscale.map {
       "start cluster-autoscaler for \($0.lowerBound) to \($0.upperBound) elastic agents"
     }
   }
 
-  private func checks(of spec: AWSSpec.Target) -> String? {
+  private func healthCheckStep(of spec: AWSSpec.Target) -> String? {
     spec.checks.isEmpty ? nil : "wait for \(counted(spec.checks.count, "health check")) to pass"
   }
 
@@ -132,7 +134,7 @@ extension FailoverText {
     let restore = "pause workloads, replace the node-bound volumes at \(move.destination) with"
     return switch move.volumes {
     case .kept: nil
-    case .left:
+    case .leftBehind:
       move.coverage?.entries.isEmpty == true
         ? nil
         : "leave the data of node-bound volumes behind: aws.yaml does not set restore for"
@@ -144,9 +146,11 @@ extension FailoverText {
     }
   }
 
-  private func exclusions(_ move: MoveOutline) -> String? {
+  private func exclusionStep(_ move: MoveOutline) -> String? {
     if case .kept = move.volumes { return nil }
-    guard let claims = move.target.target.restore?.excluded, !claims.isEmpty else { return nil }
+    guard let claims = move.target.target.restore?.excludedClaims, !claims.isEmpty else {
+      return nil
+    }
     return
       "leave the data of \(claims.joined(separator: ", ")) behind, as restore.exclude specifies"
   }
@@ -165,9 +169,9 @@ extension FailoverText {
             : "delete the instances of \(pools), including the volumes on their disks, and pause the pools"
       )
     }
-    steps += move.formerRecords.map { "point the DNS record of \($0) at the primary site" }
-    if spec.platform == .ec2, !isHome { steps.append(autoscaling(spec)) }
-    steps += [checks(of: spec), trafficStep(of: spec, at: move.destination)]
+    steps += move.targetsNeedingDNSReset.map { "point the DNS record of \($0) at the primary site" }
+    if spec.platform == .ec2, !isHome { steps.append(autoscalingStep(spec)) }
+    steps += [healthCheckStep(of: spec), trafficStep(of: spec, at: move.destination)]
     for other in survey.evidence.targetsWithMachines where other != move.destination {
       steps.append(
         survey.isEKS(other)
@@ -187,7 +191,7 @@ extension FailoverText {
   private func originAndAge(
     _ snapshot: ClusterRecord.Snapshot, _ situation: FailoverSituation
   ) -> String {
-    let all = (situation.others + [situation.newest].compactMap(\.self)).uniqued()
+    let all = (situation.newestSnapshotPerSite + [situation.newest].compactMap(\.self)).uniqued()
     let newer = all.filter { $0.saved > snapshot.saved }
     let others = newer.map {
       "; \($0.from) has a newer snapshot, \($0.name), \(DurationText(seconds: age(of: $0)).oneUnit()) old"

@@ -23,7 +23,7 @@ extension FailoverText {
   private func describe(_ status: VolumeCoverage.Status) -> String {
     switch status {
     case .covered: "in the backup"
-    case .declared: "left to the restore command; its backup is not checked"
+    case .handledByCommand: "left to the restore command; its backup is not checked"
     case .excluded: "excluded; its data will not move"
     case .unconfigured: "no restore is configured; its data will not move"
     case .uncovered(let reason): "not in the backup: \(reason)"

@@ -10,7 +10,7 @@ struct FailoverText {
   /// The current time, in seconds since 1970.
   let now: Int
 
-  func numbered(_ steps: [String?]) -> String {
+  func numberedList(_ steps: [String?]) -> String {
     steps.compactMap(\.self).enumerated().map { "  \($0 + 1). \($1)\n" }.joined()
   }
 
@@ -21,14 +21,14 @@ struct FailoverText {
       "stop k3s at \($0), after saving a snapshot if possible"
     }
     return "The cluster record must be repaired, because \(repair.problem.summary):\n"
-      + numbered(
+      + numberedList(
         [
           "write a new record with \(site) as the active site; servers at other sites stop when they read it"
         ]
           + stops + ["no data is overwritten or deleted"])
   }
 
-  func holder(_ run: RunIdentity) -> String {
+  func lockHolderLine(_ run: RunIdentity) -> String {
     "  a run by \(run.userAndHost) (started \(run.started), process \(run.pid)) is in progress and will be stopped\n"
   }
 
@@ -61,7 +61,7 @@ struct FailoverText {
     var lines = [
       "The active site of \(record.cluster) is \(style.paint(record.place.rawValue, .bold))"
     ]
-    if let destination = record.destination, let command = record.nextCommand {
+    if let destination = record.destination, let command = record.resumeCommand {
       lines[0] +=
         record.place == destination
         ? "; the move to it is incomplete" : "; a move to \(destination) is incomplete"
@@ -106,7 +106,9 @@ struct FailoverText {
     lines += section("addresses", status.addresses)
     if let snapshot = status.snapshot {
       let limit =
-        spec.recoveryPoint.map { ", at most \(DurationText(seconds: $0).oneUnit()) allowed" } ?? ""
+        spec.recoveryPointObjective.map {
+          ", at most \(DurationText(seconds: $0).oneUnit()) allowed"
+        } ?? ""
       lines.append(
         (
           "snapshot",
@@ -139,7 +141,8 @@ struct FailoverText {
     }.joined()
   }
 
-  private func drillStopped(at target: SiteName, _ status: ExitStatus, isCleanedUp: Bool) -> String
+  private func drillStoppedMessage(at target: SiteName, _ status: ExitStatus, isCleanedUp: Bool)
+    -> String
   {
     "The drill at \(target) \(status == .interrupted ? "was interrupted" : "failed"). "
       + (isCleanedUp
@@ -147,7 +150,7 @@ struct FailoverText {
         : "Its instances may still be running; the next drill deletes them.\n")
   }
 
-  private func connected(
+  private func connectedMessage(
     _ cluster: String, _ site: SiteName, hostsFile: String?, kubeconfig: String?
   ) -> String {
     let inventory = hostsFile.map { " -i \(shellQuoted($0))" } ?? ""
@@ -171,7 +174,7 @@ extension FailoverText {
     case .moveOutline(let move): outline(move)
     case .volumes(let coverage): volumes(coverage)
     case .keptVolumes(let volumes): keptVolumes(volumes)
-    case .recordHeld(let run): holder(run)
+    case .recordHeld(let run): lockHolderLine(run)
     case .serviceOutline(let target, let command, let site):
       outline(target.target, command, site: site)
     case .servicesMoved(let target, .failover, let addresses, let phases):
@@ -197,9 +200,9 @@ extension FailoverText {
     case .drilled(let target, let restored, let phases):
       drill(of: target, phases, dataAge: age(of: restored))
     case .drillStopped(let target, let status, let isCleanedUp):
-      drillStopped(at: target, status, isCleanedUp: isCleanedUp)
+      drillStoppedMessage(at: target, status, isCleanedUp: isCleanedUp)
     case .connected(let cluster, let site, let hostsFile, let kubeconfig):
-      connected(cluster, site, hostsFile: hostsFile, kubeconfig: kubeconfig)
+      connectedMessage(cluster, site, hostsFile: hostsFile, kubeconfig: kubeconfig)
     }
   }
 }

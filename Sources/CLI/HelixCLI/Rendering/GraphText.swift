@@ -15,7 +15,7 @@ struct GraphText {
   /// Source: maxEdges in https://mermaid.js.org/config/schema-docs/config.html.
   static let maxMermaidEdges = 500
   /// The fill colour of steps that restart a node.
-  private static let highlight = "#ffe0a3"
+  private static let highlightColour = "#ffe0a3"
 
   let diagram: StepDiagram
   /// Whether to show every step and dependency, instead of an overview that is grouped by host.
@@ -47,7 +47,7 @@ struct GraphText {
     if !isComplete { lines.append("  labeljust = l;") }
     for (index, node) in diagram.nodes.enumerated() {
       let fill =
-        isHighlighted(node.step) ? ", style = filled, fillcolor = \"\(Self.highlight)\"" : ""
+        isHighlighted(node.step) ? ", style = filled, fillcolor = \"\(Self.highlightColour)\"" : ""
       lines.append("  \(name(index)) [label = \(quoted(label(of: node.step)))\(fill)];")
       lines += node.edges.map {
         "  \(name($0.source)) -> \(name(index))\($0.needsSuccess ? "" : " [style = dashed]");"
@@ -67,7 +67,7 @@ struct GraphText {
       lines.append("  \(name)[\"\(escapedForMermaid(label(of: node.step)))\"]")
       lines += node.edges.map { "  s\($0.source + 1) \($0.needsSuccess ? "-->" : "-.->") \(name)" }
       if isHighlighted(node.step) {
-        lines.append("  style \(name) fill:\(Self.highlight),color:#000")
+        lines.append("  style \(name) fill:\(Self.highlightColour),color:#000")
       }
     }
     for (number, group) in groups.enumerated() {
@@ -84,7 +84,8 @@ struct GraphText {
   private func label(of step: Step) -> String {
     guard isComplete else {
       let watch = step.watch.map { ["canary, watched for \($0) s"] } ?? []
-      return (wrapped(omitting(step.id.subject, in: step.title), width: 28, indent: 0) + watch)
+      return
+        (wrapped(omittingNodeName(step.id.subject, in: step.title), width: 28, indent: 0) + watch)
         .joined(separator: "\n")
     }
     return "\(step.id.address)\n\(step.title)"

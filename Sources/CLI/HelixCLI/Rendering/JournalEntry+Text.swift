@@ -19,7 +19,8 @@ extension JournalEntry {
       let messages = redactor.redacted(indices.map { entries[$0].entry.message }, of: host)
       for (index, message) in zip(indices, messages) {
         let entry = entries[index].entry
-        result[index] = entry.lines(source: redactor.text.redacted(entry.source), message: message)
+        result[index] = entry.lines(
+          source: redactor.textRedactor.redacted(entry.source), message: message)
       }
     }
     return result

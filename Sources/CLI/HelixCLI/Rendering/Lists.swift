@@ -36,16 +36,16 @@ func variants(_ values: [String]) -> String {
   let scalars = all[0]
   var start = all.map { zip(scalars, $0).prefix { $0 == $1 }.count }.min() ?? 0
   // Never split a number or a word.
-  while start > 0, isWord(scalars[start - 1]) { start -= 1 }
+  while start > 0, isAlphanumeric(scalars[start - 1]) { start -= 1 }
   var end = all.map { zip(scalars.reversed(), $0.reversed()).prefix { $0 == $1 }.count }.min() ?? 0
   end = min(end, (all.map(\.count).min() ?? 0) - start)
-  while end > 0, isWord(scalars[scalars.count - end]) { end -= 1 }
+  while end > 0, isAlphanumeric(scalars[scalars.count - end]) { end -= 1 }
   let middles = all.map { text($0.dropFirst(start).dropLast(end)) }
   return text(scalars.prefix(start)) + "{\(nameRanges(middles, most: 6))}"
     + text(scalars.suffix(end))
 }
 
-private func isWord(_ scalar: Unicode.Scalar) -> Bool {
+private func isAlphanumeric(_ scalar: Unicode.Scalar) -> Bool {
   scalar.properties.isAlphabetic || isDigit(scalar)
 }
 
@@ -110,7 +110,7 @@ extension String {
     guard !name.isEmpty, contains(name) else { return self }
     let scalars = unicodeScalars
     let isPart = { (scalar: Unicode.Scalar?) in
-      scalar.map { isWord($0) || $0 == "-" || $0 == "_" } ?? false
+      scalar.map { isAlphanumeric($0) || $0 == "-" || $0 == "_" } ?? false
     }
     var text = ""
     var rest = startIndex

@@ -25,7 +25,7 @@ struct LockText {
   }
 
   /// Returns the message that lists the hosts from which the lock was removed.
-  func removed(_ hosts: [HostName]) -> String {
+  func removalMessage(_ hosts: [HostName]) -> String {
     "Removed the lock on \(hosts.map(\.rawValue).joined(separator: ", ")); "
       + "the previous lock holder can make no further changes.\n"
   }

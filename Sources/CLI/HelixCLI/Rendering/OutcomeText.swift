@@ -11,9 +11,9 @@ struct OutcomeText {
   /// The rendered text, which is empty if the run succeeded and the plan has no goals to report.
   var text: String {
     let hooks = outcome.summary?.pendingHooksMessage
-    let sentences = [interruption] + goals.map(outcome.sentence) + [rollback, hooks, advice]
+    let sentences = [interruption] + goals.map(outcome.resultMessage) + [rollback, hooks, advice]
     let last = sentences.compactMap(\.self).map { printable($0) }.joined(separator: " ")
-    let leftOut = (outcome.plan.deferredScopes + (outcome.summary?.leftOut ?? [])).uniqued()
+    let leftOut = (outcome.plan.deferredScopes + (outcome.summary?.deferredScopes ?? [])).uniqued()
     let skipped = RunText.unappliedSummary(leftOut: leftOut, rolledBackHosts: []) ?? ""
     return [skipped, last].filter { !$0.isEmpty }.map { $0 + "\n" }.joined()
   }
@@ -47,6 +47,6 @@ struct OutcomeText {
     guard goals.allSatisfy(outcome.isReached) else {
       return "Run \(again) when the remaining nodes can be changed."
     }
-    return goals.compactMap(\.next).first
+    return goals.compactMap(\.nextAction).first
   }
 }

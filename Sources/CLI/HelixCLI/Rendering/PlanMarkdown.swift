@@ -43,7 +43,7 @@ struct PlanMarkdown {
     var rows: [(names: [String], changes: String, interruption: String)] = []
     for (scope, changes) in nodes {
       let own = changes.filter { $0.status == .planned }.compactMap(\.disruption).map {
-        omitting(scope.name, in: $0)
+        omittingNodeName(scope.name, in: $0)
       }
       let text = own.joined(separator: "; ") + (canaries.contains(scope.name) ? " (canary)" : "")
       if let last = rows.last, last.changes == changes.tally, last.interruption == text {

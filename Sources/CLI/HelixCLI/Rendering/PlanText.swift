@@ -80,9 +80,9 @@ extension PlanText {
     let sections = sections(plan)
     var refusals: Set<[PlanLine]> = []
     let text = sections.map { section in
-      heading(section.title) + exceptions(section, &refusals)
+      heading(section.title) + blockedChanges(section, &refusals)
         + section.changes.filter { $0.change.status == .planned }.map { change in
-          var lines = shortened(change)
+          var lines = shortenedDetails(change)
           return entry(change.text.mark, title(of: change, taking: &lines)) + render(lines)
         }.joined() + "\n"
     }.joined()
@@ -101,7 +101,7 @@ extension PlanText {
   }
 
   /// Renders the deferred and refused changes, grouped by reason.
-  private func exceptions(_ section: SharedChanges.Section, _ refusals: inout Set<[PlanLine]>)
+  private func blockedChanges(_ section: SharedChanges.Section, _ refusals: inout Set<[PlanLine]>)
     -> String
   {
     let exceptions = section.changes.filter { $0.change.status != .planned }
@@ -151,7 +151,7 @@ extension PlanText {
   }
 
   /// Returns the details with new content truncated and most context lines removed.
-  private func shortened(_ change: SharedChange) -> [PlanLine] {
+  private func shortenedDetails(_ change: SharedChange) -> [PlanLine] {
     var lines: [PlanLine] = []
     var place = 0
     let details = change.text.details
@@ -160,7 +160,7 @@ extension PlanText {
       switch details[place].role {
       case .plain, .label, .command: lines += block
       case .field: lines += joined(Array(block), isNew: change.change.action == .create)
-      case .content: lines += excerpt(block, keeping: change.variants)
+      case .content: lines += excerpt(block, keeping: change.differingLineIndices)
       }
       place = block.endIndex
     }
@@ -239,7 +239,7 @@ extension PlanText {
       for change in planned where [.replace, .delete].contains(change.change.action) {
         lines += entry(change.text.mark, change.text.title)
       }
-      lines += exceptions(section, &refusals)
+      lines += blockedChanges(section, &refusals)
       return lines.isEmpty ? "" : heading(section.title) + lines + "\n"
     }.joined()
   }

@@ -29,7 +29,7 @@ enum PoolsText {
     report.pools.map { pool in
       let head =
         "\(pool.name): \(counted(pool.machines.count, "Linode")) (min \(pool.minimum), max"
-        + " \(pool.maximum)), \(pool.type) in \(pool.region), \(dollars(pool.price)) per hour\n"
+        + " \(pool.maximum)), \(pool.type) in \(pool.region), \(formatDollars(pool.price)) per hour\n"
       let rows = pool.machines.map { machine in
         ["  " + machine.name, machine.status, node(machine.node)]
       }

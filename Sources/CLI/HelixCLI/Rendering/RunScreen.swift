@@ -107,7 +107,7 @@ struct RunScreen {
     // Remove "and wait until …" from the title. The detail text shows the wait when it starts.
     let title = step.title.firstRange(of: " and wait until ").map { step.title[..<$0.lowerBound] }
     let parts = [title.map(String.init) ?? step.title, activity.detail].filter { !$0.isEmpty }
-    return printable(omitting(step.id.subject, in: parts.joined(separator: ": ")))
+    return printable(omittingNodeName(step.id.subject, in: parts.joined(separator: ": ")))
   }
 
   private func progress(_ now: Double, _ secondsLeft: Double) -> String {

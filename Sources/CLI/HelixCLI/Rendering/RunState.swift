@@ -44,10 +44,10 @@ struct RunState {
   private(set) var voters: Event.Voters?
   let estimate: RunEstimate
   private var steps: [StepID: Step] = [:]
-  private var indices: [String: Int] = [:]
-  private var ended: Set<StepID> = []
+  private var nodeIndices: [String: Int] = [:]
+  private var endedSteps: Set<StepID> = []
   /// The estimated duration in seconds of all steps (`total`) and of the finished steps (`ended`).
-  private var work = (total: 0.0, ended: 0.0)
+  private var estimatedWork = (total: 0.0, ended: 0.0)
 
   init(_ plan: Plan, estimate: RunEstimate) {
     self.estimate = estimate
@@ -55,14 +55,14 @@ struct RunState {
     let scopes = Set(working.map(\.id.address.scope))
     let ordered = plan.changesByScope.map(\.key) + working.map(\.id.address.scope)
     for scope in ordered.uniqued() where scopes.contains(scope) {
-      indices[scope.name] = nodes.count
+      nodeIndices[scope.name] = nodes.count
       let isHost = if case .host = scope { true } else { false }
       nodes.append(Node(name: scope.name, isHost: isHost))
     }
     for step in working {
       steps[step.id] = step
-      work.total += estimate.seconds(of: step.id)
-      if let index = indices[step.id.subject] { nodes[index].stepsLeft += 1 }
+      estimatedWork.total += estimate.seconds(of: step.id)
+      if let index = nodeIndices[step.id.subject] { nodes[index].stepsLeft += 1 }
     }
   }
 
@@ -77,7 +77,7 @@ struct RunState {
       update(event.step, now) {
         $0 = Activity(step: $0.step, start: now, since: now, limit: $0.step.timeout)
       }
-      if let index = indices[event.step.subject] { countTime(of: index, now) }
+      if let index = nodeIndices[event.step.subject] { updateBusyTime(of: index, now) }
     case .instructionStarted(let event): update(event.step, now) { $0.begin(event.number, now) }
     case .uploading(let event):
       update(event.step, now) { $0.detail = "uploading \(event.file) \(event.percent) %" }
@@ -85,12 +85,14 @@ struct RunState {
     case .stepEnded(let event): end(event, now)
     case .runStopping: phase = .stopping
     case .runEnded: phase = .ended
-    case .hostAsked, .hostAnswered, .hostSilent: break
+    case .factGatheringStarted, .factGatheringFinished, .factGatheringFailed: break
     }
   }
 
   private mutating func update(_ id: StepID, _ now: Double, _ change: (inout Activity) -> Void) {
-    guard let step = steps[id], let node = indices[id.subject], !ended.contains(id) else { return }
+    guard let step = steps[id], let node = nodeIndices[id.subject], !endedSteps.contains(id) else {
+      return
+    }
     let known = nodes[node].activities.firstIndex { $0.step.id == id }
     if known == nil { nodes[node].activities.append(Activity(step: step, since: now)) }
     change(&nodes[node].activities[known ?? nodes[node].activities.count - 1])
@@ -98,12 +100,12 @@ struct RunState {
 
   private mutating func end(_ event: Event.StepEnded, _ now: Double) {
     voters = event.voters ?? voters
-    ended.insert(event.step)
-    guard steps[event.step] != nil, let index = indices[event.step.subject] else { return }
-    work.ended += estimate.seconds(of: event.step)
+    endedSteps.insert(event.step)
+    guard steps[event.step] != nil, let index = nodeIndices[event.step.subject] else { return }
+    estimatedWork.ended += estimate.seconds(of: event.step)
     nodes[index].activities.removeAll { $0.step.id == event.step }
     nodes[index].stepsLeft -= 1
-    countTime(of: index, now)
+    updateBusyTime(of: index, now)
     switch event.outcome {
     case .done: nodes[index].hasDoneSteps = true
     case .failed, .interrupted: nodes[index].failure = nodes[index].failure ?? event.outcome
@@ -111,7 +113,7 @@ struct RunState {
     }
   }
 
-  private mutating func countTime(of index: Int, _ now: Double) {
+  private mutating func updateBusyTime(of index: Int, _ now: Double) {
     nodes[index].seconds += now - (nodes[index].busySince ?? now)
     nodes[index].busySince = nodes[index].activities.contains { $0.start != nil } ? now : nil
   }
@@ -125,11 +127,12 @@ struct RunState {
   /// Returns the progress from 0 to 1, with each step weighted by its estimated duration.
   func fraction(now: Double) -> Double {
     let running = elapsed(now: now).map { min($0.value, estimate.seconds(of: $0.key)) }
-    return work.total > 0 ? min(1, running.reduce(work.ended, +) / work.total) : 0
+    return estimatedWork.total > 0
+      ? min(1, running.reduce(estimatedWork.ended, +) / estimatedWork.total) : 0
   }
 
   func secondsLeft(now: Double) -> Double {
-    estimate.remaining(ended: ended, running: elapsed(now: now))
+    estimate.remainingSeconds(ended: endedSteps, running: elapsed(now: now))
   }
 }
 

@@ -7,22 +7,22 @@ struct RunText {
   let style: Style
   /// The titles of the running steps.
   private var titles: [StepID: String] = [:]
-  private var shared = SharedSteps()
+  private var sharedSteps = SharedSteps()
   /// The bookkeeping steps, which are printed only if they fail or are interrupted.
-  private var bookkeeping: Set<StepID> = []
+  private var bookkeepingSteps: Set<StepID> = []
 
   init(style: Style) { self.style = style }
 
   /// Switches to condensed output, with one line per resource or phase instead of one per step.
-  mutating func shorten(_ plan: Plan) {
-    shared = SharedSteps(plan)
-    bookkeeping = Set(plan.graph.steps.filter(\.isBookkeeping).map(\.id))
+  mutating func enableCondensedOutput(_ plan: Plan) {
+    sharedSteps = SharedSteps(plan)
+    bookkeepingSteps = Set(plan.graph.steps.filter(\.isBookkeeping).map(\.id))
   }
 
   /// Returns the lines for an event.
   mutating func lines(_ event: Event) -> [String] {
     switch event {
-    case .hostSilent(let silent):
+    case .factGatheringFailed(let silent):
       return [DiagnosticText(style: style).render(silent.diagnostic)]
     case .stepStarted(let step):
       // Do not print steps without a host. They exist only to order other steps.
@@ -31,11 +31,12 @@ struct RunText {
     case .note(let note):
       return ["\(note.step.address.scope.name): \(printable(note.text))"]
     case .stepEnded(let end):
-      let own = titles.removeValue(forKey: end.step).flatMap { ended(end, $0) }
+      let own = titles.removeValue(forKey: end.step).flatMap { stepEndedLine(end, $0) }
       let isHidden =
-        end.outcome == .done && (shared.contains(end.step) || bookkeeping.contains(end.step))
-      let group = shared.end(end)
-      return [isHidden ? nil : own, group.map(done)].compactMap(\.self)
+        end.outcome == .done
+        && (sharedSteps.contains(end.step) || bookkeepingSteps.contains(end.step))
+      let group = sharedSteps.recordEnd(end)
+      return [isHidden ? nil : own, group.map(groupDoneLine)].compactMap(\.self)
     case .runStopping(let stopping):
       return [
         stopping.atOnce
@@ -43,17 +44,18 @@ struct RunText {
           : "stopping: waiting for \(counted(stopping.running.count, "running step")) to finish;"
             + " press Ctrl-C again to stop immediately"
       ]
-    case .runEnded: return shared.incomplete.map(done)
-    case .hostAsked, .hostAnswered, .runStarted, .stepWaiting, .instructionStarted, .uploading:
+    case .runEnded: return sharedSteps.incompleteResults.map(groupDoneLine)
+    case .factGatheringStarted, .factGatheringFinished, .runStarted, .stepWaiting,
+      .instructionStarted, .uploading:
       return []
     }
   }
 
-  private func done(_ group: SharedSteps.Result) -> String {
+  private func groupDoneLine(_ group: SharedSteps.Result) -> String {
     "\(printable(group.title))  \(style.paint("done", .green)) after \(DurationText(clamping: group.seconds.rounded()).inSeconds)"
   }
 
-  private func ended(_ end: Event.StepEnded, _ title: String) -> String? {
+  private func stepEndedLine(_ end: Event.StepEnded, _ title: String) -> String? {
     let step = "\(end.step.address.scope.name): \(printable(title))"
     let seconds = DurationText(clamping: end.seconds.rounded()).inSeconds
     return switch end.outcome {
@@ -78,7 +80,9 @@ extension RunText {
       guard case .skipped = end.outcome, end.host != nil else { return nil }
       return end.step.address.scope.name
     }
-    if !skipped.isEmpty { lines.append("Skipped because of a failure: \(byHost(skipped)).") }
+    if !skipped.isEmpty {
+      lines.append("Skipped because of a failure: \(stepCountsByHost(skipped)).")
+    }
     let tally = [
       ("done", "done"), ("failed", "failed"), ("skipped", "skipped"),
       ("interrupted", "interrupted"), ("not-begun", "not started"),
@@ -108,7 +112,7 @@ extension RunText {
   }
 
   /// Formats step counts by host: `12 steps on master-2, 11 on each of worker-1 … worker-4`.
-  private func byHost(_ names: [String]) -> String {
+  private func stepCountsByHost(_ names: [String]) -> String {
     let groups = names.groups { $0 }.groups { $0.elements.count }
     return groups.enumerated().map { index, group in
       let steps = index > 0 ? "\(group.key)" : counted(group.key, "step")

@@ -16,7 +16,7 @@ struct DoctorText {
 
   private func identities(_ reading: DoctorInput) -> String {
     let lines = reading.findings.flatMap { finding -> [String] in
-      if finding.isAbsent { return ["  \(finding.source): does not exist"] }
+      if finding.isConfiguredFileMissing { return ["  \(finding.source): does not exist"] }
       return finding.recipients.isEmpty
         ? ["  \(finding.source): \(finding.problem == nil ? "no identities" : "cannot be read")"]
         : finding.recipients.map { "  \(finding.source): \(abbreviated($0))" }
@@ -75,7 +75,7 @@ struct DoctorText {
 struct RotationText {
   let isDone: Bool
 
-  func render(_ rotations: [(path: String, rotation: Rotation)]) -> String {
+  func render(_ rotations: [(path: String, rotation: DataKeyRotation)]) -> String {
     let files = rotations.map { path, rotation in
       "\(path): data key \(isDone ? "rotated" : "would be rotated")\n"
         + KeyChangeText.lines(rotation.change)
@@ -84,7 +84,7 @@ struct RotationText {
   }
 
   /// Lists the values that a removed recipient could read.
-  private func advice(_ rotations: [(path: String, rotation: Rotation)]) -> String {
+  private func advice(_ rotations: [(path: String, rotation: DataKeyRotation)]) -> String {
     let places = rotations.flatMap { path, rotation in
       rotation.secretLocations.map { place in
         let document = place.document > 0 ? " (document \(place.document + 1))" : ""

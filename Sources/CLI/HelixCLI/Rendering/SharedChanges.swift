@@ -25,18 +25,18 @@ enum SharedChanges {
     for change in changes where order[change.address.scope] == nil {
       order[change.address.scope] = order.count
     }
-    let sections = shared(changes).groups { change in
+    let sections = sharedChanges(changes).groups { change in
       change.scopes.sorted { order[$0, default: 0] < order[$1, default: 0] }
     }.map { Section(scopes: $0.key, changes: $0.elements) }
     return sections.filter(\.isHostSection) + sections.filter { !$0.isHostSection }
   }
 
-  private static func shared(_ changes: [Change]) -> [SharedChange] {
+  private static func sharedChanges(_ changes: [Change]) -> [SharedChange] {
     // Most changes are identical on all hosts, so group them first and render one per group.
     let equal = changes.groups(by: Content.init).map { content, changes in
       SharedChange(scopes: changes.map(\.address.scope), change: changes[0])
     }
-    return equal.groups(by: \.pattern).flatMap { _, changes in
+    return equal.groups(by: \.mergeKey).flatMap { _, changes in
       changes.count == 1 || changes.contains { $0.scopes.count > 1 } ? changes : merged(changes)
     }
   }
@@ -74,7 +74,7 @@ enum SharedChanges {
       content.address = ResourceAddress(
         .cluster, kind: content.address.kind, name: content.address.name)
       content.disruption = nil
-      content.relied = []
+      content.usedFacts = []
       content.steps = []
       self.change = content
       scope = change.address.host == nil ? change.address.scope : nil
@@ -89,7 +89,7 @@ struct SharedChange {
   /// The text of the change, with the values that differ between hosts in braces.
   private(set) var text: ChangeText
   /// The indices of the detail lines that differ between hosts.
-  private(set) var variants: Set<Int> = []
+  private(set) var differingLineIndices: Set<Int> = []
 
   fileprivate init(scopes: [ResourceAddress.Scope], change: Change) {
     var text = ChangeText(change)
@@ -112,14 +112,14 @@ struct SharedChange {
       }.joined(separator: " ")
     }
     let isNew = zip(lines, text.lines).map { $0 != $1 }
-    variants = Set(text.details.indices.filter { isNew[$0 + 2] })
+    differingLineIndices = Set(text.details.indices.filter { isNew[$0 + 2] })
     text.replaceLines(with: lines)
   }
 
   /// The grouping key for merging changes.
   ///
   /// Only changes with the same key can be merged.
-  fileprivate var pattern: [String] {
+  fileprivate var mergeKey: [String] {
     guard let host = change.address.host?.rawValue else { return ["\(change.address)"] }
     return [text.mark.text, text.name.replacingName(host, with: "\0")]
       + words.dropFirst().map { line in

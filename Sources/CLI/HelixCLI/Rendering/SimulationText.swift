@@ -29,7 +29,7 @@ struct SimulationText {
     return lines + [""]
   }
 
-  private func line(_ end: SimulationReport.End) -> String {
+  private func line(_ end: SimulationReport.StepResult) -> String {
     let word = end.outcome == "not-begun" ? "not started" : end.outcome
     return "  \(end.step)  \(word)" + (end.reason.map { ": \(printable($0))" } ?? "")
   }

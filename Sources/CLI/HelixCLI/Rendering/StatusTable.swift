@@ -15,7 +15,7 @@ struct StatusTable {
   /// The columns shown only if a node has an unexpected value.
   ///
   /// Hiding these columns keeps the table within 80 characters.
-  private static let shownIfDifferent = ["version", "clock"]
+  private static let optionalColumns = ["version", "clock"]
 
   let style: Style
 
@@ -24,7 +24,7 @@ struct StatusTable {
     let shown = shownNodes(report)
     let cells = shown.map { row($0, report) }
     let columns = Self.header.indices.filter { column in
-      !Self.shownIfDifferent.contains(Self.header[column])
+      !Self.optionalColumns.contains(Self.header[column])
         || cells.contains { $0[column].colour != nil }
     }
     let rows = ([Self.header.map { ($0, Style.Colour.faint) as Cell }] + cells).map { row in
@@ -121,7 +121,7 @@ extension StatusTable {
     guard let offset = node.clockOffset else { return ("-", nil) }
     let text = offset > 0 ? "+\(offset) s" : "\(offset) s"
     let off = abs(offset - (report.clockReference ?? 0))
-    if off <= StatusReport.clockWarning { return (text, nil) }
+    if off <= StatusReport.clockWarningSeconds { return (text, nil) }
     return (text, off > StatusReport.clockTolerance ? .red : .yellow)
   }
 

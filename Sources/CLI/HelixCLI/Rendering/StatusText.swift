@@ -8,8 +8,8 @@ struct StatusText {
   /// The maximum numbers of pods and problems to list.
   ///
   /// The JSON output includes the omitted entries.
-  private static let shownPods = 5
-  private static let shownProblems = 8
+  private static let maxShownPods = 5
+  private static let maxShownProblems = 8
 
   var style = Style.plain
 
@@ -25,7 +25,7 @@ struct StatusText {
   private func headline(_ report: StatusReport) -> String {
     let name = style.paint(printable(report.cluster), .bold)
     let errors = report.problems.filter { $0.severity == .error }
-    let warnings = grouped(report.problems).count - errors.count
+    let warnings = groupingWarnings(report.problems).count - errors.count
     guard let first = errors.first else {
       let warningCount = warnings == 0 ? "" : ", \(counted(warnings, "warning"))"
       return "\(name): \(style.paint("healthy", .green))\(warningCount)\n"
@@ -146,7 +146,7 @@ extension StatusText {
 extension StatusText {
   private func components(_ components: StatusReport.Components?) -> String {
     guard let components, !components.causes.isEmpty else { return "" }
-    let rows = components.causes.prefix(Self.shownPods).map { cause in
+    let rows = components.causes.prefix(Self.maxShownPods).map { cause in
       let isBehind = cause.offered != nil && cause.offered != cause.revision
       let others = [
         cause.holdsUp > 0 ? "blocks \(counted(cause.holdsUp, "component"))" : nil,
@@ -169,7 +169,7 @@ extension StatusText {
     // List system pods first, because the cluster depends on them.
     let system = pods.first.filter { $0.namespace == "kube-system" }
     let shown = (system + pods.first.filter { $0.namespace != "kube-system" }).prefix(
-      Self.shownPods)
+      Self.maxShownPods)
     var lines = ["  \(style.paint("pods not ready: \(pods.notReady)", .yellow))"]
     lines += shown.map { pod in
       let node = pod.node.map { " on \($0)" } ?? ""
@@ -181,15 +181,15 @@ extension StatusText {
 
   private func problems(_ report: StatusReport) -> String {
     let text = DiagnosticText(style: style)
-    let problems = grouped(report.problems)
-    let shown = problems.prefix(Self.shownProblems)
+    let problems = groupingWarnings(report.problems)
+    let shown = problems.prefix(Self.maxShownProblems)
     let rest = problems.count - shown.count
     return text.render(Array(shown))
       + (rest > 0 ? "and \(rest) more; use --json to list all problems\n" : "")
   }
 
   /// Merges identical warnings from different hosts into one warning.
-  private func grouped(_ problems: [Diagnostic]) -> [Diagnostic] {
+  private func groupingWarnings(_ problems: [Diagnostic]) -> [Diagnostic] {
     let warnings = problems.filter { $0.severity != .error }.groups { warning -> Diagnostic in
       guard case .host(let host, _) = warning.place else { return warning }
       var shared = warning

@@ -21,7 +21,7 @@ extension StepID {
 }
 
 /// Removes "on NODE" from the text, for display next to the node's name.
-func omitting(_ node: String, in text: String) -> String {
+func omittingNodeName(_ node: String, in text: String) -> String {
   text.replacingName(node, with: "\0").replacing(" on \0", with: "").replacing("\0", with: node)
 }
 
@@ -34,7 +34,7 @@ extension Plan {
   /// The user-visible service interruptions, in dependency order.
   var interruptions: [(host: String, text: String)] {
     var byLastStep: [StepID: (host: String, text: String)] = [:]
-    for change in pending {
+    for change in pendingChanges {
       if let disruption = change.disruption, let last = change.steps.last {
         byLastStep[last] = (change.address.scope.name, printable(disruption))
       }

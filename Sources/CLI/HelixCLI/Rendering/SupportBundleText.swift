@@ -17,9 +17,9 @@ extension SupportBundle {
   func summary(path: String, unreadableSecrets: [Diagnostic]) -> String {
     var line = "Wrote \(printable(path)). "
     line +=
-      missing.isEmpty
+      missingParts.isEmpty
       ? "Nothing is missing."
-      : "Missing: \(printable(nameRanges(missing.map(\.part), most: 6))); see missing.txt in the archive."
+      : "Missing: \(printable(nameRanges(missingParts.map(\.part), most: 6))); see missing.txt in the archive."
     if !unreadableSecrets.isEmpty {
       line +=
         " Secrets that this machine cannot read (see missing.txt) may remain in it; review it before you share it."

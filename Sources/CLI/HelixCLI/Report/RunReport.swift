@@ -71,7 +71,7 @@ struct RunReport {
     let ran = timeline.spans.groups(by: \.result)
       .map { "\($0.elements.count) \($0.key)" }
     let notRun = [
-      (timeline.skipped.count, "skipped"), (end?.steps["not-begun"] ?? 0, "not started"),
+      (timeline.skippedSteps.count, "skipped"), (end?.steps["not-begun"] ?? 0, "not started"),
     ]
     .filter { $0.0 > 0 }.map { "\($0) \($1)" }
     let facts: [(name: String, value: String?)] = [
@@ -114,7 +114,7 @@ struct RunReport {
 
   private func explanation(_ why: Diagnostic) -> [Markup] {
     let parts: [(label: String, text: String?)] = [
-      ("Error", why.summary), ("Why", why.reason), ("Output", why.evidence?.cause),
+      ("Error", why.summary), ("Why", why.reason), ("Output", why.evidence?.likelyCause),
       ("Fix", why.remedy),
     ]
     return parts.compactMap { label, text in
@@ -123,7 +123,7 @@ struct RunReport {
   }
 
   private func output(_ evidence: Diagnostic.Evidence) -> Markup {
-    let cause = evidence.cause
+    let cause = evidence.likelyCause
     let lines = evidence.lastLines.map { line -> Markup in
       line == cause ? "<span class=\"cause\">\(line)</span>" : "<span>\(line)</span>"
     }
@@ -134,7 +134,7 @@ struct RunReport {
 
 extension RunTimeline.Span {
   /// The step's title without the node's name.
-  var action: String { omitting(step.subject, in: title) }
+  var action: String { omittingNodeName(step.subject, in: title) }
 
   var result: String {
     guard let outcome else { return "unfinished" }

@@ -15,12 +15,12 @@ struct TimelineChart {
   private let timeline: RunTimeline
   private let spans: [Span]
   /// The duration covered by the time axis, in seconds.
-  private let length: Double
+  private let axisSeconds: Double
 
   init(_ timeline: RunTimeline) {
     self.timeline = timeline
     spans = timeline.spans.filter { $0.host != nil }
-    length = max(timeline.seconds, 0.001)
+    axisSeconds = max(timeline.seconds, 0.001)
   }
 
   var content: [Markup] {
@@ -29,7 +29,7 @@ struct TimelineChart {
     let lanes = Dictionary(grouping: spans, by: \.step.subject)
     let names = ((timeline.start?.hosts ?? []) + spans.map(\.step.subject)).uniqued()
     let nodes = names.map { name in lanes[name].map { lane(name, $0) } ?? emptyLane(name) }
-    return [legend, ReportPage.filter, axis, quorum] + nodes + [criticalPath]
+    return [legend, ReportPage.filter, axis, quorumLane] + nodes + [criticalPath]
   }
 
   private var legend: Markup {
@@ -53,17 +53,17 @@ struct TimelineChart {
 
   private var axis: Markup {
     let steps: [Double] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600]
-    let least = length / Double(Self.maxTicks)
+    let least = axisSeconds / Double(Self.maxTicks)
     let step = steps.first { $0 >= least } ?? (least / 3600).rounded(.up) * 3600
-    let ticks = stride(from: 0, to: length * 0.96, by: step).map { time -> Markup in
-      "<span style=\"left:\(percent: time / length)\">\(DurationText(clamping: time).compact)</span>"
+    let ticks = stride(from: 0, to: axisSeconds * 0.96, by: step).map { time -> Markup in
+      "<span style=\"left:\(percent: time / axisSeconds)\">\(DurationText(clamping: time).compact)</span>"
     }
     return
       "<div class=\"axis\" aria-hidden=\"true\"><span class=\"track\">\(html: ticks)</span></div>\n"
   }
 
   private func position(from start: Double, to end: Double) -> Markup {
-    "left:\(percent: start / length);width:\(percent: (end - start) / length)"
+    "left:\(percent: start / axisSeconds);width:\(percent: (end - start) / axisSeconds)"
   }
 
   private func lane(_ name: String, _ spans: [Span]) -> Markup {
@@ -78,7 +78,7 @@ struct TimelineChart {
 
   private func bars(of span: Span) -> [Markup] {
     func bar(_ style: String, _ title: String, from start: Double, to end: Double) -> Markup {
-      let label = (end - start) / length >= Self.minLabelledBarWidth ? title : ""
+      let label = (end - start) / axisSeconds >= Self.minLabelledBarWidth ? title : ""
       return """
         <i class="\(style)\(span.isCritical ? " critical" : "")" \
         style="\(html: position(from: start, to: end))" \
@@ -130,7 +130,7 @@ struct TimelineChart {
       """
   }
 
-  private var quorum: Markup {
+  private var quorumLane: Markup {
     let counts = timeline.voters
     guard let most = counts.map(\.voters.total).max(), most > 0 else { return "" }
     let ends: [Double?] = counts.dropFirst().map { $0.time } + [nil]
@@ -140,7 +140,7 @@ struct TimelineChart {
       // Extend the last member count past the end of the axis, so that a change made by the final step is visible.
       let place: Markup =
         end.map { position(from: count.time, to: $0) }
-        ?? "left:\(percent: count.time / length);right:-1.25rem"
+        ?? "left:\(percent: count.time / axisSeconds);right:-1.25rem"
       return """
         <i class="healthy" style="\(html: place);height:\(percent: share(voters.healthy))" \
         title="\(voters.text)"></i>\

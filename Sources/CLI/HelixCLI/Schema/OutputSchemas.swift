@@ -18,7 +18,7 @@ enum OutputSchemas {
     "summary": .mapping(
       of: .integer(from: 0), "the number of changes by action; heldBack counts deferred changes"
     ).and(
-      .having("create", "update", "replace", "delete", "heldBack", "refused")),
+      .requiringProperties("create", "update", "replace", "delete", "heldBack", "refused")),
     "plan": .object([
       "format": .exactly(2), "changes": .list(of: .reference("change")),
       "graph": .list(
@@ -55,7 +55,7 @@ enum OutputSchemas {
           .openObject(["refused": .reference("diagnostic", "why the change is refused")]),
         ]),
         "relied": .list(
-          of: .mapping(of: .string()).and(.having("host", "fact", "summary")),
+          of: .mapping(of: .string()).and(.requiringProperties("host", "fact", "summary")),
           "the facts that the change is based on; a saved plan is refused if any of them has changed"
         ),
         "steps": .reference("texts"),
@@ -63,7 +63,7 @@ enum OutputSchemas {
       "quorum": .object(
         [
           "seats": .list(
-            of: .mapping(of: .string()).and(.having("host", "node")),
+            of: .mapping(of: .string()).and(.requiringProperties("host", "node")),
             "the servers, with their host and node names"),
           "script": .string("a read-only POSIX shell script"),
           "patience": .integer("how long to wait for quorum, in seconds", from: 0),
@@ -74,7 +74,7 @@ enum OutputSchemas {
           "feed?": .openObject(), "write?": .openObject(), "install?": .openObject(),
           "upload?": .openObject(), "download?": .openObject(), "wait?": .openObject(),
           "learn?": .openObject(), "fetch?": .openObject(), "linode?": .openObject(),
-        ]).single),
+        ]).withSingleProperty),
       "step": .object([
         "id": .string("address#name"), "title": .string(), "host?": .string(),
         "after": .reference("texts", "steps that must succeed before this step starts"),
@@ -198,7 +198,12 @@ enum OutputSchemas {
     "unreachable?": .reference(
       "diagnostic", "why the command could not be started on the host, or its result is unknown"),
   ])
-  .and(.oneOf([.having("status", "stdout", "stderr", "truncated"), .having("unreachable")]))
+  .and(
+    .oneOf([
+      .requiringProperties("status", "stdout", "stderr", "truncated"),
+      .requiringProperties("unreachable"),
+    ])
+  )
   .document(
     title: "helix-infra exec, one host",
     definitions: [
@@ -267,7 +272,7 @@ enum OutputSchemas {
     "fewestVoters?": .mapping(
       of: .integer(),
       "the worst case for etcd. up: voting members that were running; of: all voting members"
-    ).and(.having("up", "of")),
+    ).and(.requiringProperties("up", "of")),
     "violations": .list(
       of: .openObject(["seed": .integer(), "text": .string()]),
       "violated safety rules; empty when there are none"),
@@ -329,7 +334,7 @@ enum OutputSchemas {
   static let diagnostic = JSONSchema.object([
     "severity": .enumeration(["error", "warning", "note"]), "summary": .string(),
     "reason?": .string(),
-    "remedy?": .string(), "place?": .openObject().single, "evidence?": .openObject(),
+    "remedy?": .string(), "place?": .openObject().withSingleProperty, "evidence?": .openObject(),
   ])
 
   private static let dependencies = JSONSchema.list(

@@ -186,11 +186,11 @@ extension OutputSchemas {
       .and(
         .all([
           .when(
-            "state", is: .constant("silent"), .having("unreachable"),
-            otherwise: .lacking("unreachable")),
+            "state", is: .constant("silent"), .requiringProperties("unreachable"),
+            otherwise: .forbiddingProperty("unreachable")),
           .when(
-            "state", is: .enumeration(["live", "gone", "expired"]), .having("holder"),
-            otherwise: .lacking("holder")),
+            "state", is: .enumeration(["live", "gone", "expired"]), .requiringProperties("holder"),
+            otherwise: .forbiddingProperty("holder")),
         ])),
     ])
 

@@ -6,7 +6,7 @@ package struct CredentialPatterns {
   package static let fingerprintPrefix = "helix-hidden:"
 
   private let text: [UInt8]
-  private var found: [Range<Int>] = []
+  private var credentialRanges: [Range<Int>] = []
   /// The position after the BEGIN line of the current private key, or nil if the scanner is not inside a key.
   private var keyStart: Int?
 
@@ -28,11 +28,11 @@ package struct CredentialPatterns {
     var start = 0
     while start < text.count {
       let end = scanner.end(from: start, while: isWordByte)
-      if end > start { scanner.examine(start..<end) }
+      if end > start { scanner.scanWord(start..<end) }
       start = end + 1
     }
-    scanner.closeKey()
-    return (scanner.found + LoggedObjects.ranges(in: text)).filter { !$0.isEmpty }
+    scanner.recordUnterminatedKey()
+    return (scanner.credentialRanges + LoggedObjects.ranges(in: text)).filter { !$0.isEmpty }
   }
 
   /// Returns whether a flag, key or variable of this name holds a credential.
@@ -44,7 +44,7 @@ package struct CredentialPatterns {
       || nameSuffixes.contains { $0.last == letters.last && letters.suffix($0.count) == $0[...] }
   }
 
-  private mutating func examine(_ word: Range<Int>) {
+  private mutating func scanWord(_ word: Range<Int>) {
     let next = word.upperBound
     if has("://", at: next) {
       findUserInfo(from: next + 3)
@@ -52,20 +52,21 @@ package struct CredentialPatterns {
       || has("::", at: next) && has("K10", at: word.lowerBound)
     {
       // A k3s token is K10CA-HASH::USER:PASSWORD (k3s pkg/clientaccess/token.go).
-      found.append(unquotedValue(from: next + 2))
+      credentialRanges.append(unquotedValue(from: next + 2))
     } else if equals(word, "Running"), has(" ", at: next) {
-      found += LoggedArguments.ranges(in: text[next + 1..<end(from: next) { $0 != 0x0A }])
+      credentialRanges += LoggedArguments.ranges(
+        in: text[next + 1..<end(from: next) { $0 != 0x0A }])
     } else if hasCredentialFormat(word) {
-      found.append(word.lowerBound..<unquotedValue(from: next).upperBound)
+      credentialRanges.append(word.lowerBound..<unquotedValue(from: next).upperBound)
     } else if has("KEY-----", at: word.lowerBound), has("PRIVATE ", at: word.lowerBound - 8) {
       findPrivateKey(at: word)
     } else if equals(word, "Bearer") || equals(word, "Basic") {
       let value = unquotedValue(from: next + 1)
-      if has(" ", at: next), !isProse(value) { found.append(value) }
+      if has(" ", at: next), !isProse(value) { credentialRanges.append(value) }
     } else if equals(word, "-u") || equals(word, "--user") {
       // curl takes USER:PASSWORD.
       let value = quotedValue(from: next + 1) ?? unquotedValue(from: next + 1)
-      if text[value].contains(UInt8(ascii: ":")) { found.append(value) }
+      if text[value].contains(UInt8(ascii: ":")) { credentialRanges.append(value) }
     } else if equals(word, "name") || equals(word, "Name") {
       findVariable(after: word)
     } else {
@@ -95,23 +96,26 @@ package struct CredentialPatterns {
     guard let at = rest.last(where: { has("@", at: $0) && !has("@sha256:", at: $0) }),
       text[start..<at].first(where: { ":/".utf8.contains($0) }) != UInt8(ascii: "/")
     else { return }
-    found.append(start..<at)
+    credentialRanges.append(start..<at)
   }
 
   private mutating func findPrivateKey(at word: Range<Int>) {
     let start = word.lowerBound
     let dashes = (max(0, start - 40)..<start).last { has("-----", at: $0) } ?? start
     if has("-----BEGIN", at: dashes) {
-      closeKey()
+      recordUnterminatedKey()
       keyStart = start + "KEY-----".utf8.count
     } else {
-      found.append(min(keyStart ?? max(0, start - Self.maximumKeyLength), dashes)..<dashes)
+      credentialRanges.append(
+        min(keyStart ?? max(0, start - Self.maximumKeyLength), dashes)..<dashes)
       keyStart = nil
     }
   }
 
-  private mutating func closeKey() {
-    if let keyStart { found.append(keyStart..<min(text.count, keyStart + Self.maximumKeyLength)) }
+  private mutating func recordUnterminatedKey() {
+    if let keyStart {
+      credentialRanges.append(keyStart..<min(text.count, keyStart + Self.maximumKeyLength))
+    }
   }
 
   /// Finds the value in `name=value`, `name: value`, `"name":"value"` and `--name value`.
@@ -131,7 +135,7 @@ package struct CredentialPatterns {
       !equals(value, "true"), !equals(value, "false"),
       quoted != nil || isAssigned || !isProse(value)
     else { return }
-    found.append(value)
+    credentialRanges.append(value)
   }
 
   /// Finds the value of a variable in `{"name":"A","value":"b"}` and in Go's `{Name:"A", Value:"b"}`.
@@ -141,7 +145,7 @@ package struct CredentialPatterns {
     guard has("value", at: next) || has("Value", at: next),
       let value = quotedField(after: next + "value".utf8.count)
     else { return }
-    found.append(value)
+    credentialRanges.append(value)
   }
 
   private func quotedField(after key: Int) -> Range<Int>? {

@@ -92,10 +92,14 @@ package struct LoggedObjects {
     let tail = LoggedObjects(text: Array(excerpt[lastRecord...]))
     var values: [Range<Int>] = []
     for field in fields where field.isMultiline {
-      if let end = head.closings(of: field).first, end < head.starts(of: field).first ?? .max {
+      if let end = head.closings(of: field).first,
+        end < head.valueStartPositions(of: field).first ?? .max
+      {
         values.append(0..<end)
       }
-      if let start = tail.starts(of: field).last, start > tail.closings(of: field).last ?? -1 {
+      if let start = tail.valueStartPositions(of: field).last,
+        start > tail.closings(of: field).last ?? -1
+      {
         values.append(lastRecord + start..<excerpt.count)
       }
     }
@@ -112,7 +116,7 @@ package struct LoggedObjects {
     return recordPrefixes.contains { message?.starts(with: $0.utf8, by: matches) == true }
   }
 
-  private func starts(of field: Field) -> [Int] {
+  private func valueStartPositions(of field: Field) -> [Int] {
     (positions[field.opening] ?? []).compactMap { valueStart(of: field, at: $0) }
   }
 
@@ -121,7 +125,7 @@ package struct LoggedObjects {
   }
 
   private func values(of field: Field) -> [Range<Int>] {
-    let (starts, closings) = (starts(of: field), closings(of: field))
+    let (starts, closings) = (valueStartPositions(of: field), closings(of: field))
     var values: [Range<Int>] = []
     var rest = closings[...]
     var orphans: [Int] = []

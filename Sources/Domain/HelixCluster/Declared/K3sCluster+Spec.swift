@@ -54,17 +54,17 @@ extension K3sCluster {
     servers = members(spec.k3s.servers)
     agents = members(spec.k3s.agents)
     hostsWithSecretAddress = secret
-    self.managed = managed
-    lost = inventory.lost
+    self.managedHosts = managed
+    lostNodes = inventory.lostNodes
     serverSettings = server
     agentSettings = agent
     self.hostSettings = hostSettings
     providerIDs = inventory.hosts.reduce(into: [:]) {
       $0[$1.name] = $1.variables["helix_provider_id"]?.text
     }
-    self.keysFromHosts = keysFromHosts
+    self.keysFromHostConfig = keysFromHosts
     let allHosts =
-      spec.k3s.servers + spec.k3s.agents + inventory.lost.servers + inventory.lost.agents
+      spec.k3s.servers + spec.k3s.agents + inventory.lostNodes.servers + inventory.lostNodes.agents
     nodeNames = Dictionary(
       allHosts.map { ($0, spec.k3s.nodeName(of: $0)) }, uniquingKeysWith: { first, _ in first })
     upgrade = spec.upgrade
@@ -96,7 +96,7 @@ extension K3sCluster {
         .server: PortInUse.fact([cluster.apiPort, 2379, 2380, 10250]),
         .agent: PortInUse.fact([10250]),
       ],
-      clusterState: clusterState + directories, directories: directories,
+      clusterState: clusterState + directories, dataDirectoryQueries: directories,
       settings: SettingsFacts(HostRedaction(cluster)))
   }
 
@@ -156,7 +156,7 @@ extension K3sCluster {
         spec.hostConfig[host].flatMap { $0.entry(key) ?? $0.entry("\(key)+") }
       }
       guard let entry = entries.first else { continue }
-      let values = effective.map { comparable($0[key], of: key) }
+      let values = effective.map { normalizedValue($0[key], of: key) }
       if values.contains(where: { $0 != values[0] }) {
         let agreed = effective.map { SharedSetting.comparableValue($0[key], of: key) }
         guard K3sFlags[key]?.sharing == .required,
@@ -177,8 +177,8 @@ extension K3sCluster {
     return shared
   }
 
-  private static func comparable(_ value: K3sConfigValue?, of key: String) -> String? {
-    key == "disable" ? value?.items.uniqued().sorted().joined(separator: ",") : value?.plain
+  private static func normalizedValue(_ value: K3sConfigValue?, of key: String) -> String? {
+    key == "disable" ? value?.items.uniqued().sorted().joined(separator: ",") : value?.joinedText
   }
 
   private static func sharedSettingMismatch(_ entry: Mapping.Entry, _ values: [String])
@@ -229,12 +229,12 @@ extension K3sCluster {
     switch node.value {
     // Normalize `yes` to `true` for Boolean flags, as k3s requires. Elsewhere, `yes` may name a region or directory.
     case .bool(let flag):
-      let written = K3sFlags.type(of: key) == .flag ? nil : node.written
+      let written = K3sFlags.type(of: key) == .flag ? nil : node.sourceText
       return written ?? (flag ? "true" : "false")
     // Keep the original spelling, because k3s parses file modes as octal and a name like 1.10 must not become 1.1.
-    case .text(let text): return node.written ?? text
-    case .integer(let number): return node.written ?? String(number)
-    case .number(let number): return node.written ?? number.description
+    case .text(let text): return node.sourceText ?? text
+    case .integer(let number): return node.sourceText ?? String(number)
+    case .number(let number): return node.sourceText ?? number.description
     case .null, .sensitive, .list, .mapping:
       problems.append(
         Diagnostic(

@@ -34,7 +34,7 @@ package struct K3sCluster: Sendable {
   /// The hosts whose addresses must not appear in messages.
   package var hostsWithSecretAddress: Set<HostName> = []
   /// The hosts that this plan may change; all other hosts are read-only.
-  package var managed: Set<HostName>
+  package var managedHosts: Set<HostName>
   /// The server settings from cluster.yaml, merged with the cluster-wide settings from `k3s_config`.
   package var serverSettings: K3sSettings
   package var agentSettings: K3sSettings
@@ -43,7 +43,7 @@ package struct K3sCluster: Sendable {
   /// The cloud provider ID of each host, from `helix_provider_id` in the hosts file of a failover target.
   var providerIDs: [HostName: String] = [:]
   /// The keys of `serverSettings` that come from `k3s_config`, sorted.
-  package var keysFromHosts: [String] = []
+  package var keysFromHostConfig: [String] = []
   /// The node name of each host, including those that are marked as lost.
   var nodeNames: [HostName: String] = [:]
   /// The upgrade settings; nil if cluster.yaml has none.
@@ -66,7 +66,7 @@ package struct K3sCluster: Sendable {
   /// If true, existing data on the servers is ignored.
   package var startsFromSnapshot = false
   /// Nodes that are marked as permanently lost.
-  package var lost = LostNodes()
+  package var lostNodes = LostNodes()
   package var facts: Facts
 
   /// The facts whose shell commands are built from the cluster's settings.
@@ -76,7 +76,7 @@ package struct K3sCluster: Sendable {
     /// The queries to run on the servers to compute `ClusterState`.
     package var clusterState: [FactQuery]
     /// The subset of `clusterState` that reads the custom data directories.
-    package var directories: [FactQuery] = []
+    package var dataDirectoryQueries: [FactQuery] = []
     package var settings: SettingsFacts = .standard
   }
 
@@ -123,7 +123,7 @@ package struct K3sCluster: Sendable {
   }
 
   /// The servers that the plan may change, in order.
-  package var managedServers: [Member] { servers.filter { managed.contains($0.host) } }
+  package var managedServers: [Member] { servers.filter { managedHosts.contains($0.host) } }
 
   /// Returns a node's settings exactly as declared in the inventory.
   package func inventorySettings(of host: HostName, _ role: K3sNodeRole) -> K3sSettings {
@@ -159,7 +159,7 @@ package struct K3sCluster: Sendable {
   /// The quorum check to run before any step that may stop an etcd voting member.
   var quorumCheck: QuorumCheck {
     QuorumCheck(
-      seats: servers.map { QuorumCheck.Server(host: $0.host, node: $0.nodeName) },
+      servers: servers.map { QuorumCheck.Server(host: $0.host, node: $0.nodeName) },
       script: K3sQuorum.script)
   }
 }

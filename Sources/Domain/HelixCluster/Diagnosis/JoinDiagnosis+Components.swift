@@ -14,7 +14,7 @@ extension JoinDiagnosis {
   ]
 
   /// The errors logged when a component rejects a flag.
-  static let rejectedFlags: [[TimeoutDiagnosis.KnownError]] = components.map { name, key in
+  static let rejectedFlagErrors: [[TimeoutDiagnosis.KnownError]] = components.map { name, key in
     errors(
       "\(name) exited: unknown flag", "\(name) exited: invalid argument",
       cause: "\(name) rejected a flag in \(key)", remedy: "correct \(key); the log names the flag",
@@ -24,7 +24,7 @@ extension JoinDiagnosis {
   /// The errors logged when a component exits for a reason other than a rejected flag.
   ///
   /// They are fatal unless the component timed out or k3s was already shutting down.
-  static let componentExits: [[TimeoutDiagnosis.KnownError]] =
+  static let componentExitErrors: [[TimeoutDiagnosis.KnownError]] =
     [
       // These exits are transient: a controller manager may start before its permissions exist (k3s issue 7328).
       errors(

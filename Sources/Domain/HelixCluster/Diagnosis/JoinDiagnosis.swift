@@ -8,7 +8,7 @@ package enum JoinDiagnosis {
 
   package static let diagnosis = TimeoutDiagnosis(
     name: name, script: script,
-    knownErrors: knownErrors + crashLoop(CrashLoop.marker, fatal: false),
+    knownErrors: knownErrors + crashLoopErrors(CrashLoop.marker, fatal: false),
     urgentPrefix: CrashLoop.marker)
 
   /// The diagnosis to use after a restart, when a crash loop is fatal.
@@ -17,7 +17,7 @@ package enum JoinDiagnosis {
   package static let afterRestart = TimeoutDiagnosis(
     name: "k3s-upgraded", script: script,
     knownErrors: knownErrors
-      + [CrashLoop.marker, legacyMarker].flatMap { crashLoop($0, fatal: true) },
+      + [CrashLoop.marker, legacyMarker].flatMap { crashLoopErrors($0, fatal: true) },
     urgentPrefix: CrashLoop.marker)
 
   private static let script =
@@ -26,20 +26,22 @@ package enum JoinDiagnosis {
   /// The crash loop marker that older versions wrote to saved plans and to rollback records on hosts.
   private static let legacyMarker = "helix-infra: k3s has ended again and again"
 
-  private static let host = TimeoutDiagnosis.KnownError.host
+  private static let hostPlaceholder = TimeoutDiagnosis.KnownError.hostPlaceholder
 
-  private static func crashLoop(_ marker: String, fatal: Bool) -> [TimeoutDiagnosis.KnownError] {
+  private static func crashLoopErrors(_ marker: String, fatal: Bool) -> [TimeoutDiagnosis
+    .KnownError]
+  {
     errors(
       marker, cause: "k3s is in a crash loop",
-      remedy: "check the logs: \(FixCommand.logs(of: host))", fatal: fatal)
+      remedy: "check the logs: \(FixCommand.logs(of: hostPlaceholder))", fatal: fatal)
   }
 
   // List specific patterns first, because a log line often matches a general pattern too.
   // Mark a pattern as fatal only if it always refers to the local node and k3s then exits or retries indefinitely.
   static let knownErrors: [TimeoutDiagnosis.KnownError] = Array(
     [
-      identityErrors, datastoreErrors, configErrors, kubeletErrors, rejectedFlags, hostErrors,
-      networkErrors, componentExits,
+      identityErrors, datastoreErrors, configErrors, kubeletErrors, rejectedFlagErrors, hostErrors,
+      networkErrors, componentExitErrors,
     ].joined()
       .joined())
 
@@ -114,7 +116,7 @@ package enum JoinDiagnosis {
       remedy:
         "restore the address shown after \"Found\" in the log; the data is intact, so do not"
         + " uninstall k3s. If that address is unavailable and this is the only server, run"
-        + " k3s server --cluster-reset as root on \(host) while k3s is stopped, which keeps the data. Never run it while other"
+        + " k3s server --cluster-reset as root on \(hostPlaceholder) while k3s is stopped, which keeps the data. Never run it while other"
         + " servers are running: it splits this server from them",
       fatal: true),
     // Not fatal: up to v1.32, the server rejoins when systemd restarts k3s (k3s issue 13498).
@@ -196,10 +198,11 @@ package enum JoinDiagnosis {
     errors(
       "no space left on device", cause: "the disk is full",
       remedy: "free up space; to find the full file system, run: "
-        + FixCommand.asRoot("df -h", on: host)),
+        + FixCommand.asRoot("df -h", on: hostPlaceholder)),
     errors(
       "address already in use", cause: "another process is using a port that k3s requires",
-      remedy: "stop that process; to find it, run: \(FixCommand.asRoot("ss -ltnp", on: host))"),
+      remedy:
+        "stop that process; to find it, run: \(FixCommand.asRoot("ss -ltnp", on: hostPlaceholder))"),
     errors(
       "failed to find memory cgroup", cause: "the kernel has no memory cgroup",
       remedy: "add cgroup_memory=1 cgroup_enable=memory to the kernel command line and reboot",
@@ -300,7 +303,7 @@ package enum JoinDiagnosis {
       "Failed to set annotations and labels",
       cause: "k3s cannot label its node, and starts no pod network until it can",
       remedy: "if the log shows an invalid label, write one label per item of node-label in the"
-        + " config files and the unit on \(host), then restart k3s"),
+        + " config files and the unit on \(hostPlaceholder), then restart k3s"),
     errors(
       "cni plugin not initialized", cause: "no network plugin is installed",
       remedy: "install a CNI plugin, or remove flannel-backend: none from k3s.server-config"),

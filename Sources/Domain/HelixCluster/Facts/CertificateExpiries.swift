@@ -21,7 +21,7 @@ package struct CertificateExpiries: Sendable, Hashable {
   /// One entry per file.
   var entries: [CertificateExpiry]
   /// Files that contain no readable certificate.
-  var unreadable: [String]
+  var unreadableFiles: [String]
   /// The host's clock, in seconds since 1970.
   package var now: Int?
 
@@ -64,14 +64,14 @@ package struct CertificateExpiries: Sendable, Hashable {
       throw Diagnostic(
         "cannot read the certificate expiry dates", reason: "the host's output is incomplete")
     }
-    var expiries = CertificateExpiries(entries: [], unreadable: [])
+    var expiries = CertificateExpiries(entries: [], unreadableFiles: [])
     for line in lines.all("certificate") {
       let cells = words(of: line)
       guard let file = cells.first else { continue }
       if cells.count > 1, let ends = Base64.decode(cells[1]).flatMap(X509.notAfter) {
         expiries.entries.append(CertificateExpiry(file: file, expiresAt: ends))
       } else {
-        expiries.unreadable.append(file)
+        expiries.unreadableFiles.append(file)
       }
     }
     expiries.removeObsoleteFiles()

@@ -6,9 +6,9 @@ package import HelixPlan
 /// The interval also covers the login, sudo and other facts, so the exact moment of the reading is unknown.
 /// A reading therefore gives a range of possible offsets, and skew is measured as the distance from that range.
 package struct ClockReading: Sendable, Hashable {
-  package var host: Int
+  package var hostTime: Int
   /// The local time interval from sending the query to receiving the response; nil if unknown.
-  package var local: ClosedRange<Int>?
+  package var localInterval: ClosedRange<Int>?
 
   /// The clock skew, in seconds, that k3s tolerates before certificates appear not yet valid.
   package static let tolerance = 30
@@ -19,7 +19,7 @@ package struct ClockReading: Sendable, Hashable {
 
   /// The range of possible offsets from the local clock, in seconds; positive if the host is ahead.
   private var offsets: ClosedRange<Int> {
-    (host - (local?.upperBound ?? 0))...(host - (local?.lowerBound ?? 0))
+    (hostTime - (localInterval?.upperBound ?? 0))...(hostTime - (localInterval?.lowerBound ?? 0))
   }
 
   /// Returns `expected` clamped to the range of possible clock offsets.
@@ -42,13 +42,15 @@ package struct ClockReading: Sendable, Hashable {
     }
     // Sort the times, because the local clock may have been set back during the query.
     let times = numbers.dropFirst().compactMap(\.self).sorted()
-    guard let sent = times.first, let received = times.last else { return ClockReading(host: host) }
-    return ClockReading(host: host, local: sent...received)
+    guard let sent = times.first, let received = times.last else {
+      return ClockReading(hostTime: host)
+    }
+    return ClockReading(hostTime: host, localInterval: sent...received)
   }
 
   // Omits the time itself, which differs on every read.
   private var summary: String {
-    guard local != nil else { return "skew unknown" }
+    guard localInterval != nil else { return "skew unknown" }
     return abs(offset()) <= Self.tolerance ? "in sync" : "off by more than \(Self.tolerance) s"
   }
 }

@@ -62,7 +62,7 @@ extension InstalledConfig {
   package static let fact: Fact<InstalledConfig> = fact(.standard)
 
   /// The unredacted variant of `fact`, used only by the `init` command to import secrets.
-  package static let withSecrets = Fact<InstalledConfig>(
+  package static let unredactedFact = Fact<InstalledConfig>(
     "k3s-config-with-secrets", command: command(.disabled), parse: parse, summary: { _ in "read" })
 
   static func fact(_ redaction: HostRedaction) -> Fact<InstalledConfig> {
@@ -74,7 +74,7 @@ extension InstalledConfig {
     renderScript(
       PackageResources.config_fact_sh,
       redaction.inputs.merging([
-        "helix_adopted_line": InstalledConfigAccess.adoptedLine,
+        "helix_adopted_line": InstalledConfigAccess.preservedModeHeader,
         "helix_secret_lines": redaction.secretLines,
       ]) { $1 },
       using: [.hostSettings, .redact])

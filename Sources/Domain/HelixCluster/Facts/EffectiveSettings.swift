@@ -44,12 +44,12 @@ package struct EffectiveSettings: Sendable {
   package var all: K3sSettings { environment.overlaid(by: arguments).normalized }
 
   /// The settings of config.yaml and the command line, which helix-infra replaces when it writes its own config.
-  package var replaceable: K3sSettings { file.followed(by: flags).normalized }
+  package var replaceableSettings: K3sSettings { file.followed(by: flags).normalized }
 
   /// The settings that cluster.yaml must declare for this node.
   ///
   /// Values derived by helix-infra are omitted. Items appended by config.yaml.d are also omitted, to avoid duplicates.
-  package var declarable: K3sSettings {
+  package var settingsToDeclare: K3sSettings {
     let replacing = dropIns.map { K3sSettings($0.entries.values.filter { !$0.key.hasSuffix("+") }) }
     let files = replacing.reduce(file) { $0.overlaid(by: $1) }
     return environment.overlaid(by: files.followed(by: flags)).normalized.withoutDefaults
@@ -130,7 +130,7 @@ extension EffectiveSettings {
       return one == other || one == .text("********")
         || (try? fingerprints?.areSame([one], [other])) == true
     }
-    return running.comparable(key).elementsEqual(installed.comparable(key), by: areSame)
+    return running.canonicalValues(key).elementsEqual(installed.canonicalValues(key), by: areSame)
       || (running[key]?.words ?? []).elementsEqual(installed[key]?.words ?? [], by: areSame)
   }
 }
@@ -179,17 +179,17 @@ extension K3sSettings {
         guard let flag = K3sFlags[key], flag.form == .path || flag.type == .number,
           !flag.defaultValue.isEmpty
         else { return true }
-        return ![flag.defaultValue, "\(flag.defaultValue)/"].contains(value.plain)
+        return ![flag.defaultValue, "\(flag.defaultValue)/"].contains(value.joinedText)
       })
   }
 
   /// Returns a key's values in canonical form, so that equivalent settings compare equal.
-  package func comparable(_ key: String) -> [K3sConfigValue.Word] {
+  package func canonicalValues(_ key: String) -> [K3sConfigValue.Word] {
     guard let value = K3sSettings(values.filter { $0.key == key }).normalized[key] else {
       return []
     }
     let flag = K3sFlags[key]
-    if flag?.type == .flag, value.plain == flag?.defaultValue { return [] }
+    if flag?.type == .flag, value.joinedText == flag?.defaultValue { return [] }
     switch flag?.form {
     case .commaList: return value.items.uniqued().map { .text($0) }
     case .commaSet: return value.items.uniqued().sorted().map { .text($0) }

@@ -14,7 +14,7 @@ package struct EtcdMetrics: Sendable, Hashable {
   package var usedBytes: Int?
   package var quotaBytes: Int?
   /// The 99th percentile of the WAL fsync duration, in seconds.
-  package var fsync99: Double?
+  package var fsyncP99Seconds: Double?
 
   /// The metrics, or nil if etcd does not respond.
   package static let fact = Fact<EtcdMetrics?>(
@@ -22,7 +22,7 @@ package struct EtcdMetrics: Sendable, Hashable {
     command: """
       \(ScriptLibrary.dataDir)
       \(ScriptLibrary.http)
-      [ ! -d \(K3sDataDirectory.onHost.etcdMember) ] || helix_http 127.0.0.1 2381 /metrics | grep -E '\(metricPattern)'
+      [ ! -d \(K3sDataDirectory.shellVariable.etcdMember) ] || helix_http 127.0.0.1 2381 /metrics | grep -E '\(metricPattern)'
       echo asked
       """,
     parse: parse, summary: { $0.map(\.summary) ?? "no response" })
@@ -50,7 +50,7 @@ package struct EtcdMetrics: Sendable, Hashable {
       databaseBytes: page.count("etcd_mvcc_db_total_size_in_bytes"),
       usedBytes: page.count("etcd_mvcc_db_total_size_in_use_in_bytes"),
       quotaBytes: page.count("etcd_server_quota_backend_bytes"),
-      fsync99: page.quantile(0.99, of: "etcd_disk_wal_fsync_duration_seconds"))
+      fsyncP99Seconds: page.quantile(0.99, of: "etcd_disk_wal_fsync_duration_seconds"))
   }
 
   // Omits measurements, which differ on every read.

@@ -7,18 +7,18 @@ struct HostRedaction: Sendable {
   /// The default redaction, which needs no inventory.
   ///
   /// It hides recognizable secrets and any arguments installed by another tool.
-  static let standard = HostRedaction(form: "settings", declared: [])
+  static let standard = HostRedaction(form: "settings", declaredKeys: [])
   /// No redaction, used only by the `init` command to import credentials.
-  static let disabled = HostRedaction(form: "everything", declared: [])
+  static let disabled = HostRedaction(form: "everything", declaredKeys: [])
 
   private let form: String
-  private let declared: Set<String>
+  private let declaredKeys: Set<String>
   /// The config.yaml lines for keys that are always secret, with each value replaced by the secret's name.
   private(set) var secretLines: String = ""
 
   /// The `declared` input of redact.awk.
   var declaredWords: String {
-    declared.filter { isPlain($0, and: "-_=") }.sorted().joined(separator: " ")
+    declaredKeys.filter { isPlain($0, and: "-_=") }.sorted().joined(separator: " ")
   }
 
   var inputs: [String: any ScriptInput] { ["helix_form": form, "helix_declared": declaredWords] }
@@ -38,7 +38,8 @@ extension HostRedaction {
     }
     let secrets = agents.overlaid(by: servers).values
       .filter { K3sFlags[$0.key]?.secrecy == .always && !$0.value.isList && $0.value.texts.isEmpty }
-    self.init(form: "settings", declared: declared, secretLines: K3sSettings(secrets).displayText)
+    self.init(
+      form: "settings", declaredKeys: declared, secretLines: K3sSettings(secrets).displayText)
   }
 }
 
@@ -52,7 +53,7 @@ extension ScriptLibrary {
       "helix_public_keys": keys(.never),
       "helix_inspected_arguments": ComponentArgument.inspectedNames.joined(separator: " "),
       "helix_hidden_mark": CredentialPatterns.fingerprintPrefix,
-      "helix_generated_mark": GeneratedFile.mark,
+      "helix_generated_mark": GeneratedFile.marker,
     ])
 
   private static func keys(_ secrecy: K3sFlag.Secrecy) -> String {

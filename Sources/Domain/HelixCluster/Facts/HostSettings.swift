@@ -15,7 +15,7 @@ package struct HostSettings: Sendable, Hashable {
   }
 
   /// The `selected` input of host-settings.awk.
-  static let selection: String = K3sFlags.all
+  static let selectedKeys: String = K3sFlags.all
     .filter {
       $0.changesLayout
         || ["cluster-cidr", "data-dir", "flannel-iface", "node-ip"].contains($0.name)
@@ -29,7 +29,7 @@ package struct HostSettings: Sendable, Hashable {
   subscript(role: K3sNodeRole, key: String) -> Setting? { settings[role]?[key] }
 
   /// Returns a setting's value if it is set outside config.yaml, and therefore survives a rewrite of that file.
-  package func outsideConfig(_ role: K3sNodeRole, _ key: String) -> String? {
+  package func valueOutsideConfigFile(_ role: K3sNodeRole, _ key: String) -> String? {
     self[role, key].flatMap { $0.origin.hasSuffix(K3sPaths.config) ? nil : $0.value }
   }
 }

@@ -6,7 +6,7 @@ package struct InstalledConfigAccess: Sendable, Hashable, CustomStringConvertibl
   /// The header line that marks the mode and owner of config.yaml as preserved.
   ///
   /// If the line is missing, a mode of 0600 is assumed to come from an earlier helix-infra version.
-  package static let adoptedLine = "# helix-infra keeps the mode and owner of this file."
+  package static let preservedModeHeader = "# helix-infra keeps the mode and owner of this file."
 
   package let mode: String
   package let owner: String
@@ -16,7 +16,7 @@ package struct InstalledConfigAccess: Sendable, Hashable, CustomStringConvertibl
   /// `kubeconfigGroup` has the same format.
   package let group: [String]
   package let kubeconfigGroup: [String]
-  package let hasAdoptedLine: Bool
+  package let hasPreservedModeHeader: Bool
 
   init?(_ lines: FactLines) {
     let (names, numbers) = (words(of: lines["mode"] ?? ""), words(of: lines["owner"] ?? ""))
@@ -25,7 +25,7 @@ package struct InstalledConfigAccess: Sendable, Hashable, CustomStringConvertibl
     ownerID = numbers.first ?? owner
     group = Array(numbers.dropFirst())
     kubeconfigGroup = words(of: lines["kubeconfig-group"] ?? "")
-    hasAdoptedLine = lines.has("adopted-mode")
+    hasPreservedModeHeader = lines.has("adopted-mode")
   }
 
   package var description: String { "\(mode) \(owner)" }

@@ -8,7 +8,7 @@ package struct InstalledSiteCheck: Sendable, Hashable {
   /// The reason the last check could not read the cluster record.
   package var failure: String?
   /// Whether the host's curl can sign S3 requests.
-  package var canSign: Bool
+  package var canSignS3Requests: Bool
   /// The highest generation of the cluster record that the server has seen.
   package var generation: Int?
   /// Whether the installed script is an old version, which acts even if the cluster record is missing or outdated.
@@ -31,7 +31,8 @@ package struct InstalledSiteCheck: Sendable, Hashable {
     parse: { (answer) throws(Diagnostic) in
       let lines = FactLines(answer.output)
       return InstalledSiteCheck(
-        fingerprint: lines["fingerprint"], failure: lines["failure"], canSign: lines.has("signs"),
+        fingerprint: lines["fingerprint"], failure: lines["failure"],
+        canSignS3Requests: lines.has("signs"),
         generation: lines.number("generation"), isOutdated: lines.has("outdated"))
     }, summary: { $0.fingerprint.map(abbreviatedHash) ?? "absent" })
 }

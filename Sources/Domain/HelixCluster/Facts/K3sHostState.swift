@@ -32,7 +32,7 @@ package struct K3sHostState: Sendable, Hashable {
   /// The hashes of the cluster's successive CAs, oldest first; empty if the CA was never rotated.
   var caHistory: [String] = []
   /// The keyed fingerprint of the token password that the server uses.
-  package var tokenPassword: String?
+  package var tokenPasswordFingerprint: String?
   /// Whether the token password was verified against etcd.
   ///
   /// The password is verified only after a token rotation.
@@ -47,7 +47,7 @@ package struct K3sHostState: Sendable, Hashable {
   /// The start time of the running process, in seconds since 1970.
   package var startTime: Int?
   /// Files that changed after the running process started.
-  package var newerFiles: [String]
+  package var filesChangedSinceStart: [String]
   /// Whether k3s was restarted with changed files and has not passed a health check since.
   package var hasUnverifiedFiles = false
   /// Whether the packaged components still need to pass their post-upgrade check.
@@ -55,16 +55,16 @@ package struct K3sHostState: Sendable, Hashable {
   /// Whether an upgrade was kept despite failing workloads, and still needs to pass its checks.
   package var hasKeptFailedUpgrade = false
   /// The latest change that was rolled back.
-  package var rolledBack: RolledBackChange?
+  package var rolledBackChange: RolledBackChange?
   /// The active site, if a failover has stopped k3s on this host.
-  package var movedTo: String?
+  package var failoverSite: String?
   package var settings = HostSettings()
   /// The data directory configured on the host.
   package var dataDirectory = K3sDataDirectory.standard
   /// Whether a link or a mount makes a custom data directory available at the default path.
   var dataIsAtDefaultPath = false
   /// The keyed fingerprint of the server's agent token password, or nil if there is no separate agent token.
-  package var agentPassword: String?
+  package var agentPasswordFingerprint: String?
   /// The failing `/readyz` checks; empty if the API is ready or does not respond.
   package var failingChecks: [String] = []
   /// The names of additional running or enabled units for the same k3s role.
@@ -72,23 +72,23 @@ package struct K3sHostState: Sendable, Hashable {
   /// The path patterns that match the environment files and drop-ins of the running k3s.
   package var watchedFiles: [String] = []
   /// The name of the running unit, if the recorded checksums of `watchedFiles` are missing or outdated.
-  package var unrecordedUnit: String?
+  package var unitWithStaleChecksums: String?
   /// The `K3sEnvironment` files present on the host.
   package var environmentFiles: [String] = []
   /// Whether k3s has moved the data from SQLite to etcd (k3s pkg/etcd/etcd.go, `migrateFromSQLite`).
-  package var hadSQLite: Bool = false
+  package var wasMigratedFromSQLite: Bool = false
   /// The time of the last snapshot restore, in seconds since 1970; see restore-record.sh.
   package var restoreTime: Int?
   /// A lower bound for the start time of the running containers; nil if k3s has never run on the host.
   ///
   /// The bound is the latest of the boot, the first k3s start, and the last container restart by a restore.
-  package var containersSince: Int?
+  package var earliestContainerStartTime: Int?
 
   /// Whether etcd's local listener reports a healthy status; nil on a host without etcd.
   package var etcdIsHealthy: Bool? { datastore == .etcd ? etcdStatus.etcd == .healthy : nil }
   package var etcdIsLearner: Bool { etcdStatus.isLearner }
   /// The nodes on which a system-upgrade-controller job is running, according to this server.
-  var upgradingNodes: [String] { etcdStatus.upgrading.sorted() }
+  var upgradingNodes: [String] { etcdStatus.upgradingNodes.sorted() }
 
   package func unit(_ role: K3sNodeRole) -> Unit {
     units[role] ?? Unit(name: role.service, activeState: "inactive", isEnabled: false)
@@ -138,25 +138,27 @@ extension K3sHostState {
       units: units, datastore: lines["datastore"].flatMap(Datastore.init(rawValue:)),
       serverCA: lines["server-ca"],
       agentCA: lines["agent-ca"], caHistory: lines.all("authority"),
-      tokenPassword: lines["token-password"],
+      tokenPasswordFingerprint: lines["token-password"],
       isTokenVerified: lines.has("token-proved"),
       hasNodePassword: lines.has("node-password"),
       etcdStatus: votes, apiIsReady: !lines.has("api-not-ready"),
       passwordIsRejected: lines.has("password-rejected"),
       startTime: lines["started"].flatMap { Int($0) },
-      newerFiles: lines.all("newer"), hasUnverifiedFiles: lines.has("on-trial"),
+      filesChangedSinceStart: lines.all("newer"), hasUnverifiedFiles: lines.has("on-trial"),
       hasPendingComponentCheck: lines.has("components-unchecked"),
       hasKeptFailedUpgrade: lines.has("upgrade-kept"),
-      rolledBack: lines["taken-back"].flatMap(RolledBackChange.init), movedTo: lines["moved"],
+      rolledBackChange: lines["taken-back"].flatMap(RolledBackChange.init),
+      failoverSite: lines["moved"],
       settings: HostSettings(lines),
       dataDirectory: lines["data-dir"].map { K3sDataDirectory($0) } ?? .standard,
       dataIsAtDefaultPath: lines.has("data-dir-at-default-path"),
-      agentPassword: lines["agent-password"],
+      agentPasswordFingerprint: lines["agent-password"],
       failingChecks: lines.all("api-failing"),
       duplicateServices: lines.all("second-service").compactMap { words(of: $0).last },
-      watchedFiles: lines.all("watches"), unrecordedUnit: lines["unrecorded"],
-      environmentFiles: lines.all("environment-file"), hadSQLite: lines.has("had-sqlite"),
-      restoreTime: lines.number("restored"), containersSince: containerTimes.max())
+      watchedFiles: lines.all("watches"), unitWithStaleChecksums: lines["unrecorded"],
+      environmentFiles: lines.all("environment-file"),
+      wasMigratedFromSQLite: lines.has("had-sqlite"),
+      restoreTime: lines.number("restored"), earliestContainerStartTime: containerTimes.max())
   }
 
   private var summary: String {
@@ -180,13 +182,15 @@ extension K3sHostState {
     if isSteady, !apiIsReady { parts.append("API not ready") }
     if isSteady { parts += upgradingNodes.map { "upgrade job running on \($0)" } }
     if passwordIsRejected { parts.append("node password rejected") }
-    if let tokenPassword { parts.append("token \(abbreviatedHash(tokenPassword))") }
+    if let tokenPasswordFingerprint {
+      parts.append("token \(abbreviatedHash(tokenPasswordFingerprint))")
+    }
     if hasUnverifiedFiles { parts.append("health check pending") }
     if hasPendingComponentCheck { parts.append("component check pending") }
-    if let rolledBack { parts.append("rolled back \(rolledBack.digest)") }
+    if let rolledBackChange { parts.append("rolled back \(rolledBackChange.digest)") }
     if let restoreTime { parts.append("datastore restored at \(restoreTime)") }
-    if let movedTo { parts.append("failed over to \(movedTo)") }
-    if isSteady { parts += newerFiles.map { "\($0) changed since k3s started" } }
+    if let failoverSite { parts.append("failed over to \(failoverSite)") }
+    if isSteady { parts += filesChangedSinceStart.map { "\($0) changed since k3s started" } }
     return parts.isEmpty ? "no k3s" : parts.joined(separator: ", ")
   }
 }

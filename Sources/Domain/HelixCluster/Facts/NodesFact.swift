@@ -37,14 +37,14 @@ package struct NodeList: Sendable, Hashable {
   package var nodes: [String: LiveNode]
 
   package static let fact = Fact<NodeList?>(
-    "k3s-nodes", command: template, together: NodeQuery.program,
+    "k3s-nodes", command: template, batchScript: NodeQuery.program,
     parse: parse, summary: { $0.map(\.summary) ?? "no response" })
 
   /// A variant of the request that returns unredacted node arguments.
   ///
   /// The `init` command compares the arguments with the imported settings.
   package static let requestWithSecrets = FactRequest(
-    id: fact.request.id, command: template, together: NodeQuery.program(redacts: false))
+    id: fact.request.id, command: template, batchScript: NodeQuery.program(redacts: false))
 
   // Selects only the needed fields, because the full Node objects of a large cluster are hundreds of megabytes.
   private static let template =

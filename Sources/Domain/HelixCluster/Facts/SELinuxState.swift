@@ -21,8 +21,8 @@ package struct SELinuxState: Sendable, Hashable {
 package struct SELinuxPolicyPackage: Sendable, Hashable {
   /// The distribution's directory on rpm.rancher.io.
   private let distribution: String
-  private var repositories = "/etc/yum.repos.d"
-  private let install: String
+  private var repositoryDirectory = "/etc/yum.repos.d"
+  private let installCommandPrefix: String
   /// Whether a reboot is needed, because the package is installed into the next snapshot of an immutable OS.
   package private(set) var needsReboot = false
 
@@ -36,20 +36,20 @@ package struct SELinuxPolicyPackage: Sendable, Hashable {
         id == "sles" && number >= 16 || ["sle-micro", "sl-micro", "sle-micro-rancher"].contains(id)
         || ["sle-micro", "transactional"].contains(lines["selinux-variant"] ?? "")
       distribution = isMicro ? "slemicro" : "microos"
-      repositories = "/etc/zypp/repos.d"
+      repositoryDirectory = "/etc/zypp/repos.d"
       needsReboot = lines.has("selinux-transactional")
       let run = needsReboot ? "transactional-update --no-selfupdate -d run " : ""
-      install =
+      installCommandPrefix =
         "\(run)mkdir -p /var/lib/rpm-state && \(run)zypper --gpg-auto-import-keys install -y"
     } else if id == "fedora" || like == "fedora", lines["selinux-ostree"] != nil {
       distribution = "coreos"
       needsReboot = true
-      install = "rpm-ostree --idempotent install -y"
+      installCommandPrefix = "rpm-ostree --idempotent install -y"
     } else {
       let isRelease7 = major.isEmpty || major == "7" || id == "amzn" && major == "2"
       let isRelease8 = major == "8" || major == "V10" || number > 36
       distribution = isRelease7 ? "centos/7" : isRelease8 ? "centos/8" : "centos/9"
-      install = lines.has("selinux-dnf") ? "dnf install -y" : "yum install -y"
+      installCommandPrefix = lines.has("selinux-dnf") ? "dnf install -y" : "yum install -y"
     }
   }
 
@@ -61,7 +61,7 @@ package struct SELinuxPolicyPackage: Sendable, Hashable {
       "gpgcheck=1", "repo_gpgcheck=0", "gpgkey=https://rpm.rancher.io/public.key",
     ]
     return "printf '%s\\n' \(repository.map(shellQuoted).joined(separator: " "))"
-      + " >\(repositories)/rancher-k3s-common.repo && \(install) k3s-selinux"
+      + " >\(repositoryDirectory)/rancher-k3s-common.repo && \(installCommandPrefix) k3s-selinux"
   }
 }
 

@@ -48,7 +48,7 @@ extension ScriptLibrary {
     [
       "helix_config_program": renderScript(PackageResources.config_file_awk),
       "helix_settings_program": renderScript(PackageResources.host_settings_awk),
-      "helix_selected_keys": HostSettings.selection,
+      "helix_selected_keys": HostSettings.selectedKeys,
     ], using: [.k3sUnits])
   static let machineResources = ScriptLibrary(
     "machine-resources.sh", PackageResources.machine_resources_sh,

@@ -10,7 +10,7 @@ package struct TokenFile: Sendable, Hashable {
   /// The CA hash of a token in the secure format; nil for the short format.
   package var caHash: String?
   /// The keyed fingerprint of the password part.
-  package var password: String
+  package var passwordFingerprint: String
   /// Whether the token has the format that agents use when `agent-token` is set.
   package var isAgentToken = false
 
@@ -28,11 +28,11 @@ package struct TokenFile: Sendable, Hashable {
         "cannot read \(K3sPaths.token)", reason: "the host could not compute its fingerprint")
     }
     return TokenFile(
-      mode: mode, caHash: lines["token-ca"], password: password,
+      mode: mode, caHash: lines["token-ca"], passwordFingerprint: password,
       isAgentToken: lines.has("agent-token"))
   }
 
   private var summary: String {
-    "\(caHash.map { "secure format with CA \(abbreviatedHash($0))" } ?? "short format"), \(abbreviatedHash(password)), \(mode)"
+    "\(caHash.map { "secure format with CA \(abbreviatedHash($0))" } ?? "short format"), \(abbreviatedHash(passwordFingerprint)), \(mode)"
   }
 }

@@ -29,17 +29,17 @@ package struct EnvironmentFile: Sendable {
     let lines = variables.sorted { $0.key < $1.key }.flatMap { name, value in
       [.literal("\(name)=")] + (value.coded(.quotedForShell)?.parts ?? []) + [.literal("\n")]
     }
-    return TemplateText(joining: [.literal("# \(GeneratedFile.mark)\n")] + lines)
+    return TemplateText(joining: [.literal("# \(GeneratedFile.marker)\n")] + lines)
   }
 
   private static func value(_ node: YAMLNode) -> TemplateText? {
     if let secret = node.namedSecret { return "\(secret: secret)" }
     switch node.value {
     case .sensitive(let text): return text
-    case .text(let text): return TemplateText(node.written ?? text)
-    case .bool(let flag): return TemplateText(node.written ?? String(flag))
-    case .integer(let number): return TemplateText(node.written ?? String(number))
-    case .number(let number): return TemplateText(node.written ?? number.description)
+    case .text(let text): return TemplateText(node.sourceText ?? text)
+    case .bool(let flag): return TemplateText(node.sourceText ?? String(flag))
+    case .integer(let number): return TemplateText(node.sourceText ?? String(number))
+    case .number(let number): return TemplateText(node.sourceText ?? number.description)
     case .null, .list, .mapping: return nil
     }
   }
@@ -49,7 +49,7 @@ package struct EnvironmentFile: Sendable {
 
 extension EnvironmentFile {
   /// Environment variables that configure k3s but are not listed in `K3sFlags.variables` (k3s pkg/cli/cmds).
-  private static let otherSettings: Set<String> = [
+  private static let additionalSettingVariables: Set<String> = [
     "K3S_APISERVER_BIND_ADDRESS", "K3S_APISERVER_PORT", "K3S_DATASTORE_CAFILE",
     "K3S_DATASTORE_CERTFILE", "K3S_DATASTORE_KEYFILE", "K3S_SUPERVISOR_PORT",
   ]
@@ -72,7 +72,7 @@ extension EnvironmentFile {
         at: entry.keyLocation)
     }
     let key = K3sFlags.variables[name]
-    guard key != nil || otherSettings.contains(name) else { return nil }
+    guard key != nil || additionalSettingVariables.contains(name) else { return nil }
     let supported = key.flatMap {
       K3sFlags[$0]?.refusal == nil ? $0 : nil
     }

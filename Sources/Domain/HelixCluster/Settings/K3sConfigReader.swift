@@ -18,8 +18,8 @@ package enum K3sConfigReader {
       switch node.value {
       case .text(let text): text
       case .bool(let flag): String(flag)
-      case .integer(let number) where node.written?.hasPrefix("0") == true: String(number)
-      case .integer, .number, .null: node.written ?? ""
+      case .integer(let number) where node.sourceText?.hasPrefix("0") == true: String(number)
+      case .integer, .number, .null: node.sourceText ?? ""
       case .sensitive, .list, .mapping: nil
       }
     }
@@ -41,7 +41,7 @@ package enum K3sConfigReader {
   }
 
   private static func value(_ node: YAMLNode, scalar: (YAMLNode) -> String?) -> K3sConfigValue? {
-    if node.value == .null, node.written?.isEmpty != false { return .list([]) }
+    if node.value == .null, node.sourceText?.isEmpty != false { return .list([]) }
     let elements = node.list ?? [node]
     let words = elements.compactMap(scalar).map { K3sConfigValue.Word(reported: $0) }
     guard words.count == elements.count else { return nil }
@@ -50,12 +50,12 @@ package enum K3sConfigReader {
 
   /// Converts a YAML scalar to an argument string, as k3s does (pkg/configfilearg, `ToString`).
   private static func argument(_ node: YAMLNode, of key: String) -> String? {
-    let digits = (node.written ?? "").replacing("_", with: "")
+    let digits = (node.sourceText ?? "").replacing("_", with: "")
     // Do not normalize a value that may be secret, because the host fingerprints the original text.
     let isVerbatim = SettingCredentials.canBeSecret(key)
     switch node.value {
     case .text(let text): return isVerbatim ? text : text.trimmingWhitespace
-    case .integer where isVerbatim, .number where isVerbatim: return node.written
+    case .integer where isVerbatim, .number where isVerbatim: return node.sourceText
     case .bool(let flag): return String(flag)
     case .null: return ""
     // Restore Go's number type: `readManifests` reads 1e6 as an integer, and a large unsigned integer as a float.

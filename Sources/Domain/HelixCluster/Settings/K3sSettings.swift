@@ -48,7 +48,7 @@ package struct K3sConfigValue: Sendable, Hashable {
   }
 
   /// The words joined by commas, with placeholders for secrets, for display and comparison.
-  package var plain: String {
+  package var joinedText: String {
     words.map { word in
       switch word {
       case .text(let text): text

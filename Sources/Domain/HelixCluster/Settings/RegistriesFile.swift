@@ -9,7 +9,7 @@ package struct RegistriesFile: Sendable, Hashable {
   /// The leaf keys whose values contain a secret.
   let keysWithSecrets: [String]
   /// The registries that have a mirror.
-  package let mirrored: [String]
+  package let mirroredRegistries: [String]
 
   /// Keys whose values must not be plain text in cluster.yaml; every other value is shown in plans.
   private static let secretKeys = ["password", "auth", "identity_token", "identitytoken"]
@@ -17,7 +17,7 @@ package struct RegistriesFile: Sendable, Hashable {
 
   init(_ declared: Located<Mapping>, _ problems: inout [Diagnostic]) {
     location = declared.location
-    mirrored = declared.value["mirrors"]?.mapping?.entries.map(\.key) ?? []
+    mirroredRegistries = declared.value["mirrors"]?.mapping?.entries.map(\.key) ?? []
     for entry in declared.value.entries where !Self.topLevelKeys.contains(entry.key) {
       problems.append(
         Diagnostic(
@@ -28,7 +28,7 @@ package struct RegistriesFile: Sendable, Hashable {
     }
     Self.refusePlainSecrets(YAMLNode(.mapping(declared.value), at: declared.location), &problems)
     let body = ConfigEncoder.encode(Self.entries(declared.value))
-    content = TemplateText(joining: [.literal("# \(GeneratedFile.mark)\n")] + body.parts)
+    content = TemplateText(joining: [.literal("# \(GeneratedFile.marker)\n")] + body.parts)
     keysWithSecrets = Self.keysWithSecrets(in: declared.value)
   }
 
@@ -66,8 +66,8 @@ extension RegistriesFile {
     switch node.value {
     case .null: return .scalar("null")
     case .bool(let flag): return .scalar(String(flag))
-    case .integer(let number): return .scalar(node.written ?? String(number))
-    case .number(let number): return .scalar(node.written ?? number.description)
+    case .integer(let number): return .scalar(node.sourceText ?? String(number))
+    case .number(let number): return .scalar(node.sourceText ?? number.description)
     case .text(let text): return .scalar(scalar(text))
     case .sensitive(let text): return .secret(text)
     case .list(let items): return .list(items.map(value))

@@ -11,6 +11,6 @@ package enum SharedSetting {
   /// If the key is unset, its default value is used.
   package static func comparableValue(_ value: K3sConfigValue?, of key: String) -> String? {
     guard key != "disable" else { return value?.items.first { $0 == sharedComponent } }
-    return value?.plain ?? K3sFlags[key]?.defaultValue
+    return value?.joinedText ?? K3sFlags[key]?.defaultValue
   }
 }

@@ -52,7 +52,7 @@ package struct ClusterAPI: Sendable {
   }
 
   private func starting(_ server: K3sCluster.Member?) -> Availability {
-    guard let server, cluster.managed.contains(server.host) else {
+    guard let server, cluster.managedHosts.contains(server.host) else {
       return .unavailable(noServerAvailable)
     }
     return .starting(server.host)

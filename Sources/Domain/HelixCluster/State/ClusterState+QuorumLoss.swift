@@ -12,7 +12,7 @@ extension ClusterState {
     let missing = voters.subtracting((serversWithData + denying).map(\.nodeName)).sorted()
     let remaining = voters.count - missing.count
     guard remaining > 0, remaining <= voters.count / 2 else { return nil }
-    let declared = cluster.servers.map(\.host) + cluster.lost.servers
+    let declared = cluster.servers.map(\.host) + cluster.lostNodes.servers
     let undeclared = missing.filter { name in
       !declared.contains { cluster.nodeName(of: $0) == name }
     }
@@ -24,7 +24,8 @@ extension ClusterState {
       "etcd has lost quorum",
       reason: "it needs \(voters.count / 2 + 1) of \(voters.count) voting members; "
         + missing.map { "\($0) \(absenceReason(of: $0))" }.joined(separator: ", "),
-      remedy: "\(preparation)start the missing servers; \(LostServers.recovery(from: missing))")
+      remedy:
+        "\(preparation)start the missing servers; \(LostServers.recoveryRemedy(from: missing))")
   }
 
   /// The node names of etcd's voting members, including those that are not in the inventory.
@@ -37,12 +38,13 @@ extension ClusterState {
       nodes[member] ?? EtcdStatus.nodeName(ofMember: member)
     }
     guard peers.isEmpty else { return Set(peers) }
-    return Set(tracker.votes.voters + cluster.lost.servers.map(cluster.nodeName(of:)))
+    return Set(tracker.votes.voters + cluster.lostNodes.servers.map(cluster.nodeName(of:)))
   }
 
   private func absenceReason(of name: String) -> String {
     guard let server = cluster.servers.first(where: { $0.nodeName == name }) else {
-      return cluster.lost.names.contains(name) ? "is marked as lost" : "is not in the inventory"
+      return cluster.lostNodes.names.contains(name)
+        ? "is marked as lost" : "is not in the inventory"
     }
     return unreachableServers[server.host] == nil ? "has no etcd data" : "is unreachable"
   }

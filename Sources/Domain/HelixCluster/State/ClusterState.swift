@@ -46,7 +46,7 @@ package struct ClusterState: Sendable {
   package static func read(
     _ cluster: K3sCluster, _ facts: inout FactReader
   ) throws(Diagnostic) -> ClusterState {
-    var clusterState = try facts.shared(ClusterState.self) { (facts) throws(Diagnostic) in
+    var clusterState = try facts.sharedView(ClusterState.self) { (facts) throws(Diagnostic) in
       try ClusterStateReader(cluster, &facts).clusterState
     }
     clusterState.cluster = cluster
@@ -112,7 +112,7 @@ package struct ClusterState: Sendable {
 
   /// Whether so many servers are permanently lost that etcd cannot regain quorum.
   package var hasLostQuorum: Bool {
-    let lost = cluster.lost.servers.count
+    let lost = cluster.lostNodes.servers.count
     return isStopped && lost > 0 && serversWithData.count <= (serversWithData.count + lost) / 2
   }
 
@@ -123,7 +123,9 @@ package struct ClusterState: Sendable {
   /// k3s removes a member together with its node, unless the node's finalizer was removed or k3s was down.
   package var orphanedMembers: [String] {
     guard !nodes.isEmpty, let members = tracker.votes.members else { return [] }
-    let others = tracker.votes.voting.union(tracker.votes.learners).union([EtcdStatus.unnamedMember]
+    let others = tracker.votes.activeVoters.union(tracker.votes.learners).union([
+      EtcdStatus.unnamedMember
+    ]
     )
     return members.subtracting(nodes.keys).subtracting(others).sorted()
   }
@@ -218,7 +220,7 @@ extension ClusterState {
       throw MembershipError(outcome: noRunningServerOutcome)
     }
     guard node.host != first.host else { return .initialise }
-    guard cluster.managed.contains(first.host) else {
+    guard cluster.managedHosts.contains(first.host) else {
       throw MembershipError(outcome: noRunningServerOutcome)
     }
     return .join(
@@ -294,7 +296,8 @@ extension ClusterState {
   ///
   /// An apply cannot restore such a member.
   private var undeclaredUnreachableServer: String? {
-    let known = cluster.lost.names.union(cluster.members.map(\.nodeName)).union(misnamedNodes.keys)
+    let known = cluster.lostNodes.names.union(cluster.members.map(\.nodeName)).union(
+      misnamedNodes.keys)
     return nodes.filter {
       !known.contains($0.key) && $0.value.isVoter != nil && !$0.value.isReporting
     }
@@ -307,7 +310,7 @@ extension ClusterState {
       "\(node.host) cannot join while the server \(lost) is unreachable",
       reason: "etcd does not add a member while another member is down",
       remedy: "start \(lost) again; "
-        + LostServers.removal(of: cluster.lost.names.union([lost]).sorted()),
+        + LostServers.removalRemedy(of: cluster.lostNodes.names.union([lost]).sorted()),
       at: node.place)
   }
 
@@ -345,7 +348,8 @@ extension ClusterState {
       reason: hosts.compactMap { unreachableServers[$0]?.summary }.joined(separator: "; ")
         + "; an unreachable server may hold the cluster's data or be needed for quorum",
       remedy: "bring \(names) back online; "
-        + LostServers.removal(of: cluster.lost.names.union(hosts.map(\.rawValue)).sorted()),
+        + LostServers.removalRemedy(
+          of: cluster.lostNodes.names.union(hosts.map(\.rawValue)).sorted()),
       at: hosts.first.map { .host($0, address: address(of: $0)) })
   }
 
@@ -363,7 +367,7 @@ extension ClusterState {
   /// Returns an error if a system-upgrade-controller job is running on the node, which makes a restart unsafe.
   ///
   /// The job restarts k3s at an unknown time, possibly during later steps.
-  package func runningUpgradeJob(on node: K3sNode) -> Diagnostic? {
+  package func runningUpgradeJobError(on node: K3sNode) -> Diagnostic? {
     guard states.values.contains(where: { $0.upgradingNodes.contains(node.name) }) else {
       return nil
     }

@@ -69,7 +69,7 @@ struct ClusterStateReader {
   }
 
   private var tracker: QuorumTracker {
-    var tracker = QuorumTracker(seats: cluster.quorumCheck.seats)
+    var tracker = QuorumTracker(servers: cluster.quorumCheck.servers)
     tracker.record(
       Dictionary(
         cluster.servers.compactMap { server in etcdStatus(of: server).map { (server.host, $0) } },
@@ -82,7 +82,7 @@ struct ClusterStateReader {
     guard var votes = states[server.host]?.etcdStatus else { return nil }
     let voters = nodeLists[server.host]?.nodes.filter { $0.value.isVoter == true }
     votes.voters = voters?.mapValues { $0.isReady && $0.etcd?.answers == true }
-    votes.unhealthy = Set(voters?.filter { $0.value.etcd?.answers == false }.keys ?? [:].keys)
+    votes.unhealthyVoters = Set(voters?.filter { $0.value.etcd?.answers == false }.keys ?? [:].keys)
     return votes
   }
 
@@ -116,13 +116,13 @@ struct ClusterStateReader {
 
 extension ClusterStateReader {
   private func status(_ serversWithData: [K3sCluster.Member]) -> ClusterState.Status {
-    if let moved = cluster.servers.first(where: { states[$0.host]?.movedTo != nil }) {
+    if let moved = cluster.servers.first(where: { states[$0.host]?.failoverSite != nil }) {
       return .inconsistent(failedOverError(moved))
     }
     let claims = sourcesByCA
     if claims.count > 1 { return .inconsistent(multipleClustersError(claims)) }
     guard let ca = claims.keys.first else { return statusWithoutCA(serversWithData) }
-    if let split = mixedDatastores(serversWithData) { return .inconsistent(split) }
+    if let split = mixedDatastoresError(serversWithData) { return .inconsistent(split) }
     if let partitions = tracker.votes.splitBrain {
       return .inconsistent(splitBrainError(partitions))
     }
@@ -134,11 +134,11 @@ extension ClusterStateReader {
       if let error = unreachableServerError { return .undetermined(error) }
       return .inconsistent(
         isRunningK3s(serverWithoutData.host)
-          ? stillStarting(serverWithoutData) : missingDataError(serverWithoutData, ca))
+          ? stillStartingError(serverWithoutData) : missingDataError(serverWithoutData, ca))
     }
     // Facts are not read atomically: the first server may have created its CA since its disk was read.
     if unreachableServers.isEmpty, let first = cluster.servers.first, isRunningK3s(first.host) {
-      return .inconsistent(stillStarting(first))
+      return .inconsistent(stillStartingError(first))
     }
     return .inconsistent(foreignClusterError(ca, by: claims[ca] ?? []))
   }
@@ -147,7 +147,7 @@ extension ClusterStateReader {
   ///
   /// Applying to this site would start a second cluster with stale data.
   private func failedOverError(_ server: K3sCluster.Member) -> Diagnostic {
-    let site = states[server.host]?.movedTo ?? ""
+    let site = states[server.host]?.failoverSite ?? ""
     return Diagnostic(
       "cluster \(cluster.name) has failed over to site \(site), and k3s on"
         + " \(server.host) was stopped",
@@ -186,8 +186,8 @@ extension ClusterStateReader {
   ) -> ClusterState.Status {
     if let holder = serversWithData.first { return .inconsistent(missingCAError(holder)) }
     if let error = unreachableServerError { return .undetermined(error) }
-    if let starting = otherStartingServer { return .inconsistent(stillStarting(starting)) }
-    if let target = unprobedEndpoint { return .inconsistent(cannotProbe(target)) }
+    if let starting = otherStartingServer { return .inconsistent(stillStartingError(starting)) }
+    if let target = unprobedEndpoint { return .inconsistent(missingProbeToolError(target)) }
     return .new
   }
 
@@ -259,7 +259,7 @@ extension ClusterStateReader {
   ///
   /// If k3s has no etcd data and neither `cluster-init` nor `server` is set, it creates a SQLite datastore and serves
   /// it with the cluster's CA (pkg/cluster/managed.go, `assignManagedDriver`).
-  private func mixedDatastores(_ servers: [K3sCluster.Member]) -> Diagnostic? {
+  private func mixedDatastoresError(_ servers: [K3sCluster.Member]) -> Diagnostic? {
     let etcd = servers.filter { states[$0.host]?.datastore == .etcd }
     guard let member = etcd.first,
       let stray = servers.first(where: { states[$0.host]?.datastore == .sqlite })
@@ -331,7 +331,7 @@ extension ClusterStateReader {
       at: place)
   }
 
-  private func stillStarting(_ server: K3sCluster.Member) -> Diagnostic {
+  private func stillStartingError(_ server: K3sCluster.Member) -> Diagnostic {
     if let crashLoop = states[server.host]?.unit(.server).crashLoop {
       var refusal = crashLoop.diagnostic(on: server, .server, in: cluster)
       refusal.summary += ", which has no cluster data yet"
@@ -344,7 +344,7 @@ extension ClusterStateReader {
       remedy: "retry in a minute, or stop k3s on \(server.host)", at: server.place)
   }
 
-  private func cannotProbe(_ target: String) -> Diagnostic {
+  private func missingProbeToolError(_ target: String) -> Diagnostic {
     Diagnostic(
       "cannot check https://\(target) for an existing cluster",
       reason:

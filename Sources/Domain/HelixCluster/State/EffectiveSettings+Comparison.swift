@@ -37,7 +37,7 @@ extension EffectiveSettings {
   package func changedKeys(
     for wanted: K3sSettings, in version: K3sVersion, _ fingerprints: any Fingerprinter
   ) throws(Diagnostic) -> [String] {
-    let (current, before) = (replaceable, all.withoutDefaults)
+    let (current, before) = (replaceableSettings, all.withoutDefaults)
     let after = migrated(to: wanted).all.withoutDefaults
     var changed: [String] = []
     let keys = Set(before.values.keys).union(after.values.keys)
@@ -47,9 +47,15 @@ extension EffectiveSettings {
       let isTooNew =
         K3sFlags.firstRelease(with: key, after: version, onAgents: role == .agent) != nil
       if wanted[key] == nil, K3sFlags[key]?.isHidden != false || isTooNew { continue }
-      if try fingerprints.areSame(current.comparable(key), wanted.comparable(key)) { continue }
-      if try fingerprints.areSame(before.comparable(key), after.comparable(key)) { continue }
-      if try fingerprints.areSame(before.comparable(key), wanted.comparable(key)) { continue }
+      if try fingerprints.areSame(current.canonicalValues(key), wanted.canonicalValues(key)) {
+        continue
+      }
+      if try fingerprints.areSame(before.canonicalValues(key), after.canonicalValues(key)) {
+        continue
+      }
+      if try fingerprints.areSame(before.canonicalValues(key), wanted.canonicalValues(key)) {
+        continue
+      }
       changed.append(key)
     }
     return changed
@@ -63,10 +69,10 @@ extension EffectiveSettings {
     let ignored: Set<String> = ["cluster-init", "node-label", "node-taint", "server", "token-file"]
     for key in wanted.without(ignored).values.keys.sorted() {
       guard let path = dropIn(replacing: key) else { continue }
-      let value = wanted.comparable(key)
+      let value = wanted.canonicalValues(key)
       var isInEffect = false
-      for settings in [replaceable, declarable, all, migrated(to: wanted).all] {
-        if try fingerprints.areSame(settings.comparable(key), value) { isInEffect = true }
+      for settings in [replaceableSettings, settingsToDeclare, all, migrated(to: wanted).all] {
+        if try fingerprints.areSame(settings.canonicalValues(key), value) { isInEffect = true }
       }
       guard !isInEffect else { continue }
       return Diagnostic(

@@ -3,7 +3,7 @@ import HelixSpec
 
 extension K3sHostState {
   /// Returns an error if a host has two k3s services, or runs its server under a non-standard unit name.
-  func unsupportedUnit(of member: K3sCluster.Member, _ role: K3sNodeRole) -> Diagnostic? {
+  func unsupportedUnitError(of member: K3sCluster.Member, _ role: K3sNodeRole) -> Diagnostic? {
     let name = unit(role).name
     if let second = duplicateServices.first {
       return Diagnostic(

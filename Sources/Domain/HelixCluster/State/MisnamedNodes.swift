@@ -9,7 +9,7 @@ extension K3sCluster {
   func misnamedNodes(among nodes: [String: LiveNode], _ observation: Observation) -> [String:
     Member]
   {
-    let lostServers = zip(lost.servers, lost.addresses).map { host, address in
+    let lostServers = zip(lostNodes.servers, lostNodes.addresses).map { host, address in
       Member(host: host, address: address, nodeName: nodeName(of: host))
     }
     let hosts = members + lostServers

@@ -54,7 +54,9 @@ extension ClusterState {
   /// This happens after a restore, while the server's pods keep running. If the Node were deleted, Kubernetes would
   /// force-delete its pods after 40 s (pkg/controller/podgc) and allocate a new pod network. The native k3s restore
   /// also keeps Node objects.
-  package func keepsNode(of node: K3sNode, _ state: K3sHostState, _ machine: MachineFacts) -> Bool {
+  package func canReuseNodeObject(of node: K3sNode, _ state: K3sHostState, _ machine: MachineFacts)
+    -> Bool
+  {
     guard node.role == .server, state.serverCA.map(isClusterCA) == true, !machine.machineID.isEmpty,
       let live = nodes[node.name], live.machineID == machine.machineID,
       // Require current addresses. A stale Node address can crash the network policy controller (k3s-io/k3s#12844).

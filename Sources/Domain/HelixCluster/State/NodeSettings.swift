@@ -6,9 +6,9 @@ import HelixSpec
 package struct NodeSettings {
   private let node: K3sNode
   private let joinConfig: NodeMembership.JoinConfig
-  private let declared: K3sSettings
+  private let declaredSettings: K3sSettings
   /// The current settings in the host's config file and unit.
-  private let installed: K3sSettings
+  private let installedSettings: K3sSettings
   private let state: K3sHostState
   private let clusterState: ClusterState
   /// The host's own addresses; empty if it could not report them.
@@ -27,9 +27,10 @@ package struct NodeSettings {
     let unit = try facts.read(InstalledUnit.fact(node.role), on: node.host)
     self.node = node
     self.joinConfig = joinConfig
-    declared = node.cluster.settings(of: node.host, node.role)
-    installed =
-      (EffectiveSettings(config, unit, node.role) ?? EffectiveSettings(unit, node.role)).replaceable
+    declaredSettings = node.cluster.settings(of: node.host, node.role)
+    installedSettings =
+      (EffectiveSettings(config, unit, node.role) ?? EffectiveSettings(unit, node.role))
+      .replaceableSettings
     state = try facts.read(K3sHostState.fact, on: node.host)
     clusterState = try ClusterState.read(node.cluster, &facts)
     addresses = try facts.read(MachineFacts.fact, on: node.host).addresses
@@ -37,13 +38,13 @@ package struct NodeSettings {
   }
 
   package func settings(_ corrections: Corrections) -> K3sSettings {
-    var settings = declared
+    var settings = declaredSettings
     if corrections == .postponed {
-      for key in keysWithDecimalModes { settings[key] = installed[key] }
+      for key in keysWithDecimalModes { settings[key] = installedSettings[key] }
     }
     settings["token-file"] = .text(K3sPaths.token)
     settings["node-name"] = .text(node.name)
-    settings["node-ip"] = declared["node-ip"] ?? nodeIP(corrections)
+    settings["node-ip"] = declaredSettings["node-ip"] ?? nodeIP(corrections)
     if node.role == .server { settings["tls-san"] = certificateNames(settings, corrections) }
     switch joinConfig {
     case .clusterInit: settings["cluster-init"] = .text("true")
@@ -61,13 +62,13 @@ extension NodeSettings {
   ///
   /// Earlier versions converted modes to decimal if they came from variables.
   private var keysWithDecimalModes: [String] {
-    declared.values.compactMap { key, value in
+    declaredSettings.values.compactMap { key, value in
       let decimal = value.texts.map { text in
         text.replacing(/\b0[0-7]{2,}\b/.wordBoundaryKind(.simple)) { match in
           Int(match.output, radix: 8).map { "\($0)" } ?? String(match.output)
         }
       }
-      return decimal != value.texts && decimal == installed[key]?.texts ? key : nil
+      return decimal != value.texts && decimal == installedSettings[key]?.texts ? key : nil
     }
   }
 
@@ -75,10 +76,10 @@ extension NodeSettings {
   package var kubeconfigModeWarning: Diagnostic? {
     let key = "write-kubeconfig-mode"
     guard node.role == .server, keysWithDecimalModes.contains(key),
-      let wanted = declared[key]?.plain
+      let wanted = declaredSettings[key]?.joinedText
     else { return nil }
     return Diagnostic(
-      "\(key) on \(node.host) is \(installed[key]?.plain ?? "") instead of \(wanted)",
+      "\(key) on \(node.host) is \(installedSettings[key]?.joinedText ?? "") instead of \(wanted)",
       reason: "other users on the host may be able to read the admin kubeconfig; helix-infra"
         + " corrects the setting the next time it restarts k3s there",
       remedy: "until then, change the mode: "
@@ -93,11 +94,11 @@ extension NodeSettings {
 extension NodeSettings {
   /// Returns the `node-ip` to configure: a registered node's current address, or a new node's inventory address.
   private func nodeIP(_ corrections: Corrections) -> K3sConfigValue? {
-    let automatic = automaticAddress.map(K3sConfigValue.text)
+    let automatic = defaultNodeIP.map(K3sConfigValue.text)
     let hasRegistered =
       clusterState.isMember(node.role, state) || state.agentCA != nil && state.hasNodePassword
     guard hasRegistered else { return automatic }
-    if let words = installed["node-ip"]?.words {
+    if let words = installedSettings["node-ip"]?.words {
       let current = K3sConfigValue(words: words, isList: words.count > 1)
       if preventsStart(current) { return nil }
       let isOnHost = addresses.isEmpty || current.items.contains(where: addresses.contains)
@@ -115,13 +116,13 @@ extension NodeSettings {
   /// The inventory address to use as the default `node-ip`, or nil if k3s cannot use it.
   ///
   /// The address must be assigned to the host itself, which excludes NAT addresses.
-  private var automaticAddress: String? {
+  private var defaultNodeIP: String? {
     let address = node.member.address
     guard isIPAddress(address), !isLoopback(address),
       addresses.isEmpty || addresses.contains(address),
       // Setting `node-ip` would stop k3s from using the address of `flannel-iface` (pkg/cli/agent/agent.go).
-      declared["flannel-iface"] == nil,
-      state.settings.outsideConfig(node.role, "flannel-iface") == nil
+      declaredSettings["flannel-iface"] == nil,
+      state.settings.valueOutsideConfigFile(node.role, "flannel-iface") == nil
     else { return nil }
     return matchesPodIPFamily(address) ? address : nil
   }
@@ -130,7 +131,7 @@ extension NodeSettings {
   private func preventsStart(_ current: K3sConfigValue) -> Bool {
     current.items == [node.member.address] && !matchesPodIPFamily(node.member.address)
       && !state.unit(node.role).isActive
-      && state.settings.outsideConfig(node.role, "node-ip") == nil
+      && state.settings.valueOutsideConfigFile(node.role, "node-ip") == nil
   }
 
   /// Returns whether an address has the same IP family as every network in `cluster-cidr`.
@@ -139,7 +140,7 @@ extension NodeSettings {
   /// detects an address for each family (pkg/util/net.go, `GetHostnameAndIPs`).
   private func matchesPodIPFamily(_ address: String) -> Bool {
     let onServers = node.cluster.servers.lazy.compactMap { [clusterState] server in
-      clusterState.states[server.host]?.settings.outsideConfig(.server, "cluster-cidr")
+      clusterState.states[server.host]?.settings.valueOutsideConfigFile(.server, "cluster-cidr")
     }
     let networks =
       onServers.first.map(K3sConfigValue.text) ?? node.cluster.serverSettings["cluster-cidr"]
@@ -157,7 +158,7 @@ extension NodeSettings {
   private func certificateNames(
     _ settings: K3sSettings, _ corrections: Corrections
   ) -> K3sConfigValue? {
-    var names = declared["tls-san"]
+    var names = declaredSettings["tls-san"]
     if let endpoint = node.cluster.endpoint {
       let texts = names?.texts ?? []
       names = .list(texts.contains(endpoint) ? texts : texts + [endpoint])
@@ -169,7 +170,7 @@ extension NodeSettings {
       switch corrections {
       case .written:
         !["node-ip", "node-external-ip"].contains { settings[$0]?.items.contains(address) == true }
-      case .postponed: installed["tls-san"]?.items.contains(address) == true
+      case .postponed: installedSettings["tls-san"]?.items.contains(address) == true
       }
     return isAdded
       ? K3sConfigValue(words: (names?.words ?? []) + [.text(address)], isList: true) : names

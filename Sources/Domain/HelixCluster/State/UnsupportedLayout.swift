@@ -7,7 +7,7 @@ extension HostSettings {
   /// Returns the settings that move a node's data to an unsupported location, or disable a server component.
   ///
   /// Such a node would be mistaken for an empty host.
-  func unsupported(_ role: K3sNodeRole) -> [(key: String, setting: Setting)] {
+  func unsupportedSettings(_ role: K3sNodeRole) -> [(key: String, setting: Setting)] {
     let keys = Self.layoutFlags.filter { $0.applies(to: role) }.map(\.name)
     return keys.compactMap { key in self[role, key].map { (key: key, setting: $0) } }
   }
@@ -16,8 +16,8 @@ extension HostSettings {
 extension K3sHostState {
   /// Returns an error if helix-infra does not support the way k3s is installed on the host.
   package func unsupportedLayout(of member: K3sCluster.Member, _ role: K3sNodeRole) -> Diagnostic? {
-    if let diagnostic = unsupportedUnit(of: member, role) { return diagnostic }
-    guard let (key, setting) = settings.unsupported(role).first else { return nil }
+    if let diagnostic = unsupportedUnitError(of: member, role) { return diagnostic }
+    guard let (key, setting) = settings.unsupportedSettings(role).first else { return nil }
     let reload = FixCommand.asRoot(
       "systemctl daemon-reload && systemctl restart \(role.service)", on: member.host)
     let remedy =

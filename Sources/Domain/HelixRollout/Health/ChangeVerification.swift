@@ -38,7 +38,7 @@ package struct ChangeVerification {
   package var timeout: Int { watch + 900 + (checks.isEmpty ? 0 : checks.timeout + 400) }
 
   /// Returns the instructions that run before and after the OS update of a canary.
-  package func aroundOSUpdate(service: String) -> (before: Instruction, after: Instruction) {
+  package func osUpdateInstructions(service: String) -> (before: Instruction, after: Instruction) {
     func launch(_ title: String, watch: Int) -> Instruction {
       let script = renderScript(
         PackageResources.watch_os_update_sh,

@@ -13,7 +13,7 @@ package struct PackagedComponents {
   package init(on server: HostName) { self.server = server }
 
   /// The instruction that records the available components; it must precede the drain.
-  package var record: Instruction {
+  package var recordBaseline: Instruction {
     .launch(
       BackgroundScript(
         "record the available packaged components", script: Self.script("record"), timeout: 600))
@@ -25,7 +25,7 @@ package struct PackagedComponents {
   package func check(_ id: StepID) -> Step {
     let script = BackgroundScript(
       "check the packaged components", script: Self.script("check"), timeout: 900,
-      failures: [1: unavailable, 3: unreadable])
+      failures: [1: componentsUnavailableError, 3: apiUnavailableError])
     return Step(
       id, title: "check that the packaged components are available", on: server, [.launch(script)])
   }
@@ -37,7 +37,7 @@ package struct PackagedComponents {
       using: [.dataDir, .kubectl, .serviceFiles])
   }
 
-  private var unavailable: Diagnostic {
+  private var componentsUnavailableError: Diagnostic {
     Diagnostic(
       "packaged components are not available after the upgrade of \(server)",
       reason: "they were available before, and a server replaces them with those of its version;"
@@ -47,7 +47,7 @@ package struct PackagedComponents {
         + FixCommand.kubectl("-n kube-system get events", on: server))
   }
 
-  private var unreadable: Diagnostic {
+  private var apiUnavailableError: Diagnostic {
     Diagnostic(
       "cannot check the packaged components on \(server)",
       reason: "the Kubernetes API of this server is not responding",

@@ -36,7 +36,7 @@ extension [HookCommand] {
     var after = first
     return enumerated().map { number, command in
       let title = "run \(command.title) \(command.locationText(node))"
-      let id = HookStep.command(number + 1, of: address)
+      let id = HookStep.commandStepID(number + 1, of: address)
       var lines = node.map { ["export HELIX_NODE=\(shellQuoted($0.name))"] } ?? []
       let step: Step
       if command.place == .node, let node {

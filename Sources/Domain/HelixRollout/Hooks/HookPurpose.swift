@@ -5,11 +5,11 @@ import HelixPlan
 package enum HookPurpose: String, Sendable {
   case restart, update
 
-  package func beforeHook(on host: HostName) -> ResourceAddress {
+  package func beforeHookAddress(on host: HostName) -> ResourceAddress {
     ResourceAddress(host: host, kind: HookStep.Phase.before.rawValue, name: rawValue)
   }
 
-  package func afterHook(on host: HostName) -> ResourceAddress {
+  package func afterHookAddress(on host: HostName) -> ResourceAddress {
     ResourceAddress(host: host, kind: HookStep.Phase.after.rawValue, name: rawValue)
   }
 }

@@ -7,7 +7,7 @@ package import HelixSpec
 /// The hook that runs once, before any node is changed.
 package struct BeforeAllHook: Resource {
   package static let address = ResourceAddress(.cluster, kind: HookStep.Phase.beforeAll.rawValue)
-  fileprivate static let markStepID = HookStep.mark(of: address)
+  fileprivate static let markStepID = HookStep.markerStepID(of: address)
   let cluster: K3sCluster
 
   package var address: ResourceAddress { Self.address }
@@ -30,7 +30,7 @@ package struct BeforeAllHook: Resource {
     return .change(change)
   }
 
-  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
+  package func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
 }
 
 /// The hook that runs once at the end of a rollout, when all nodes are back in service.
@@ -40,7 +40,7 @@ package struct AfterAllHook: Resource {
   package static let address = ResourceAddress(.cluster, kind: HookStep.Phase.afterAll.rawValue)
   let cluster: K3sCluster
   /// The rollout resources in this play that must finish before the hook runs.
-  let follows: [ResourceAddress]
+  let rolloutResources: [ResourceAddress]
 
   package var address: ResourceAddress { Self.address }
   package var requiredFacts: [FactQuery] { cluster.facts.clusterState }
@@ -54,7 +54,7 @@ package struct AfterAllHook: Resource {
       isPending || !commands.isEmpty || !cluster.rollout.beforeAll.isEmpty
     else { return .unchanged(reason: "no hooks to run") }
     let check = Step(
-      HookStep.check(of: address),
+      HookStep.readinessStepID(of: address),
       title: "check on \(server) that all changed nodes are back in service", on: server,
       after: isPending ? [] : [BeforeAllHook.markStepID], [.wait(Self.allNodesInService)])
     let steps = [check] + commands.steps(of: address, in: cluster, after: [check.id])
@@ -68,7 +68,7 @@ package struct AfterAllHook: Resource {
       .update, fields: commands.fields,
       reason: isPending
         ? "an interrupted run left this hook pending" : "hook runs after the rollout",
-      dependencies: Dependency.on(follows, .finished), steps: steps + [done])
+      dependencies: Dependency.on(rolloutResources, .finished), steps: steps + [done])
     change.hook = isPending ? nil : .around(resourceType: HookStep.Phase.before.rawValue)
     return .change(change)
   }
@@ -88,7 +88,7 @@ package struct AfterAllHook: Resource {
         """, timeout: 60, interval: 2)
   }
 
-  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool {
+  package func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool {
     change.hook != nil
   }
 }
@@ -102,10 +102,10 @@ extension K3sCluster {
   /// The run's first rollout role gets the before-all hook, and its last rollout role gets the after-all hook.
   package func withRunHooks(of call: RoleCall, around phases: [[any Resource]]) -> [any Resource] {
     let resources = phases.flatMap(\.self)
-    guard rollout.hasCommands else { return resources }
-    let isFirst = Self.rolesWithRollout.allSatisfy { call.earlier[$0] == nil }
-    let isLast = call.later.isDisjoint(with: Self.rolesWithRollout)
+    guard rollout.hasHooks else { return resources }
+    let isFirst = Self.rolesWithRollout.allSatisfy { call.earlierHostsByRole[$0] == nil }
+    let isLast = call.laterRoles.isDisjoint(with: Self.rolesWithRollout)
     return (isFirst ? [BeforeAllHook(cluster: self)] : []) + resources
-      + (isLast ? [AfterAllHook(cluster: self, follows: resources.map(\.address))] : [])
+      + (isLast ? [AfterAllHook(cluster: self, rolloutResources: resources.map(\.address))] : [])
   }
 }

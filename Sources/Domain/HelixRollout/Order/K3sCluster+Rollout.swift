@@ -16,12 +16,13 @@ extension K3sCluster {
   /// Returns the resources that complete the rollout on a host.
   package func lastRolloutResources(of host: HostName, _ role: K3sNodeRole) -> [ResourceAddress] {
     [ClusterState.service(host)]
-      + (cordons(role) ? [ResourceAddress(host: host, kind: K3sResourceType.uncordon)] : [])
-      + (rollout.hasCommands ? [HookPurpose.restart.afterHook(on: host)] : [])
+      + (cordonsDuringUpgrade(role)
+        ? [ResourceAddress(host: host, kind: K3sResourceType.uncordon)] : [])
+      + (rollout.hasHooks ? [HookPurpose.restart.afterHookAddress(on: host)] : [])
   }
 
   /// Returns whether nodes of a role are cordoned during their upgrade.
-  package func cordons(_ role: K3sNodeRole) -> Bool {
+  package func cordonsDuringUpgrade(_ role: K3sNodeRole) -> Bool {
     upgradePlan(for: role).map { $0.cordon || $0.drain != nil } ?? false
   }
 }

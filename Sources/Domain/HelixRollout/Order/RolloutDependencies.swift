@@ -128,14 +128,14 @@ extension ClusterState {
     if isStopped(server.host) || votes.learners.contains(server.nodeName) { return .notVoting }
     guard votes.unhealthyVoters.contains(server.nodeName) else {
       let state = states[server.host]
-      if hasUnfinishedRollout(server) || state?.newerFiles.isEmpty == false
+      if hasUnfinishedRollout(server) || state?.filesChangedSinceStart.isEmpty == false
         || state?.hasUnverifiedFiles == true || state?.hasPendingComponentCheck == true
       {
         return .rolloutUnfinished
       }
       return state?.etcdStatus.isLeader == true ? .leader : .healthy
     }
-    return votes.voting.contains(server.nodeName) ? .unhealthyVoter : .notVoting
+    return votes.activeVoters.contains(server.nodeName) ? .unhealthyVoter : .notVoting
   }
 
   private var isRunning: Bool { if case .running = status { true } else { false } }

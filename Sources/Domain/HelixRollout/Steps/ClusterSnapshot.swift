@@ -19,7 +19,7 @@ package struct ClusterSnapshot: Resource {
       + DeprecatedAPIs.requiredFacts(cluster)
   }
 
-  package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
+  package func discoveredResources(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
     let round = try UpgradeRound.read(cluster, &facts)
     return round.deferredHosts.isEmpty ? [] : [DeferredUpgrade(cluster: cluster)]
   }
@@ -37,7 +37,7 @@ package struct ClusterSnapshot: Resource {
       return .unchanged(reason: "no server is upgraded while servers are unreachable: \(names)")
     }
     let warnings = try UpgradeWarnings.read(cluster, from: from, to: round.target, &facts)
-    let name = Self.name(for: round.target, hasBegun: round.hasBegun)
+    let name = Self.name(for: round.target, hasBegun: round.hasUpgradeStarted)
     func change(_ step: Step, _ snapshot: String) -> ComparisonOutcome {
       .change(
         ResourceChange(
@@ -68,7 +68,7 @@ package struct ClusterSnapshot: Resource {
     "\(hasBegun ? "during" : "before")-\(release?.imageTag ?? "upgrade")"
   }
 
-  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
+  package func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
 }
 
 /// Defers the upgrade if no server responds, so that the nodes start with their installed version.

@@ -9,7 +9,7 @@ import HelixSpec
 /// See docs/decisions/0026.
 package struct ContainerRestart: Sendable {
   private let node: K3sNode
-  /// The restore time in seconds since 1970, or nil to read it during the apply with `readRecord`.
+  /// The restore time in seconds since 1970, or nil to read it during the apply with `readRestoreTime`.
   private let time: Int?
   /// Whether to postpone the restart, instead of failing, if k3s on the node does not respond.
   private let mayDefer: Bool
@@ -23,14 +23,14 @@ package struct ContainerRestart: Sendable {
   /// The reason containers must restart after a restore.
   package static let reason = "programs that watch the API can miss changes after a restore"
 
-  private static let record = LearnedName("restore time")
+  private static let restoreTimeName = LearnedName("restore time")
   /// The timeout per node, in seconds.
   ///
   /// It must allow for long grace periods, such as CloudNativePG's default of 30 minutes.
   private static let timeout = 3600
 
   /// Returns the step that reads the time of the last restore from a server.
-  package static func readRecord(_ id: StepID, on server: HostName) -> Step {
+  package static func readRestoreTime(_ id: StepID, on server: HostName) -> Step {
     // Add a prefix to the time. Learned values are redacted in all output, and a bare number could match other text.
     let script = """
       \(ScriptLibrary.restoreRecord)
@@ -38,12 +38,12 @@ package struct ContainerRestart: Sendable {
       """
     return Step(
       id, title: "read the time of the last restore on \(server)", on: server,
-      [.learn(record, script: script)])
+      [.learn(restoreTimeName, script: script)])
   }
 
   /// Returns the step that records the restore time on the node and restarts containers started before that time.
   package func step(_ id: StepID) -> Step {
-    var input: TemplateText = "\(learned: Self.record)\n"
+    var input: TemplateText = "\(learned: Self.restoreTimeName)\n"
     if let time { input = "restored-at:\(time)\n" }
     let copy = """
       \(ScriptLibrary.restoreRecord)
@@ -83,8 +83,8 @@ extension ClusterState {
   /// The warning that containers must be restarted manually on nodes without SSH access, such as pool machines.
   ///
   /// Nil if no such node is running.
-  package var manualContainerRestart: Diagnostic? {
-    let known = cluster.lost.names.union(cluster.members.map(\.nodeName))
+  package var manualContainerRestartWarning: Diagnostic? {
+    let known = cluster.lostNodes.names.union(cluster.members.map(\.nodeName))
     let names = nodes.filter { $0.value.isReporting && !known.contains($0.key) }.keys.sorted()
     guard !names.isEmpty else { return nil }
     return Diagnostic(

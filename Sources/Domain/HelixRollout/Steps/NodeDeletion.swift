@@ -13,9 +13,9 @@ package struct NodeDeletion {
   /// Returns the instructions that delete the Node and wait until it is gone.
   ///
   /// k3s first removes the node's etcd member (pkg/etcd/member_controller.go).
-  package func deletion(machineID: String) -> [Instruction] {
+  package func instructions(machineID: String) -> [Instruction] {
     [
-      .run(script: delete(machineID)),
+      .run(script: deleteScript(machineID)),
       .wait(Wait("node \(name) is deleted", script: absenceCheck, timeout: 120, interval: 2)),
     ]
   }
@@ -28,7 +28,7 @@ package struct NodeDeletion {
   /// Returns a script that deletes the Node and its password, unless the Node's machine ID has changed.
   ///
   /// The check protects a machine that joined under the same name after planning, and whose password is in use.
-  private func delete(_ machineID: String) -> String {
+  private func deleteScript(_ machineID: String) -> String {
     """
     set -e
     found=$(\(machineIDCommand))

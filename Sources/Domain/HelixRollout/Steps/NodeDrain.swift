@@ -27,7 +27,7 @@ package struct NodeDrain: Sendable {
 
   /// The instructions that cordon the node, and drain it if configured.
   package var cordonAndDrain: [Instruction] {
-    cordonAndAwaitBudgets + (drain.map { [.launch(launch($0))] } ?? [])
+    cordonAndAwaitBudgets + (drain.map { [.launch(drainScript($0))] } ?? [])
   }
 
   /// The instructions that cordon the node and wait for blocking PodDisruptionBudgets.
@@ -69,7 +69,7 @@ package struct NodeDrain: Sendable {
     )
   }
 
-  private func launch(_ drain: UpgradeSpec.Drain) -> BackgroundScript {
+  private func drainScript(_ drain: UpgradeSpec.Drain) -> BackgroundScript {
     BackgroundScript(
       "drain \(node.name)",
       script: """
@@ -116,7 +116,7 @@ extension NodeDrain {
   ///
   /// A Kubernetes operator may unblock the drain. For example, CloudNativePG never allows evicting a primary, but after
   /// a cordon it promotes a replica on another node (cloudnative-pg internal/controller/replicas.go).
-  package func awaiting(_ budgets: DisruptionBudgets?) -> NodeDrain {
+  package func awaitingBlockingBudgets(_ budgets: DisruptionBudgets?) -> NodeDrain {
     guard drain?.respectsBudgets == true, let found = budgets?.blockingBudgets(on: node.name),
       !found.isEmpty
     else { return self }
@@ -133,7 +133,7 @@ extension NodeDrain {
     -> NodeDrain
   {
     guard drain?.respectsBudgets == true else { return self }
-    return awaiting(try facts.read(DisruptionBudgets.fact, on: server))
+    return awaitingBlockingBudgets(try facts.read(DisruptionBudgets.fact, on: server))
   }
 
   /// Whether a PodDisruptionBudget blocked the drain at plan time.
@@ -187,7 +187,7 @@ extension NodeDrain {
 
 extension NodeDrain {
   /// Returns the node's current and planned scheduling state.
-  package func field(_ live: LiveNode?) -> FieldChange {
+  package func schedulingFieldChange(_ live: LiveNode?) -> FieldChange {
     let isExternal = live?.isCordonedExternally == true
     let after = drain == nil ? "cordoned" : "cordoned and drained"
     let before = live?.isCordoned == true ? "cordoned" : "schedulable"

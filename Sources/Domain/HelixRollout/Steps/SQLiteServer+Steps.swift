@@ -8,7 +8,7 @@ extension SQLiteServer {
   package static let copyTimeout = 1800
 
   /// A description of the API outage during a snapshot, or nil if k3s is already stopped.
-  package var outage: String? {
+  package var outageDescription: String? {
     guard isRunning else { return nil }
     return "stops k3s on \(node.host) while its SQLite datastore is copied, so the API is briefly"
       + " unavailable; pods keep running"

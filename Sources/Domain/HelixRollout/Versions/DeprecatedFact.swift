@@ -34,8 +34,8 @@ package struct DeprecatedAPIs: Sendable, Hashable {
   /// If the cluster follows a release channel, the Gateway API and Traefik checks are skipped. They would run for
   /// almost every plan, and such plans show no upgrade warnings.
   static func fact(_ wanted: K3sVersion, followsChannel: Bool = false) -> Fact<DeprecatedAPIs> {
-    let readsGateway = !followsChannel && ReleaseFeature.gatewayAPI.isIn(wanted)
-    let readsTraefik = !followsChannel && ReleaseFeature.traefikChart40.isIn(wanted)
+    let readsGateway = !followsChannel && ReleaseFeature.gatewayAPI.isIncludedIn(wanted)
+    let readsTraefik = !followsChannel && ReleaseFeature.traefikChart40.isIncludedIn(wanted)
     return Fact<DeprecatedAPIs>(
       "k3s-deprecated",
       command: renderScript(

@@ -19,7 +19,7 @@ struct ReleaseFeature: Sendable {
   /// The announced move of the packaged images to ghcr.io (k3s issue 14561, pull request 14603).
   static let githubRegistry = ReleaseFeature(firstPatches: [40: 0])
 
-  func isIn(_ version: K3sVersion) -> Bool {
+  func isIncludedIn(_ version: K3sVersion) -> Bool {
     if let patch = firstPatches[version.minor] { return version.patch >= patch }
     return firstPatches.keys.allSatisfy { $0 < version.minor }
   }

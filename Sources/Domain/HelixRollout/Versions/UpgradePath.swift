@@ -73,7 +73,9 @@ package enum UpgradePath {
   ) -> Next {
     let all = (servers + agents).sorted(by: isLower)
     guard let lowest = all.first, let highest = all.last else { return .upToDate }
-    if wanted.value < highest.version { return .refused(downgrade(highest, wanted, by: source)) }
+    if wanted.value < highest.version {
+      return .refused(downgradeError(highest, wanted, by: source))
+    }
     let stops = (source.intermediateVersions.filter { $0 < wanted.value } + [wanted.value])
       .sorted().filter { $0 >= highest.version && $0 > lowest.version }
     guard let next = stops.first else { return .upToDate }
@@ -107,7 +109,9 @@ extension UpgradePath.Source {
   }
 
   /// Returns instructions for adding the intermediate versions to cluster.yaml without changing other behavior.
-  fileprivate func editRemedy(through versions: [K3sVersion], from: K3sVersion, to: K3sVersion)
+  fileprivate func intermediateVersionsRemedy(
+    through versions: [K3sVersion], from: K3sVersion, to: K3sVersion
+  )
     -> String
   {
     let through = "through: [\(versions.map(\.description).joined(separator: ", "))]"
@@ -123,7 +127,7 @@ extension UpgradePath.Source {
 }
 
 extension UpgradePath {
-  private static func downgrade(
+  private static func downgradeError(
     _ node: NodeVersion, _ wanted: Located<K3sVersion>, by source: Source
   ) -> Diagnostic {
     let newer =
@@ -147,7 +151,7 @@ extension UpgradePath {
     var version = lowest.version
     for stop in stops {
       guard isOneHop(from: version, to: stop) else {
-        if version == lowest.version, isLeftBehind(lowest, by: servers) {
+        if version == lowest.version, isTooFarBehind(lowest, by: servers) {
           return outdatedAgentError(lowest, stop, wanted)
         }
         return skippedMinorError(
@@ -160,7 +164,7 @@ extension UpgradePath {
   }
 
   /// Returns whether all servers are more than one minor version ahead of the node.
-  private static func isLeftBehind(_ node: NodeVersion, by servers: [NodeVersion]) -> Bool {
+  private static func isTooFarBehind(_ node: NodeVersion, by servers: [NodeVersion]) -> Bool {
     !servers.isEmpty && servers.allSatisfy { !isOneHop(from: node.version, to: $0.version) }
   }
 
@@ -184,7 +188,7 @@ extension UpgradePath {
       case .channel: "upgrade with a \(next) channel first"
       case .inventory where releases.isEmpty: "upgrade to a \(next) version first"
       case .inventory:
-        source.editRemedy(
+        source.intermediateVersionsRemedy(
           through: (listed + releases).sorted(), from: node.version, to: wanted.value)
       }
     return Diagnostic(
@@ -218,7 +222,8 @@ extension UpgradePath {
           switch source {
           case .channel: "upgrade through \(releases) first"
           case .inventory:
-            source.editRemedy(through: Array(path), from: lowest.version, to: wanted.value)
+            source.intermediateVersionsRemedy(
+              through: Array(path), from: lowest.version, to: wanted.value)
           }
         return Diagnostic(
           "\(stop)\(source.messageSuffix) includes etcd 3.\(minor) and cannot be installed directly over \(version)",

@@ -21,13 +21,13 @@ package struct UpgradeRound: Sendable {
   /// The hosts whose upgrade is deferred because no server responds, servers first.
   let deferredHosts: [HostName]
   /// Whether any server has started with the target version, and may therefore have written to etcd.
-  package private(set) var hasBegun = false
+  package private(set) var hasUpgradeStarted = false
 
   package static func read(
     _ cluster: K3sCluster, _ facts: inout FactReader
   ) throws(Diagnostic) -> UpgradeRound {
     let clusterState = try ClusterState.read(cluster, &facts)
-    return try facts.shared(UpgradeRound.self) { (facts) throws(Diagnostic) in
+    return try facts.sharedView(UpgradeRound.self) { (facts) throws(Diagnostic) in
       UpgradeRound(Members(clusterState: clusterState, observation: facts.observation))
     }
   }
@@ -42,7 +42,7 @@ package struct UpgradeRound: Sendable {
     let next = UpgradePath.next(
       servers: members.nodeVersions(.server), agents: members.nodeVersions(.agent),
       wanted: cluster.version,
-      by: .inventory(through: cluster.upgrade?.through),
+      by: .inventory(through: cluster.upgrade?.intermediateVersions),
       usesSQLite: members.clusterState.usesSQLite)
     switch next {
     case .upToDate: (target, hop, refusal) = (cluster.version.value, nil, nil)
@@ -55,7 +55,7 @@ package struct UpgradeRound: Sendable {
     }
     deferredHosts = members.deferredHosts(without: target)
     changes = members.changes(to: target)
-    hasBegun = members.hasServer(with: target)
+    hasUpgradeStarted = members.hasServer(with: target)
   }
 }
 
@@ -129,7 +129,7 @@ private struct Members {
     let running = clusterState.nodes[member.nodeName]?.version ?? installed
     if installed != target { return clusterState.isStopped ? nil : min(installed, running) }
     // Resume the upgrade if an earlier run installed the binary but was interrupted before the health check passed.
-    let isNew = state.hasUnverifiedFiles || state.newerFiles.contains(K3sPaths.binary)
+    let isNew = state.hasUnverifiedFiles || state.filesChangedSinceStart.contains(K3sPaths.binary)
     return running != target && isNew ? running : nil
   }
 

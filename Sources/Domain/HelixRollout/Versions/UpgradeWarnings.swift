@@ -21,7 +21,7 @@ package struct UpgradeWarnings {
     let clusterState = try ClusterState.read(cluster, &facts)
     var reports: [DeprecatedAPIs] = []
     let chart = ReleaseFeature.traefikChart40
-    if from.minor != to.minor || chart.isIn(from) != chart.isIn(to) {
+    if from.minor != to.minor || chart.isIncludedIn(from) != chart.isIncludedIn(to) {
       let fact = DeprecatedAPIs.fact(of: cluster)
       for server in clusterState.runningServers {
         reports.append(try facts.read(fact, on: server.host))
@@ -33,11 +33,16 @@ package struct UpgradeWarnings {
   }
 
   var all: [Diagnostic] {
-    [removedAPIs, containerRestarts, traefik3, traefikProvider, gatewayAPI, vacuum, registry]
-      .compactMap(\.self)
+    [
+      removedAPIsWarning, containerRestartWarning, traefik3Warning, traefikProviderWarning,
+      gatewayAPIWarning, sqliteVacuumWarning, registryMirrorWarning,
+    ]
+    .compactMap(\.self)
   }
 
-  private func adds(_ feature: ReleaseFeature) -> Bool { !feature.isIn(from) && feature.isIn(to) }
+  private func upgradeIntroduces(_ feature: ReleaseFeature) -> Bool {
+    !feature.isIncludedIn(from) && feature.isIncludedIn(to)
+  }
 
   private func isEnabled(_ component: String) -> Bool {
     cluster.servers.contains {
@@ -50,7 +55,7 @@ package struct UpgradeWarnings {
       summary, reason: reason, remedy: remedy, at: cluster.version.location, severity: .warning)
   }
 
-  private var removedAPIs: Diagnostic? {
+  private var removedAPIsWarning: Diagnostic? {
     let missing = Set(reports.flatMap { $0.removedAPIs(in: to) })
     guard from.minor != to.minor, !missing.isEmpty else { return nil }
     let descriptions = missing.map { "\($0.name) (removed in \($0.removedIn))" }.sorted()
@@ -60,7 +65,7 @@ package struct UpgradeWarnings {
       remedy: "migrate manifests and clients to the newer API first")
   }
 
-  private var containerRestarts: Diagnostic? {
+  private var containerRestartWarning: Diagnostic? {
     guard from.restartsContainers(upgradingTo: to), let agents = cluster.upgrade?.agents,
       agents.drain == nil, agents.concurrency > 1, cluster.agents.count > 1
     else { return nil }
@@ -70,8 +75,8 @@ package struct UpgradeWarnings {
       remedy: "set concurrency: 1 or a drain in upgrade.plans.agents")
   }
 
-  private var traefik3: Diagnostic? {
-    guard adds(.traefik3), isEnabled("traefik") else { return nil }
+  private var traefik3Warning: Diagnostic? {
+    guard upgradeIntroduces(.traefik3), isEnabled("traefik") else { return nil }
     return warning(
       "\(to) upgrades Traefik from version 2 to 3",
       reason: "Traefik 3 ignores resources of the API group traefik.containo.us, and changes the"
@@ -80,8 +85,8 @@ package struct UpgradeWarnings {
         + " https://doc.traefik.io/traefik/migrate/v2-to-v3/")
   }
 
-  private var traefikProvider: Diagnostic? {
-    guard adds(.traefikChart40), isEnabled("traefik"),
+  private var traefikProviderWarning: Diagnostic? {
+    guard upgradeIntroduces(.traefikChart40), isEnabled("traefik"),
       reports.contains(where: \.usesTraefikNginxProvider)
     else { return nil }
     return warning(
@@ -91,9 +96,9 @@ package struct UpgradeWarnings {
       remedy: "rename the key in the HelmChartConfig together with this upgrade")
   }
 
-  private var gatewayAPI: Diagnostic? {
+  private var gatewayAPIWarning: Diagnostic? {
     let packaged = ["traefik", "traefik-crd", "gateway-api-crd"].map { "kube-system/\($0)" }
-    guard adds(.gatewayAPI), isEnabled("gateway-api-crd"),
+    guard upgradeIntroduces(.gatewayAPI), isEnabled("gateway-api-crd"),
       let owner = reports.compactMap(\.gatewayAPIOwner).first, !packaged.contains(owner)
     else { return nil }
     let origin = owner == "/" ? "that k3s did not install" : "of the Helm release \(owner)"
@@ -104,8 +109,8 @@ package struct UpgradeWarnings {
       remedy: "add gateway-api-crd to disable in k3s.server-config before you upgrade")
   }
 
-  private var vacuum: Diagnostic? {
-    guard adds(.startupVacuum), usesSQLite else { return nil }
+  private var sqliteVacuumWarning: Diagnostic? {
+    guard upgradeIntroduces(.startupVacuum), usesSQLite else { return nil }
     return warning(
       "\(to) runs VACUUM on the SQLite datastore at every start",
       reason:
@@ -113,10 +118,10 @@ package struct UpgradeWarnings {
       remedy: "allow for the longer outage, and keep twice the size of state.db free on the disk")
   }
 
-  private var registry: Diagnostic? {
-    guard adds(.githubRegistry), cluster.images == nil,
+  private var registryMirrorWarning: Diagnostic? {
+    guard upgradeIntroduces(.githubRegistry), cluster.images == nil,
       cluster.serverSettings["system-default-registry"] == nil,
-      let mirrored = cluster.registries?.mirrored, mirrored.contains("docker.io"),
+      let mirrored = cluster.registries?.mirroredRegistries, mirrored.contains("docker.io"),
       !mirrored.contains("ghcr.io"), !mirrored.contains("*")
     else { return nil }
     return warning(

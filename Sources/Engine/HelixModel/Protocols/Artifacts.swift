@@ -20,27 +20,27 @@ extension ArtifactReference {
   /// The names match the k3s installer (`setup_verify_arch` and `download_hash` of https://get.k3s.io): 32-bit ARM is
   /// `armhf` in the binary's name and `arm` in the checksum list's name.
   package static func k3s(_ version: K3sVersion, machine: String) -> ArtifactReference? {
-    names(machine, version).map { of(version, $0.binary, $0.architecture) }
+    assetNames(machine, version).map { releaseFile(version, $0.binary, $0.architecture) }
   }
 
   /// Returns the k3s air-gap image archive, followed by the additional release files in `more`.
   package static func images(
     _ version: K3sVersion, machine: String, more: [String]
   ) -> [ArtifactReference] {
-    guard let architecture = names(machine, version)?.architecture else { return [] }
+    guard let architecture = assetNames(machine, version)?.architecture else { return [] }
     return (["k3s-airgap-images-\(architecture).tar.zst"] + more).map {
-      of(version, $0, architecture)
+      releaseFile(version, $0, architecture)
     }
   }
 
-  private static func of(
+  private static func releaseFile(
     _ version: K3sVersion, _ file: String, _ architecture: String
   ) -> ArtifactReference {
     ArtifactReference(
       release: version.description, file: file, checksums: "sha256sum-\(architecture).txt")
   }
 
-  private static func names(_ machine: String, _ version: K3sVersion) -> (
+  private static func assetNames(_ machine: String, _ version: K3sVersion) -> (
     binary: String, architecture: String
   )? {
     switch machine {

@@ -74,10 +74,10 @@ package struct IdentityCheck: Hashable, Sendable, Codable {
   /// The errors that would prevent the cluster from decrypting its files with these identities.
   package var problems: [Diagnostic] = []
   /// The public data about per-operator identities; nil if the `secrets.identity` file exists on this machine.
-  package var personal: Personal?
+  package var personal: PerOperatorIdentities?
 
   /// The public data needed to check a cluster's identities when each operator has a separate identity.
-  package struct Personal: Hashable, Sendable, Codable {
+  package struct PerOperatorIdentities: Hashable, Sendable, Codable {
     /// The source from which this machine loaded its identities for the cluster.
     package var source: String?
     /// The encrypted files by recipient, for every public key in the project's rules or files.

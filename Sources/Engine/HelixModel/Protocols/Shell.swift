@@ -49,7 +49,7 @@ package struct Command: Sendable {
   /// A callback for progress notes, which a local command prints with the prefix `helix-note `.
   ///
   /// The callback receives the text after the prefix and must not block.
-  package var note: (@Sendable (String) -> Void)?
+  package var onNote: (@Sendable (String) -> Void)?
   package static let notePrefix = "helix-note "
 
   package init(

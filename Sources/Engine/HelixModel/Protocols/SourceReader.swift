@@ -23,7 +23,7 @@ package protocol SourceReader: Sendable {
   /// Runs the user's `kubectl kustomize` on a directory and returns its output.
   ///
   /// - Throws: a `Diagnostic` if the command fails or its output is empty.
-  func kustomized(_ folder: String) throws(Diagnostic) -> String
+  func kustomizeOutput(_ folder: String) throws(Diagnostic) -> String
   /// Decrypts ansible-vault text; returns nil if the current command needs no secrets.
   ///
   /// `toHide` forces decryption, so that the value can be redacted from output.
@@ -78,7 +78,7 @@ extension SourceReader {
 
   package func isExecutable(_ path: String) -> Bool { false }
 
-  package func kustomized(_ folder: String) throws(Diagnostic) -> String {
+  package func kustomizeOutput(_ folder: String) throws(Diagnostic) -> String {
     throw Diagnostic("cannot run kustomize for \(folder) in this context")
   }
 
@@ -132,7 +132,7 @@ extension SourceReader {
 /// The sources of ansible-vault passwords, from Ansible's settings and the command line.
 package struct VaultSettings: Sendable, Hashable {
   /// The source names that make Ansible prompt for a password.
-  package static let prompts = ["prompt", "prompt_ask_vault_pass"]
+  package static let promptSourceNames = ["prompt", "prompt_ask_vault_pass"]
 
   /// The vault IDs, as `LABEL@SOURCE` or `SOURCE`, in the order in which Ansible tries them.
   package var identities: [String] = []
@@ -145,7 +145,7 @@ package struct VaultSettings: Sendable, Hashable {
   /// `ask_vault_pass`: whether to prompt for a password.
   package var promptsForPassword = false
   /// Whether helix-infra skips decryption and only forwards the passwords to Ansible's commands.
-  package var isLocked = false
+  package var skipsDecryption = false
 
   package init() {}
 }

@@ -40,7 +40,7 @@ package struct FieldChange: Hashable, Sendable, Codable {
   }
 
   /// A copy of the field, marked as a generated file.
-  package var generated: FieldChange {
+  package var markedAsGenerated: FieldChange {
     var field = self
     field.isGenerated = true
     return field
@@ -99,7 +99,7 @@ package struct Change: Hashable, Sendable, Codable {
   package var bundle: String?
   package var status: ChangeStatus
   /// The facts from which the change was computed.
-  package var relied: [UsedFact]
+  package var usedFacts: [UsedFact]
   /// The steps that apply the change.
   package var steps: [StepID]
   /// The side that changed since the last apply (project files or host); nil if unknown.
@@ -114,14 +114,14 @@ package struct Change: Hashable, Sendable, Codable {
 
   private enum CodingKeys: String, CodingKey {
     case address, action, fields, reason, disruption, bundle
-    case relied = "relied"
+    case usedFacts = "relied"
     case steps, origin
     case status = "standing"
   }
 
   package init(
     address: ResourceAddress, action: Action, fields: [FieldChange] = [], reason: String,
-    disruption: String? = nil, status: ChangeStatus = .planned, relied: [UsedFact] = [],
+    disruption: String? = nil, status: ChangeStatus = .planned, usedFacts: [UsedFact] = [],
     steps: [StepID] = []
   ) {
     self.address = address
@@ -130,7 +130,7 @@ package struct Change: Hashable, Sendable, Codable {
     self.reason = reason
     self.disruption = disruption
     self.status = status
-    self.relied = relied
+    self.usedFacts = usedFacts
     self.steps = steps
   }
 }

@@ -56,7 +56,7 @@ package struct FactRequest: Hashable, Sendable, Codable {
   ///
   /// The script reads one line per request: a number, a tab and the `command`. It prints each answer between
   /// `helix_begin NUMBER` and `helix_end NUMBER STATUS`.
-  package let together: String?
+  package let batchScript: String?
   /// Shell snippets, such as libraries, whose definitions are shared between commands.
   ///
   /// Each snippet runs only once.
@@ -70,14 +70,14 @@ package struct FactRequest: Hashable, Sendable, Codable {
 
   private enum CodingKeys: String, CodingKey {
     case id, command
-    case together = "together"
+    case batchScript = "together"
     case setup, user, isOptional
   }
 
-  package init(id: FactID, command: String, together: String? = nil, setup: [String] = []) {
+  package init(id: FactID, command: String, batchScript: String? = nil, setup: [String] = []) {
     self.id = id
     self.command = command
-    self.together = together
+    self.batchScript = batchScript
     self.setup = setup
   }
 
@@ -108,11 +108,11 @@ package struct Fact<Value: Sendable>: Sendable {
   package let summary: @Sendable (Value) -> String
 
   package init(
-    _ id: String, command: String, together: String? = nil, setup: [String] = [],
+    _ id: String, command: String, batchScript: String? = nil, setup: [String] = [],
     parse: @escaping @Sendable (FactAnswer) throws(Diagnostic) -> Value,
     summary: @escaping @Sendable (Value) -> String
   ) {
-    request = FactRequest(id: FactID(id), command: command, together: together, setup: setup)
+    request = FactRequest(id: FactID(id), command: command, batchScript: batchScript, setup: setup)
     self.parse = parse
     self.summary = summary
   }

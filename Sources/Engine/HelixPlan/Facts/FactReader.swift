@@ -8,7 +8,7 @@ package struct FactReader: Sendable {
   package var user = Become.root
   private var usedFacts: Set<UsedFact> = []
   private var views: [ViewKey: View] = [:]
-  private var viewsHost: HostName?
+  private var cachedViewsHost: HostName?
   /// A cache of parsed facts for the most recent host.
   ///
   /// One host is enough, because a host's resources are compared consecutively.
@@ -16,7 +16,7 @@ package struct FactReader: Sendable {
   private var parsedFactsHost: HostName?
   /// The changes planned before the current resource, by host and resource type.
   private var changing: [HostName: [String: [PlannedChange]]] = [:]
-  private var changingAddresses: [ResourceAddress: any Resource] = [:]
+  private var changedResourcesByAddress: [ResourceAddress: any Resource] = [:]
 
   /// A resource with its planned change.
   package struct PlannedChange: Sendable {
@@ -57,7 +57,7 @@ package struct FactReader: Sendable {
 
   /// Returns the resource at an address if a change is already planned for it.
   package func changing(_ address: ResourceAddress) -> (any Resource)? {
-    changingAddresses[address]
+    changedResourcesByAddress[address]
   }
 
   mutating func recordPlannedChange(_ change: ResourceChange, of resource: any Resource) {
@@ -65,7 +65,7 @@ package struct FactReader: Sendable {
     guard let host = address.host else { return }
     changing[host, default: [:]][address.kind, default: []].append(
       PlannedChange(resource: resource, change: change))
-    changingAddresses[address] = resource
+    changedResourcesByAddress[address] = resource
   }
 
   /// Returns the value of a fact, and records it as used by the current resource.
@@ -125,13 +125,13 @@ package struct FactReader: Sendable {
   /// All resources share the cache.
   ///
   /// The cache key is the view's type, plus `address` for a view of a single resource.
-  package mutating func shared<Shared: Sendable>(
+  package mutating func sharedView<Shared: Sendable>(
     _ type: Shared.Type, for address: ResourceAddress? = nil,
     make: (inout FactReader) throws(Diagnostic) -> Shared
   ) throws(Diagnostic) -> Shared {
-    if let host = address?.host, host != viewsHost {
+    if let host = address?.host, host != cachedViewsHost {
       // Like parsed facts, per-resource views are cached only for the most recent host.
-      viewsHost = host
+      cachedViewsHost = host
       views = views.filter { $0.key.address == nil }
     }
     let id = ViewKey(type: ObjectIdentifier(type), address: address)
@@ -143,7 +143,7 @@ package struct FactReader: Sendable {
       inner.usedFacts = []
       let result = Result<any Sendable, Diagnostic> { () throws(Diagnostic) in try make(&inner) }
       view = View(result: result, usedFacts: inner.usedFacts)
-      (views, viewsHost) = (inner.views, inner.viewsHost)
+      (views, cachedViewsHost) = (inner.views, inner.cachedViewsHost)
       (parsedFacts, parsedFactsHost) = (inner.parsedFacts, inner.parsedFactsHost)
       views[id] = view
     }

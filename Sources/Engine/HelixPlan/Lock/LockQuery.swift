@@ -3,13 +3,13 @@ package import HelixModel
 /// Reads a server's copy of the cluster lock.
 package enum LockQuery {
   /// The prefix of the output line that contains a lock script's result.
-  static let mark = "helix-lock"
+  static let verdictPrefix = "helix-lock"
 
   /// The path of the fence file, which stores the highest run number seen by a host.
-  package static let fence = "\(HostPaths.state)/fence"
+  package static let fencePath = "\(HostPaths.state)/fence"
 
   /// Returns a read-only script that prints the lock and its holder.
-  package static func script(fence: String = fence) -> String {
+  package static func script(fence: String = fencePath) -> String {
     "\(library(fence: fence))\nhelix_print_lock seen"
   }
 
@@ -26,7 +26,7 @@ package enum LockQuery {
     })
 
   /// Returns the shell functions that read and print the lock.
-  package static func library(fence: String = fence) -> ScriptLibrary {
+  package static func library(fence: String = fencePath) -> ScriptLibrary {
     ScriptLibrary(
       "lock-state.sh", PackageResources.lock_state_sh, ["fence_file": fence], using: [.bootClock])
   }

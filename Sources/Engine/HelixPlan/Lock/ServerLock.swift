@@ -76,7 +76,7 @@ package struct ServerLock: Hashable, Sendable {
       let words = line.split(separator: " ", maxSplits: 1).map(String.init)
       guard let key = words.first else { continue }
       let value = words.count > 1 ? words[1] : ""
-      if key == LockQuery.mark {
+      if key == LockQuery.verdictPrefix {
         let fields = value.split(separator: " ").map(String.init)
         verdict = fields.first.flatMap(Verdict.init)
         state = fields.last.flatMap(State.init)

@@ -337,11 +337,11 @@ package struct TimeoutDiagnosis: Hashable, Sendable {
     }
 
     /// The host name placeholder in a remedy, replaced by the host that logged the error.
-    package static let host = HostName("HELIX_DIAGNOSED_HOST")
+    package static let hostPlaceholder = HostName("HELIX_DIAGNOSED_HOST")
 
     /// Returns the remedy with the host placeholder replaced by the given host name.
     package func remedy(on host: HostName) -> String {
-      remedy.replacing(Self.host.rawValue, with: shellQuoted(host.rawValue))
+      remedy.replacing(Self.hostPlaceholder.rawValue, with: shellQuoted(host.rawValue))
     }
 
     /// Whether the remedy ends with a command to paste, in which case no text may be appended.

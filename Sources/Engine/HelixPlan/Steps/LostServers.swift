@@ -3,13 +3,13 @@ import HelixModel
 /// The suggested fixes for servers that may be permanently lost.
 package enum LostServers {
   /// Returns the fix to suggest if the remaining servers have quorum.
-  package static func removal(of servers: [String]) -> String {
+  package static func removalRemedy(of servers: [String]) -> String {
     "\(condition(servers)), remove \(servers.count == 1 ? "it" : "them") from the cluster: "
       + command(servers)
   }
 
   /// Returns the fix to suggest if etcd has no quorum without the lost servers.
-  package static func recovery(from servers: [String]) -> String {
+  package static func recoveryRemedy(from servers: [String]) -> String {
     "\(condition(servers)), recover etcd from a remaining server, which loses any writes that this server"
       + " has not received: \(command(servers))"
   }

@@ -14,22 +14,22 @@ package struct QuorumCheck: Hashable, Sendable, Codable {
   }
 
   /// Every declared server, in inventory order; they are queried concurrently.
-  package var seats: [Server]
+  package var servers: [Server]
   /// A read-only POSIX shell script that prints one server's view of etcd, which `EtcdStatus` parses.
   package var script: String
   /// The maximum time that a step waits for the check to pass, in seconds.
-  package var patience: Int
+  package var timeoutSeconds: Int
 
   private enum CodingKeys: String, CodingKey {
-    case seats = "seats"
+    case servers = "seats"
     case script
-    case patience = "patience"
+    case timeoutSeconds = "patience"
   }
 
-  package init(seats: [Server], script: String, patience: Int = 600) {
-    self.seats = seats
+  package init(servers: [Server], script: String, timeoutSeconds: Int = 600) {
+    self.servers = servers
     self.script = script
-    self.patience = patience
+    self.timeoutSeconds = timeoutSeconds
   }
 }
 
@@ -39,13 +39,13 @@ package struct EtcdStatus: Hashable, Sendable {
   package static let unnamedMember = "unnamed"
 
   /// The health of the server's local etcd member.
-  package enum Etcd: String, Hashable, Sendable {
+  package enum Health: String, Hashable, Sendable {
     case healthy, unhealthy
     /// The server has no etcd.
     case absent
   }
 
-  package var etcd: Etcd
+  package var etcd: Health
   package var isLearner: Bool
   package var isLeader = false
   /// Whether etcd has detected inconsistent data between its members.
@@ -61,19 +61,19 @@ package struct EtcdStatus: Hashable, Sendable {
   /// The readiness of each voting member's node, according to the Kubernetes API; nil if the API does not respond.
   package var voters: [String: Bool]?
   /// The voting members that the etcd leader reports as unresponsive.
-  package var unhealthy: Set<String> = []
+  package var unhealthyVoters: Set<String> = []
   /// The nodes on which an in-cluster upgrade job may restart k3s at any time.
-  package var upgrading: Set<String>
+  package var upgradingNodes: Set<String>
 
   package init(
-    etcd: Etcd, isLearner: Bool, isReady: Bool, voters: [String: Bool]?,
+    etcd: Health, isLearner: Bool, isReady: Bool, voters: [String: Bool]?,
     upgrading: Set<String> = []
   ) {
     self.etcd = etcd
     self.isLearner = isLearner
     self.isReady = isReady
     self.voters = voters
-    self.upgrading = upgrading
+    self.upgradingNodes = upgrading
   }
 }
 
@@ -89,7 +89,7 @@ extension EtcdStatus {
     for line in output.split(separator: "\n") {
       let fields = line.split(separator: " ", omittingEmptySubsequences: true)
       switch fields.first {
-      case "etcd": status.etcd = fields.last.flatMap { Etcd(rawValue: String($0)) } ?? .absent
+      case "etcd": status.etcd = fields.last.flatMap { Health(rawValue: String($0)) } ?? .absent
       case "corrupt": status.isCorrupt = true
       case "learner": status.isLearner = true
       case "leader": status.isLeader = true
@@ -103,8 +103,8 @@ extension EtcdStatus {
       case "voter" where fields.count >= 2:
         status.voters = status.voters ?? [:]
         status.voters?[String(fields[1])] = fields.count > 2 && fields[2] == "True"
-        if fields.last == "Unhealthy" { status.unhealthy.insert(String(fields[1])) }
-      case "upgrading" where fields.count == 2: status.upgrading.insert(String(fields[1]))
+        if fields.last == "Unhealthy" { status.unhealthyVoters.insert(String(fields[1])) }
+      case "upgrading" where fields.count == 2: status.upgradingNodes.insert(String(fields[1]))
       case "whole": isComplete = true
       default: break
       }
@@ -127,7 +127,7 @@ package enum QuorumCost: Hashable, Sendable {
 }
 
 extension QuorumCost: StringCodable {
-  package static let noun = "a budget"
+  package static let displayName = "a budget"
 
   private static let voterPrefix = "voter:"
 

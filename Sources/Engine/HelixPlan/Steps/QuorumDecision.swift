@@ -9,7 +9,9 @@ extension QuorumTracker {
 
   /// Returns the reason that the servers' current state rules out a claim; nil if the claim can be granted.
   package func blockingReason(to claim: Claim) -> String? {
-    let check = ClaimCheck(self, claim, held: []) { !votes.unreachable.contains(node(of: $0)) }
+    let check = ClaimCheck(self, claim, held: []) {
+      !votes.unreachableServers.contains(node(of: $0))
+    }
     guard case .refused(let message) = check.decision else { return nil }
     return message
   }
@@ -19,7 +21,7 @@ extension QuorumTracker {
   /// If the result is false, there is no need to query the servers.
   package func mightGrant(_ claim: Claim, held: [GrantedClaim]) -> Bool {
     var check = ClaimCheck(self, claim, held: held, isStablyUnhealthy: { _ in false })
-    check.votes.assumeHealthy(seats.map(\.node))
+    check.votes.assumeHealthy(servers.map(\.node))
     return check.decision == .granted
   }
 
@@ -37,7 +39,7 @@ extension QuorumTracker {
   private func isStillHeld(_ held: GrantedClaim) -> Bool {
     guard held.state == .failed else { return true }
     guard let subject = held.claim.subject else {
-      return !seats.allSatisfy { isConsistently(healthy: true, $0.host) }
+      return !servers.allSatisfy { isConsistently(healthy: true, $0.host) }
     }
     return !isConsistently(healthy: true, subject)
   }
@@ -52,7 +54,7 @@ private struct ClaimCheck {
   /// The node that the claim affects.
   private let subjectNode: String?
   /// The voting members that other steps have claimed.
-  private let claimed: Set<String>
+  private let claimedVoters: Set<String>
 
   init(
     _ tracker: QuorumTracker, _ claim: QuorumTracker.Claim, held: [QuorumTracker.GrantedClaim],
@@ -74,7 +76,7 @@ private struct ClaimCheck {
         votes.addUnhealthyVoter(tracker.node(of: subject))
       }
     }
-    self.claimed = claimed
+    self.claimedVoters = claimed
   }
 
   var decision: QuorumTracker.Decision {
@@ -89,8 +91,8 @@ private struct ClaimCheck {
       return .refused("an etcd membership change is in progress\(heldClaimsMessage)")
     }
     switch claim.cost {
-    case .voter(let host): return voter(host)
-    case .membership, .removal: return membership
+    case .voter(let host): return voterDecision(host)
+    case .membership, .removal: return membershipDecision
     }
   }
 }
@@ -98,11 +100,11 @@ private struct ClaimCheck {
 // MARK: - Voter and membership claims
 
 extension ClaimCheck {
-  private func voter(_ host: HostName) -> QuorumTracker.Decision {
+  private func voterDecision(_ host: HostName) -> QuorumTracker.Decision {
     guard let subjectNode, votes.voters.contains(subjectNode) else {
       return votes.voters.isEmpty ? decisionWithoutVoters : .granted
     }
-    let others = claimed.subtracting([subjectNode])
+    let others = claimedVoters.subtracting([subjectNode])
     let isAlone = others.isEmpty
     if votes.voters.count > 2 {
       let remaining = votes.healthyVoters.subtracting(others).subtracting([subjectNode]).count
@@ -125,19 +127,19 @@ extension ClaimCheck {
   /// This is safe if the member has already stopped voting, or if enough other members still vote.
   private func mayRepair(_ host: HostName, _ subjectNode: String) -> Bool {
     guard !votes.healthyVoters.contains(subjectNode), isStablyUnhealthy(host) else { return false }
-    let voting = votes.voting.subtracting([subjectNode]).count
-    return !votes.voting.contains(subjectNode)
+    let voting = votes.activeVoters.subtracting([subjectNode]).count
+    return !votes.activeVoters.contains(subjectNode)
       || voting >= min(votes.majority, votes.voters.count - 1)
   }
 
-  private var membership: QuorumTracker.Decision {
+  private var membershipDecision: QuorumTracker.Decision {
     guard held.allSatisfy({ $0.state != .running && $0.claim.subject == claim.subject }) else {
       return .refused(
         "etcd membership cannot change while another step may stop a member\(heldClaimsMessage)")
     }
     if !votes.hasMemberList {
-      let holders = votes.dataHolders.filter { $0 != subjectNode }
-      guard votes.voting.isEmpty, holders.isEmpty || holders.allSatisfy(isUnreachable) else {
+      let holders = votes.serversWithData.filter { $0 != subjectNode }
+      guard votes.activeVoters.isEmpty, holders.isEmpty || holders.allSatisfy(isUnreachable) else {
         return .refused("no server's API is responding, so etcd quorum cannot be checked")
       }
       return .granted
@@ -163,7 +165,7 @@ extension ClaimCheck {
       : .refused("etcd has no voting member yet, so steps run one at a time\(heldClaimsMessage)")
   }
 
-  private func isUnreachable(_ node: String) -> Bool { votes.unreachable.contains(node) }
+  private func isUnreachable(_ node: String) -> Bool { votes.unreachableServers.contains(node) }
 }
 
 // MARK: - Messages
@@ -183,7 +185,7 @@ extension QuorumTracker {
         "find the inconsistent member in the k3s journals, then restore an earlier snapshot; to list them:"
         + " helix-infra etcd list"
     }
-    return votes.upgrading.isEmpty
+    return votes.upgradingVoters.isEmpty
       ? "recover the unhealthy servers, then run apply again" : Self.jobRemedy
   }
 }
@@ -193,7 +195,7 @@ extension ClaimCheck {
     let count = votes.voters.count
     let healthyCount = votes.voters.count - votes.unhealthyVoters.count
     let names = votes.unhealthyVoters.map { name in
-      votes.upgrading.contains(name) ? "\(name), which an upgrade job may restart" : name
+      votes.upgradingVoters.contains(name) ? "\(name), which an upgrade job may restart" : name
     }
     let unhealthyNote = names.isEmpty ? "" : " (not healthy: \(names.joined(separator: " and ")))"
     return "\(healthyCount) of \(count) \(count == 1 ? "etcd member" : "etcd members") "

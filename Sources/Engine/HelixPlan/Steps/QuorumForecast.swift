@@ -23,7 +23,7 @@ package struct QuorumForecast {
   private var dependents: [[Int]] = []
   /// The number of unfinished dependencies of each step.
   private var dependencyCounts: [Int] = []
-  private var ready: [Int] = []
+  private var readySteps: [Int] = []
   /// The steps that are blocked only by the quorum check.
   private var blockedByQuorum: [Int] = []
 
@@ -31,10 +31,10 @@ package struct QuorumForecast {
   package init(_ graph: StepGraph, votes tracker: QuorumTracker) {
     steps = graph.steps
     self.tracker = tracker
-    guard steps.contains(where: { $0.spends != nil }) else { return }
-    (dependents, dependencyCounts) = steps.links()
-    ready = steps.indices.filter { dependencyCounts[$0] == 0 }
-    while let position = ready.popLast() { simulate(position) }
+    guard steps.contains(where: { $0.quorumCost != nil }) else { return }
+    (dependents, dependencyCounts) = steps.dependencyLinks()
+    readySteps = steps.indices.filter { dependencyCounts[$0] == 0 }
+    while let position = readySteps.popLast() { simulate(position) }
     refusals = blockedByQuorum.sorted().compactMap { position in
       blockingReason(position).map {
         Refusal(step: steps[position], reason: $0, remedy: tracker.remedy)
@@ -46,13 +46,13 @@ package struct QuorumForecast {
     guard blockingReason(position) == nil else { return blockedByQuorum.append(position) }
     let step = steps[position]
     tracker.assumeSuccess(step)
-    if step.brings != nil || step.spends?.changesMembers == true {
-      ready += blockedByQuorum
+    if step.healthyVoterOnSuccess != nil || step.quorumCost?.changesMembers == true {
+      readySteps += blockedByQuorum
       blockedByQuorum = []
     }
     for dependent in dependents[position] {
       dependencyCounts[dependent] -= 1
-      if dependencyCounts[dependent] == 0 { ready.append(dependent) }
+      if dependencyCounts[dependent] == 0 { readySteps.append(dependent) }
     }
   }
 
@@ -69,7 +69,7 @@ extension QuorumForecast.Refusal {
   }
 
   private var summary: String {
-    switch step.spends {
+    switch step.quorumCost {
     case .voter(let host): "restarting k3s on \(host) would make the cluster unavailable"
     case .membership, .removal: "cannot safely change etcd membership: \(step.title)"
     case nil: "this step would make the cluster unavailable: \(step.title)"

@@ -31,7 +31,7 @@ package struct QuorumTracker: Sendable {
 
     /// Creates the claim of a step; nil if the step does not affect quorum.
     package init?(_ step: Step) {
-      guard let cost = step.spends else { return nil }
+      guard let cost = step.quorumCost else { return nil }
       if case .voter(let host) = cost {
         self.init(cost, subject: host)
       } else {
@@ -80,33 +80,33 @@ package struct QuorumTracker: Sendable {
   /// Consecutive readings in which a server has the same state: healthy, unhealthy or unknown.
   private struct Streak {
     var isHealthy: Bool?
-    var since: Duration
-    var last: Duration
-    var readings = 1
+    var startTime: Duration
+    var lastReadingTime: Duration
+    var readingCount = 1
   }
 
-  let seats: [QuorumCheck.Server]
+  let servers: [QuorumCheck.Server]
   /// The voting members according to the latest reading.
   package private(set) var votes = Votes()
   private var streaks: [HostName: Streak] = [:]
   private var now = Duration.zero
 
-  package init(seats: [QuorumCheck.Server]) { self.seats = seats }
+  package init(servers: [QuorumCheck.Server]) { self.servers = servers }
 
   /// Records a reading of all servers; an unreachable server has no entry in `statuses`.
   package mutating func record(_ statuses: [HostName: EtcdStatus], at now: Duration) {
-    votes = Votes(statuses, seats: seats)
+    votes = Votes(statuses, servers: servers)
     self.now = now
-    for server in seats {
+    for server in servers {
       let isHealthy = statuses[server.host] == nil ? nil : votes.healthyVoters.contains(server.node)
       if var streak = streaks[server.host], streak.isHealthy == isHealthy,
-        now - streak.last <= Self.maximumReadingGap
+        now - streak.lastReadingTime <= Self.maximumReadingGap
       {
-        streak.last = now
-        streak.readings += 1
+        streak.lastReadingTime = now
+        streak.readingCount += 1
         streaks[server.host] = streak
       } else {
-        streaks[server.host] = Streak(isHealthy: isHealthy, since: now, last: now)
+        streaks[server.host] = Streak(isHealthy: isHealthy, startTime: now, lastReadingTime: now)
       }
     }
   }
@@ -121,24 +121,24 @@ package struct QuorumTracker: Sendable {
 
   /// Updates the members as if the step had succeeded.
   package mutating func assumeSuccess(_ step: Step) {
-    if let host = step.brings {
+    if let host = step.healthyVoterOnSuccess {
       let node = node(of: host)
       // A restart does not restore a member that an earlier step removed.
-      if case .voter = step.spends, !votes.voters.contains(node) { return }
+      if case .voter = step.quorumCost, !votes.voters.contains(node) { return }
       votes.assumeHealthy([node])
-    } else if step.spends?.changesMembers == true, let subject = step.id.address.host {
+    } else if step.quorumCost?.changesMembers == true, let subject = step.id.address.host {
       votes.remove(node(of: subject))
     }
   }
 
   package func node(of host: HostName) -> String {
-    seats.first { $0.host == host }?.node ?? host.rawValue.lowercased()
+    servers.first { $0.host == host }?.node ?? host.rawValue.lowercased()
   }
 
   /// Returns whether a server has been consistently healthy, or consistently unhealthy, for `stabilityPeriod`.
   func isConsistently(healthy: Bool, _ host: HostName) -> Bool {
     guard let streak = streaks[host] else { return false }
-    return streak.isHealthy == healthy && now - streak.since >= Self.stabilityPeriod
-      && streak.readings >= Self.minimumReadings
+    return streak.isHealthy == healthy && now - streak.startTime >= Self.stabilityPeriod
+      && streak.readingCount >= Self.minimumReadings
   }
 }

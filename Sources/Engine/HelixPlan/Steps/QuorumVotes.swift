@@ -8,16 +8,16 @@ extension QuorumTracker {
     /// Voters whose etcd is healthy and whose API is ready.
     package fileprivate(set) var healthyVoters: Set<String> = []
     /// Voters whose etcd or API reports successful quorum reads.
-    package fileprivate(set) var voting: Set<String> = []
+    package fileprivate(set) var activeVoters: Set<String> = []
     package fileprivate(set) var learners: [String] = []
     /// The servers with etcd data, plus unreachable servers, which may also have data.
-    fileprivate(set) var dataHolders: [String] = []
+    fileprivate(set) var serversWithData: [String] = []
     /// Servers that did not respond.
-    fileprivate(set) var unreachable: [String] = []
+    fileprivate(set) var unreachableServers: [String] = []
     /// The voters that an in-cluster upgrade job may stop at any moment.
     ///
     /// These voters do not count as healthy.
-    fileprivate(set) var upgrading: Set<String> = []
+    fileprivate(set) var upgradingVoters: Set<String> = []
     /// Whether any server returned a list of voting members.
     fileprivate(set) var hasMemberList = false
     /// The node names in etcd's member list, including learners; nil if the list is unavailable.
@@ -32,30 +32,30 @@ extension QuorumTracker {
 
     init() {}
 
-    init(_ statuses: [HostName: EtcdStatus], seats: [QuorumCheck.Server]) {
+    init(_ statuses: [HostName: EtcdStatus], servers: [QuorumCheck.Server]) {
       var listed: [String: Bool] = [:]
       var unhealthy: Set<String> = []
-      for server in seats {
+      for server in servers {
         guard let status = statuses[server.host], let list = status.voters else { continue }
         hasMemberList = true
         listed.merge(list) { $0 && $1 }
-        unhealthy.formUnion(status.unhealthy)
+        unhealthy.formUnion(status.unhealthyVoters)
       }
       var names = Set(listed.keys)
-      if let members = Self.members(statuses, seats) {
+      if let members = Self.members(statuses, servers) {
         hasMemberList = true
         self.members = Set(members.keys)
         names = Set(members.filter(\.value).keys)
         learners = members.filter { !$0.value }.keys.sorted()
       }
-      for server in seats {
+      for server in servers {
         listed[server.node] = nil
         guard let status = statuses[server.host] else {
-          dataHolders.append(server.node)
-          unreachable.append(server.node)
+          serversWithData.append(server.node)
+          unreachableServers.append(server.node)
           continue
         }
-        if status.etcd != .absent { dataHolders.append(server.node) }
+        if status.etcd != .absent { serversWithData.append(server.node) }
         if status.isLearner, !learners.contains(server.node) { learners.append(server.node) }
         // The API is ready only while quorum reads succeed, so a ready API proves that the member votes even if
         // etcd's own health check fails.
@@ -64,21 +64,21 @@ extension QuorumTracker {
         else { continue }
         names.insert(server.node)
         guard !unhealthy.contains(server.node) else { continue }
-        voting.insert(server.node)
+        activeVoters.insert(server.node)
         if status.isReady, status.etcd == .healthy { healthyVoters.insert(server.node) }
       }
       // Use node readiness for voters outside the inventory, because those voters are not queried directly.
       for (name, isReady) in listed where isReady && names.contains(name) {
-        voting.insert(name)
+        activeVoters.insert(name)
         healthyVoters.insert(name)
       }
       // Without a member list, assume that every server votes unless it is a learner or has no etcd.
-      if !hasMemberList { names.formUnion(Set(dataHolders).subtracting(learners)) }
+      if !hasMemberList { names.formUnion(Set(serversWithData).subtracting(learners)) }
       voters = names.sorted()
-      for status in statuses.values { upgrading.formUnion(status.upgrading) }
-      upgrading.formIntersection(names)
-      healthyVoters.subtract(upgrading)
-      splitBrain = Self.detectSplitBrain(statuses, seats)
+      for status in statuses.values { upgradingVoters.formUnion(status.upgradingNodes) }
+      upgradingVoters.formIntersection(names)
+      healthyVoters.subtract(upgradingVoters)
+      splitBrain = Self.detectSplitBrain(statuses, servers)
       isCorrupt = statuses.values.contains(where: \.isCorrupt)
     }
 
@@ -86,10 +86,10 @@ extension QuorumTracker {
     ///
     /// If the lists differ, a member that votes in any list counts as a voter.
     private static func members(
-      _ statuses: [HostName: EtcdStatus], _ seats: [QuorumCheck.Server]
+      _ statuses: [HostName: EtcdStatus], _ servers: [QuorumCheck.Server]
     ) -> [String: Bool]? {
       var nodes: [String: String] = [:]
-      for server in seats {
+      for server in servers {
         if let member = statuses[server.host]?.member { nodes[member] = server.node }
       }
       var lists: [[String: Bool]] = []
@@ -105,9 +105,9 @@ extension QuorumTracker {
 
     /// Returns two servers that each have quorum, but in different etcd clusters.
     private static func detectSplitBrain(
-      _ statuses: [HostName: EtcdStatus], _ seats: [QuorumCheck.Server]
+      _ statuses: [HostName: EtcdStatus], _ servers: [QuorumCheck.Server]
     ) -> [String]? {
-      let healthy = seats.filter { server in
+      let healthy = servers.filter { server in
         statuses[server.host].map { $0.etcd == .healthy && !$0.isLearner } ?? false
       }
       // Return early in the common case: all healthy servers report the same member list and appear in that list.
@@ -156,8 +156,8 @@ extension QuorumTracker.Votes {
   mutating func assumeHealthy(_ nodes: [String]) {
     voters = Set(voters + nodes).sorted()
     healthyVoters.formUnion(nodes)
-    voting.formUnion(nodes)
-    upgrading.subtract(nodes)
+    activeVoters.formUnion(nodes)
+    upgradingVoters.subtract(nodes)
     learners.removeAll { nodes.contains($0) }
     hasMemberList = true
   }
@@ -168,10 +168,10 @@ extension QuorumTracker.Votes {
   mutating func remove(_ node: String) {
     voters.removeAll { $0 == node }
     healthyVoters.remove(node)
-    upgrading.remove(node)
-    voting.remove(node)
+    upgradingVoters.remove(node)
+    activeVoters.remove(node)
     learners.removeAll { $0 == node }
-    dataHolders.removeAll { $0 == node }
-    unreachable.removeAll { $0 == node }
+    serversWithData.removeAll { $0 == node }
+    unreachableServers.removeAll { $0 == node }
   }
 }

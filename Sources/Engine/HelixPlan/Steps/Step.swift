@@ -12,7 +12,7 @@ package struct StepID: Hashable, Sendable {
 }
 
 extension StepID: StringCodable, Comparable {
-  package static let noun = "a step"
+  package static let displayName = "a step"
 
   package init?(_ text: String) {
     guard let mark = text.lastIndex(of: "#"), let address = ResourceAddress(String(text[..<mark]))
@@ -65,11 +65,11 @@ package struct Step: Hashable, Sendable, Codable {
   /// They do not run if the run was stopped, or while they would break etcd quorum.
   package var undo: [Instruction]
   /// The effect of the step on etcd quorum; nil if it has none.
-  package var spends: QuorumCost?
+  package var quorumCost: QuorumCost?
   /// The server that is a healthy voting member after this step succeeds.
   ///
   /// If this is nil and `quorumCost` is `membership`, the step removes a member.
-  package var brings: HostName?
+  package var healthyVoterOnSuccess: HostName?
   /// The time limit for the whole step, in seconds.
   package var timeout: Int
   /// The prompt that the step shows during apply; nil if it has none.
@@ -81,15 +81,15 @@ package struct Step: Hashable, Sendable, Codable {
 
   private enum CodingKeys: String, CodingKey {
     case id, title, host, after, toleratesDeferralOf, follows, instructions, undo
-    case spends = "spends"
-    case brings = "brings"
+    case quorumCost = "spends"
+    case healthyVoterOnSuccess = "brings"
     case timeout, question, user, watch
   }
 
   package init(
     _ id: StepID, title: String, host: HostName?, after: [StepID] = [], follows: [StepID] = [],
-    instructions: [Instruction], undo: [Instruction] = [], spends: QuorumCost? = nil,
-    brings: HostName? = nil, timeout: Int = 120
+    instructions: [Instruction], undo: [Instruction] = [], quorumCost: QuorumCost? = nil,
+    healthyVoterOnSuccess: HostName? = nil, timeout: Int = 120
   ) {
     self.id = id
     self.title = title
@@ -98,8 +98,8 @@ package struct Step: Hashable, Sendable, Codable {
     self.follows = follows
     self.instructions = instructions
     self.undo = undo
-    self.spends = spends
-    self.brings = brings
+    self.quorumCost = quorumCost
+    self.healthyVoterOnSuccess = healthyVoterOnSuccess
     self.timeout = timeout
   }
 
@@ -112,7 +112,7 @@ package struct Step: Hashable, Sendable, Codable {
   }
 
   /// Returns a copy that monitors a canary for `seconds`; 0 means no monitoring.
-  package func watching(for seconds: Int) -> Step {
+  package func withCanaryWatch(for seconds: Int) -> Step {
     var step = self
     step.watch = seconds > 0 ? seconds : nil
     return step

@@ -51,7 +51,7 @@ extension StepGraph {
 
   /// Sorts topologically with Kahn's algorithm; steps that become ready together keep their input order.
   private static func sort(_ steps: [Step]) -> (ordered: [Step], stuck: [Step]) {
-    var links = steps.links()
+    var links = steps.dependencyLinks()
     var ready = steps.indices.filter { links.waiting[$0] == 0 }
     var next = 0
     while next < ready.count {
@@ -84,7 +84,7 @@ extension StepGraph {
         current = next
       }
       guard let entry = path.firstIndex(of: current) else { continue }
-      let cycle = rotated(Array(path[entry...]))
+      let cycle = rotatedToSmallestID(Array(path[entry...]))
       let names = (cycle + cycle.prefix(1)).map(\.description).joined(separator: " depends on ")
       problems.append(
         Diagnostic("dependency cycle between steps: \(names)", at: .resource(cycle[0].address)))
@@ -92,7 +92,7 @@ extension StepGraph {
     return problems
   }
 
-  private static func rotated(_ cycle: [StepID]) -> [StepID] {
+  private static func rotatedToSmallestID(_ cycle: [StepID]) -> [StepID] {
     guard let smallest = cycle.indices.min(by: { cycle[$0] < cycle[$1] }) else { return cycle }
     return Array(cycle[smallest...] + cycle[..<smallest])
   }
@@ -100,7 +100,7 @@ extension StepGraph {
 
 extension [Step] {
   /// Returns, for each step, the indices of its dependents and the number of its dependencies.
-  func links() -> (dependents: [[Int]], waiting: [Int]) {
+  func dependencyLinks() -> (dependents: [[Int]], waiting: [Int]) {
     var positions: [StepID: Int] = [:]
     positions.reserveCapacity(count)
     for (position, step) in enumerated() { positions[step.id] = position }

@@ -23,11 +23,11 @@ package struct RunEstimate: Sendable {
   init(_ graph: StepGraph, parallelism: Int, times: StepTimes) {
     self.graph = graph
     self.parallelism = parallelism
-    let work = { (step: Step) in times.measured(step) ?? StepTimes.assumed(step) }
+    let work = { (step: Step) in times.measuredSeconds(step) ?? StepTimes.defaultSeconds(step) }
     let total = { (step: Step) in work(step) + Double(step.watch ?? 0) }
     durations = Dictionary(graph.steps.map { ($0.id, total($0)) }) { first, _ in first }
     seconds = graph.duration(parallelism, total)
-    let measured = graph.duration(parallelism) { times.measured($0) ?? 0 }
+    let measured = graph.duration(parallelism) { times.measuredSeconds($0) ?? 0 }
     // The estimate counts as measured even if a few short steps have no recorded duration.
     basis =
       measured == 0
@@ -40,7 +40,7 @@ package struct RunEstimate: Sendable {
   /// Returns the estimated seconds until the run ends.
   ///
   /// `running` maps each running step to its elapsed seconds.
-  package func remaining(ended: Set<StepID>, running: [StepID: Double]) -> Double {
+  package func remainingSeconds(ended: Set<StepID>, running: [StepID: Double]) -> Double {
     graph.duration(parallelism) { step in
       ended.contains(step.id) ? 0 : max(0, seconds(of: step.id) - (running[step.id] ?? 0))
     }

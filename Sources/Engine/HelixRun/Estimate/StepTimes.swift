@@ -4,7 +4,7 @@ import HelixPlan
 /// The expected durations of steps, from a cluster's earlier runs or from defaults.
 struct StepTimes {
   /// A key that groups equivalent steps on different hosts.
-  private struct Work: Hashable {
+  private struct StepKind: Hashable {
     let type: String
     /// The name of the resource; nil for any resource of the type.
     var name: String?
@@ -12,14 +12,14 @@ struct StepTimes {
     let affectsQuorum: Bool
     let isCanary: Bool
 
-    init(_ id: StepID, spends: QuorumCost?, watch: Int?) {
+    init(_ id: StepID, quorumCost: QuorumCost?, watch: Int?) {
       (type, name, step) = (id.address.kind, id.address.name, id.name)
-      (affectsQuorum, isCanary) = (spends != nil, watch != nil)
+      (affectsQuorum, isCanary) = (quorumCost != nil, watch != nil)
     }
 
-    init(_ step: Step) { self.init(step.id, spends: step.spends, watch: step.watch) }
+    init(_ step: Step) { self.init(step.id, quorumCost: step.quorumCost, watch: step.watch) }
 
-    var ofAnyResource: Work {
+    var ignoringResourceName: StepKind {
       var work = self
       work.name = nil
       return work
@@ -32,25 +32,25 @@ struct StepTimes {
   /// The mean duration in seconds of each kind of step, excluding canary monitoring.
   ///
   /// Each mean comes from the newest run with such a step.
-  private var means: [Work: Double] = [:]
+  private var meanDurations: [StepKind: Double] = [:]
 
   init() {}
 
   /// Reads run records until every step of the plan has a duration; unreadable records are skipped.
   init(for plan: Plan, in directory: String) {
-    let wanted = Set(plan.graph.steps.lazy.filter { $0.host != nil }.map(Work.init))
+    let wanted = Set(plan.graph.steps.lazy.filter { $0.host != nil }.map(StepKind.init))
     for entry in RunHistory.list(in: directory).reversed().prefix(Self.maxRecords) {
-      guard wanted.contains(where: { means[$0] == nil }) else { return }
+      guard wanted.contains(where: { meanDurations[$0] == nil }) else { return }
       guard let reading = try? RunHistory.read(entry.path) else { continue }
-      learn(from: reading.lines.map(\.event), cluster: plan.cluster)
+      addDurations(from: reading.lines.map(\.event), cluster: plan.cluster)
     }
   }
 
   /// Adds the durations of a run's successful steps, without overwriting known durations.
-  mutating func learn(from events: [Event], cluster: String?) {
+  mutating func addDurations(from events: [Event], cluster: String?) {
     var isSameCluster = false
     var running: [StepID: Event.StepStarted] = [:]
-    var samples: [Work: [Double]] = [:]
+    var samples: [StepKind: [Double]] = [:]
     for event in events {
       switch event {
       case .runStarted(let run): isSameCluster = run.cluster == cluster
@@ -61,24 +61,26 @@ struct StepTimes {
         guard let start = running.removeValue(forKey: end.step), end.outcome == .done else {
           continue
         }
-        let work = Work(start.step, spends: start.spends, watch: start.watch)
+        let work = StepKind(start.step, quorumCost: start.spends, watch: start.watch)
         let seconds = max(0, end.seconds - Double(start.watch ?? 0))
-        for key in [work, work.ofAnyResource] { samples[key, default: []].append(seconds) }
+        for key in [work, work.ignoringResourceName] { samples[key, default: []].append(seconds) }
       default: continue
       }
     }
-    means.merge(samples.mapValues { $0.reduce(0, +) / Double($0.count) }) { newer, _ in newer }
+    meanDurations.merge(samples.mapValues { $0.reduce(0, +) / Double($0.count) }) { newer, _ in
+      newer
+    }
   }
 
   /// Returns a step's duration in earlier runs, in seconds; nil if no run had such a step.
   ///
   /// The duration excludes canary monitoring.
-  func measured(_ step: Step) -> Double? {
-    means[Work(step)] ?? means[Work(step).ofAnyResource]
+  func measuredSeconds(_ step: Step) -> Double? {
+    meanDurations[StepKind(step)] ?? meanDurations[StepKind(step).ignoringResourceName]
   }
 
   /// Returns the default estimate for a step in seconds, excluding canary monitoring.
-  static func assumed(_ step: Step) -> Double {
+  static func defaultSeconds(_ step: Step) -> Double {
     step.instructions.reduce(0) { sum, instruction in
       switch instruction {
       case .run, .feed, .write, .learn, .fetch: sum + 0.5

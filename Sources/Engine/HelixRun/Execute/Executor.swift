@@ -35,18 +35,18 @@ package struct Executor: Sendable {
           overview: overview)))
     var walk = GraphWalk(plan.graph, quorum: plan.quorum)
     let quorumQuery = plan.quorum.map { QuorumQuery(context: context, quorum: $0) }
-    var state = LoopState(voterCounter: VoterCounter(seats: plan.quorum?.seats ?? []))
+    var state = LoopState(voterCounter: VoterCounter(servers: plan.quorum?.servers ?? []))
     let runner = StepRunner(
-      context: context, learned: LearnedValues(),
-      confidential: confidential.map { "\(secret: $0)" } + plan.graph.confidential,
+      context: context, learnedValues: LearnedValues(),
+      valuesToRedact: confidential.map { "\(secret: $0)" } + plan.graph.confidential,
       events: events)
     await withTaskGroup(of: LoopEvent.self) { group in
       group.addTask {
-        await stop.requested()
+        await stop.waitForRequest()
         return .stopRequested
       }
       group.addTask {
-        await stop.requestedTwice()
+        await stop.waitForSecondRequest()
         return .immediateStopRequested
       }
       while await advance(&walk, runner, quorumQuery, &state, stop, &group) {}
@@ -58,7 +58,7 @@ package struct Executor: Sendable {
       .runEnded(
         .init(
           verdict: summary.verdict, steps: summary.counts, seconds: summary.seconds,
-          leftOut: summary.leftOut.isEmpty ? nil : summary.leftOut,
+          leftOut: summary.deferredScopes.isEmpty ? nil : summary.deferredScopes,
           rolledBackHosts: summary.rolledBackHosts.isEmpty ? nil : summary.rolledBackHosts)))
     return summary
   }
@@ -109,7 +109,7 @@ extension Executor {
     for (step, failure) in batch.rollbacks { undo(step, failure, runner, &group) }
     for step in batch.started { await begin(step, runner, &state, &group) }
     if batch.needsQuorumCheck, let quorumQuery {
-      group.addTask { .quorumChecked(await quorumQuery.answers()) }
+      group.addTask { .quorumChecked(await quorumQuery.etcdStatuses()) }
     }
     scheduleQuorumCheck(walk, &state, &group)
     guard !walk.isFinished, let event = await group.next() else { return false }
@@ -146,7 +146,7 @@ extension Executor {
       .stepStarted(
         .init(
           step: step.id, title: step.title, host: step.host, after: step.after + step.follows,
-          spends: step.spends, watch: step.watch, voters: state.voterCounter.voters)))
+          spends: step.quorumCost, watch: step.watch, voters: state.voterCounter.voters)))
     group.addTask { .ended(step, await runner.run(step)) }
   }
 
@@ -202,7 +202,7 @@ extension Executor {
     if let skipped = walk.end(step.id, outcome) {
       await events.report(state.end(step, outcome, at: context.clock.now))
       await report(skipped: skipped)
-    } else if walk.stopping == .atOnce {
+    } else if walk.stopMode == .atOnce {
       await report(walk.abandonRollbacks(), &state)
     }
   }
@@ -214,7 +214,7 @@ extension Executor {
       stepResults: walk.outcomes.map { step, outcome in
         RunSummary.StepResult(step: step.id, title: step.title, host: step.host, outcome: outcome)
       },
-      seconds: seconds, leftOut: leftOut, pendingHooks: HookStep.pending(in: walk.outcomes))
+      seconds: seconds, deferredScopes: leftOut, pendingHooks: HookStep.pending(in: walk.outcomes))
     summary.addDeferrals(in: walk.outcomes)
     return summary
   }

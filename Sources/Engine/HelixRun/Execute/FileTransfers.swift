@@ -15,7 +15,7 @@ extension InstructionRunner {
     try await execute(
       .inline(
         fence + HostScripts.install, [install.path, install.mode, install.keepingPreviousAt ?? ""],
-        input: .nothing, become: become, timeout: remaining),
+        input: .nothing, become: become, timeout: remainingTime),
       orFail: "failed to install \(install.path)")
   }
 
@@ -29,7 +29,7 @@ extension InstructionRunner {
       of: FileTransfer.Progress.self, bufferingPolicy: .bufferingNewest(1))
     let transfer = FileTransfer(
       source: file, destination: destination, sha256: sha256,
-      become: become, timeout: remaining, progress: { continuation.yield($0) })
+      become: become, timeout: remainingTime, progress: { continuation.yield($0) })
     async let reporting: Void = report(updates, of: name)
     do {
       try await shell.send(transfer)
@@ -61,7 +61,7 @@ extension InstructionRunner {
     let output = try await execute(
       .inline(
         fence + HostScripts.check, [install.path, install.mode, install.sha256], input: .nothing,
-        become: become, timeout: remaining),
+        become: become, timeout: remainingTime),
       orFail: "failed to check \(install.path)")
     return plainLines(output.output).last == install.sha256
   }
@@ -132,7 +132,7 @@ extension InstructionRunner {
 
   private func runQuery(_ script: String) async throws -> String {
     try await execute(
-      .script(ShellScript(script, .stopsOnFailure), .query, become: become, timeout: remaining),
+      .script(ShellScript(script, .stopsOnFailure), .query, become: become, timeout: remainingTime),
       orFail: "failed to download the file from \(host)"
     ).output
   }

@@ -30,10 +30,10 @@ struct GraphWalk {
   /// The number of unfinished dependencies of each step.
   private var pendingCounts: [Int]
   /// The sorted positions of the steps whose dependencies have finished.
-  private var ready: [Int] = []
+  private var readyPositions: [Int] = []
   /// The positions of the steps that await rollback, in order of failure.
   private var awaitingRollback: [Int] = []
-  private(set) var stopping: StopMode?
+  private(set) var stopMode: StopMode?
   private(set) var runningCount = 0
   private var scheduler: QuorumScheduler
 
@@ -48,7 +48,7 @@ struct GraphWalk {
       add(step.after, to: position, needsSuccess: true)
       add(step.follows, to: position, needsSuccess: false)
     }
-    ready = steps.indices.filter { pendingCounts[$0] == 0 }
+    readyPositions = steps.indices.filter { pendingCounts[$0] == 0 }
   }
 
   private mutating func add(_ waits: [StepID], to position: Int, needsSuccess: Bool) {
@@ -86,14 +86,14 @@ extension GraphWalk {
   ///
   /// - Returns: Whether the stop mode changed.
   mutating func stop(_ mode: StopMode) -> Bool {
-    guard stopping == nil || (stopping == .afterRunning && mode == .atOnce) else { return false }
-    stopping = mode
+    guard stopMode == nil || (stopMode == .afterRunning && mode == .atOnce) else { return false }
+    stopMode = mode
     return true
   }
 
   /// Whether no step is running and no further step will start.
   var isFinished: Bool {
-    runningCount == 0 && (stopping != nil || (ready.isEmpty && !scheduler.isChecking))
+    runningCount == 0 && (stopMode != nil || (readyPositions.isEmpty && !scheduler.isChecking))
   }
 
   /// Returns the time of the next quorum check; nil if it is already due or no step is waiting for it.
@@ -101,7 +101,7 @@ extension GraphWalk {
     guard scheduler.nextCheck > now else { return nil }
     let isAwaited =
       awaitingRollback.contains(where: affectsQuorum)
-      || stopping == nil && ready.contains(where: affectsQuorum)
+      || stopMode == nil && readyPositions.contains(where: affectsQuorum)
     return isAwaited ? scheduler.nextCheck : nil
   }
 
@@ -124,21 +124,21 @@ extension GraphWalk {
   mutating func begin(atMost parallelism: Int, now: Duration = .zero) -> Batch {
     var batch = Batch()
     startRollbacks(&batch, now)
-    guard stopping == nil else { return batch }
+    guard stopMode == nil else { return batch }
     var stillReady: [Int] = []
-    var rest = ready[...]
+    var rest = readyPositions[...]
     while runningCount + (scheduler.isChecking ? 1 : 0) < parallelism,
       let position = rest.popFirst()
     {
       guard let claim = QuorumTracker.Claim(steps[position]) else {
-        run(position)
+        markRunning(position)
         batch.started.append(steps[position])
         continue
       }
       switch scheduler.request(for: claim, at: position, now: now) {
       case .proceed:
         scheduler.grant(claim, to: position)
-        run(position)
+        markRunning(position)
         batch.started.append(steps[position])
         continue
       case .startCheck: batch.needsQuorumCheck = true
@@ -151,7 +151,7 @@ extension GraphWalk {
       }
       stillReady.append(position)
     }
-    ready = stillReady + rest
+    readyPositions = stillReady + rest
     return batch
   }
 
@@ -176,7 +176,7 @@ extension GraphWalk {
     scheduler.record(answers, at: now)
     var result = QuorumCheckResult()
     startRollbackAfterCheck(&result, now)
-    if stopping == nil, mayBegin, result.rollback == nil { startStepAfterCheck(&result, now) }
+    if stopMode == nil, mayBegin, result.rollback == nil { startStepAfterCheck(&result, now) }
     scheduler.finishCheck(hasGranted: result.started != nil || result.rollback != nil, now: now)
     return result
   }
@@ -184,7 +184,7 @@ extension GraphWalk {
   private mutating func startStepAfterCheck(_ result: inout QuorumCheckResult, _ now: Duration) {
     var stillReady: [Int] = []
     var refused: [Int] = []
-    var rest = ready[...]
+    var rest = readyPositions[...]
     while result.started == nil, let position = rest.popFirst() {
       guard let claim = QuorumTracker.Claim(steps[position]) else {
         stillReady.append(position)
@@ -193,7 +193,7 @@ extension GraphWalk {
       switch scheduler.decide(claim, at: position, now: now, isIdle: runningCount == 0) {
       case .granted:
         scheduler.grant(claim, to: position)
-        run(position)
+        markRunning(position)
         result.started = steps[position]
       case .waits(let reason):
         stillReady.append(position)
@@ -207,17 +207,17 @@ extension GraphWalk {
         refused.append(position)
       }
     }
-    ready = stillReady + rest
-    for position in refused { result.skipped += release(from: position) }
+    readyPositions = stillReady + rest
+    for position in refused { result.skipped += releaseDependents(from: position) }
   }
 
-  private mutating func run(_ position: Int) {
+  private mutating func markRunning(_ position: Int) {
     states[position] = .running
     runningCount += 1
     scheduler.resetTimeouts()
   }
 
-  private func affectsQuorum(_ position: Int) -> Bool { steps[position].spends != nil }
+  private func affectsQuorum(_ position: Int) -> Bool { steps[position].quorumCost != nil }
 
   /// Records the outcome of a running step or of its rollback.
   ///
@@ -245,19 +245,21 @@ extension GraphWalk {
     scheduler.release(position, outcome)
     states[position] = .ended(outcome)
     // Mark the run as stopping, because steps are interrupted only when the run is stopped.
-    if outcome == .interrupted { stopping = stopping ?? .atOnce }
-    return release(from: position)
+    if outcome == .interrupted { stopMode = stopMode ?? .atOnce }
+    return releaseDependents(from: position)
   }
 
   /// Marks the dependents of a finished step as ready or skipped, and returns all transitively skipped steps.
-  private mutating func release(from start: Int) -> [(step: Step, blame: StepID)] {
+  private mutating func releaseDependents(from start: Int) -> [(step: Step, blame: StepID)] {
     var skipped: [(step: Step, blame: StepID)] = []
     var queue = [start]
     while let position = queue.popLast() {
       for (dependent, needsSuccess) in dependents[position] {
         pendingCounts[dependent] -= 1
         guard case .waiting = states[dependent] else { continue }
-        if needsSuccess, let blame = blame(for: position), !tolerates(dependent, position, blame) {
+        if needsSuccess, let blame = blame(for: position),
+          !toleratesDeferral(dependent, position, blame)
+        {
           states[dependent] = .ended(.skipped(blame: blame))
           skipped.append((steps[dependent], blame))
           queue.append(dependent)
@@ -270,7 +272,7 @@ extension GraphWalk {
   }
 
   /// Returns whether a step may still run after its dependency was deferred, directly or indirectly.
-  private func tolerates(_ dependent: Int, _ dependency: Int, _ blame: StepID) -> Bool {
+  private func toleratesDeferral(_ dependent: Int, _ dependency: Int, _ blame: StepID) -> Bool {
     guard steps[dependent].toleratesDeferralOf?.contains(steps[dependency].id) == true,
       let origin = positions[blame], case .ended(let outcome) = states[origin]
     else { return false }
@@ -292,12 +294,12 @@ extension GraphWalk {
   private mutating func insertReady(_ position: Int) {
     if affectsQuorum(position) { scheduler.expediteCheck() }
     var low = 0
-    var high = ready.count
+    var high = readyPositions.count
     while low < high {
       let middle = (low + high) / 2
-      if ready[middle] < position { low = middle + 1 } else { high = middle }
+      if readyPositions[middle] < position { low = middle + 1 } else { high = middle }
     }
-    ready.insert(position, at: low)
+    readyPositions.insert(position, at: low)
   }
 
   private func quorumFailure(for step: Step, _ reason: String, _ timeout: Int?) -> Diagnostic {

@@ -10,7 +10,7 @@ enum HostScripts {
   static let receive = renderScript(PackageResources.receive_file_sh)
 
   /// The exit status of `receive` when the content differs from what was sent.
-  static let wrongChecksum = 66
+  static let checksumMismatchStatus = 66
 
   /// Prints the SHA-256 of the file $1, or nothing if it does not exist.
   ///

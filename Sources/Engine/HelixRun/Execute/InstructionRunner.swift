@@ -4,7 +4,7 @@ import HelixPlan
 /// Runs one instruction of a step.
 struct InstructionRunner: Sendable {
   let context: RunContext
-  let learned: LearnedValues
+  let learnedValues: LearnedValues
   let events: any EventSink
   let step: Step
   let instruction: Instruction
@@ -15,7 +15,7 @@ struct InstructionRunner: Sendable {
   var redactor: @Sendable () async -> Redactor = { Redactor(values: []) }
 
   /// The time until the step's deadline.
-  var remaining: Duration { deadline - context.clock.now }
+  var remainingTime: Duration { deadline - context.clock.now }
   var become: Become { context.shells.become(on: host, as: step.user?.become ?? .root) }
   /// The shell code that checks the lock fence before any script that may change the host.
   ///
@@ -32,7 +32,7 @@ struct InstructionRunner: Sendable {
     try await execute(
       .script(
         ShellScript(":", .stopsOnFailure, fence: fence.prefix(on: host)), .change, become: .root,
-        timeout: remaining),
+        timeout: remainingTime),
       orFail: "failed to check for a newer run on \(host)")
   }
 
@@ -81,9 +81,9 @@ extension InstructionRunner {
   func run(_ script: String) async throws {
     var command = Command.script(
       ShellScript(script, .stopsOnFailure, fence: prologue), .change, become: become,
-      timeout: remaining)
+      timeout: remainingTime)
     let (notes, continuation) = AsyncStream.makeStream(of: String.self)
-    command.note = { continuation.yield($0) }
+    command.onNote = { continuation.yield($0) }
     // Use a task group, so that an error while answering a prompt cancels the command. Otherwise it would hang.
     let output = try await withThrowingTaskGroup(of: CommandOutput?.self) { group in
       group.addTask { [command] in
@@ -121,7 +121,7 @@ extension InstructionRunner {
     let output = try await execute(
       .inline(
         "\(ShellScript.environment)\n\(fence)set -eu\n\(feed.script)", [], input: .secret(content),
-        become: become, timeout: remaining))
+        become: become, timeout: remainingTime))
     guard output.status == 0 else {
       throw failure(
         "step \"\(step.title)\" failed with exit status \(output.status)", output,
@@ -149,14 +149,14 @@ extension InstructionRunner {
           (file.keeping ?? []).map(\.rawValue).joined(separator: " "), file.validation ?? "",
           file.directoryMode ?? "", file.umask ?? "",
         ],
-        input: .secret(content), become: become, timeout: remaining),
+        input: .secret(content), become: become, timeout: remainingTime),
       orFail: "failed to write \(file.path)")
   }
 
   private func learn(_ name: LearnedName, from script: String) async throws {
     // The value may be a token, so a failure shows only stderr.
     let output = try await execute(
-      .script(ShellScript(script, .stopsOnFailure), .query, become: become, timeout: remaining),
+      .script(ShellScript(script, .stopsOnFailure), .query, become: become, timeout: remainingTime),
       orFail: "failed to read the value \"\(name.rawValue)\"")
     let lines = plainLines(output.output).filter { !$0.isEmpty }
     guard lines.count == 1, let value = lines.first?.drop(while: \.isWhitespace) else {
@@ -165,13 +165,13 @@ extension InstructionRunner {
         reason: lines.isEmpty
           ? "the host printed nothing" : "the host printed \(lines.count) lines instead of one")
     }
-    await learned.learn(name, String(value))
+    await learnedValues.learn(name, String(value))
   }
 
   private func fetch(_ fetch: Fetch) async throws {
     let output = try await execute(
       .script(
-        ShellScript(fetch.script, .stopsOnFailure), .query, become: become, timeout: remaining))
+        ShellScript(fetch.script, .stopsOnFailure), .query, become: become, timeout: remainingTime))
     guard output.status == 0, !output.output.isEmpty, !output.isTruncated else {
       throw failure("failed to fetch \(fetch.localPath)", output, shownLines: output.errors)
     }
@@ -197,8 +197,8 @@ extension InstructionRunner {
 extension InstructionRunner {
   /// Substitutes secrets and learned values into a text; the result is for immediate use and is not stored.
   func resolve(_ text: TemplateText, for path: String) async throws -> SecretValue {
-    let filled = try context.secrets.fill(text, learned: await learned.values)
-    if let name = filled.missing { throw missingValueError(name, path) }
+    let filled = try context.secrets.fill(text, learned: await learnedValues.values)
+    if let name = filled.firstMissingName { throw missingValueError(name, path) }
     return filled.value
   }
 

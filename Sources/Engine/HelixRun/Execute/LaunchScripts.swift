@@ -14,7 +14,7 @@ struct LaunchScripts {
   /// Whether this run has waited for an earlier launch of the step, which may have done the work.
   ///
   /// If true, the script receives `helix_waited_for_earlier_launch=true`. This flag does not affect `key`.
-  var hasWaited = false
+  var hasWaitedForEarlierLaunch = false
   private let step: StepID
   private let run: RunIdentity
 
@@ -36,7 +36,7 @@ struct LaunchScripts {
     let runner = renderScript(
       PackageResources.step_runner_sh, ["step": directory, "timeout": launch.timeout],
       using: [.shellEnvironment])
-    let waited = hasWaited ? "helix_waited_for_earlier_launch=true\n" : ""
+    let waited = hasWaitedForEarlierLaunch ? "helix_waited_for_earlier_launch=true\n" : ""
     return renderScript(
       PackageResources.step_begin_sh,
       [
@@ -82,7 +82,7 @@ struct LaunchState: Hashable {
   /// Seconds since the step started, or since it finished.
   let age: Int
   let runID: String
-  let who: String
+  let runOwner: String
   /// The last lines of the step's output.
   let lines: [String]
   /// The record key of an earlier launch of this step with a different script, if one was found.
@@ -102,7 +102,7 @@ struct LaunchState: Hashable {
     status = Int(words[2])
     age = Int(words[3]) ?? 0
     runID = words.count > 4 ? words[4] : ""
-    who = words.count > 5 ? words[5] : "unknown user"
+    runOwner = words.count > 5 ? words[5] : "unknown user"
     // Drop an incomplete last line unless the script exited normally. The line could end with part of a secret.
     let hasExited = phase == .finished && status != 124 && status != 137
     self.lines = Array((hasExited ? lines : plainLines(output.completeLines)).dropFirst(first + 1))

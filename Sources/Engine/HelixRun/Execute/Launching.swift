@@ -7,7 +7,7 @@ extension InstructionRunner {
   /// The first polls are shorter, because many steps finish quickly.
   private static let pollSeconds = [2, 5, 10, 20]
   /// The maximum number of attempts to send a command if the connection is lost.
-  private static let attempts = 5
+  private static let maxLaunchAttempts = 5
   private static let retryDelays: [Duration] = [1, 2, 4, 8, 15].map { .seconds($0) }
 
   /// Runs a script in the background and waits for it to finish.
@@ -27,12 +27,12 @@ extension InstructionRunner {
         awaited.key = state.earlierKey ?? scripts.key
         if state.earlierKey != nil {
           try await awaitEarlierLaunch(awaited)
-          scripts.hasWaited = true
+          scripts.hasWaitedForEarlierLaunch = true
           awaited = scripts
           state = try await begin(scripts)
           await report(state)
         } else {
-          guard let next = try await follow(state, scripts, &reported) else { return }
+          guard let next = try await handleLaunchState(state, scripts, &reported) else { return }
           state = next
         }
       }
@@ -66,7 +66,7 @@ extension InstructionRunner {
   private func begin(_ scripts: LaunchScripts) async throws -> LaunchState {
     let command = Command.script(
       ShellScript(scripts.begin, .stopsOnFailure, fence: fence), .change, become: become,
-      timeout: max(.seconds(1), min(.seconds(60), remaining)))
+      timeout: max(.seconds(1), min(.seconds(60), remainingTime)))
     return try await retrying {
       try await launchState(command, orFail: "failed to start \"\(scripts.launch.title)\"")
     }
@@ -82,7 +82,7 @@ extension InstructionRunner {
 
   /// Runs `work`, retrying after connection failures but not after errors reported by the host.
   private func retrying<Value>(
-    _ attempts: Int = attempts, _ work: () async throws -> Value
+    _ attempts: Int = maxLaunchAttempts, _ work: () async throws -> Value
   ) async throws -> Value {
     var failed = 0
     while true {
@@ -94,7 +94,7 @@ extension InstructionRunner {
         try Task.checkCancellation()
         let pause = Self.retryDelays[min(failed, Self.retryDelays.count - 1)]
         failed += 1
-        guard !isFinal(error), failed < attempts, remaining > pause else { throw error }
+        guard !isNonRetryable(error), failed < attempts, remainingTime > pause else { throw error }
         if failed == 1 { await note("connection lost; reconnecting") }
         try await context.clock.sleep(for: pause)
       }
@@ -102,13 +102,13 @@ extension InstructionRunner {
   }
 
   /// Returns whether an error cannot be retried: a command failure or a permanent connection failure.
-  func isFinal(_ error: any Error) -> Bool {
+  func isNonRetryable(_ error: any Error) -> Bool {
     (error as? Diagnostic)?.evidence?.status != nil || context.shells.isPermanentFailure(error)
   }
 
   private func report(_ state: LaunchState) async {
     guard state.runID != context.run.id else { return }
-    let run = "run \(state.runID) (\(state.who))"
+    let run = "run \(state.runID) (\(state.runOwner))"
     switch state.phase {
     case .running, .starting:
       await note("still running, started \(state.age) s ago by \(run)")
@@ -123,7 +123,7 @@ extension InstructionRunner {
   /// Polls, restarts, acknowledges or fails a background step, depending on its state.
   ///
   /// - Returns: The next state, or nil if the step has succeeded.
-  private func follow(
+  private func handleLaunchState(
     _ state: LaunchState, _ scripts: LaunchScripts, _ reported: inout ReportedOutput
   ) async throws -> LaunchState? {
     if state.phase == .finished { await reportOutput(of: state, scripts.launch, after: &reported) }
@@ -145,7 +145,7 @@ extension InstructionRunner {
     _ scripts: LaunchScripts, _ reported: inout ReportedOutput
   ) async throws -> LaunchState {
     var polls = 0
-    while remaining > .zero {
+    while remainingTime > .zero {
       // Poll more often if the script has a diagnosis, so that a known error is reported promptly.
       let longest = scripts.launch.diagnosis == nil ? Self.pollSeconds.count - 1 : 1
       let wait = Self.pollSeconds[min(polls, longest)]

@@ -8,8 +8,8 @@ extension HookStep {
     // Exclude an `after` hook if its `before` hook never started, because there is nothing to undo.
     let notDue = Set(
       outcomes.map(\.step).filter { step in
-        step.id == check(of: step.id.address)
-          && step.after.contains { $0 == mark(of: $0.address) && !done.contains($0) }
+        step.id == readinessStepID(of: step.id.address)
+          && step.after.contains { $0 == markerStepID(of: $0.address) && !done.contains($0) }
       }.map(\.id.address))
     var seen: Set<HookStep> = []
     return outcomes.map(\.step.id).filter { !done.contains($0) && !notDue.contains($0.address) }

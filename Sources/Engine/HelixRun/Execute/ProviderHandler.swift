@@ -6,15 +6,15 @@ package struct ProviderHandler: Sendable {
   /// Resolves the secrets and learned values in a template.
   ///
   /// Error messages refer to the template by `name`.
-  package typealias Fill =
+  package typealias TemplateResolver =
     @Sendable (_ text: TemplateText, _ name: String) async throws ->
     SecretValue
 
   let provider: String
-  let apply: @Sendable (any ProviderChange, Fill) async throws -> Void
+  let apply: @Sendable (any ProviderChange, TemplateResolver) async throws -> Void
 
   package init<Change: ProviderChange>(
-    for _: Change.Type, apply: @escaping @Sendable (Change, Fill) async throws -> Void
+    for _: Change.Type, apply: @escaping @Sendable (Change, TemplateResolver) async throws -> Void
   ) {
     provider = Change.provider
     self.apply = { change, fill in

@@ -9,9 +9,9 @@ struct QuorumScheduler {
   private let quorum: QuorumCheck?
   private var tracker: QuorumTracker
   /// The claims of running steps, by position in the plan.
-  private var running: [Int: QuorumTracker.Claim] = [:]
+  private var runningClaims: [Int: QuorumTracker.Claim] = [:]
   /// The claims of steps that failed or were interrupted.
-  private var failed: [QuorumTracker.GrantedClaim] = []
+  private var failedClaims: [QuorumTracker.GrantedClaim] = []
   /// The claims held when the current quorum check started; nil between checks.
   ///
   /// These claims still count as held when the check's result is evaluated.
@@ -19,26 +19,27 @@ struct QuorumScheduler {
   /// The hosts whose reported status may be stale, because their steps finished during the quorum check.
   private var staleHosts: [HostName?] = []
   /// Whether the scheduling state changed during the quorum check.
-  private var isOutdated = false
+  private var hasChangedDuringCheck = false
   private(set) var nextCheck = Duration.zero
   /// The start time of each refused step's quorum timeout.
   ///
   /// The timeout advances only while no other step is running, because a running step could recover a member.
   private var refusedSince: [Int: Duration] = [:]
   /// The last reported reason for each waiting step.
-  private var reported: [Int: String] = [:]
+  private var reportedWaitReasons: [Int: String] = [:]
 
   init(_ quorum: QuorumCheck?) {
     self.quorum = quorum
-    tracker = QuorumTracker(seats: quorum?.seats ?? [])
+    tracker = QuorumTracker(servers: quorum?.servers ?? [])
   }
 
   var isChecking: Bool { heldAtCheckStart != nil }
   /// The suggested fix for the result of the latest quorum check.
   var remedy: String { tracker.remedy }
 
-  private var held: [QuorumTracker.GrantedClaim] {
-    running.sorted { $0.key < $1.key }.map { QuorumTracker.GrantedClaim($0.value) } + failed
+  private var heldClaims: [QuorumTracker.GrantedClaim] {
+    runningClaims.sorted { $0.key < $1.key }.map { QuorumTracker.GrantedClaim($0.value) }
+      + failedClaims
   }
 }
 
@@ -60,14 +61,14 @@ extension QuorumScheduler {
   mutating func request(
     for claim: QuorumTracker.Claim, at position: Int, now: Duration
   ) -> Response {
-    let others = running.filter { $0.key != position }
+    let others = runningClaims.filter { $0.key != position }
     guard quorum != nil else { return others.keys.min().map(Response.waits) ?? .proceed }
     let otherClaims = others.map { QuorumTracker.GrantedClaim($0.value) }
     if let first = others.keys.min(), !tracker.mightGrant(claim, held: otherClaims) {
       return .waits(for: first)
     }
     guard !isChecking, now >= nextCheck else { return .waitForCheck }
-    heldAtCheckStart = held
+    heldAtCheckStart = heldClaims
     return .startCheck
   }
 
@@ -96,9 +97,9 @@ extension QuorumScheduler {
   mutating func decide(
     _ claim: QuorumTracker.Claim, at position: Int, now: Duration, isIdle: Bool
   ) -> Verdict {
-    let own = running[position].map { QuorumTracker.GrantedClaim($0) }
-    let held = union(heldAtCheckStart ?? [], held).filter { $0 != own }
-    let unresolved = failed.filter { $0.state == .outcomeUnknown }
+    let own = runningClaims[position].map { QuorumTracker.GrantedClaim($0) }
+    let held = union(heldAtCheckStart ?? [], heldClaims).filter { $0 != own }
+    let unresolved = failedClaims.filter { $0.state == .outcomeUnknown }
     guard case .refused(let reason) = tracker.decide(claim, held: held) else {
       return .granted
     }
@@ -111,7 +112,7 @@ extension QuorumScheduler {
     }
     let start = refusedSince[position] ?? now
     refusedSince[position] = start
-    guard let timeout = quorum?.patience, now - start >= .seconds(timeout) else {
+    guard let timeout = quorum?.timeoutSeconds, now - start >= .seconds(timeout) else {
       return .waits(reason)
     }
     return .failed(reason, timeout: timeout)
@@ -124,8 +125,8 @@ extension QuorumScheduler {
   }
 
   mutating func grant(_ claim: QuorumTracker.Claim, to position: Int) {
-    running[position] = claim
-    reported[position] = nil
+    runningClaims[position] = claim
+    reportedWaitReasons[position] = nil
   }
 
   /// Resets the timeouts of all waiting steps; called when the run makes progress by starting or finishing a step.
@@ -134,31 +135,31 @@ extension QuorumScheduler {
   /// Finishes the running quorum check and schedules the next one.
   mutating func finishCheck(hasGranted: Bool, now: Duration) {
     heldAtCheckStart = nil
-    nextCheck = hasGranted || isOutdated ? .zero : now + Self.retryInterval
-    isOutdated = false
+    nextCheck = hasGranted || hasChangedDuringCheck ? .zero : now + Self.retryInterval
+    hasChangedDuringCheck = false
   }
 
   /// Makes the next quorum check due immediately, after a change of state.
   mutating func expediteCheck() {
     nextCheck = .zero
-    isOutdated = isChecking
+    hasChangedDuringCheck = isChecking
   }
 
   /// Records why a step is waiting, and returns whether the reason has changed.
   mutating func updateWaitReason(_ reason: String, of position: Int) -> Bool {
-    guard reported[position] != reason else { return false }
-    reported[position] = reason
+    guard reportedWaitReasons[position] != reason else { return false }
+    reportedWaitReasons[position] = reason
     return true
   }
 
   /// Releases the claim of a finished step, unless the step may still stop a voting member.
   mutating func release(_ position: Int, _ outcome: StepOutcome) {
-    guard let claim = running.removeValue(forKey: position) else { return }
+    guard let claim = runningClaims.removeValue(forKey: position) else { return }
     expediteCheck()
     if isChecking { staleHosts.append(claim.subject) }
     guard let state = outcome.claimState else { return }
     tracker.resetHistory(claim.subject)
-    failed.append(QuorumTracker.GrantedClaim(claim, state))
+    failedClaims.append(QuorumTracker.GrantedClaim(claim, state))
   }
 }
 
@@ -179,12 +180,12 @@ struct QuorumQuery: Sendable {
   let quorum: QuorumCheck
 
   /// The timeout for each server, so that one unresponsive server cannot block steps on other servers.
-  private static let limit: Duration = .seconds(40)
+  private static let serverTimeout: Duration = .seconds(40)
 
   /// Returns the etcd status of each server, omitting servers that fail or time out.
-  func answers() async -> [HostName: EtcdStatus] {
+  func etcdStatuses() async -> [HostName: EtcdStatus] {
     await withTaskGroup(of: HostAnswer<EtcdStatus?>.self) { group in
-      for host in Set(quorum.seats.map(\.host)) {
+      for host in Set(quorum.servers.map(\.host)) {
         group.addTask { HostAnswer(host, try? await etcdStatus(of: host)) }
       }
       var answers: [HostName: EtcdStatus] = [:]
@@ -194,11 +195,11 @@ struct QuorumQuery: Sendable {
   }
 
   private func etcdStatus(of host: HostName) async throws -> EtcdStatus? {
-    try await withTimeout(Self.limit, clock: context.clock) {
+    try await withTimeout(Self.serverTimeout, clock: context.clock) {
       let command = Command.script(
         ShellScript(quorum.script, .continuesOnFailure), .query,
         become: context.shells.become(on: host),
-        timeout: Self.limit)
+        timeout: Self.serverTimeout)
       return EtcdStatus(try await context.shells.shell(to: host).run(command).output)
     }
   }

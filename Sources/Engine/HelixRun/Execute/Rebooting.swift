@@ -50,7 +50,7 @@ extension InstructionRunner {
       using: [.bootClock, .atomicWrite])
     let command = Command.script(
       ShellScript(script, .stopsOnFailure, fence: fence), .change, become: become,
-      timeout: max(.seconds(1), min(.seconds(30), remaining)))
+      timeout: max(.seconds(1), min(.seconds(30), remainingTime)))
     var left = Self.attempts
     while true {
       do {
@@ -59,7 +59,7 @@ extension InstructionRunner {
         // The reboot may have cut off the output. A retry reports whether the host has already rebooted.
         try Task.checkCancellation()
         left -= 1
-        guard !isFinal(error), left > 0, remaining > Self.interval else { throw error }
+        guard !isNonRetryable(error), left > 0, remainingTime > Self.interval else { throw error }
         try await context.clock.sleep(for: Self.interval)
       }
     }

@@ -4,13 +4,13 @@ package import HelixModel
 ///
 /// Secrets should never be printed, but a failing program on a host may quote its own configuration.
 package struct Redactor: Sendable {
-  private struct Form {
+  private struct SecretPattern {
     let bytes: [UInt8]
     let replacement: String
   }
 
   /// The encoded secret values, indexed by a hash of their first bytes so that one pass finds all of them.
-  private let buckets: [[Form]]
+  private let buckets: [[SecretPattern]]
   private let prefixLength: Int
 
   /// The minimum length of a redacted value in bytes; shorter values would match ordinary words.
@@ -22,10 +22,10 @@ package struct Redactor: Sendable {
   package init(values: [(name: String, value: SecretValue)], prefixLength: Int = .max) {
     let forms = values.flatMap { name, value in
       Self.forms(of: value.reveal()).map {
-        Form(bytes: Array($0.utf8), replacement: "‹secret \(name)›")
+        SecretPattern(bytes: Array($0.utf8), replacement: "‹secret \(name)›")
       }
     }
-    var buckets = [[Form]](repeating: [], count: forms.count * 8 + 1)
+    var buckets = [[SecretPattern]](repeating: [], count: forms.count * 8 + 1)
     for form in forms { buckets[Self.hash(form.bytes, at: 0) % buckets.count].append(form) }
     self.buckets = buckets
     self.prefixLength = prefixLength

@@ -24,7 +24,7 @@ package struct RunContext: Sendable {
   /// An optional check that runs before each step, in addition to the fence.
   ///
   /// If the check throws, the step does not start.
-  let permit: (@Sendable () async throws -> Void)?
+  let beforeStepCheck: (@Sendable () async throws -> Void)?
   /// Prompts the user; returns nil if there is no answer.
   let ask: @Sendable (Question) async -> SecretValue?
 
@@ -52,7 +52,7 @@ package struct RunContext: Sendable {
     self.nonce = nonce
     self.run = run
     self.fence = fence
-    self.permit = permit
+    self.beforeStepCheck = permit
     self.ask = ask
   }
 }
@@ -69,16 +69,16 @@ actor LearnedValues {
 /// The first request lets running steps finish, and the second interrupts them. Use one instance per run.
 package final class StopRequest: Sendable {
   private let count = Atomic(0)
-  private let first = AsyncStream.makeStream(of: Never.self)
-  private let second = AsyncStream.makeStream(of: Never.self)
+  private let firstRequest = AsyncStream.makeStream(of: Never.self)
+  private let secondRequest = AsyncStream.makeStream(of: Never.self)
 
   package init() {}
 
   /// Requests a stop; call it for every Ctrl-C.
   package func request() {
     switch count.add(1, ordering: .acquiringAndReleasing).newValue {
-    case 1: first.continuation.finish()
-    case 2: second.continuation.finish()
+    case 1: firstRequest.continuation.finish()
+    case 2: secondRequest.continuation.finish()
     default: break
     }
   }
@@ -86,10 +86,10 @@ package final class StopRequest: Sendable {
   package var isRequested: Bool { count.load(ordering: .acquiring) > 0 }
 
   /// Waits for the first request or for task cancellation; call it only once.
-  package func requested() async { for await _ in first.stream {} }
+  package func waitForRequest() async { for await _ in firstRequest.stream {} }
 
   /// Waits for the second request or for task cancellation.
-  func requestedTwice() async { for await _ in second.stream {} }
+  func waitForSecondRequest() async { for await _ in secondRequest.stream {} }
 }
 
 /// A prompt from a local child process to the user.

@@ -23,9 +23,9 @@ package struct RunOutcome: Sendable {
   }
 
   /// Returns the sentence that reports the result for a goal.
-  package func sentence(for goal: Goal) -> String? {
-    if isReached(goal) { return goal.reached }
-    guard let notStarted = goal.notStarted else { return goal.incomplete }
+  package func resultMessage(for goal: Goal) -> String? {
+    if isReached(goal) { return goal.successMessage }
+    guard let notStarted = goal.notStarted else { return goal.incompleteMessage }
     // Count failed and interrupted steps as attempted, because they may still have taken effect.
     let isAttempted = (summary?.stepResults ?? []).contains { end in
       switch end.outcome {
@@ -33,6 +33,6 @@ package struct RunOutcome: Sendable {
       case .skipped, .notStarted: false
       }
     }
-    return isAttempted ? goal.incomplete : notStarted.sentence
+    return isAttempted ? goal.incompleteMessage : notStarted.message
   }
 }

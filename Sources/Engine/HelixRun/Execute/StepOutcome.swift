@@ -73,7 +73,7 @@ package struct RunSummary: Hashable, Sendable {
   package let stepResults: [StepResult]
   package let seconds: Double
   /// The hosts whose changes were deferred, at plan time or at run time.
-  package var leftOut: [DeferredScope] = []
+  package var deferredScopes: [DeferredScope] = []
   /// The `after` and `after-all` hooks that the next run must complete.
   var pendingHooks: [HookStep] = []
   /// The failed steps that deferred their change during the run.
@@ -89,7 +89,7 @@ extension RunSummary {
   package var verdict: Verdict {
     let verdict = Verdict(of: stepResults.map(\.outcome))
     if verdict == .failed, hasOnlyDeferrals { return .partlyDone }
-    return verdict == .done && !leftOut.isEmpty ? .partlyDone : verdict
+    return verdict == .done && !deferredScopes.isEmpty ? .partlyDone : verdict
   }
 
   /// Whether steps were deferred during the run, and none failed for another reason.
@@ -111,8 +111,8 @@ extension RunSummary {
       guard case .skipped(let blame) = outcome, deferredSteps.contains(blame) else { continue }
       found.append(DeferredScope(host: step.id.address.scope.name))
     }
-    var hosts = Set(leftOut.map(\.host))
-    for entry in found where hosts.insert(entry.host).inserted { leftOut.append(entry) }
+    var hosts = Set(deferredScopes.map(\.host))
+    for entry in found where hosts.insert(entry.host).inserted { deferredScopes.append(entry) }
   }
 
   /// The hosts on which a change was rolled back.

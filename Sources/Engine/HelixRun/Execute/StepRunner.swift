@@ -4,9 +4,9 @@ import HelixPlan
 /// Runs a step's instructions in sequence and returns the step's outcome.
 struct StepRunner: Sendable {
   let context: RunContext
-  let learned: LearnedValues
+  let learnedValues: LearnedValues
   /// The plan's secrets, which are redacted from every message.
-  let confidential: [TemplateText]
+  let valuesToRedact: [TemplateText]
   let events: any EventSink
 
   /// The grace period after the deadline, which lets an instruction throw its own, more specific timeout error.
@@ -14,7 +14,7 @@ struct StepRunner: Sendable {
 
   func run(_ step: Step) async -> StepOutcome {
     do {
-      try await context.permit?()
+      try await context.beforeStepCheck?()
     } catch {
       let reason = error as? Diagnostic
       return .failed(reason ?? Diagnostic("cannot start the step", reason: "\(error)"))
@@ -44,11 +44,12 @@ struct StepRunner: Sendable {
       throw Diagnostic("the step has instructions but no host")
     }
     let runner = InstructionRunner(
-      context: context, learned: learned, events: events, step: step, instruction: instruction,
+      context: context, learnedValues: learnedValues, events: events, step: step,
+      instruction: instruction,
       host: host, deadline: deadline,
       redactor: { await redactor() })
-    guard runner.remaining > .zero else { throw TimeLimitReached() }
-    try await withTimeout(runner.remaining + Self.gracePeriod, clock: context.clock) {
+    guard runner.remainingTime > .zero else { throw TimeLimitReached() }
+    try await withTimeout(runner.remainingTime + Self.gracePeriod, clock: context.clock) {
       try await runner.perform()
     }
   }
@@ -142,11 +143,12 @@ extension StepRunner {
   ///
   /// This is called only when there is output to show, so most steps avoid reading all secrets.
   private func redactor() async -> Redactor {
-    let found = await learned.values
-    let texts = confidential + found.keys.map { "\(learned: $0)" }
+    let found = await learnedValues.values
+    let texts = valuesToRedact + found.keys.map { "\(learned: $0)" }
     return Redactor(
       values: texts.compactMap { text in
-        guard let filled = try? context.secrets.fill(text, learned: found), filled.missing == nil
+        guard let filled = try? context.secrets.fill(text, learned: found),
+          filled.firstMissingName == nil
         else { return nil }
         return (name: text.redactionLabel, value: filled.value)
       })
@@ -168,11 +170,11 @@ extension TemplateText {
 
 /// Adds the result of a rollback to a step's failure.
 extension Diagnostic {
-  var rolledBack: Diagnostic { adding("the step was rolled back") }
+  var rolledBack: Diagnostic { appendingReason("the step was rolled back") }
 
   /// Returns the failure with `message` added, and a fix that lists the instructions to run manually.
   func notRolledBack(_ rest: [Instruction], _ message: String, on host: HostName?) -> Diagnostic {
-    var diagnostic = adding(message)
+    var diagnostic = appendingReason(message)
     let place = host.map { " on \($0)" } ?? ""
     // Omit waits from the manual steps, because they only verify the result.
     let changes = rest.filter { if case .wait = $0 { false } else { true } }
@@ -192,13 +194,13 @@ extension Diagnostic {
   ///
   /// No manual rollback is suggested, because it would be just as unsafe.
   func notRolledBack(lackingQuorum message: String, remedy: String) -> Diagnostic {
-    var diagnostic = adding(
+    var diagnostic = appendingReason(
       "the step was not rolled back because etcd could lose quorum: \(message)")
     diagnostic.remedy = remedy
     return diagnostic
   }
 
-  private func adding(_ message: String) -> Diagnostic {
+  private func appendingReason(_ message: String) -> Diagnostic {
     var diagnostic = self
     diagnostic.reason = (reason.map { "\($0); " } ?? "") + message
     return diagnostic

@@ -9,37 +9,37 @@ struct VoterCounter {
   private var tracker: QuorumTracker
   private var hasChecked = false
   /// The nodes whose etcd member may be stopped by a running step.
-  private var changing: Set<String> = []
+  private var changingNodes: Set<String> = []
   /// The nodes on which a step failed since the last quorum check and was not rolled back.
-  private var failed: Set<String> = []
+  private var failedNodes: Set<String> = []
 
-  init(seats: [QuorumCheck.Server]) { tracker = QuorumTracker(seats: seats) }
+  init(servers: [QuorumCheck.Server]) { tracker = QuorumTracker(servers: servers) }
 
   /// The current member counts; nil before the first quorum check.
   var voters: Event.Voters? {
     guard hasChecked else { return nil }
-    let healthy = tracker.votes.healthyVoters.subtracting(failed)
+    let healthy = tracker.votes.healthyVoters.subtracting(failedNodes)
     return Event.Voters(
-      healthy: healthy.subtracting(changing).count,
-      changing: healthy.intersection(changing).count, total: tracker.votes.voters.count)
+      healthy: healthy.subtracting(changingNodes).count,
+      changing: healthy.intersection(changingNodes).count, total: tracker.votes.voters.count)
   }
 
   mutating func record(_ answers: [HostName: EtcdStatus]) {
     tracker.record(answers, at: .zero)
     hasChecked = true
-    failed = []
+    failedNodes = []
   }
 
   mutating func begin(_ step: Step) {
-    if let node = node(of: step) { changing.insert(node) }
+    if let node = node(of: step) { changingNodes.insert(node) }
   }
 
   mutating func end(_ step: Step, _ outcome: StepOutcome) {
     let isHealthy = outcome == .done || outcome.isRolledBack
     if isHealthy { tracker.assumeSuccess(step) }
     guard let node = node(of: step) else { return }
-    changing.remove(node)
-    if !isHealthy { failed.insert(node) }
+    changingNodes.remove(node)
+    if !isHealthy { failedNodes.insert(node) }
   }
 
   private func node(of step: Step) -> String? {

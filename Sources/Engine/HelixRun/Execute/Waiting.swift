@@ -124,8 +124,8 @@ struct WaitPolicy {
   private let interval: Duration
   private let backsOff: Bool
   /// The total time spent pausing after failed checks.
-  private var waited = Duration.zero
-  private var waitedAtDiagnosis = Duration.zero
+  private var totalPause = Duration.zero
+  private var totalPauseAtLastDiagnosis = Duration.zero
   private var connectionFailures = 0
   private(set) var finding: TimeoutDiagnosis.Finding?
   private(set) var evidence: [String] = []
@@ -146,9 +146,11 @@ struct WaitPolicy {
   /// - Returns: Whether a diagnosis is due.
   mutating func conditionNotMet() -> Bool {
     connectionFailures = 0
-    waited += pause
-    guard waited - waitedAtDiagnosis >= interval * Self.intervalsPerDiagnosis else { return false }
-    waitedAtDiagnosis = waited
+    totalPause += pause
+    guard totalPause - totalPauseAtLastDiagnosis >= interval * Self.intervalsPerDiagnosis else {
+      return false
+    }
+    totalPauseAtLastDiagnosis = totalPause
     return true
   }
 
@@ -162,7 +164,7 @@ struct WaitPolicy {
   var pause: Duration {
     guard connectionFailures > 0 else {
       // Backoff adds at most 10% to the duration of the wait.
-      return backsOff ? min(interval, max(Self.shortestPause, waited / 10)) : interval
+      return backsOff ? min(interval, max(Self.shortestPause, totalPause / 10)) : interval
     }
     return min(
       max(interval, .seconds(1)) * (1 << min(connectionFailures - 1, 8)), Self.longestPause)

@@ -77,8 +77,8 @@ package struct LocalShell: Shell {
             call.arguments, environment: variables,
             input: call.file.map { .file(path: $0) } ?? .bytes(call.input), hasOwnSession: true
           ).run(
-            until: deadline, isCancelled: { isCancelled.isRaised },
-            onLine: command.note.map { note in
+            until: deadline, isCancelled: { isCancelled.isSet },
+            onLine: command.onNote.map { note in
               { line in
                 let text = String(decoding: line, as: UTF8.self)
                 guard text.hasPrefix(Command.notePrefix) else { return }
@@ -129,7 +129,7 @@ package struct LocalShell: Shell {
     let evidence = Diagnostic.Evidence(
       command: "send \(transfer.source) to \(transfer.destination)", status: output.status,
       lastLines: plainLines(output.errors))
-    guard output.status == HostScripts.wrongChecksum else {
+    guard output.status == HostScripts.checksumMismatchStatus else {
       return Diagnostic(
         "failed to write \(transfer.destination)", reason: evidence.lastLines.last,
         at: .host(host, address: nil), evidence: evidence)
@@ -180,6 +180,6 @@ package func onOwnThread<Value: Sendable>(
 /// A thread-safe flag that cannot be cleared once it is set.
 private final class Flag: Sendable {
   private let value = Atomic(false)
-  var isRaised: Bool { value.load(ordering: .acquiring) }
+  var isSet: Bool { value.load(ordering: .acquiring) }
   func raise() { value.store(true, ordering: .releasing) }
 }

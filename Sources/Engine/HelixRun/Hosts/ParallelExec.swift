@@ -49,7 +49,7 @@ package struct ParallelExec: Sendable {
         group.addTask { .ended(await answer(of: host, to: command)) }
       }
       group.addTask {
-        await stop.requested()
+        await stop.waitForRequest()
         return .stopRequested
       }
       for _ in 0..<parallelism { beginNext() }

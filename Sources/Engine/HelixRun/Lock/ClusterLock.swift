@@ -16,12 +16,12 @@ package struct ClusterLock: Sendable {
 
   let service: LockService
   /// The hosts passed with `--lost`.
-  private let lost: [String]
+  private let lostHosts: [String]
 
   /// The maximum number of attempts to acquire the lock.
   ///
   /// An attempt is retried if a concurrent run takes the chosen run number first.
-  private static let attempts = 5
+  private static let maxAttempts = 5
 
   /// Creates the lock for a run.
   ///
@@ -33,9 +33,9 @@ package struct ClusterLock: Sendable {
   ) {
     let first = Set(servers)
     service = LockService(
-      cluster: cluster, servers: servers, others: others.filter { !first.contains($0) },
+      cluster: cluster, servers: servers, nonServerHosts: others.filter { !first.contains($0) },
       members: first.union(agents), shells: shells, run: run, clock: clock, warn: warn)
-    self.lost = lost
+    self.lostHosts = lost
   }
 
   /// Acquires the lock and renews it in the background until it is released.
@@ -44,7 +44,7 @@ package struct ClusterLock: Sendable {
   ///
   /// - Throws: An `AcquireError` if the lock is held or too few servers are available.
   package func acquire() async throws -> HeldLock {
-    for _ in 1..<Self.attempts {
+    for _ in 1..<Self.maxAttempts {
       if let held = try await attempt() { return held }
     }
     guard let held = try await attempt() else {
@@ -61,7 +61,7 @@ package struct ClusterLock: Sendable {
     let lockState = try await service.readState()
     let reachable = service.servers.filter { lockState.locks[$0] != nil }
     guard reachable.count >= service.majority else {
-      throw service.unreachableError(lockState, lost: lost)
+      throw service.unreachableError(lockState, lost: lostHosts)
     }
     let liveHolders = reachable.compactMap { server in
       lockState.locks[server].flatMap { $0.state == .live ? $0.holder : nil }
@@ -71,24 +71,28 @@ package struct ClusterLock: Sendable {
       throw service.heldError(by: holder, lockState)
     }
     var acquisition = Acquisition(
-      number: lockState.highest + 1, overriding: Array(Set(exitedHolders.map(\.run.id))).sorted())
+      number: lockState.highestRunNumber + 1,
+      exitedRunIDs: Array(Set(exitedHolders.map(\.run.id))).sorted())
     do {
       // Lock one server first. All runs use the same order, so concurrent runs cannot each end up with a minority.
       var rest = reachable[...]
-      while acquisition.granted.isEmpty, acquisition.isUncontested, let first = rest.popFirst() {
+      while acquisition.grantRequestTimes.isEmpty, acquisition.isUncontested,
+        let first = rest.popFirst()
+      {
         try await acquire(&acquisition, on: [first])
       }
-      guard acquisition.isUncontested else { return try await withdraw(acquisition, lockState) }
+      guard acquisition.isUncontested else { return try await abortAttempt(acquisition, lockState) }
       try await acquire(&acquisition, on: Array(rest))
     } catch {
       await release(acquisition)
       throw error
     }
-    guard acquisition.granted.count >= service.majority else {
-      return try await withdraw(acquisition, lockState)
+    guard acquisition.grantRequestTimes.count >= service.majority else {
+      return try await abortAttempt(acquisition, lockState)
     }
     let held = HeldLock(
-      service, number: acquisition.number, granted: acquisition.granted, staleHolders: exitedHolders
+      service, number: acquisition.number, granted: acquisition.grantRequestTimes,
+      staleHolders: exitedHolders
     )
     await held.beginRenewing()
     return held
@@ -100,13 +104,13 @@ extension ClusterLock {
   private struct Acquisition {
     let number: Int
     /// The IDs of exited runs, whose copies of the lock may be overridden.
-    let overriding: [String]
+    let exitedRunIDs: [String]
     /// The servers that were sent a lock request.
     ///
     /// A server may have granted the request even if its response was lost.
-    var requested: [HostName] = []
+    var requestedServers: [HostName] = []
     /// The time of the lock request, for each server that granted the lock.
-    var granted: [HostName: Duration] = [:]
+    var grantRequestTimes: [HostName: Duration] = [:]
     /// Another run that holds the lock on one of the servers, if any.
     var holder: LockHolder?
     var hasStaleNumber = false
@@ -117,15 +121,15 @@ extension ClusterLock {
 
   private func acquire(_ acquisition: inout Acquisition, on servers: [HostName]) async throws {
     let requested = service.clock.now
-    acquisition.requested += servers
+    acquisition.requestedServers += servers
     let script = LockScripts.take(
-      number: acquisition.number, run: service.run, overriding: acquisition.overriding)
+      number: acquisition.number, run: service.run, overriding: acquisition.exitedRunIDs)
     for (server, answer) in await service.runScriptOnAll(servers, script).sorted(by: {
       $0.key < $1.key
     }) {
       switch answer {
       case .success(let lock) where lock.verdict == .granted:
-        acquisition.granted[server] = requested
+        acquisition.grantRequestTimes[server] = requested
       case .success(let lock) where lock.verdict == .outnumbered: acquisition.hasStaleNumber = true
       case .success(let lock): acquisition.holder = acquisition.holder ?? lock.holder
       case .failure(let error):
@@ -138,17 +142,17 @@ extension ClusterLock {
   /// Releases the locks acquired by a failed attempt, and returns nil if the attempt can be retried.
   ///
   /// - Throws: An `AcquireError` with the current holder or the servers' errors.
-  private func withdraw(_ acquisition: Acquisition, _ lockState: LockState) async throws
+  private func abortAttempt(_ acquisition: Acquisition, _ lockState: LockState) async throws
     -> HeldLock?
   {
     await release(acquisition)
     if let holder = acquisition.holder { throw service.heldError(by: holder, lockState) }
-    guard acquisition.hasStaleNumber else { throw service.serversFailed(acquisition.errors) }
+    guard acquisition.hasStaleNumber else { throw service.serversFailedError(acquisition.errors) }
     return nil
   }
 
   private func release(_ acquisition: Acquisition) async {
-    await service.release(acquisition.number, on: acquisition.requested, wasHeld: false)
+    await service.release(acquisition.number, on: acquisition.requestedServers, wasHeld: false)
   }
 }
 

@@ -8,7 +8,7 @@ package struct Fence: Hashable, Sendable {
   /// The run number, which is the highest earlier run number plus one.
   package let number: Int
   /// The owner of the run, for messages.
-  let who: String
+  let runOwner: String
   let cluster: String
   /// The hosts of the cluster.
   let members: Set<HostName>
@@ -24,7 +24,7 @@ package struct Fence: Hashable, Sendable {
   /// A host outside the cluster has one file per cluster, because each cluster numbers its runs separately.
   func path(on host: HostName) -> String {
     members.contains(host)
-      ? LockQuery.fence : "\(LockQuery.fence)-\(slug(cluster))-\(shortDigest(cluster))"
+      ? LockQuery.fencePath : "\(LockQuery.fencePath)-\(slug(cluster))-\(shortDigest(cluster))"
   }
 
   /// Returns shell code that exits if the host has seen a newer run.
@@ -33,7 +33,7 @@ package struct Fence: Hashable, Sendable {
   func prefix(on host: HostName) -> String {
     """
     \(Self.function)
-    helix_fence \(number) \(shellQuoted(who)) \(path(on: host)) </dev/null || exit $?
+    helix_fence \(number) \(shellQuoted(runOwner)) \(path(on: host)) </dev/null || exit $?
 
     """
   }

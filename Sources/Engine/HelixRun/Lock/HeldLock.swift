@@ -8,18 +8,18 @@ package actor HeldLock {
   /// The local runs that exited without releasing the lock.
   package nonisolated let staleHolders: [LockHolder]
   /// The reason the lock was lost; nil while it is held.
-  package private(set) var loss: Diagnostic?
+  package private(set) var lossReason: Diagnostic?
 
   private nonisolated let service: LockService
   /// The request time of the last successful acquisition or renewal on each server.
   private var renewedAt: [HostName: Duration]
   /// The new holder on each server where the lock was lost; the value is nil if the lock was only removed.
-  private var lostTo: [HostName: LockHolder?] = [:]
+  private var newHolders: [HostName: LockHolder?] = [:]
   /// The last time at which this process was known to be running.
   private var lastHeartbeat: Duration
   /// The period during which this process was suspended; cleared by the next successful renewal.
   private var suspension: Range<Duration>?
-  private var renewals: Task<Void, Never>?
+  private var renewalTask: Task<Void, Never>?
   private var lossHandlers: [@Sendable () -> Void] = []
 
   private static let renewalInterval: Duration = .seconds(10)
@@ -45,7 +45,7 @@ package actor HeldLock {
 
   /// Calls `handler` when the lock is lost, or immediately if it is already lost.
   package func onLoss(_ handler: @escaping @Sendable () -> Void) {
-    if loss != nil { handler() } else { lossHandlers.append(handler) }
+    if lossReason != nil { handler() } else { lossHandlers.append(handler) }
   }
 
   /// Renews the lock immediately if a fence rejected a step, to find out how the lock was lost.
@@ -53,8 +53,9 @@ package actor HeldLock {
   /// The next scheduled renewal would come after the run has ended. If the lock was lost during a suspension, this
   /// looks up the current holder instead.
   package func recheck(after failures: [Diagnostic]) async {
-    if suspension != nil, loss != nil { return await findSuccessor() }
-    guard loss == nil, failures.contains(where: { $0.evidence?.status == Fence.rejectedStatus })
+    if suspension != nil, lossReason != nil { return await findSuccessor() }
+    guard lossReason == nil,
+      failures.contains(where: { $0.evidence?.status == Fence.rejectedStatus })
     else {
       return
     }
@@ -64,8 +65,8 @@ package actor HeldLock {
   }
 
   func beginRenewing() {
-    renewals =
-      renewals
+    renewalTask =
+      renewalTask
       ?? Task {
         await withTaskGroup { group in
           for server in service.servers { group.addTask { await self.keepRenewing(on: server) } }
@@ -76,15 +77,17 @@ package actor HeldLock {
 
   /// Stops the renewals and releases the lock, with a warning if a server does not confirm the release.
   package func release() async {
-    renewals?.cancel()
-    await renewals?.value
+    renewalTask?.cancel()
+    await renewalTask?.value
     let held = renewedAt.keys.sorted()
     let live = renewedAt.filter { service.clock.now - $0.value < Self.leaseDuration }
     renewedAt = [:]
     guard !held.isEmpty else { return }
     let remaining = await service.release(fence.number, on: held, wasHeld: true)
       .filter { live[$0] != nil }
-    if loss == nil, !remaining.isEmpty { service.warn(service.notReleased(on: remaining)) }
+    if lossReason == nil, !remaining.isEmpty {
+      service.warn(service.notReleasedWarning(on: remaining))
+    }
   }
 }
 
@@ -114,13 +117,13 @@ extension HeldLock {
     if let answer {
       if answer.verdict == .renewed {
         renewedAt[server] = requestedAt
-        lostTo[server] = nil
-        if loss == nil, let suspension, requestedAt >= suspension.upperBound {
+        newHolders[server] = nil
+        if lossReason == nil, let suspension, requestedAt >= suspension.upperBound {
           self.suspension = nil
         }
       } else {
         renewedAt[server] = nil
-        lostTo.updateValue(answer.holder, forKey: server)
+        newHolders.updateValue(answer.holder, forKey: server)
       }
     }
     checkMajority()
@@ -128,7 +131,7 @@ extension HeldLock {
 
   /// Detects the expiry of the lock, even while renewals hang without a result.
   private func watchExpiry() async {
-    while loss == nil, let expiry {
+    while lossReason == nil, let expiry {
       let rest = max(.zero, expiry - service.clock.now)
       do { try await service.clock.sleep(for: min(Self.renewalInterval, rest)) } catch { return }
       checkMajority()
@@ -153,7 +156,7 @@ extension HeldLock {
         && lockState.locks[server]?.holder?.run.id != service.run.id
     }
     guard let holder = others.first.flatMap({ lockState.locks[$0]?.holder }) else { return }
-    loss = service.lossDiagnostic(kept: [], to: holder, taken: others)
+    lossReason = service.lossDiagnostic(kept: [], to: holder, taken: others)
   }
 
   /// The time at which the lock expires unless it is renewed; nil if no majority is held.
@@ -164,15 +167,15 @@ extension HeldLock {
 
   /// Marks the lock as lost if the run no longer holds it on a majority of the servers.
   private func checkMajority() {
-    guard loss == nil, !Task.isCancelled else { return }
+    guard lossReason == nil, !Task.isCancelled else { return }
     let now = service.clock.now
     recordHeartbeat(at: now)
     let ours = service.servers.filter { server in
       renewedAt[server].map { now - $0 < Self.leaseDuration } ?? false
     }
     guard ours.count < service.majority else { return }
-    loss = service.lossDiagnostic(
-      kept: ours, to: lostTo.values.compactMap(\.self).first, taken: lostTo.keys.sorted(),
+    lossReason = service.lossDiagnostic(
+      kept: ours, to: newHolders.values.compactMap(\.self).first, taken: newHolders.keys.sorted(),
       after: suspension.map { $0.upperBound - $0.lowerBound })
     for handler in lossHandlers { handler() }
     lossHandlers = []

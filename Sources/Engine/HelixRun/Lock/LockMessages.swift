@@ -6,7 +6,7 @@ extension LockService {
   /// Returns the error for a lock that another run holds.
   func heldError(by holder: LockHolder, _ lockState: LockState) -> ClusterLock.AcquireError {
     let places = servers.filter { lockState.locks[$0]?.holder?.run.id == holder.run.id }
-    let place = places.isEmpty ? "" : " on \(listed(places))"
+    let place = places.isEmpty ? "" : " on \(commaSeparated(places))"
     return .taken(
       Diagnostic(
         "cluster \(cluster) is locked by another run",
@@ -29,8 +29,8 @@ extension LockService {
       let unreported = errors.first { $0.isAccessDenied && !$0.isReported }
       let cause =
         unreported == nil
-        ? "an unknown host key prevents the login to \(listed(denying))"
-        : "helix-infra has no access to \(listed(denying))"
+        ? "an unknown host key prevents the login to \(commaSeparated(denying))"
+        : "helix-infra has no access to \(commaSeparated(denying))"
       let refusal = Diagnostic(
         "cannot acquire the lock on cluster \(cluster)",
         reason: "the lock requires a quorum of servers (\(majority) of \(servers.count)), but"
@@ -42,7 +42,7 @@ extension LockService {
     let verb = offline.count == 1 ? "is unreachable" : "are unreachable"
     let otherwise =
       offline.count < servers.count
-      ? LostServers.recovery(from: lost + offline.map(\.rawValue))
+      ? LostServers.recoveryRemedy(from: lost + offline.map(\.rawValue))
       : "if all are permanently lost, restore a snapshot on new hosts; see"
         + " docs/guides/backup-and-restore.md"
     return .unreachable(
@@ -50,13 +50,13 @@ extension LockService {
         Diagnostic(
           "cannot acquire the lock on cluster \(cluster)",
           reason: "the lock requires a quorum of servers (\(majority) of \(servers.count)), but"
-            + " \(listed(offline)) \(verb)",
+            + " \(commaSeparated(offline)) \(verb)",
           remedy: "make the servers reachable; \(otherwise)")
       ] + errors)
   }
 
   /// Returns the error for too many failed lock requests on reachable servers.
-  func serversFailed(_ errors: [Diagnostic]) -> ClusterLock.AcquireError {
+  func serversFailedError(_ errors: [Diagnostic]) -> ClusterLock.AcquireError {
     .unreachable(
       [
         Diagnostic(
@@ -76,13 +76,13 @@ extension LockService {
     let need = "the lock requires \(majority) of \(servers.count) servers"
     let left =
       kept.isEmpty
-      ? "this run no longer holds it on any" : "this run holds it only on \(listed(kept))"
+      ? "this run no longer holds it on any" : "this run holds it only on \(commaSeparated(kept))"
     let summary = "lost the lock on cluster \(cluster); no further steps were started"
     if let newHolder {
       return Diagnostic(
         summary,
         reason:
-          "\(newHolder.description) now holds the lock on \(listed(taken)); \(need), and \(left)",
+          "\(newHolder.description) now holds the lock on \(commaSeparated(taken)); \(need), and \(left)",
         remedy: "wait for that run to finish, then run apply again")
     }
     if let suspension, taken.isEmpty {
@@ -96,21 +96,22 @@ extension LockService {
       summary,
       reason: taken.isEmpty
         ? "the servers were unreachable for renewal; \(need), and \(left)"
-        : "the lock was removed on \(listed(taken)); \(need), and \(left)",
+        : "the lock was removed on \(commaSeparated(taken)); \(need), and \(left)",
       remedy: "run apply again when no other run holds the lock; to check it: helix-infra status")
   }
 
   /// Returns a warning that the lock may still be held on `hosts` after the run.
-  func notReleased(on hosts: [HostName]) -> Diagnostic {
+  func notReleasedWarning(on hosts: [HostName]) -> Diagnostic {
     Diagnostic(
       "could not release the lock on cluster \(cluster)",
-      reason: "\(listed(hosts)) did not confirm the release, so the lock may block other users"
+      reason:
+        "\(commaSeparated(hosts)) did not confirm the release, so the lock may block other users"
         + " for up to \(Self.timeToLive) s",
       remedy: "wait for the lock to expire; to show its state: helix-infra unlock",
       severity: .warning)
   }
 
-  private func listed(_ hosts: [HostName]) -> String {
+  private func commaSeparated(_ hosts: [HostName]) -> String {
     hosts.map(\.rawValue).joined(separator: ", ")
   }
 }

@@ -13,7 +13,7 @@ package struct LockReport: Sendable {
   package let servers: [(host: HostName, answer: Answer)]
   /// The number of servers that form a majority.
   package let majority: Int
-  let highest: Int
+  let highestRunNumber: Int
 
   /// Whether too few servers answered to know who holds the lock.
   package var isMajorityUnreachable: Bool { servers.count - connectionErrors.count < majority }
@@ -63,19 +63,20 @@ extension ClusterLock {
         .unreachable(lockState.connectionErrors[server] ?? Diagnostic("\(server) was not queried"))
       )
     }
-    return LockReport(servers: servers, majority: service.majority, highest: lockState.highest)
+    return LockReport(
+      servers: servers, majority: service.majority, highestRunNumber: lockState.highestRunNumber)
   }
 
   /// Removes the locks listed in `report`, and fences off all earlier runs on every reachable host.
   ///
   /// - Returns: The servers on which the lock was removed, and any errors.
   package func remove(_ report: LockReport) async -> (done: [HostName], faults: [Diagnostic]) {
-    let number = report.highest + 1
+    let number = report.highestRunNumber + 1
     let outcomes = await withTaskGroup(of: HostAnswer<Diagnostic?>.self) { group in
       for case (let server, .reachable(let lock)) in report.servers {
         group.addTask { HostAnswer(server, await remove(lock, on: server, number)) }
       }
-      for host in service.others {
+      for host in service.nonServerHosts {
         group.addTask { HostAnswer(host, await raiseFence(number, on: host)) }
       }
       return await group.reduce(into: [HostName: Diagnostic?]()) {

@@ -7,7 +7,7 @@ struct LockService: Sendable {
   /// All servers of the cluster, in the inventory's order.
   let servers: [HostName]
   /// The non-server hosts, whose fence numbers are also considered when choosing a run number.
-  let others: [HostName]
+  let nonServerHosts: [HostName]
   let members: Set<HostName>
   let shells: HostShells
   let run: RunIdentity
@@ -27,7 +27,7 @@ struct LockService: Sendable {
   var majority: Int { servers.count / 2 + 1 }
 
   func fence(_ number: Int) -> Fence {
-    Fence(number: number, who: run.userAndHost, cluster: cluster, members: members)
+    Fence(number: number, runOwner: run.userAndHost, cluster: cluster, members: members)
   }
 
   func runScript(
@@ -87,7 +87,7 @@ struct LockState: Sendable {
   fileprivate(set) var connectionErrors: [HostName: Diagnostic] = [:]
 
   /// The highest run number that any host has seen.
-  var highest: Int { locks.values.map(\.highestRunNumber).max() ?? 0 }
+  var highestRunNumber: Int { locks.values.map(\.highestRunNumber).max() ?? 0 }
 }
 
 extension LockService {
@@ -105,7 +105,7 @@ extension LockService {
   /// - Throws: `CancellationError` only.
   func readState(waitingForAll: Bool = false) async throws -> LockState {
     let (stream, continuation) = AsyncStream.makeStream(of: QueryEvent.self)
-    let hosts = servers + others
+    let hosts = servers + nonServerHosts
     let queries = hosts.map { host in
       Task {
         do {

@@ -6,7 +6,7 @@ extension AppliedState {
   /// Sets the origin of each change, except for the given resource types.
   ///
   /// `sources` is the digest of all source files.
-  package func attribute(_ plan: inout Plan, sources: String, except types: Set<String>) {
+  package func assignOrigins(_ plan: inout Plan, sources: String, except types: Set<String>) {
     let steps = plan.stepsByID
     var changedInFiles: Set<ResourceAddress> = []
     for (index, change) in plan.changes.enumerated()
@@ -19,7 +19,7 @@ extension AppliedState {
         steps[id]?.after.contains { changedInFiles.contains($0.address) } ?? false
       }
       let isExplained =
-        mayBeRotation || followsEdit || plan.notes.consequences.contains(change.address)
+        mayBeRotation || followsEdit || plan.notes.triggeredChanges.contains(change.address)
       plan.changes[index].origin = origin == .host && isExplained ? nil : origin
     }
   }
@@ -61,13 +61,14 @@ extension AppliedState {
     of change: Change, _ steps: [StepID: Step], sources: String
   ) -> Change.Origin? {
     // Skip changes without steps, such as Ansible tasks, because hosts record no state for them.
-    guard !change.steps.isEmpty, let host = Self.host(of: change, steps), let known = known[host],
-      known[Self.unsettled] == nil
+    guard !change.steps.isEmpty, let host = Self.host(of: change, steps),
+      let known = recordedDigests[host],
+      known[Self.intentionalDriftKey] == nil
     else { return nil }
-    let hasSameFiles = known[Self.sources] == sources
+    let hasSameFiles = known[Self.sourcesKey] == sources
     // Compare the build too, because a different build may derive a different desired state from the same files.
     if hasSameFiles, known[Self.buildKey] == build { return .host }
-    let recorded = Self.fields(of: change, steps).filter { known[$0.key] != nil }
+    let recorded = Self.fieldDigests(of: change, steps).filter { known[$0.key] != nil }
     guard !recorded.isEmpty else { return nil }
     if recorded.allSatisfy({ known[$0.key] == $0.value }) { return .host }
     return hasSameFiles ? nil : .files

@@ -10,11 +10,11 @@ package import HelixPlan
 /// records the digest of all source files and the build of helix-infra.
 package struct AppliedState: Sendable {
   private static let path = "\(HostPaths.state)/applied"
-  static let sources = "sources"
+  static let sourcesKey = "sources"
   /// The key that marks a host as intentionally out of sync, for example after a restore.
   ///
   /// The key is removed when a run repairs the host.
-  static let unsettled = "unsettled"
+  static let intentionalDriftKey = "unsettled"
   static let buildKey = "build"
 
   /// Identifies this build by the size of its executable, because different builds can have the same version.
@@ -24,13 +24,13 @@ package struct AppliedState: Sendable {
   }()
 
   /// The recorded digests, by host and key.
-  package private(set) var known: [HostName: [String: String]] = [:]
+  package private(set) var recordedDigests: [HostName: [String: String]] = [:]
   /// The hosts on which the login user cannot become root, and so cannot store the state.
-  private var withoutRoot: Set<HostName> = []
+  private var hostsWithoutRoot: Set<HostName> = []
   /// The script for each host that writes its missing feature records.
   ///
   /// These scripts are not part of the plan.
-  package var missingRecords: [HostName: String] = [:]
+  package var missingRecordScripts: [HostName: String] = [:]
 
   package static let request = FactRequest(
     id: "applied", command: "[ ! -f \(path) ] || cat \(path)"
@@ -39,8 +39,8 @@ package struct AppliedState: Sendable {
   package init(_ observation: Observation) {
     for host in observation.hosts.keys {
       guard let answer = observation.answer(Self.request.id, on: host) else { continue }
-      if answer.failure != nil { withoutRoot.insert(host) }
-      known[host] = Dictionary(
+      if answer.failure != nil { hostsWithoutRoot.insert(host) }
+      recordedDigests[host] = Dictionary(
         answer.output.split(separator: "\n").compactMap { line in
           let halves = line.split(separator: "\t", maxSplits: 1).map(String.init)
           return halves.count == 2 ? (halves[1], halves[0]) : nil
@@ -55,7 +55,7 @@ package struct AppliedState: Sendable {
   /// Returns the digest of each field's desired value.
   ///
   /// For a field with a diff, the digest covers all content written by the change.
-  static func fields(of change: Change, _ steps: [StepID: Step]) -> [String: String] {
+  static func fieldDigests(of change: Change, _ steps: [StepID: Step]) -> [String: String] {
     let written = change.steps.flatMap { steps[$0]?.instructions ?? [] }
       .compactMap { $0.content?.displayText }.joined()
     // Skip diff fields if the change writes no content, because they would all have the same digest.
@@ -79,7 +79,7 @@ extension AppliedState {
   /// Failures are ignored, because the next run detects the missing record again.
   package func writeMissingRecords(_ shells: HostShells, fence: Fence?) async {
     await withTaskGroup(of: Void.self) { group in
-      for (host, text) in missingRecords {
+      for (host, text) in missingRecordScripts {
         let script = ShellScript(text, .stopsOnFailure, fence: fence?.prefix(on: host) ?? "")
         group.addTask {
           _ = try? await shells.shell(to: host).run(
@@ -92,9 +92,11 @@ extension AppliedState {
   /// The records to store after a command, such as a restore, intentionally leaves the hosts out of sync.
   ///
   /// Field digests are kept, because the run that repairs a host records only the fields it changes.
-  package var unsettledRecords: [HostName: [String: String]] {
-    known.filter { !$0.value.isEmpty }.mapValues { record in
-      record.filter { $0.key != Self.sources }.merging([Self.unsettled: "1"]) { _, new in new }
+  package var intentionalDriftRecords: [HostName: [String: String]] {
+    recordedDigests.filter { !$0.value.isEmpty }.mapValues { record in
+      record.filter { $0.key != Self.sourcesKey }.merging([Self.intentionalDriftKey: "1"]) {
+        _, new in new
+      }
     }
   }
 
@@ -104,26 +106,26 @@ extension AppliedState {
   ///   - plan: The plan of the run.
   ///   - done: The steps that succeeded.
   ///   - sources: The digest of all files, if nothing is left to do.
-  ///   - type: The resource type that repairs a host after `unsettledRecords`.
+  ///   - type: The resource type that repairs a host after `intentionalDriftRecords`.
   /// - Returns: The complete record of each host.
   package func records(
     after plan: Plan, done: Set<StepID>, sources: String?, settledBy type: String
   ) -> [HostName: [String: String]] {
     let steps = plan.stepsByID
-    var records = known
+    var records = recordedDigests
     for change in plan.changes
     where change.status == .planned && change.steps.allSatisfy(done.contains) {
       guard let host = Self.host(of: change, steps) else { continue }
       if !change.steps.isEmpty {
-        records[host, default: [:]].merge(Self.fields(of: change, steps)) { _, new in new }
+        records[host, default: [:]].merge(Self.fieldDigests(of: change, steps)) { _, new in new }
       }
-      if change.address.kind == type { records[host]?[Self.unsettled] = nil }
+      if change.address.kind == type { records[host]?[Self.intentionalDriftKey] = nil }
     }
     guard let sources else { return records }
-    for host in known.keys {
-      records[host]?[Self.sources] = sources
+    for host in recordedDigests.keys {
+      records[host]?[Self.sourcesKey] = sources
       records[host]?[Self.buildKey] = build
-      records[host]?[Self.unsettled] = nil
+      records[host]?[Self.intentionalDriftKey] = nil
     }
     return records
   }
@@ -135,7 +137,8 @@ extension AppliedState {
     _ records: [HostName: [String: String]], _ shells: HostShells, fence: Fence?
   ) async {
     await withTaskGroup(of: Void.self) { group in
-      for (host, record) in records where record != known[host] && !withoutRoot.contains(host) {
+      for (host, record) in records
+      where record != recordedDigests[host] && !hostsWithoutRoot.contains(host) {
         group.addTask { await replace(by: record, on: host, shells, fence: fence) }
       }
     }

@@ -17,10 +17,10 @@ package struct ObservationScript: Sendable {
   /// `limit` caps the total output in bytes, which stops a fact with endless output. The default fits the node list of
   /// a cluster with several hundred hosts.
   package init(_ requests: [FactRequest], nonce: String, limit: Int = 4 * 1024 * 1024) {
-    let single = requests.filter { $0.together == nil }
+    let single = requests.filter { $0.batchScript == nil }
     self.requests =
       single.map(\.setup).uniqued().flatMap { setup in single.filter { $0.setup == setup } }
-      + requests.filter { $0.together != nil }
+      + requests.filter { $0.batchScript != nil }
     self.nonce = nonce
     self.limit = limit
   }
@@ -37,8 +37,8 @@ package struct ObservationScript: Sendable {
         "set +a; unset \(FactPrelude.keyVariable); \(FactPrelude.keyVariable)=\(keyWord); "
           + "helix_whole=\(nonce)",
         "\(FactPrelude.nowVariable)=\(now)",
-        ShellScript.environment, FactPrelude.script, framing, "{",
-      ] + singleFacts + combinedFacts + [
+        ShellScript.environment, FactPrelude.script, framingFunctions, "{",
+      ] + individualFactLines + batchedFactLines + [
         // This marker proves that the first line arrived. A shell start-up file may consume that line, and every
         // fingerprint would then be computed without the key.
         "printf '\\n%s done\\n' \"${helix_whole-}\"", "} | head -c \(limit)", "",
@@ -49,8 +49,8 @@ package struct ObservationScript: Sendable {
   /// The script lines for facts with individual commands.
   ///
   /// Facts with the same setup share a subshell.
-  private var singleFacts: [String] {
-    let single = requests.enumerated().filter { $0.element.together == nil }
+  private var individualFactLines: [String] {
+    let single = requests.enumerated().filter { $0.element.batchScript == nil }
     return single.map(\.element.setup).uniqued().flatMap { setup in
       let pieces = setup.reduce(into: [String]()) { $0.append(Self.omitting($0, from: $1)) }
       let calls = single.filter { $0.element.setup == setup }.map {
@@ -66,10 +66,10 @@ package struct ObservationScript: Sendable {
   }
 
   /// The script lines for batched facts.
-  private var combinedFacts: [String] {
+  private var batchedFactLines: [String] {
     var lines: [String: [String]] = [:]
     for (index, request) in requests.enumerated() {
-      guard let program = request.together else { continue }
+      guard let program = request.batchScript else { continue }
       lines[program, default: []].append("\(index)\t\(request.command)")
     }
     return lines.sorted { $0.key < $1.key }.flatMap { program, lines in
@@ -77,7 +77,7 @@ package struct ObservationScript: Sendable {
     }
   }
 
-  private var framing: String {
+  private var framingFunctions: String {
     renderScript(
       PackageResources.fact_frames_sh,
       ["helix_nonce": nonce, "helix_compares_files": requests.contains(where: \.comparesFiles)])
@@ -90,7 +90,7 @@ extension ObservationScript {
   /// - Throws: A `Diagnostic` without a location if the last frame is missing.
   package func answers(in output: String) throws(Diagnostic) -> [FactID: FactAnswer] {
     let frames = Frames(output, nonce: nonce)
-    if frames.markers.contains("has no sha256sum") { throw toolMissing }
+    if frames.markers.contains("has no sha256sum") { throw missingSHA256SumError }
     var answers: [FactID: FactAnswer] = [:]
     for (index, request) in requests.enumerated() {
       guard let answer = frames.answers[index] else {
@@ -101,7 +101,7 @@ extension ObservationScript {
     }
     guard frames.markers.contains("done") else {
       throw output.contains("\n done\n")
-        ? scriptTruncated : incompleteOutput(after: requests.count, total: requests.count)
+        ? truncatedScriptError : incompleteOutput(after: requests.count, total: requests.count)
     }
     return answers
   }
@@ -113,14 +113,14 @@ extension ObservationScript {
       remedy: "check on the host why that fact is so large, then run plan again")
   }
 
-  private var toolMissing: Diagnostic {
+  private var missingSHA256SumError: Diagnostic {
     Diagnostic(
       "sha256sum is not installed on the host",
       reason: "helix-infra compares files and secrets by their SHA-256 checksums",
       remedy: "install coreutils on the host, then run the command again")
   }
 
-  private var scriptTruncated: Diagnostic {
+  private var truncatedScriptError: Diagnostic {
     Diagnostic(
       "the facts from the host are unreliable",
       reason: "the host received only part of the script; a shell start-up file such as .bashrc"

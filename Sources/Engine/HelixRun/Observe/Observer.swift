@@ -51,16 +51,16 @@ extension Observer {
     _ requests: [FactRequest], of host: HostName
   ) async throws -> Observation.HostAnswers {
     let start = clock.now
-    await events.report(.hostAsked(.init(host: host, facts: requests.count)))
+    await events.report(.factGatheringStarted(.init(host: host, facts: requests.count)))
     do {
       let answers = try await answers(to: requests, on: host)
       let seconds = (clock.now - start).seconds
-      await events.report(.hostAnswered(.init(host: host, seconds: seconds)))
+      await events.report(.factGatheringFinished(.init(host: host, seconds: seconds)))
       return .answered(answers)
     } catch {
       try Task.checkCancellation()
       let diagnostic = shells.connectionError(of: host, error, secrets: [("fingerprint key", key)])
-      await events.report(.hostSilent(.init(host: host, diagnostic: diagnostic)))
+      await events.report(.factGatheringFailed(.init(host: host, diagnostic: diagnostic)))
       return .unreachable(diagnostic)
     }
   }
@@ -104,12 +104,12 @@ extension Observer {
       }
       return answers
     } catch {
-      throw explained(error, by: output)
+      throw addingStderr(error, by: output)
     }
   }
 
   /// Adds the shell's stderr to a diagnostic, because it usually explains why the output is incomplete.
-  private func explained(_ diagnostic: Diagnostic, by output: CommandOutput) -> Diagnostic {
+  private func addingStderr(_ diagnostic: Diagnostic, by output: CommandOutput) -> Diagnostic {
     let errorLines = plainLines(output.withoutPartialLines.errors)
     var explained = diagnostic
     explained.evidence = Diagnostic.Evidence(

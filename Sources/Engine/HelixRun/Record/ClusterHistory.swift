@@ -77,12 +77,12 @@ package struct ClusterHistory: Sendable {
       switch answer.outcome {
       case .unreachable(let why): reading.problems.append(why)
       case .ended(let output) where output.status != 0:
-        reading.problems.append(unreadable(output, on: answer.host))
+        reading.problems.append(unreadableHistoryError(output, on: answer.host))
       case .ended(let output):
         let entries = output.output.split(separator: "\n").map(Self.entry)
         copies.append(entries.compactMap(\.self))
         if entries.contains(where: { $0 == nil }) {
-          reading.problems.append(invalidEntries(on: answer.host))
+          reading.problems.append(invalidEntriesError(on: answer.host))
         }
       }
     }
@@ -130,13 +130,14 @@ package struct ClusterHistory: Sendable {
     return (String(halves[0]), run)
   }
 
-  private func unreadable(_ output: CommandOutput, on host: HostName) -> Diagnostic {
+  private func unreadableHistoryError(_ output: CommandOutput, on host: HostName) -> Diagnostic {
     Diagnostic(
-      "cannot read the history on \(host)", reason: plainLines(output.errors).last.map(clipped),
+      "cannot read the history on \(host)",
+      reason: plainLines(output.errors).last.map(truncatedForHistory),
       remedy: "check that \(Self.path) is a file that root can read", at: shells.place(of: host))
   }
 
-  private func invalidEntries(on host: HostName) -> Diagnostic {
+  private func invalidEntriesError(on host: HostName) -> Diagnostic {
     Diagnostic(
       "skipped invalid entries in \(Self.path)",
       reason: "the file is damaged, or a newer version of helix-infra wrote them",

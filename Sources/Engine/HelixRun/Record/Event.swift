@@ -3,9 +3,9 @@ package import HelixPlan
 
 /// One event of a run; it contains titles and redacted text, never a secret.
 package enum Event: Hashable, Sendable {
-  case hostAsked(HostAsked)
-  case hostAnswered(HostAnswered)
-  case hostSilent(HostSilent)
+  case factGatheringStarted(FactGatheringStarted)
+  case factGatheringFinished(FactGatheringFinished)
+  case factGatheringFailed(FactGatheringFailed)
   case runStarted(RunStarted)
   case stepWaiting(StepWaiting)
   case stepStarted(StepStarted)
@@ -44,19 +44,19 @@ package struct MultiplexEventSink: EventSink {
 
 extension Event {
   /// Fact gathering has started on a host.
-  package struct HostAsked: Hashable, Sendable, Codable {
+  package struct FactGatheringStarted: Hashable, Sendable, Codable {
     package var host: HostName
     package var facts: Int
   }
 
   /// A host returned all its facts.
-  package struct HostAnswered: Hashable, Sendable, Codable {
+  package struct FactGatheringFinished: Hashable, Sendable, Codable {
     package var host: HostName
     package var seconds: Double
   }
 
   /// Fact gathering failed on a host.
-  package struct HostSilent: Hashable, Sendable, Codable {
+  package struct FactGatheringFailed: Hashable, Sendable, Codable {
     package var host: HostName
     package var diagnostic: Diagnostic
   }

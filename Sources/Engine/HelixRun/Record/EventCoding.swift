@@ -6,9 +6,9 @@ extension Event: Codable {
   private enum Key: String, CodingKey { case event }
 
   private enum Name: String, Codable {
-    case hostAsked = "host-asked"
-    case hostAnswered = "host-answered"
-    case hostSilent = "host-silent"
+    case factGatheringStarted = "host-asked"
+    case factGatheringFinished = "host-answered"
+    case factGatheringFailed = "host-silent"
     case runStarted = "run-started"
     case stepWaiting = "step-waiting"
     case stepStarted = "step-started"
@@ -22,9 +22,9 @@ extension Event: Codable {
 
   private var parts: (name: Name, payload: any Encodable) {
     switch self {
-    case .hostAsked(let payload): (.hostAsked, payload)
-    case .hostAnswered(let payload): (.hostAnswered, payload)
-    case .hostSilent(let payload): (.hostSilent, payload)
+    case .factGatheringStarted(let payload): (.factGatheringStarted, payload)
+    case .factGatheringFinished(let payload): (.factGatheringFinished, payload)
+    case .factGatheringFailed(let payload): (.factGatheringFailed, payload)
     case .runStarted(let payload): (.runStarted, payload)
     case .stepWaiting(let payload): (.stepWaiting, payload)
     case .stepStarted(let payload): (.stepStarted, payload)
@@ -48,9 +48,9 @@ extension Event: Codable {
     let name = try decoder.container(keyedBy: Key.self).decode(Name.self, forKey: .event)
     self =
       switch name {
-      case .hostAsked: .hostAsked(try HostAsked(from: decoder))
-      case .hostAnswered: .hostAnswered(try HostAnswered(from: decoder))
-      case .hostSilent: .hostSilent(try HostSilent(from: decoder))
+      case .factGatheringStarted: .factGatheringStarted(try FactGatheringStarted(from: decoder))
+      case .factGatheringFinished: .factGatheringFinished(try FactGatheringFinished(from: decoder))
+      case .factGatheringFailed: .factGatheringFailed(try FactGatheringFailed(from: decoder))
       case .runStarted: .runStarted(try RunStarted(from: decoder))
       case .stepWaiting: .stepWaiting(try StepWaiting(from: decoder))
       case .stepStarted: .stepStarted(try StepStarted(from: decoder))

@@ -40,7 +40,7 @@ package struct RunExcerpt: Hashable, Sendable, Codable {
       failures.append(
         Failure(
           host: step.step.address.scope.name, summary: why.summary, reason: why.reason,
-          output: why.evidence?.cause))
+          output: why.evidence?.likelyCause))
     case .runEnded(let phase):
       if phase.isPhase != true { end = phase }
       seconds += phase.seconds
@@ -52,9 +52,9 @@ package struct RunExcerpt: Hashable, Sendable, Codable {
   mutating func redact(with redacted: (String) -> String) {
     failures = failures.map { failure in
       Failure(
-        host: failure.host, summary: clipped(redacted(failure.summary)),
-        reason: failure.reason.map(redacted).map(clipped),
-        output: failure.output.map(redacted).map(clipped))
+        host: failure.host, summary: truncatedForHistory(redacted(failure.summary)),
+        reason: failure.reason.map(redacted).map(truncatedForHistory),
+        output: failure.output.map(redacted).map(truncatedForHistory))
     }
   }
 
@@ -73,7 +73,7 @@ extension Diagnostic.Evidence {
   /// The output line that most likely names the cause.
   ///
   /// This is a heuristic, used only for display.
-  package var cause: String? {
+  package var likelyCause: String? {
     let lines = lastLines.filter {
       !$0.trimmingWhitespace.isEmpty && !$0.isNote && !$0.hasPrefix(BackgroundScript.quotePrefix)
     }

@@ -73,7 +73,7 @@ package enum RunHistory {
   }
 
   /// Returns the records of the runs that are in progress.
-  package static func running(in folder: String = StateFolder.path) -> [Entry] {
+  package static func activeRuns(in folder: String = StateFolder.path) -> [Entry] {
     list(in: folder).filter { entry in
       let descriptor = open(entry.path, O_RDONLY | O_CLOEXEC)
       guard descriptor >= 0 else { return false }
@@ -99,7 +99,7 @@ package enum RunHistory {
         if lacksFinalNewline, index == rows.count - 1 {
           return Contents(lines: lines, isTruncated: true)
         }
-        throw unreadable(path, line: index + 1, error)
+        throw unreadableRecordError(path, line: index + 1, error)
       }
     }
     return Contents(lines: lines, isTruncated: false)
@@ -115,7 +115,9 @@ package enum RunHistory {
 
   private struct NewerVersion: Error { let version: Int }
 
-  private static func unreadable(_ path: String, line: Int, _ error: any Error) -> Diagnostic {
+  private static func unreadableRecordError(_ path: String, line: Int, _ error: any Error)
+    -> Diagnostic
+  {
     let location = SourceLocation(file: path, line: line, column: 1)
     guard let newer = error as? NewerVersion else {
       return Diagnostic("invalid event in the run record", reason: "\(error)", at: location)

@@ -30,8 +30,8 @@ package struct RunOverview: Hashable, Sendable, Codable {
     /// The caller must redact the text first.
     package init(_ action: Action, _ resource: String, detail: String, hosts: [String]) {
       self.action = action
-      self.resource = clipped(resource)
-      self.detail = clipped(detail)
+      self.resource = truncatedForHistory(resource)
+      self.detail = truncatedForHistory(detail)
       self.hosts = Array(hosts.prefix(10))
       hostCount = hosts.count
     }
@@ -47,7 +47,7 @@ package struct RunOverview: Hashable, Sendable, Codable {
   package var changeCount: Int
 
   package init(arguments: String, git: Revision?, changes: [Item]) {
-    self.arguments = clipped(arguments)
+    self.arguments = truncatedForHistory(arguments)
     self.git = git
     self.changes = Array(changes.prefix(Self.maxChanges))
     changeCount = changes.count
@@ -62,4 +62,6 @@ package struct RunOverview: Hashable, Sendable, Codable {
 }
 
 /// Truncates a text for the history of runs.
-func clipped(_ text: String) -> String { text.count > 400 ? "\(text.prefix(400))…" : text }
+func truncatedForHistory(_ text: String) -> String {
+  text.count > 400 ? "\(text.prefix(400))…" : text
+}

@@ -40,7 +40,7 @@ package struct RunTimeline: Sendable {
   /// Every change in the number of voting members; empty for older records and runs without a quorum check.
   package private(set) var voters: [(time: Double, voters: Event.Voters)] = []
   /// The steps skipped because a dependency failed.
-  package private(set) var skipped: [StepID] = []
+  package private(set) var skippedSteps: [StepID] = []
   package private(set) var start: Event.RunStarted?
   /// The run's final event; nil if the run was killed or is still running.
   package private(set) var end: Event.RunEnded?
@@ -49,11 +49,11 @@ package struct RunTimeline: Sendable {
   package let startTime: String?
 
   /// The index in `spans` of each step's latest execution in the current run.
-  private var indices: [StepID: Int] = [:]
+  private var spanIndices: [StepID: Int] = [:]
   /// The time at which each step began waiting for quorum.
   ///
   /// It is used as the start time if the step fails before starting.
-  private var waiting: [StepID: (since: Double, event: Event.StepWaiting)] = [:]
+  private var quorumWaits: [StepID: (since: Double, event: Event.StepWaiting)] = [:]
   private var hasDependencies = false
 
   package init(_ lines: [RunRecord.Line]) {
@@ -83,18 +83,19 @@ package struct RunTimeline: Sendable {
       if let overview = run.overview { start?.overview?.append(overview) }
       (start, end) = (start ?? run, nil)
     case .stepWaiting(let step):
-      waiting[step.step] = waiting[step.step] ?? (seconds, step)
+      quorumWaits[step.step] = quorumWaits[step.step] ?? (seconds, step)
       recordVoters(step.voters)
     case .stepStarted(let step):
       add(step.step, step.title, step.host, start: seconds, after: step.after)
       recordVoters(step.voters)
     case .note(let note):
-      if let index = indices[note.step] { spans[index].notes.append((seconds, note.text)) }
+      if let index = spanIndices[note.step] { spans[index].notes.append((seconds, note.text)) }
     case .stepEnded(let step):
       finish(step)
       recordVoters(step.voters)
     case .runEnded(let run): if run.isPhase != true { end = run }
-    case .hostAsked, .hostAnswered, .hostSilent, .instructionStarted, .uploading, .runStopping:
+    case .factGatheringStarted, .factGatheringFinished, .factGatheringFailed, .instructionStarted,
+      .uploading, .runStopping:
       break
     }
   }
@@ -103,22 +104,22 @@ package struct RunTimeline: Sendable {
     _ step: StepID, _ title: String, _ host: HostName?, start: Double, after: [StepID]?
   ) {
     hasDependencies = hasDependencies || after != nil
-    let last = lastToEnd((after ?? []).compactMap { indices[$0] })
-    indices[step] = spans.count
+    let last = lastToEnd((after ?? []).compactMap { spanIndices[$0] })
+    spanIndices[step] = spans.count
     spans.append(
       Span(step: step, title: title, host: host, start: start, end: seconds, predecessor: last))
   }
 
   private mutating func finish(_ step: Event.StepEnded) {
-    if case .skipped = step.outcome { return skipped.append(step.step) }
-    if indices[step.step] == nil {
-      let known = waiting[step.step]
+    if case .skipped = step.outcome { return skippedSteps.append(step.step) }
+    if spanIndices[step.step] == nil {
+      let known = quorumWaits[step.step]
       add(
         step.step, known?.event.title ?? step.step.description,
         known?.event.host ?? step.step.address.host ?? .controller,
         start: known?.since ?? seconds, after: known?.event.after)
     }
-    guard let index = indices[step.step] else { return }
+    guard let index = spanIndices[step.step] else { return }
     spans[index].end = seconds
     spans[index].outcome = step.outcome
   }
@@ -129,13 +130,13 @@ package struct RunTimeline: Sendable {
 
   /// Marks the critical path, working backwards from the last step through each step's last-finishing dependency.
   private mutating func finishRun() {
-    for index in indices.values where spans[index].outcome == nil { spans[index].end = seconds }
-    var next = hasDependencies ? lastToEnd(indices.values) : nil
+    for index in spanIndices.values where spans[index].outcome == nil { spans[index].end = seconds }
+    var next = hasDependencies ? lastToEnd(spanIndices.values) : nil
     while let index = next {
       spans[index].isCritical = true
       next = spans[index].predecessor
     }
-    (indices, waiting) = ([:], [:])
+    (spanIndices, quorumWaits) = ([:], [:])
   }
 
   private func lastToEnd(_ candidates: some Sequence<Int>) -> Int? {

@@ -1,5 +1,5 @@
 # Writes stdin to a file and prints its size. An incomplete or corrupt file is removed, with exit status
-# 66 (`HostScripts.wrongChecksum`).
+# 66 (`HostScripts.checksumMismatchStatus`).
 #
 #   $1 path
 #   $2 SHA-256

@@ -4,7 +4,7 @@ import HelixPlan
 /// The pending events of a simulation, ordered by virtual time in milliseconds.
 struct EventQueue {
   /// The result of a step as the run observes it.
-  enum End: Hashable {
+  enum StepResult: Hashable {
     case done, failed, interrupted
     /// The run lost contact with the step, which may still be running.
     case unknown
@@ -24,7 +24,7 @@ struct EventQueue {
     /// A step ends.
     ///
     /// `number` identifies the event, so that superseded end events for the same step can be ignored.
-    case ends(Int, number: Int, End)
+    case ends(Int, number: Int, StepResult)
     case host(HostEvent)
     case quorumChecked([HostName: EtcdStatus], since: Int)
     case fault(SimulatedFault)

@@ -4,7 +4,7 @@ import HelixPlan
 /// The etcd membership and health of the simulated servers.
 struct SimulatedCluster {
   struct Server {
-    let seat: QuorumCheck.Server
+    let identity: QuorumCheck.Server
     var isVoter: Bool
     var isLearner = false
     /// Whether k3s is running.
@@ -18,37 +18,37 @@ struct SimulatedCluster {
     var startedAt = -1
 
     /// The etcd member name, in the format that k3s uses.
-    var member: String { "\(seat.node)-00000000" }
+    var member: String { "\(identity.node)-00000000" }
   }
 
   private(set) var servers: [Server]
   private var leader: Int?
   /// The end of the current leader election; until then, every server reports etcd as unhealthy.
-  private var electionEnds = 0
+  private var electionEndTime = 0
   /// The number of running and total voting members at the worst point of the run.
   private(set) var fewestVoters: (up: Int, of: Int)?
 
   init(_ setup: SimulationSetup) {
-    servers = (setup.quorum?.seats ?? []).enumerated().map { number, seat in
+    servers = (setup.quorum?.servers ?? []).enumerated().map { number, seat in
       let isVoter = setup.voters.contains(number)
       return Server(
-        seat: seat, isVoter: isVoter, isUp: isVoter && !setup.initiallyDown.contains(number))
+        identity: seat, isVoter: isVoter, isUp: isVoter && !setup.initiallyDown.contains(number))
     }
     leader = servers.firstIndex { $0.isUp && $0.isVoter }
     updateFewestVoters()
   }
 
-  var voters: Int { servers.count { $0.isVoter } }
-  var majority: Int { voters / 2 + 1 }
-  var up: Int { servers.count { $0.isVoter && $0.isUp } }
+  var voterCount: Int { servers.count { $0.isVoter } }
+  var majority: Int { voterCount / 2 + 1 }
+  var runningVoterCount: Int { servers.count { $0.isVoter && $0.isUp } }
   var stoppedByRunCount: Int { servers.count { $0.isVoter && !$0.isUp && $0.isStoppedByRun } }
   /// The number of voting members that the run may stop without losing quorum.
   ///
   /// With one or two members, the run may still stop one member, because the plan announces that outage.
-  var maxStoppedVoters: Int { voters <= 2 ? 1 : voters - majority }
+  var maxStoppedVoters: Int { voterCount <= 2 ? 1 : voterCount - majority }
 
   private mutating func updateFewestVoters() {
-    let (up, voters) = (up, voters)
+    let (up, voters) = (runningVoterCount, voterCount)
     guard voters > 0, up - voters < (fewestVoters.map { $0.up - $0.of } ?? 1) else { return }
     fewestVoters = (up, voters)
   }
@@ -62,7 +62,7 @@ extension SimulatedCluster {
     if !byRun { servers[number].crashedAt = now }
     if leader == number {
       leader = servers.firstIndex { $0.isUp && $0.isVoter }
-      electionEnds = now + election
+      electionEndTime = now + election
     }
     updateFewestVoters()
   }
@@ -109,12 +109,12 @@ extension SimulatedCluster {
   /// Returns the etcd status reported by each reachable server.
   ///
   /// As in k3s, the node of a failed member keeps a stale condition.
-  func answers(at now: Int) -> [HostName: EtcdStatus] {
-    let hasQuorum = voters > 0 && up >= majority && now >= electionEnds
+  func etcdStatuses(at now: Int) -> [HostName: EtcdStatus] {
+    let hasQuorum = voterCount > 0 && runningVoterCount >= majority && now >= electionEndTime
     var (members, voters): ([String: Bool], [String: Bool]) = ([:], [:])
     for server in servers where server.isVoter || server.isLearner {
       members[server.member] = server.isVoter
-      if server.isVoter { voters[server.seat.node] = true }
+      if server.isVoter { voters[server.identity.node] = true }
     }
     var answers: [HostName: EtcdStatus] = [:]
     for server in servers where !server.isUnreachable {
@@ -128,7 +128,7 @@ extension SimulatedCluster {
         status.voters = voters
         status.members = members
       }
-      answers[server.seat.host] = status
+      answers[server.identity.host] = status
     }
     return answers
   }

@@ -23,8 +23,9 @@ extension Simulation {
     }
   }
 
-  private mutating func finish(_ position: Int, _ end: EventQueue.End, after duration: Int) {
-    running[position] = queue.add(.ends(position, number: queue.count + 1, end), at: now + duration)
+  private mutating func finish(_ position: Int, _ end: EventQueue.StepResult, after duration: Int) {
+    runningSteps[position] = queue.add(
+      .ends(position, number: queue.count + 1, end), at: now + duration)
   }
 
   /// Schedules the effects of a successful step.
@@ -46,7 +47,7 @@ extension Simulation {
     }
   }
 
-  /// Schedules the effects of a failing step; with `isBroken`, its server stays down.
+  /// Schedules the effects of a failing step; with `hasRoutedToStoppedServices`, its server stays down.
   private mutating func fail(
     _ position: Int, _ effect: SimulationSetup.Effect, _ duration: Int, isBroken: Bool
   ) {
@@ -122,40 +123,44 @@ extension Simulation {
     case .stops(let server, let byRun):
       guard cluster.servers.indices.contains(server), cluster.servers[server].isUp else { return }
       cluster.stop(server, byRun: byRun, at: now, election: random.number(500...3000))
-      trace("etcd on \(name(server)) is down: \(votersUp)")
+      trace("etcd on \(name(server)) is down: \(voterSummary)")
       if byRun, cluster.servers[server].isVoter { checkStoppedVoters(server) }
     case .starts(let server):
       guard !isLost(server), !cluster.servers[server].isUp else { return }
       cluster.start(server, at: now)
-      trace("etcd on \(name(server)) is up again: \(votersUp)")
+      trace("etcd on \(name(server)) is up again: \(voterSummary)")
     case .joinsAsLearner(let server):
       guard !isLost(server) else { return }
       cluster.addLearner(server)
     case .becomesVoter(let server):
       guard !isLost(server), !cluster.servers[server].isVoter,
-        cluster.up >= cluster.majority
-          || cluster.voters == 0
+        cluster.runningVoterCount >= cluster.majority
+          || cluster.voterCount == 0
       else { return }
       cluster.promoteToVoter(server)
-      trace("\(name(server)) becomes a voting member: \(votersUp)")
+      trace("\(name(server)) becomes a voting member: \(voterSummary)")
     case .leaves(let server):
-      guard cluster.servers[server].isVoter, cluster.up >= cluster.majority else { return }
+      guard cluster.servers[server].isVoter, cluster.runningVoterCount >= cluster.majority else {
+        return
+      }
       cluster.removeMember(server)
-      trace("\(name(server)) is removed from etcd: \(votersUp)")
+      trace("\(name(server)) is removed from etcd: \(voterSummary)")
     case .unreachable(let server, let isUnreachable):
       if isUnreachable || !isLost(server) { cluster.setUnreachable(server, isUnreachable) }
     }
   }
 
-  private func name(_ server: Int) -> String { cluster.servers[server].seat.host.rawValue }
-  private var votersUp: String { "\(cluster.up) of \(cluster.voters) voting members up" }
+  private func name(_ server: Int) -> String { cluster.servers[server].identity.host.rawValue }
+  private var voterSummary: String {
+    "\(cluster.runningVoterCount) of \(cluster.voterCount) voting members up"
+  }
   private func isLost(_ server: Int) -> Bool {
-    lostHosts.contains(cluster.servers[server].seat.host)
+    lostHosts.contains(cluster.servers[server].identity.host)
   }
 
   /// Injects an external fault, such as a reboot or a lost host.
   mutating func inject(_ fault: SimulatedFault) {
-    let server = cluster.servers.firstIndex { $0.seat.host == fault.host }
+    let server = cluster.servers.firstIndex { $0.identity.host == fault.host }
     switch fault.kind {
     case .fail, .badChange, .broken, .disconnect: break
     case .lost:
@@ -192,7 +197,7 @@ extension Simulation {
       cluster.failHost(server)
       cluster.setUnreachable(server, true)
     }
-    for position in running.keys.sorted() where setup.graph.steps[position].host == host {
+    for position in runningSteps.keys.sorted() where setup.graph.steps[position].host == host {
       finish(position, .unknown, after: random.number(1000...60_000))
     }
   }
@@ -221,7 +226,8 @@ extension Simulation {
       let kinds: [SimulatedFault.Kind] = [.fail, .broken, .disconnect, .badChange]
       stepFaults[position] = kinds[random.number(0...3)]
     }
-    let hosts = cluster.servers.map(\.seat.host) + setup.graph.steps.prefix(1).compactMap(\.host)
+    let hosts =
+      cluster.servers.map(\.identity.host) + setup.graph.steps.prefix(1).compactMap(\.host)
     guard !hosts.isEmpty else { return }
     for _ in 0..<max(0, random.number(0...5) - 2) {
       let kinds: [SimulatedFault.Kind] = [.lost, .reboot, .voterDies, .voterDies, .ctrlC]

@@ -37,9 +37,9 @@ package struct Simulation {
   var concurrentFaults: [Int: [SimulatedFault]] = [:]
   var lostHosts: Set<HostName> = []
   /// The sequence number of each running step's end event, by step position.
-  var running: [Int: Int] = [:]
+  var runningSteps: [Int: Int] = [:]
   /// The failures of the steps whose rollback is pending or running.
-  var failures: [Int: EventQueue.End] = [:]
+  var failures: [Int: EventQueue.StepResult] = [:]
   var states: [SimulationChecks.State]
   var checks = SimulationChecks()
   var isStopping = false
@@ -113,7 +113,7 @@ extension Simulation {
   /// Samples the etcd status now and delivers it after a random delay.
   private mutating func startQuorumCheck() {
     let delay = random.number(100...(cluster.hasUnreachableServer ? 10_000 : 3000))
-    queue.add(.quorumChecked(cluster.answers(at: now), since: now), at: now + delay)
+    queue.add(.quorumChecked(cluster.etcdStatuses(at: now), since: now), at: now + delay)
   }
 
   private mutating func handle(_ event: EventQueue.Event) {
@@ -121,14 +121,16 @@ extension Simulation {
     case .wake: break
     case .quorumChecked(let answers, let since): handle(answers, since)
     case .ends(let position, let number, let end):
-      if running[position] == number { self.end(position, end) }
+      if runningSteps[position] == number { self.end(position, end) }
     case .host(let event): handle(event)
     case .fault(let fault): inject(fault)
     case .immediateStopRequested:
       guard walk.stop(.atOnce) else { return }
       trace("the operator presses Ctrl-C again: running steps are interrupted")
       handle(walk.abandonRollbacks())
-      for position in running.keys.sorted() { end(position, failures[position] ?? .interrupted) }
+      for position in runningSteps.keys.sorted() {
+        end(position, failures[position] ?? .interrupted)
+      }
     }
   }
 
@@ -166,8 +168,8 @@ extension Simulation {
     simulateRollback(position)
   }
 
-  private mutating func end(_ position: Int, _ end: EventQueue.End) {
-    running[position] = nil
+  private mutating func end(_ position: Int, _ end: EventQueue.StepResult) {
+    runningSteps[position] = nil
     let step = setup.graph.steps[position]
     let outcome: StepOutcome
     switch end {

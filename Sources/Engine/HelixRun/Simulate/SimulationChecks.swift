@@ -36,22 +36,22 @@ extension Simulation {
       case .done, .failed, .skipped, .interrupted: break
       }
     }
-    if running.count >= parallelism {
+    if runningSteps.count >= parallelism {
       checks.recordViolation("more than \(parallelism) steps are running at once")
     }
     if isStopping {
       checks.recordViolation("\(step.id) started after the operator interrupted the run")
     }
-    if step.spends != nil { checkQuorum(position, checkedAt: checkTime) }
+    if step.quorumCost != nil { checkQuorum(position, checkedAt: checkTime) }
   }
 
   /// Checks that a rollback starts only once and preserves quorum.
   mutating func checkUndo(_ position: Int, checkedAt checkTime: Int) {
     let step = setup.graph.steps[position]
-    guard failures[position] != nil, running[position] == nil else {
+    guard failures[position] != nil, runningSteps[position] == nil else {
       return checks.recordViolation("\(step.id) was rolled back although no rollback was pending")
     }
-    if step.spends != nil { checkQuorum(position, checkedAt: checkTime) }
+    if step.quorumCost != nil { checkQuorum(position, checkedAt: checkTime) }
   }
 
   /// Checks that an existing quorum survives even if all running steps stop their members.
@@ -61,7 +61,7 @@ extension Simulation {
   private mutating func checkQuorum(_ position: Int, checkedAt checkTime: Int) {
     let step = setup.graph.steps[position]
     var claimed: Set<Int> = []
-    for other in Set(running.keys).union(failures.keys) where other != position {
+    for other in Set(runningSteps.keys).union(failures.keys) where other != position {
       switch setup.effects[other] {
       case .none, .starts: break
       case .stops(let server): claimed.insert(server)
@@ -89,23 +89,24 @@ extension Simulation {
     let counted = servers.count {
       isUp($0) && ($0.startedAt < checkTime || $0.crashedAt >= checkTime)
     }
-    guard cluster.voters > 0, counted >= cluster.majority else { return }
+    guard cluster.voterCount > 0, counted >= cluster.majority else { return }
     let others = servers.indices.filter { $0 != own && isUp(servers[$0]) }
     let safe = others.filter { !claimed.contains($0) && queue.pendingStops[$0, default: 0] == 0 }
     let isEnough =
-      cluster.voters > 2 ? safe.count >= cluster.majority : safe.count == others.count
+      cluster.voterCount > 2 ? safe.count >= cluster.majority : safe.count == others.count
     guard !isEnough else { return }
     checks.recordViolation(
-      "\(step.id) started with only \(safe.count) of \(cluster.voters) voting members remaining")
+      "\(step.id) started with only \(safe.count) of \(cluster.voterCount) voting members remaining"
+    )
   }
 
   /// Checks that the run has not stopped more members than the cluster tolerates.
   mutating func checkStoppedVoters(_ server: Int) {
     guard cluster.stoppedByRunCount > cluster.maxStoppedVoters else { return }
     checks.recordViolation(
-      "the run has stopped \(cluster.stoppedByRunCount) of \(cluster.voters) voting members, most"
+      "the run has stopped \(cluster.stoppedByRunCount) of \(cluster.voterCount) voting members, most"
         + " recently on "
-        + cluster.servers[server].seat.host.rawValue)
+        + cluster.servers[server].identity.host.rawValue)
   }
 
   /// Checks that the step blamed for a skip has failed and is a dependency of the skipped step.

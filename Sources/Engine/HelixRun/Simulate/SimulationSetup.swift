@@ -35,7 +35,7 @@ package struct SimulationSetup: Sendable {
     self.graph = graph
     self.quorum = quorum
     var seats: [HostName: Int] = [:]
-    for (number, seat) in (quorum?.seats ?? []).enumerated() { seats[seat.host] = number }
+    for (number, seat) in (quorum?.servers ?? []).enumerated() { seats[seat.host] = number }
     var positions: [StepID: Int] = [:]
     positions.reserveCapacity(graph.steps.count)
     for (position, step) in graph.steps.enumerated() { positions[step.id] = position }
@@ -43,7 +43,7 @@ package struct SimulationSetup: Sendable {
     var settled: Set<Int> = []
     effects = graph.steps.map { step in
       guard let claim = QuorumTracker.Claim(step) else {
-        return step.brings.flatMap { seats[$0] }.map(Effect.starts) ?? .none
+        return step.healthyVoterOnSuccess.flatMap { seats[$0] }.map(Effect.starts) ?? .none
       }
       guard let seat = claim.subject.flatMap({ seats[$0] }) else { return .none }
       guard claim.cost.changesMembers else { return .stops(seat) }
@@ -69,8 +69,8 @@ extension SimulationSetup {
     var gone: Set<HostName> = []
     let steps = Dictionary(
       plan.graph.steps.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
-    for change in plan.pending {
-      for step in change.steps where steps[step]?.spends?.changesMembers == true {
+    for change in plan.pendingChanges {
+      for step in change.steps where steps[step]?.quorumCost?.changesMembers == true {
         switch change.action {
         case .create, .update, .none: additions.insert(step)
         case .replace: if let host = step.address.host { gone.insert(host) }
@@ -83,7 +83,7 @@ extension SimulationSetup {
 
   /// All servers and all hosts that run a step, sorted.
   package var hosts: [HostName] {
-    Set(graph.steps.compactMap(\.host) + (quorum?.seats.map(\.host) ?? [])).sorted()
+    Set(graph.steps.compactMap(\.host) + (quorum?.servers.map(\.host) ?? [])).sorted()
   }
 }
 

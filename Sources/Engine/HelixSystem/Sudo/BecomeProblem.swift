@@ -2,12 +2,12 @@ package import HelixModel
 
 /// The reason that sudo or doas did not run a command.
 package enum BecomeProblem: Error, Hashable, Sendable {
-  case passwordNeeded, passwordRefused, missing, terminalNeeded
+  case passwordNeeded, passwordRefused, notInstalled, terminalNeeded
   /// sudo prompted, but the password was not sent because another host has refused it.
   case passwordWithheld(refusedBy: HostName)
   case notAllowed(String)
   /// `sh` is not in sudo's `secure_path`.
-  case pathTooShort(String)
+  case shellNotInPath(String)
   case other(String)
 
   /// Classifies the English error output of sudo, sudo-rs or doas.
@@ -23,8 +23,8 @@ package enum BecomeProblem: Error, Hashable, Sendable {
     func line(_ words: String...) -> String? {
       lines.last { line in words.contains { line.contains($0) } }
     }
-    if prompts > escalation.answers {
-      self = escalation.answers == 0 ? .passwordNeeded : .passwordRefused
+    if prompts > escalation.promptsToAnswer {
+      self = escalation.promptsToAnswer == 0 ? .passwordNeeded : .passwordRefused
     } else if line("you must have a tty") != nil {
       self = .terminalNeeded
     } else if line(
@@ -50,9 +50,9 @@ package enum BecomeProblem: Error, Hashable, Sendable {
     } else if let message = line(
       "sudo: sh: command not found", "doas: sh: command not found", "'sh': command not found")
     {
-      self = .pathTooShort(message)
+      self = .shellNotInPath(message)
     } else if status == 127, line("\(escalation.method.rawValue): command not found") != nil {
-      self = .missing
+      self = .notInstalled
     } else {
       self = .other(lines.last ?? "exit status \(status)")
     }
@@ -109,7 +109,7 @@ extension BecomeProblem {
       return Diagnostic(
         "\(user) is not allowed to use \(tool) to become \(escalation.user)", reason: message,
         remedy: "\(passwordlessFix), or connect as \(escalation.user)")
-    case .missing:
+    case .notInstalled:
       return Diagnostic(
         "\(tool) is not installed",
         reason: "the login user is \(user), but the step must run as \(escalation.user)",
@@ -118,7 +118,7 @@ extension BecomeProblem {
       return Diagnostic(
         "sudo requires a terminal", reason: "requiretty is set in the host's sudoers",
         remedy: "add \"Defaults:\(user) !requiretty\" to /etc/sudoers.d/\(user) on the host")
-    case .pathTooShort(let message):
+    case .shellNotInPath(let message):
       return Diagnostic(
         "\(tool) cannot find sh", reason: "\(message); secure_path does not include /bin",
         remedy: "add /usr/bin and /bin to secure_path in the host's sudoers")

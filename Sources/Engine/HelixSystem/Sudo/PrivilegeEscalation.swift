@@ -22,7 +22,7 @@ package struct PrivilegeEscalation: Hashable, Sendable {
   package var mayPrompt: Bool { password != nil || withholdsPassword }
 
   /// The number of password prompts to answer.
-  package var answers: Int { password == nil || withholdsPassword ? 0 : 1 }
+  package var promptsToAnswer: Int { password == nil || withholdsPassword ? 0 : 1 }
 
   /// Returns the sudo or doas arguments that precede the command.
   package func commandPrefix(prompt: String) -> [String] {
@@ -44,7 +44,7 @@ package struct PrivilegeEscalation: Hashable, Sendable {
       ? Self.plainLauncher
       : renderScript(
         PackageResources.sudo_guard_sh,
-        ["helix_prompt": prompt, "helix_answers": answers, "helix_marker": marker])
+        ["helix_prompt": prompt, "helix_answers": promptsToAnswer, "helix_marker": marker])
     // Prefix LANGUAGE with C to disable gettext translations. Unlike LC_ALL=C, this can be undone exactly.
     return """
       command -v "$1" >/dev/null || { echo "$1: command not found" >&2; exit 127; }

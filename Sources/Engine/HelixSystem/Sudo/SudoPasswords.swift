@@ -11,16 +11,16 @@ package actor SudoPasswords {
   /// Runs a no-op command with sudo, and returns the problem if sudo fails.
   package typealias Check = @Sendable () async throws -> BecomeProblem?
 
-  private struct Use: Hashable {
+  private struct HostPassword: Hashable {
     var password: SecretValue
     var host: HostName
   }
 
-  private var accepted: Set<Use> = []
-  private var problems: [Use: BecomeProblem] = [:]
-  private var checking: Set<Use> = []
+  private var acceptedPasswords: Set<HostPassword> = []
+  private var problems: [HostPassword: BecomeProblem] = [:]
+  private var checksInProgress: Set<HostPassword> = []
   /// The hosts on which sudo requires a password but no password is configured.
-  private var prompting: Set<HostName> = []
+  private var promptingHosts: Set<HostName> = []
   private var waiters: [AsyncStream<Void>.Continuation] = []
 
   package init() {}
@@ -42,7 +42,7 @@ package actor SudoPasswords {
       }
       return result
     }
-    let use = Use(password: password, host: host)
+    let use = HostPassword(password: password, host: host)
     if await !isAccepted(use) {
       var withheld = escalation
       withheld.withholdsPassword = true
@@ -61,66 +61,67 @@ package actor SudoPasswords {
 
   /// Returns whether the password must not be sent to the host.
   package func isBlocked(_ password: SecretValue, on host: HostName) -> Bool {
-    problems[Use(password: password, host: host)] != nil
+    problems[HostPassword(password: password, host: host)] != nil
   }
 
   /// Blocks a password on `host` if another host rejected it and no host accepted it.
   package func blockIfRefused(_ password: SecretValue, on host: HostName) {
-    let use = Use(password: password, host: host)
+    let use = HostPassword(password: password, host: host)
     guard problems[use] == nil, let other = refusingHost(of: password) else { return }
     problems[use] = .passwordWithheld(refusedBy: other)
   }
 
-  private func isPrompting(_ host: HostName) -> Bool { prompting.contains(host) }
+  private func isPrompting(_ host: HostName) -> Bool { promptingHosts.contains(host) }
 
-  private func recordPrompt(on host: HostName) { prompting.insert(host) }
+  private func recordPrompt(on host: HostName) { promptingHosts.insert(host) }
 
-  private func isAccepted(_ use: Use) -> Bool { accepted.contains(use) }
+  private func isAccepted(_ use: HostPassword) -> Bool { acceptedPasswords.contains(use) }
 
-  private func isProven(_ password: SecretValue) -> Bool {
-    accepted.contains { $0.password == password }
+  private func isAcceptedByAnyHost(_ password: SecretValue) -> Bool {
+    acceptedPasswords.contains { $0.password == password }
   }
 
   private func refusingHost(of password: SecretValue) -> HostName? {
-    guard !isProven(password) else { return nil }
+    guard !isAcceptedByAnyHost(password) else { return nil }
     return problems.filter { $0.key.password == password && $0.value == .passwordRefused }
       .map(\.key.host).min()
   }
 
-  private func verify(_ use: Use, _ check: @escaping Check) async throws -> BecomeProblem? {
-    while !accepted.contains(use) {
+  private func verify(_ use: HostPassword, _ check: @escaping Check) async throws -> BecomeProblem?
+  {
+    while !acceptedPasswords.contains(use) {
       blockIfRefused(use.password, on: use.host)
       if let problem = problems[use] { return problem }
       let mustWait =
-        isProven(use.password)
-        ? checking.contains(use) : checking.contains { $0.password == use.password }
+        isAcceptedByAnyHost(use.password)
+        ? checksInProgress.contains(use) : checksInProgress.contains { $0.password == use.password }
       if mustWait { try await waitForCheck() } else { try await perform(check, of: use) }
     }
     return nil
   }
 
   /// Runs the check in a separate task, so that the result is recorded even if the caller is cancelled.
-  private func perform(_ check: @escaping Check, of use: Use) async throws {
-    checking.insert(use)
+  private func perform(_ check: @escaping Check, of use: HostPassword) async throws {
+    checksInProgress.insert(use)
     let task = Task {
       defer {
-        checking.remove(use)
+        checksInProgress.remove(use)
         for waiter in waiters { waiter.finish() }
         waiters = []
       }
       record(try await check(), for: use)
     }
-    while checking.contains(use) { try await waitForCheck() }
+    while checksInProgress.contains(use) { try await waitForCheck() }
     try await task.value
   }
 
-  private func record(_ problem: BecomeProblem?, for use: Use) {
+  private func record(_ problem: BecomeProblem?, for use: HostPassword) {
     switch problem {
     // Treat the password as accepted. sudo reports these errors only after authentication, and they may apply to only
     // one target user.
-    case nil, .notAllowed, .pathTooShort: accepted.insert(use)
+    case nil, .notAllowed, .shellNotInPath: acceptedPasswords.insert(use)
     case let problem?:
-      accepted.remove(use)
+      acceptedPasswords.remove(use)
       problems[use] = problem
     }
   }

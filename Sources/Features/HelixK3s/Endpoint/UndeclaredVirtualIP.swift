@@ -69,7 +69,7 @@ struct UndeclaredVirtualIP: LeftoverResource {
 
 extension UndeclaredVirtualIP {
   /// The reason the virtual IP may still be in use, and the remedy.
-  private typealias Use = (reason: String, remedy: String)
+  private typealias ReasonToKeep = (reason: String, remedy: String)
 
   private var disableRemedy: String {
     let servers = cluster.servers.map(\.host.rawValue).joined(separator: ",")
@@ -77,14 +77,14 @@ extension UndeclaredVirtualIP {
       + FixCommand.asRoot("systemctl disable --now keepalived", on: HostName(servers))
   }
 
-  private func possibleUse(_ reason: String) -> Use {
+  private func possibleUse(_ reason: String) -> ReasonToKeep {
     (reason, "if nothing needs the address, \(disableRemedy)")
   }
 
   /// Returns a reason to keep the virtual IP if the endpoint may point to it.
   ///
   /// All servers are checked, because a DNS name may resolve differently on each server.
-  private func endpointUse(of value: String, _ observation: Observation) -> Use? {
+  private func endpointUse(of value: String, _ observation: Observation) -> ReasonToKeep? {
     guard let endpoint = cluster.endpoint else { return nil }
     let results: [(host: HostName, isEndpoint: Bool?)] = cluster.servers.compactMap { server in
       let use = observation.value(of: fact(server.host, .server), on: server.host)
@@ -103,7 +103,9 @@ extension UndeclaredVirtualIP {
       "the endpoint \(endpoint) does not resolve on \(server), and may use the address")
   }
 
-  private func nodeUse(of value: String, _ facts: inout FactReader) throws(Diagnostic) -> Use? {
+  private func nodeUse(of value: String, _ facts: inout FactReader) throws(Diagnostic)
+    -> ReasonToKeep?
+  {
     for role in K3sNodeRole.allCases {
       for member in cluster.members(role) {
         if let use = try use(of: value, by: member.host, role, &facts) { return use }
@@ -118,7 +120,7 @@ extension UndeclaredVirtualIP {
 
   private func use(
     of value: String, by node: HostName, _ role: K3sNodeRole, _ facts: inout FactReader
-  ) throws(Diagnostic) -> Use? {
+  ) throws(Diagnostic) -> ReasonToKeep? {
     guard facts.isReachable(node) else {
       return possibleUse("\(node) is unreachable, and may use the address")
     }
@@ -127,7 +129,7 @@ extension UndeclaredVirtualIP {
     guard let settings = EffectiveSettings(config, unit, role) else {
       return possibleUse("the config of \(node) cannot be read, and may use the address")
     }
-    if let name = settings.joinURL.flatMap({ candidate(for: value, in: $0) }) {
+    if let name = settings.joinURL.flatMap({ hostPossiblyMatching(for: value, in: $0) }) {
       return (
         "\(node) is configured to join through \(name)",
         "apply replaces that address in the config.yaml of an agent; if it remains and nothing needs"
@@ -135,7 +137,7 @@ extension UndeclaredVirtualIP {
       )
     }
     guard role == .agent, let url = try facts.read(fact(node, role), on: node).balancerURL,
-      let name = candidate(for: value, in: url)
+      let name = hostPossiblyMatching(for: value, in: url)
     else { return nil }
     let service = try facts.read(K3sHostState.fact, on: node).unit(role).name
     return (
@@ -148,7 +150,7 @@ extension UndeclaredVirtualIP {
   /// Returns the URL's host if that host may refer to the virtual IP.
   ///
   /// Any unknown DNS name counts as a possible match.
-  private func candidate(for value: String, in url: String) -> String? {
+  private func hostPossiblyMatching(for value: String, in url: String) -> String? {
     let name = urlAuthority(of: url).host
     if isIPAddress(name) { return name == value.lowercased() ? name : nil }
     let known = cluster.servers.map(\.address) + [cluster.endpoint].compactMap(\.self)

@@ -16,8 +16,8 @@ struct VirtualIP: Resource {
   let location: SourceLocation
 
   private static let directory = "/etc/keepalived"
-  static let config = "\(directory)/keepalived.conf"
-  private static let check = "\(directory)/k3s-api"
+  static let configPath = "\(directory)/keepalived.conf"
+  private static let healthCheckPath = "\(directory)/k3s-api"
   private static let configHeader = "# Written by helix-infra"
 
   var address: ResourceAddress { Self.address(on: member.host) }
@@ -44,9 +44,9 @@ struct VirtualIP: Resource {
       return .unchanged(
         reason: "a server is unreachable, so the keepalived peer list is not updated")
     }
-    let text = text(state, holders)
+    let text = keepalivedConfig(state, holders)
     let check = healthCheckScript(holders)
-    guard state.config != text || state.check != check || !state.isActive else {
+    guard state.config != text || state.healthCheckScript != check || !state.isActive else {
       let activeHolders = holders.filter(\.value.hasVirtualIP).keys.sorted()
       return .unchanged(
         reason: state.hasVirtualIP
@@ -54,12 +54,14 @@ struct VirtualIP: Resource {
         warning: activeHolders.count > 1 ? splitBrainWarning(activeHolders) : nil)
     }
     if state.cannotInstallPackages { return .refused(noPackageManagerError) }
-    let files = [(Self.config, state.config, text), (Self.check, state.check, check)]
+    let files = [
+      (Self.configPath, state.config, text), (Self.healthCheckPath, state.healthCheckScript, check),
+    ]
     var change = ResourceChange(
       state.isActive ? .update : .create,
       fields: state.missingPackages.map { FieldChange("package \($0)", after: "installed") }
         + files.filter { $0.1 != $0.2 }.map {
-          FieldChange($0.0, diff: unifiedDiff(from: $0.1, to: $0.2)).generated
+          FieldChange($0.0, diff: unifiedDiff(from: $0.1, to: $0.2)).markedAsGenerated
         },
       reason: reason(state), steps: [step(config: text, check: check)])
     // Active peers must list a new server before it sends VRRP advertisements.
@@ -87,7 +89,7 @@ struct VirtualIP: Resource {
     guard state.config.isEmpty || state.config.hasPrefix(Self.configHeader) else {
       return refusal(
         "\(member.host) has an unmanaged keepalived configuration",
-        "helix-infra did not write \(Self.config), and would overwrite it",
+        "helix-infra did not write \(Self.configPath), and would overwrite it",
         "if that keepalived manages the address, set k3s.endpoint to \(ipAddress) in cluster.yaml;"
           + " otherwise move the file aside"
       )
@@ -144,7 +146,9 @@ extension VirtualIP {
 
   /// Returns the addresses of the other servers in the network of the virtual IP.
   private func peers(_ holders: [HostName: VirtualIPState]) -> [String] {
-    cluster.servers.filter { $0.host != member.host }.map { holders[$0.host]?.source ?? $0.address }
+    cluster.servers.filter { $0.host != member.host }.map {
+      holders[$0.host]?.sourceAddress ?? $0.address
+    }
   }
 
   /// Returns keepalived.conf.
@@ -152,7 +156,9 @@ extension VirtualIP {
   /// The health check takes up to five seconds, and keepalived counts a timeout as a failure. keepalived starts no new
   /// check while the previous check is running. A reload preserves the check's state if the script path is unchanged
   /// (keepalived vrrp_scheduler.c, `vrrp_script_thread`; vrrp.c, `clear_diff_script`).
-  private func text(_ state: VirtualIPState, _ holders: [HostName: VirtualIPState]) -> String {
+  private func keepalivedConfig(_ state: VirtualIPState, _ holders: [HostName: VirtualIPState])
+    -> String
+  {
     let peers = peers(holders).map { "    \($0)\n" }.joined()
     let rank = cluster.servers.firstIndex(of: member) ?? 0
     return """
@@ -162,7 +168,7 @@ extension VirtualIP {
         script_user root
       }
       vrrp_script k3s {
-        script "\(Self.check)"
+        script "\(Self.healthCheckPath)"
         interval 1
         timeout 10
         fall 2
@@ -175,7 +181,7 @@ extension VirtualIP {
         virtual_router_id \(routerID)
         priority \(200 - rank)
         advert_int 1
-        unicast_src_ip \(state.source)
+        unicast_src_ip \(state.sourceAddress)
         unicast_peer {
       \(peers)  }
         virtual_ipaddress {
@@ -201,7 +207,7 @@ extension VirtualIP {
   /// keepalived can read k3s's keys and connect to the API port only through a script of this type (selinux-policy
   /// policy/modules/contrib/keepalived.te).
   private static let selinuxLabelScript = """
-    if selinuxenabled 2>/dev/null; then chcon -t keepalived_unconfined_script_exec_t \(check) || true; fi
+    if selinuxenabled 2>/dev/null; then chcon -t keepalived_unconfined_script_exec_t \(healthCheckPath) || true; fi
     """
 
   private func step(config: String, check: String) -> Step {
@@ -212,9 +218,9 @@ extension VirtualIP {
         .run(
           titled: "install keepalived and curl if they are missing",
           renderScript(PackageResources.install_keepalived_sh, using: [.packageChange])),
-        .write(FileWrite(path: Self.check, content: TemplateText(check), mode: "0755")),
+        .write(FileWrite(path: Self.healthCheckPath, content: TemplateText(check), mode: "0755")),
         .run(titled: "label the health check for SELinux", Self.selinuxLabelScript),
-        .write(FileWrite(path: Self.config, content: TemplateText(config))),
+        .write(FileWrite(path: Self.configPath, content: TemplateText(config))),
         .run(script: "systemctl enable --quiet keepalived\nsystemctl reload-or-restart keepalived"),
       ], timeout: 600 + PackageManager.lockTimeout)
   }
@@ -223,7 +229,7 @@ extension VirtualIP {
 /// The state of the virtual IP as seen from one server.
 struct VirtualIPState: Sendable, Hashable {
   /// The server's own address in the network of the virtual IP.
-  var source = ""
+  var sourceAddress = ""
   var interface = ""
   /// Whether the virtual IP is behind a router.
   var isBehindRouter = false
@@ -233,14 +239,14 @@ struct VirtualIPState: Sendable, Hashable {
   /// Whether keepalived is running.
   var isActive = false
   var config = ""
-  var check = ""
+  var healthCheckScript = ""
   /// Whether keepalived or curl is missing, and no package manager can install it.
   var cannotInstallPackages = false
   var missingPackages: [String] = []
 
   /// Whether the installed health check is the legacy script, which accepted any HTTP response.
   var hasLegacyCheck: Bool {
-    check.replacing(" --noproxy '*'", with: "") == """
+    healthCheckScript.replacing(" --noproxy '*'", with: "") == """
       #!/bin/sh
       exec curl --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version
 
@@ -259,16 +265,16 @@ struct VirtualIPState: Sendable, Hashable {
           throw Diagnostic("cannot read the state of virtual IP \(address)")
         }
         return VirtualIPState(
-          source: lines["source"] ?? "", interface: lines["interface"] ?? "",
+          sourceAddress: lines["source"] ?? "", interface: lines["interface"] ?? "",
           isBehindRouter: lines.has("elsewhere"), hasVirtualIP: lines.has("holds"),
           isInUseElsewhere: lines.has("answered"), isActive: lines.has("active"),
-          config: text("config"), check: text("check"),
+          config: text("config"), healthCheckScript: text("check"),
           cannotInstallPackages: lines.has("uninstallable"),
           missingPackages: lines.all("missing"))
       },
       // The current holder is omitted, because it can change at any time and does not affect a plan.
       summary: {
-        "\($0.source) \($0.interface) \($0.isActive) \(shortDigest($0.config + $0.check))"
+        "\($0.sourceAddress) \($0.interface) \($0.isActive) \(shortDigest($0.config + $0.healthCheckScript))"
       })
   }
 }

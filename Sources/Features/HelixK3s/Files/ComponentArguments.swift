@@ -107,7 +107,7 @@ extension ComponentArguments {
     throws(Diagnostic) -> Diagnostic?
   {
     let name = "service-account-issuer"
-    let domain = settings["cluster-domain"]?.plain ?? "cluster.local"
+    let domain = settings["cluster-domain"]?.joinedText ?? "cluster.local"
     let defaultIssuer = "https://kubernetes.default.svc.\(domain)"
     func accepted(_ settings: K3sSettings) throws(Diagnostic) -> [K3sConfigValue.Word] {
       let values = try fingerprints.values(ofArgument: name, in: settings["kube-apiserver-arg"])

@@ -12,7 +12,7 @@ struct ConfigAccess: CustomStringConvertible {
   /// The kubeconfig's group, or nil if the kubeconfig is private or world-readable.
   private var group: String?
   /// The installed mode and owner, if they are preserved.
-  private var preserved: InstalledConfigAccess?
+  private var preservedAccess: InstalledConfigAccess?
   private(set) var warning: Diagnostic?
 
   /// Chooses the mode and owner for a config.yaml with the `wanted` settings.
@@ -22,13 +22,15 @@ struct ConfigAccess: CustomStringConvertible {
     if unit.isAdopted, let installed = config.access {
       // helix-infra sets only these modes. Preserve any other mode, because the user or another tool chose it.
       let derived = ["600", Self(like: effective.all).mode]
-      if installed.hasAdoptedLine || !effective.usesTokenFile || !derived.contains(installed.mode) {
-        (mode, group, preserved) = (installed.mode, nil, installed)
+      if installed.hasPreservedModeHeader || !effective.usesTokenFile
+        || !derived.contains(installed.mode)
+      {
+        (mode, group, preservedAccess) = (installed.mode, nil, installed)
       }
     }
     let keys = isPrivate ? [] : wanted.hidingCredentials.keysWithSecrets
     guard !keys.isEmpty else { return }
-    (mode, group, preserved) = ("600", nil, nil)
+    (mode, group, preservedAccess) = ("600", nil, nil)
     warning = Diagnostic(
       "only root can read \(K3sPaths.config), because it has a credential in \(keys.joined(separator: ", "))",
       reason:
@@ -41,25 +43,25 @@ struct ConfigAccess: CustomStringConvertible {
 
   /// Grants read access to the users who can read the kubeconfig (k3s pkg/server/server.go, `writeKubeConfig`).
   private init(like settings: K3sSettings) {
-    let text = settings["write-kubeconfig-mode"]?.plain ?? ""
+    let text = settings["write-kubeconfig-mode"]?.joinedText ?? ""
     // Ignore an octal mode that YAML has converted to decimal. The user did not intend the resulting value.
     guard K3sFlags.mode(convertedTo: text) == nil, let bits = Int(text, radix: 8) else { return }
     if bits & 0o004 != 0 {
       mode = "644"
     } else if bits & 0o040 != 0 {
       mode = "640"
-      group = settings["write-kubeconfig-group"]?.plain ?? "root"
+      group = settings["write-kubeconfig-group"]?.joinedText ?? "root"
     }
   }
 
   var isPrivate: Bool { description == "600 root" }
 
   var description: String {
-    preserved?.description ?? "\(mode) root\(group.map { ":\($0)" } ?? "")"
+    preservedAccess?.description ?? "\(mode) root\(group.map { ":\($0)" } ?? "")"
   }
 
   func matches(_ installed: InstalledConfigAccess) -> Bool {
-    guard preserved == nil else { return true }
+    guard preservedAccess == nil else { return true }
     // Require the group only if the kubeconfig has it too. Otherwise, assume that the group does not exist.
     let lacksGroup = group.map {
       !installed.group.contains($0) && installed.kubeconfigGroup.contains($0)
@@ -68,12 +70,13 @@ struct ConfigAccess: CustomStringConvertible {
   }
 
   func file(_ settings: K3sSettings) -> StartupFile {
-    let header = TemplateText(preserved == nil ? "" : "\(InstalledConfigAccess.adoptedLine)\n")
+    let header = TemplateText(
+      preservedAccess == nil ? "" : "\(InstalledConfigAccess.preservedModeHeader)\n")
     return .text(
       FileWrite(
         path: K3sPaths.config, content: header.followed(by: settings.rendered),
         mode: mode.zeroPadded(to: 4),
-        owner: preserved?.ownerID ?? "root", group: preserved?.group.first ?? "root"))
+        owner: preservedAccess?.ownerID ?? "root", group: preservedAccess?.group.first ?? "root"))
   }
 
   /// Returns the instructions that write config.yaml.

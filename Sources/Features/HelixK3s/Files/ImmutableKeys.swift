@@ -24,13 +24,13 @@ struct ImmutableKeys {
     machine = try facts.read(MachineFacts.fact, on: node.host)
     known = clusterState.nodes[node.name]
     self.state = state
-    if let fact = Self.agentTokenFile(of: node) {
+    if let fact = Self.agentTokenFileFact(of: node) {
       tokenInFile = try facts.read(fact, on: node.host)
     }
   }
 
   /// Returns the fact for the token in `agent-token-file`; nil if the node does not declare one.
-  static func agentTokenFile(of node: K3sNode) -> Fact<String?>? {
+  static func agentTokenFileFact(of node: K3sNode) -> Fact<String?>? {
     node.cluster.settings(of: node.host, node.role)["agent-token-file"]?.texts.last.map { path in
       Fact<String?>(
         "k3s-agent-token-file", command: "\(ScriptLibrary.token)\nhelix_token \(shellQuoted(path))",
@@ -50,7 +50,7 @@ struct ImmutableKeys {
     for flag in Self.flags {
       let before = installed[flag.name] ?? .text(flag.defaultValue)
       let after = wanted[flag.name] ?? .text(flag.defaultValue)
-      guard let procedure = flag.procedure, try differ(before, after, fingerprints),
+      guard let procedure = flag.procedure, try valuesDiffer(before, after, fingerprints),
         procedure != .outage || node.cluster.servers.count > 1
       else { continue }
       if procedure == .tokenRotation, try keepsAgentToken(wanted, fingerprints) { continue }
@@ -59,7 +59,10 @@ struct ImmutableKeys {
     }
     if node.cluster.servers.count > 1, isServiceLBEnabled(installed) != isServiceLBEnabled(wanted) {
       changes.append(
-        ("whether \(SharedSetting.sharedComponent) is disabled", K3sFlag.Procedure.outage.remedy))
+        (
+          "whether \(SharedSetting.sharedComponent) is disabled",
+          K3sFlag.ChangeProcedure.outage.remedy
+        ))
     }
     guard !changes.isEmpty else { return nil }
     return Diagnostic(
@@ -94,7 +97,7 @@ struct ImmutableKeys {
   private func keepsAgentToken(_ wanted: K3sSettings, _ fingerprints: any Fingerprinter)
     throws(Diagnostic) -> Bool
   {
-    guard let current = state.agentPassword else { return false }
+    guard let current = state.agentPasswordFingerprint else { return false }
     // `agent-token-file` takes precedence over `agent-token` (k3s pkg/cli/server/server.go).
     if let tokenInFile { return tokenInFile == current }
     return try fingerprints.areSame([.hidden(current)], wanted["agent-token"]?.words ?? [])
@@ -104,15 +107,15 @@ struct ImmutableKeys {
     SharedSetting.comparableValue(settings["disable"], of: "disable") == nil
   }
 
-  private func differ(
+  private func valuesDiffer(
     _ before: K3sConfigValue, _ after: K3sConfigValue, _ fingerprints: any Fingerprinter
   ) throws(Diagnostic) -> Bool {
-    guard before.plain != after.plain else { return false }
+    guard before.joinedText != after.joinedText else { return false }
     return try !fingerprints.areSame(before.words, after.words)
   }
 
   private func displayText(_ value: K3sConfigValue) -> String {
-    value.plain.isEmpty ? "none" : value.plain
+    value.joinedText.isEmpty ? "none" : value.joinedText
   }
 
   /// Returns an error if the node name would change.
@@ -128,7 +131,7 @@ struct ImmutableKeys {
   }
 }
 
-extension K3sFlag.Procedure {
+extension K3sFlag.ChangeProcedure {
   var remedy: String {
     switch self {
     case .rebuild:

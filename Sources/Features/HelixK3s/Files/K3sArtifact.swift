@@ -11,7 +11,7 @@ struct K3sArtifact: ServicePart {
   let node: K3sNode
 
   var dependencies: [Dependency] { dependencies(on: node.prerequisites) }
-  private var versionChecks: ReleaseObstacles { ReleaseObstacles(node: node) }
+  private var versionChecks: VersionInstallChecks { VersionInstallChecks(node: node) }
 
   var ownFacts: [FactQuery] {
     [FactQuery(MachineFacts.fact, on: node.host), FactQuery(InstalledBinary.fact, on: node.host)]

@@ -13,7 +13,7 @@ extension K3sCluster {
         return true
       }
       let state = try facts.read(K3sHostState.fact, on: node.host)
-      if node.role == .server, state.newerFiles.contains(K3sPaths.token) { return true }
+      if node.role == .server, state.filesChangedSinceStart.contains(K3sPaths.token) { return true }
     }
     return false
   }

@@ -13,24 +13,24 @@ struct K3sConfig: CorrectableResource {
 
   var ownFacts: [FactQuery] {
     let arguments = ComponentArguments(node).unknownFlagsFact.map { FactQuery($0, on: node.host) }
-    let certificate = CertificateName(node).map { FactQuery($0.validity, on: node.host) }
-    let agentToken = ImmutableKeys.agentTokenFile(of: node).map { FactQuery($0, on: node.host) }
+    let certificate = CertificateNameCheck(node).map { FactQuery($0.validityFact, on: node.host) }
+    let agentToken = ImmutableKeys.agentTokenFileFact(of: node).map { FactQuery($0, on: node.host) }
     return NodeSettings.facts(of: node) + [arguments, certificate, agentToken].compactMap(\.self)
   }
 
   /// The inputs of one comparison.
   private struct Inputs {
     let corrections: Corrections
-    let installed: InstalledConfig
+    let installedConfig: InstalledConfig
     let unit: InstalledUnit
     /// The settings in effect on the host, or nil if its files cannot be parsed.
-    let effective: EffectiveSettings?
+    let effectiveSettings: EffectiveSettings?
     let settings: NodeSettings
     /// The settings to write.
-    let wanted: K3sSettings
+    let desiredSettings: K3sSettings
     /// The settings that the user requested, without automatic corrections.
-    let declared: K3sSettings
-    let misimported: MisimportedSettings
+    let declaredSettings: K3sSettings
+    let misimportedSettings: MisimportedSettings
     let access: ConfigAccess
     let comparison: K3sConfigComparison
 
@@ -40,7 +40,7 @@ struct K3sConfig: CorrectableResource {
 
   /// The settings of an adopted node, and the keys whose values the inventory changes.
   private struct AdoptedSettings {
-    let effective: EffectiveSettings
+    let effectiveSettings: EffectiveSettings
     let changedKeys: [String]
   }
 
@@ -71,8 +71,8 @@ struct K3sConfig: CorrectableResource {
     -> PartOutcome
   {
     if let refusal = try refusal(inputs, &facts) { return PartOutcome(.refused(refusal)) }
-    let postponed = try postponedCorrection(inputs, &facts)
-    let warning = inputs.effective?.unsplitLabelWarning(on: node) ?? postponed
+    let postponed = try postponedCorrectionWarning(inputs, &facts)
+    let warning = inputs.effectiveSettings?.unsplitLabelWarning(on: node) ?? postponed
     guard let difference = try difference(inputs) else {
       return PartOutcome(
         .unchanged(reason: "already up to date", warning: warning ?? inputs.access.warning))
@@ -82,7 +82,7 @@ struct K3sConfig: CorrectableResource {
       return PartOutcome(outcome)
     }
     return try change(
-      inputs, difference, reason: reason(inputs.installed, difference, adopted),
+      inputs, difference, reason: reason(inputs.installedConfig, difference, adopted),
       fields: fields(inputs, difference),
       warnings: [postponed].compactMap(\.self) + warnings(inputs, &facts))
   }
@@ -94,10 +94,10 @@ struct K3sConfig: CorrectableResource {
     let settings = try NodeSettings(node, context.membership.joinConfig, &facts)
     let (wanted, declared) = (settings.settings(corrections), settings.settings(.postponed))
     return Inputs(
-      corrections: corrections, installed: installed, unit: unit,
-      effective: EffectiveSettings(installed, unit, node.role), settings: settings,
-      wanted: wanted, declared: declared,
-      misimported: try MisimportedSettings(
+      corrections: corrections, installedConfig: installed, unit: unit,
+      effectiveSettings: EffectiveSettings(installed, unit, node.role), settings: settings,
+      desiredSettings: wanted, declaredSettings: declared,
+      misimportedSettings: try MisimportedSettings(
         node, installed, unit, declared: declared, facts.fingerprints),
       access: ConfigAccess(node, installed, unit, wanted: wanted),
       comparison: K3sConfigComparison(
@@ -108,44 +108,47 @@ struct K3sConfig: CorrectableResource {
     -> Diagnostic?
   {
     if inputs.context.membership.isMember {
-      guard let effective = inputs.effective else {
-        return inputs.installed.parseError(on: node.host, at: node.place)
+      guard let effective = inputs.effectiveSettings else {
+        return inputs.installedConfig.parseError(on: node.host, at: node.place)
       }
       // Until the unit is migrated, its flags stay in effect even if cluster.yaml omits them.
       let kept = inputs.corrections == .postponed ? effective.command.flags : K3sSettings()
-      let after = effective.migrated(to: kept.overlaid(by: inputs.wanted)).all
-      let ignored = inputs.corrections == .postponed ? inputs.misimported.keys : []
+      let after = effective.migrated(to: kept.overlaid(by: inputs.desiredSettings)).all
+      let ignored = inputs.corrections == .postponed ? inputs.misimportedSettings.keys : []
       let immutable = try ImmutableKeys(
         node, inputs.context.state, inputs.context.clusterState, &facts
       )
       .changeRefusal(
         from: effective.all.without(ignored), to: after.without(ignored), inputs.fingerprints)
-      let current = try inputs.fingerprints.resolve(effective.replaceable, against: inputs.wanted)
+      let current = try inputs.fingerprints.resolve(
+        effective.replaceableSettings, against: inputs.desiredSettings)
       let staged = try ComponentArguments(node).stagedChangeRefusal(
         from: current, inputs.fingerprints)
       if let refusal = immutable ?? staged { return refusal }
     }
-    return try inputs.effective?.dropInOverrideRefusal(
-      to: inputs.declared.without(inputs.misimported.keys), on: node, inputs.fingerprints)
+    return try inputs.effectiveSettings?.dropInOverrideRefusal(
+      to: inputs.declaredSettings.without(inputs.misimportedSettings.keys), on: node,
+      inputs.fingerprints)
   }
 
   /// Returns a warning if an automatic correction is postponed until the next restart.
-  private func postponedCorrection(_ inputs: Inputs, _ facts: inout FactReader) throws(Diagnostic)
+  private func postponedCorrectionWarning(_ inputs: Inputs, _ facts: inout FactReader)
+    throws(Diagnostic)
     -> Diagnostic?
   {
     guard inputs.corrections == .postponed else { return nil }
-    return try CertificateName(node)?.warning(inputs.settings, &facts)
-      ?? inputs.settings.kubeconfigModeWarning ?? inputs.misimported.warning
+    return try CertificateNameCheck(node)?.warning(inputs.settings, &facts)
+      ?? inputs.settings.kubeconfigModeWarning ?? inputs.misimportedSettings.warning
   }
 
   /// Returns the settings of a cluster member installed by another tool, or nil for any other node.
   private func adoptedSettings(_ inputs: Inputs) throws(Diagnostic) -> AdoptedSettings? {
     guard inputs.unit.isAdopted, inputs.context.membership.isMember,
-      let effective = inputs.effective
+      let effective = inputs.effectiveSettings
     else { return nil }
     let keys = try effective.changedKeys(
-      for: inputs.declared, in: node.cluster.version.value, inputs.fingerprints)
-    return AdoptedSettings(effective: effective, changedKeys: keys)
+      for: inputs.declaredSettings, in: node.cluster.version.value, inputs.fingerprints)
+    return AdoptedSettings(effectiveSettings: effective, changedKeys: keys)
   }
 
   /// Lets an adopted node keep its existing files if its settings already match.
@@ -155,12 +158,12 @@ struct K3sConfig: CorrectableResource {
     _ adopted: AdoptedSettings, _ inputs: Inputs, warning: Diagnostic?
   ) -> ComparisonOutcome? {
     guard inputs.corrections == .postponed,
-      inputs.misimported.keys.isSuperset(of: adopted.changedKeys),
-      adopted.effective.canRejoin(as: node.role)
+      inputs.misimportedSettings.keys.isSuperset(of: adopted.changedKeys),
+      adopted.effectiveSettings.canRejoin(as: node.role)
     else { return nil }
     let missing = MissingJoinAddress(
-      node, inputs.context.state, adopted.effective, wanted: inputs.wanted)
-    return missing?.outcome(of: self, inputs.installed)
+      node, inputs.context.state, adopted.effectiveSettings, wanted: inputs.desiredSettings)
+    return missing?.outcome(of: self, inputs.installedConfig)
       ?? .unchanged(reason: "k3s already has these settings", warning: warning)
   }
 
@@ -170,27 +173,28 @@ struct K3sConfig: CorrectableResource {
   ) -> PartOutcome {
     func change(_ placement: StartupFile.Placement) -> ResourceChange {
       ResourceChange(
-        inputs.installed.exists ? .update : .create, fields: fields, reason: reason,
+        inputs.installedConfig.exists ? .update : .create, fields: fields, reason: reason,
         warnings: warnings,
         needsRestart: difference == .settings,
         steps: [writeStep(instructions(inputs, difference, placement))])
     }
     guard difference == .settings else { return PartOutcome(.change(change(.inPlace))) }
-    return replace([inputs.access.file(inputs.wanted)], inputs.context, change: change)
+    return replace([inputs.access.file(inputs.desiredSettings)], inputs.context, change: change)
   }
 
   private func difference(_ inputs: Inputs) throws(Diagnostic) -> Difference? {
-    let (comparison, wanted) = (inputs.comparison, inputs.wanted)
-    guard let current = inputs.installed.settings, let access = inputs.installed.access else {
+    let (comparison, wanted) = (inputs.comparison, inputs.desiredSettings)
+    guard let current = inputs.installedConfig.settings, let access = inputs.installedConfig.access
+    else {
       return .settings
     }
     if try comparison.areEquivalent(current, wanted) {
       if comparison.mayReinitialize(current, wanted) { return .joinConfig }
-      if try comparison.hasUnmarkedSecret(inputs.installed, wanted) { return .secretMark }
+      if try comparison.hasUnmarkedSecret(inputs.installedConfig, wanted) { return .secretMark }
       return inputs.access.matches(access) ? nil : .mode
     }
     guard inputs.context.membership.isMember,
-      !inputs.context.state.newerFiles.contains(K3sPaths.config),
+      !inputs.context.state.filesChangedSinceStart.contains(K3sPaths.config),
       try comparison.areEquivalent(
         current.without(startupOnlyKeys), wanted.without(startupOnlyKeys))
     else { return .settings }
@@ -211,7 +215,7 @@ struct K3sConfig: CorrectableResource {
   ) -> String {
     var text = reason(installed, difference)
     // List the keys whose values change, because the diff also shows settings that are merely moved into the file.
-    if let adopted, !adopted.effective.isMigrated {
+    if let adopted, !adopted.effectiveSettings.isMigrated {
       let keys = adopted.changedKeys.joined(separator: ", ")
       text =
         "the node's settings move into the config file; "
@@ -238,21 +242,21 @@ struct K3sConfig: CorrectableResource {
     -> [FieldChange]
   {
     var fields: [FieldChange] = []
-    var old = inputs.installed.redactedFiles[K3sPaths.config]
-    if let current = inputs.installed.settings {
-      old = RedactedText(try inputs.fingerprints.resolve(current, against: inputs.wanted))
+    var old = inputs.installedConfig.redactedFiles[K3sPaths.config]
+    if let current = inputs.installedConfig.settings {
+      old = RedactedText(try inputs.fingerprints.resolve(current, against: inputs.desiredSettings))
     }
-    let new = RedactedText(inputs.wanted)
+    let new = RedactedText(inputs.desiredSettings)
     if !onlyRestrictsAccess(inputs, difference), old != new {
       fields.append(FieldChange(K3sPaths.config, from: old, to: new))
     }
-    let access = inputs.installed.access
+    let access = inputs.installedConfig.access
     if !(access.map(inputs.access.matches) ?? inputs.access.isPrivate) {
       fields.append(
         FieldChange("mode", before: access?.description, after: inputs.access.description))
     }
     if !onlyRestrictsAccess(inputs, difference),
-      inputs.comparison.updatesJoinAddress(inputs.installed.settings, inputs.wanted)
+      inputs.comparison.updatesJoinAddress(inputs.installedConfig.settings, inputs.desiredSettings)
     {
       fields.append(
         FieldChange(
@@ -269,12 +273,15 @@ struct K3sConfig: CorrectableResource {
     let arguments = ComponentArguments(node)
     var warnings = [inputs.access.warning]
     // Skip the flag check if the version changes. The new version may have flags that the installed binary lacks.
-    if inputs.context.release == nil, let fact = arguments.unknownFlagsFact {
+    if inputs.context.versionChange == nil, let fact = arguments.unknownFlagsFact {
       warnings.append(arguments.warning(try facts.read(fact, on: node.host)))
     }
-    if inputs.context.membership.isMember, let current = inputs.effective?.replaceable {
+    if inputs.context.membership.isMember,
+      let current = inputs.effectiveSettings?.replaceableSettings
+    {
       warnings += try arguments.warnings(
-        from: inputs.fingerprints.resolve(current, against: inputs.wanted), inputs.fingerprints)
+        from: inputs.fingerprints.resolve(current, against: inputs.desiredSettings),
+        inputs.fingerprints)
     }
     return warnings.compactMap(\.self)
   }
@@ -294,8 +301,10 @@ struct K3sConfig: CorrectableResource {
     if onlyRestrictsAccess(inputs, difference) { return [restrictToRoot(K3sPaths.config)] }
     // If a restart is pending, do not backdate the file. It must remain newer than the k3s process.
     let awaitsRestart =
-      difference == .settings || inputs.context.state.newerFiles.contains(K3sPaths.config)
-    return inputs.access.write(inputs.wanted, placement) + (awaitsRestart ? [] : [Self.backdate])
+      difference == .settings
+      || inputs.context.state.filesChangedSinceStart.contains(K3sPaths.config)
+    return inputs.access.write(inputs.desiredSettings, placement)
+      + (awaitsRestart ? [] : [Self.backdateInstruction])
   }
 
   func writeStep(_ instructions: [Instruction]) -> Step {
@@ -303,7 +312,7 @@ struct K3sConfig: CorrectableResource {
   }
 
   /// Gives the file the binary's modification time, so that no restart appears to be pending.
-  private static let backdate = Instruction.run(
+  private static let backdateInstruction = Instruction.run(
     script: "touch -r \(K3sPaths.binary) \(K3sPaths.config)")
 
   /// Returns instructions that update config.yaml without causing a restart.
@@ -313,6 +322,6 @@ struct K3sConfig: CorrectableResource {
     let file = FileWrite(
       path: K3sPaths.config, content: settings.rendered, mode: "0600",
       keeping: [.mode, .owner, .group])
-    return [.write(file), backdate]
+    return [.write(file), backdateInstruction]
   }
 }

@@ -11,13 +11,13 @@ import HelixSpec
 struct K3sEnvironment: ServicePart {
   static let kind = "k3s-environment"
   let node: K3sNode
-  let declared: EnvironmentFile
+  let declaredEnvironment: EnvironmentFile
 
   /// The content of the drop-in.
   ///
   /// It marks the environment file as optional, because k3s-uninstall.sh deletes that file but not the drop-in.
   private static let dropInText: TemplateText = """
-    # \(GeneratedFile.mark)
+    # \(GeneratedFile.marker)
     [Service]
     EnvironmentFile=-\(K3sPaths.declaredEnvironment)
 
@@ -26,7 +26,7 @@ struct K3sEnvironment: ServicePart {
   /// Returns nil if cluster.yaml declares no environment.
   init?(node: K3sNode) {
     guard let declared = node.cluster.environment else { return nil }
-    (self.node, self.declared) = (node, declared)
+    (self.node, self.declaredEnvironment) = (node, declared)
   }
 
   var dependencies: [Dependency] { dependencies(on: node.prerequisites) }
@@ -37,12 +37,13 @@ struct K3sEnvironment: ServicePart {
 
   func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
     let installed = try facts.read(InstalledEnvironment.fact, on: node.host)
-    let bypass = ProxyBypass(node, declared, try facts.read(MachineFacts.fact, on: node.host))
-    let wanted = bypass?.environment ?? declared
-    let variables = try facts.read(InstalledUnit.fact(node.role), on: node.host).variables
+    let bypass = ProxyBypass(
+      node, declaredEnvironment, try facts.read(MachineFacts.fact, on: node.host))
+    let wanted = bypass?.environment ?? declaredEnvironment
+    let variables = try facts.read(InstalledUnit.fact(node.role), on: node.host).variableNames
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
       let warnings = [
-        bypass?.uncoveredWarning(context.clusterState), bypass?.overrideWarning(variables),
+        bypass?.proxiedTrafficWarning(context.clusterState), bypass?.overrideWarning(variables),
       ].compactMap(\.self)
       var outdated: [FileWrite] = []
       for file in self.files(wanted, service: context.state.unit(self.node.role).name) {

@@ -15,10 +15,10 @@ struct K3sImages: ServicePart {
   var dependencies: [Dependency] { dependencies(on: node.prerequisites) }
 
   var ownFacts: [FactQuery] {
-    [FactQuery(MachineFacts.fact, on: node.host), FactQuery(archives, on: node.host)]
+    [FactQuery(MachineFacts.fact, on: node.host), FactQuery(archivesFact, on: node.host)]
   }
 
-  private var archives: Fact<InstalledImages> {
+  private var archivesFact: Fact<InstalledImages> {
     InstalledImages.fact(in: node.dataDirectory, more: node.cluster.images ?? [])
   }
 
@@ -31,7 +31,7 @@ struct K3sImages: ServicePart {
   }
 
   func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
-    let installed = try facts.read(archives, on: node.host)
+    let installed = try facts.read(archivesFact, on: node.host)
     var installs: [ArtifactInstall] = []
     for artifact in artifacts(&facts) {
       guard let sha256 = facts.observation.checksums[artifact] else {
@@ -59,7 +59,7 @@ struct K3sImages: ServicePart {
         install.artifact.file,
         before: installed.checksums[install.artifact.file].map(abbreviatedHash),
         after: abbreviatedHash(install.sha256)
-      ).generated
+      ).markedAsGenerated
     }
     return ResourceChange(
       fields.allSatisfy { $0.before == nil } ? .create : .update, fields: fields,

@@ -53,12 +53,12 @@ package struct K3sToken: CorrectableResource {
       if !self.isRotatingToken,
         let other = context.clusterState.holder(ofAnotherTokenThan: server.fingerprint)
       {
-        return PartOutcome(.refused(self.tokenMismatch(other)))
+        return PartOutcome(.refused(self.tokenMismatchError(other)))
       }
       if !self.isRotatingToken, context.state.isTokenVerified, self.node.role == .server,
-        let installed, installed.password != server.fingerprint
+        let installed, installed.passwordFingerprint != server.fingerprint
       {
-        return PartOutcome(.refused(self.unfinishedRotation))
+        return PartOutcome(.refused(self.unfinishedRotationError))
       }
       if let obstacle = self.agentTokenRefusal(with: nodeCredentials, context) {
         return PartOutcome(.refused(obstacle))
@@ -120,7 +120,7 @@ package struct K3sToken: CorrectableResource {
     _ installed: TokenFile, _ wanted: Credentials?, _ context: NodeContext, isNewCA: Bool
   ) -> [FieldChange] {
     var fields: [FieldChange] = []
-    if let wanted, installed.password != wanted.fingerprint {
+    if let wanted, installed.passwordFingerprint != wanted.fingerprint {
       fields.append(
         FieldChange(
           "token", before: "‹another value›",
@@ -240,11 +240,12 @@ extension K3sToken {
         "the secret \"\(agentToken.rawValue)\" begins or ends with whitespace",
         reason: "servers keep the whitespace of agent-token, but agents trim their token file",
         remedy: "remove the whitespace from the secret; if servers already run with it, "
-          + K3sFlag.Procedure.tokenRotation.remedy, at: node.location)
+          + K3sFlag.ChangeProcedure.tokenRotation.remedy, at: node.location)
     }
     let holder = context.clusterState.serversWithData.first { server in
       let state = context.clusterState.states[server.host]
-      return state?.agentPassword != nil && state?.agentPassword != state?.tokenPassword
+      return state?.agentPasswordFingerprint != nil
+        && state?.agentPasswordFingerprint != state?.tokenPasswordFingerprint
     }
     return holder.map { holder in
       Diagnostic(
@@ -258,7 +259,7 @@ extension K3sToken {
   /// The error that tells the user to resume an unfinished token rotation.
   ///
   /// Only `token rotate` writes all token files before restarting any node.
-  private var unfinishedRotation: Diagnostic {
+  private var unfinishedRotationError: Diagnostic {
     Diagnostic(
       "the token of \(node.cluster.name) was rotated, but \(node.host) still has the old token",
       reason: "k3s fails to start with the old token",
@@ -266,7 +267,7 @@ extension K3sToken {
       at: node.place)
   }
 
-  private func tokenMismatch(_ holder: K3sCluster.Member) -> Diagnostic {
+  private func tokenMismatchError(_ holder: K3sCluster.Member) -> Diagnostic {
     Diagnostic(
       "the token of cluster \(node.cluster.name) does not match the secret \"\(node.cluster.token.rawValue)\"",
       reason:
@@ -285,10 +286,10 @@ extension ClusterState {
   /// the server restarts.
   package func holder(ofAnotherTokenThan password: String?) -> K3sCluster.Member? {
     guard let password else { return nil }
-    let candidates = serversWithData.filter { states[$0.host]?.tokenPassword != nil }
+    let candidates = serversWithData.filter { states[$0.host]?.tokenPasswordFingerprint != nil }
     let verified = candidates.filter { states[$0.host]?.isTokenVerified == true }
     return (verified.isEmpty ? candidates : verified).first {
-      states[$0.host]?.tokenPassword != password
+      states[$0.host]?.tokenPasswordFingerprint != password
     }
   }
 }

@@ -28,11 +28,11 @@ package struct K3sUnit: CorrectableResource {
     let settings =
       try EffectiveSettings.read(node, &facts) ?? EffectiveSettings(installed, node.role)
     let migration = UnitMigration(
-      node: node, unit: installed, installed: settings, fingerprints: facts.fingerprints)
+      node: node, unit: installed, installedSettings: settings, fingerprints: facts.fingerprints)
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
       // Skip this check for SQLite clusters, where the rotation is refused anyway.
       if installed.isAdopted, !settings.isMigrated, !context.clusterState.usesSQLite,
-        let diagnostic = self.rotationNeedsMigration(settings)
+        let diagnostic = self.migrationRequiredError(settings)
       {
         return PartOutcome(.refused(diagnostic))
       }
@@ -45,7 +45,8 @@ package struct K3sUnit: CorrectableResource {
           return PartOutcome(self.postponedOutcome(migration, wanted))
         }
         let running = context.clusterState.nodes[self.node.name]?.arguments
-        let isCurrent = context.state.startTime != nil && context.state.newerFiles.isEmpty
+        let isCurrent =
+          context.state.startTime != nil && context.state.filesChangedSinceStart.isEmpty
         if let obstacle = migration.migrationRefusal(to: wanted, running: isCurrent ? running : nil)
         {
           return PartOutcome(.refused(obstacle))
@@ -86,7 +87,7 @@ package struct K3sUnit: CorrectableResource {
   }
 
   /// Returns an error if the rotation would invalidate a token installed by another tool.
-  private func rotationNeedsMigration(_ settings: EffectiveSettings) -> Diagnostic? {
+  private func migrationRequiredError(_ settings: EffectiveSettings) -> Diagnostic? {
     guard [.token, .authorities].contains(node.cluster.rotation?.subject) else { return nil }
     let first =
       settings.dropIn(replacing: "token-file").map { "remove token-file from \($0), then" }
@@ -181,7 +182,8 @@ extension K3sUnit {
     let path = K3sPaths.unit(node.role)
     let text = NodeScripts.unit(node.role)
     return Difference(
-      field: FieldChange(path, diff: unifiedDiff(from: installed.text ?? "", to: text)).generated,
+      field: FieldChange(path, diff: unifiedDiff(from: installed.text ?? "", to: text))
+        .markedAsGenerated,
       fix: .write(FileWrite(path: path, content: TemplateText(text))))
   }
 
@@ -203,7 +205,7 @@ extension K3sUnit {
     let path = K3sPaths.environment(node.role)
     let field = FieldChange(path, before: installed.environmentMode, after: "600 root")
     return Difference(
-      field: field.before == nil ? field.generated : field,
+      field: field.before == nil ? field.markedAsGenerated : field,
       fix: .run(
         script: "umask 077; [ -e \(path) ] || : >\(path); chown root: \(path) && chmod 600 \(path)")
     )
@@ -220,14 +222,14 @@ extension K3sUnit {
       ),
     ]
     return scripts.compactMap { path, text in
-      let installedDigest = installed.scripts[path]
+      let installedDigest = installed.scriptChecksums[path]
       guard installedDigest != "other", installedDigest != digest(text) else { return nil }
       // Diff against empty text, because only the digest of the installed script is known.
       let field = FieldChange(
         path, before: installedDigest.map(abbreviatedHash), after: abbreviatedHash(digest(text)),
         diff: unifiedDiff(from: "", to: text))
       return Difference(
-        field: field.generated,
+        field: field.markedAsGenerated,
         fix: .write(FileWrite(path: path, content: TemplateText(text), mode: "0755")))
     }
   }
@@ -236,7 +238,7 @@ extension K3sUnit {
     InstalledUnit.commands.filter { installed.links[$0] == InstalledUnit.Link.none }.map { name in
       let path = "/usr/local/bin/\(name)"
       return Difference(
-        field: FieldChange(path, after: "k3s").generated,
+        field: FieldChange(path, after: "k3s").markedAsGenerated,
         fix: .run(script: "[ -e \(path) ] || ln -sfn k3s \(path)"))
     }
   }

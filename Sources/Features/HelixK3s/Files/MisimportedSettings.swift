@@ -16,13 +16,13 @@ struct MisimportedSettings {
     self.node = node
     guard unit.isAdopted, case let former = config.decoded(by: K3sConfigReader.legacyEntries),
       former != config,
-      let actual = EffectiveSettings(config, unit, node.role)?.declarable,
-      let imported = EffectiveSettings(former, unit, node.role)?.declarable
+      let actual = EffectiveSettings(config, unit, node.role)?.settingsToDeclare,
+      let imported = EffectiveSettings(former, unit, node.role)?.settingsToDeclare
     else { return }
     for key in Set(declared.values.keys).union(actual.values.keys) {
-      let value = declared.comparable(key)
-      if try fingerprints.areSame(actual.comparable(key), value) { continue }
-      if try fingerprints.areSame(imported.comparable(key), value) { keys.insert(key) }
+      let value = declared.canonicalValues(key)
+      if try fingerprints.areSame(actual.canonicalValues(key), value) { continue }
+      if try fingerprints.areSame(imported.canonicalValues(key), value) { keys.insert(key) }
     }
   }
 

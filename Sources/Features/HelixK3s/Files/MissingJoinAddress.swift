@@ -20,7 +20,7 @@ struct MissingJoinAddress {
   init?(_ node: K3sNode, _ state: K3sHostState, _ effective: EffectiveSettings, wanted: K3sSettings)
   {
     let installed = effective.all
-    guard node.role == .server, state.hadSQLite, let url = wanted["server"],
+    guard node.role == .server, state.wasMigratedFromSQLite, let url = wanted["server"],
       installed["server"] == nil,
       installed["cluster-init"]?.texts != ["true"], effective.dropIn(replacing: "server") == nil
     else { return nil }

@@ -7,12 +7,12 @@ import HelixSpec
 /// The list depends only on cluster.yaml and the node's own subnets, so adding a node does not restart existing nodes.
 struct ProxyBypass {
   private let node: K3sNode
-  private let declared: EnvironmentFile
+  private let declaredEnvironment: EnvironmentFile
   private let machine: MachineFacts
 
   /// k3s passes `CONTAINERD_NAME` to containerd as `NAME` (k3s pkg/agent/containerd/containerd.go).
   private static let containerdPrefix = "CONTAINERD_"
-  private static let names = ["NO_PROXY", "no_proxy"]
+  private static let noProxyVariableNames = ["NO_PROXY", "no_proxy"]
 
   /// Returns nil if the environment sets no proxy.
   init?(_ node: K3sNode, _ declared: EnvironmentFile, _ machine: MachineFacts) {
@@ -20,24 +20,24 @@ struct ProxyBypass {
       .flatMap { [$0, Self.containerdPrefix + $0] }
     guard proxies.contains(where: { declared.variables[$0].map { $0.plain != "" } ?? false })
     else { return nil }
-    (self.node, self.declared, self.machine) = (node, declared, machine)
+    (self.node, self.declaredEnvironment, self.machine) = (node, declared, machine)
   }
 
   /// The declared environment, with the derived entries appended to `NO_PROXY`.
   var environment: EnvironmentFile {
-    var environment = declared
+    var environment = declaredEnvironment
     for prefix in ["", Self.containerdPrefix] {
-      let names = Self.names.map { prefix + $0 }
-      let declaredNames = names.filter { declared.variables[$0] != nil }
+      let names = Self.noProxyVariableNames.map { prefix + $0 }
+      let declaredNames = names.filter { declaredEnvironment.variables[$0] != nil }
       // Extend CONTAINERD_NO_PROXY only if it is declared. Otherwise containerd inherits NO_PROXY.
       guard prefix.isEmpty || !declaredNames.isEmpty else { continue }
-      let list = list(after: declaredNames.compactMap { declared.variables[$0] })
+      let list = noProxyList(after: declaredNames.compactMap { declaredEnvironment.variables[$0] })
       for name in [names[0]] + declaredNames { environment.variables[name] = list }
     }
     return environment
   }
 
-  private func list(after userLists: [TemplateText]) -> TemplateText {
+  private func noProxyList(after userLists: [TemplateText]) -> TemplateText {
     let plain = userLists.compactMap(\.plain).flatMap(Self.entries)
     // curl accepts the wildcard only as the whole value.
     guard !plain.contains("*") else { return "*" }
@@ -87,10 +87,10 @@ struct ProxyBypass {
 
 extension ProxyBypass {
   /// Returns a warning if the node would reach the endpoint or another node through the proxy.
-  func uncoveredWarning(_ clusterState: ClusterState) -> Diagnostic? {
+  func proxiedTrafficWarning(_ clusterState: ClusterState) -> Diagnostic? {
     // Skip the check if NO_PROXY is secret, or if only containerd has a proxy (which cluster traffic does not use).
     guard let list = environment.variables["NO_PROXY"]?.plain, list != "*",
-      ["HTTPS_PROXY", "https_proxy"].contains(where: { declared.variables[$0] != nil })
+      ["HTTPS_PROXY", "https_proxy"].contains(where: { declaredEnvironment.variables[$0] != nil })
     else { return nil }
     let entries = Self.entries(of: list.lowercased())
     let networks = entries.compactMap { CIDR(addressOrNetwork: $0) }
@@ -105,7 +105,7 @@ extension ProxyBypass {
       "NO_PROXY does not cover \(shortList(uncovered))",
       reason: "k3s would send cluster traffic for these addresses through the proxy",
       remedy: "add their subnets or domains to NO_PROXY in k3s.environment",
-      at: .source(declared.location), severity: .warning)
+      at: .source(declaredEnvironment.location), severity: .warning)
   }
 
   /// The addresses that the node connects to: agents connect only to the endpoint and the servers.
@@ -137,13 +137,13 @@ extension ProxyBypass {
   ///
   /// `variables` lists the names defined in that file.
   func overrideWarning(_ variables: [String]) -> Diagnostic? {
-    guard Self.names.contains(where: variables.contains),
-      Self.names.allSatisfy({ declared.variables[$0] == nil })
+    guard Self.noProxyVariableNames.contains(where: variables.contains),
+      Self.noProxyVariableNames.allSatisfy({ declaredEnvironment.variables[$0] == nil })
     else { return nil }
     return Diagnostic(
       "k3s.environment overrides NO_PROXY in \(K3sPaths.environment(node.role))",
       reason: "with a proxy, helix-infra sets NO_PROXY, and systemd uses the last value",
       remedy: "move the entries of that file to NO_PROXY in k3s.environment",
-      at: .source(declared.location), severity: .warning)
+      at: .source(declaredEnvironment.location), severity: .warning)
   }
 }

@@ -15,7 +15,7 @@ struct UnitMigration {
 
   let node: K3sNode
   let unit: InstalledUnit
-  let installed: EffectiveSettings
+  let installedSettings: EffectiveSettings
   let fingerprints: any Fingerprinter
 
   private var service: String { "\(unit.service ?? node.role.service).service" }
@@ -28,7 +28,7 @@ struct UnitMigration {
 
   var file: FileWrite {
     let text = """
-      # \(GeneratedFile.mark). The settings of k3s are in \(K3sPaths.config).
+      # \(GeneratedFile.marker). The settings of k3s are in \(K3sPaths.config).
       [Service]
       ExecStart=
       ExecStart=\(plainCommand)
@@ -61,12 +61,12 @@ struct UnitMigration {
   }
 
   private var unknownCommandRefusal: Diagnostic? {
-    if installed.command.role == nil {
+    if installedSettings.command.role == nil {
       return refusal(
         "its ExecStart runs \(unit.arguments.first ?? "") and not \(plainCommand)",
         "make ExecStart run k3s directly, \(reloadRemedy)")
     }
-    guard !installed.command.positionalArguments.isEmpty else { return nil }
+    guard !installedSettings.command.positionalArguments.isEmpty else { return nil }
     return refusal(
       "its ExecStart has an argument that belongs to no flag, after which k3s may ignore all flags",
       "write Boolean flags as --name or --name=false, \(reloadRemedy)")
@@ -87,15 +87,15 @@ struct UnitMigration {
   ///
   /// The user has probably omitted these flags by accident.
   private func undeclaredFlagsRefusal(_ wanted: K3sSettings) -> Diagnostic? {
-    let flags = installed.command.flags.withoutDefaults.without(
-      installed.uncomparedKeys(for: wanted))
-    let lost = flags.values.keys.filter { wanted[$0] == nil && !flags.comparable($0).isEmpty }
+    let flags = installedSettings.command.flags.withoutDefaults.without(
+      installedSettings.uncomparedKeys(for: wanted))
+    let lost = flags.values.keys.filter { wanted[$0] == nil && !flags.canonicalValues($0).isEmpty }
       .sorted()
     guard !lost.isEmpty else { return nil }
     let unsupported = lost.filter { K3sFlags[$0]?.refusal != nil || K3sFlags.type(of: $0) == nil }
     return Diagnostic(
       "the systemd unit on \(node.host) has settings that are not in cluster.yaml: "
-        + lost.map { RedactedText("\($0): \(flags[$0]?.plain ?? "")").description }.joined(
+        + lost.map { RedactedText("\($0): \(flags[$0]?.joinedText ?? "")").description }.joined(
           separator: ", "),
       reason: "helix-infra keeps all settings in \(K3sPaths.config), so these would be lost",
       remedy: unsupported.isEmpty
@@ -107,11 +107,13 @@ struct UnitMigration {
 
   /// Returns an error if config.yaml.d would override a flag after the flag moves to config.yaml.
   private func overriddenFlagRefusal(_ wanted: K3sSettings) -> Diagnostic? {
-    let (before, after) = (installed.all, installed.migrated(to: wanted).all)
-    for key in installed.command.flags.without(EffectiveSettings.joinKeys).values.keys.sorted() {
-      guard let path = installed.dropIn(replacing: key),
-        before.comparable(key) != after.comparable(key),
-        wanted.comparable(key) != after.comparable(key)
+    let (before, after) = (installedSettings.all, installedSettings.migrated(to: wanted).all)
+    for key in installedSettings.command.flags.without(EffectiveSettings.joinKeys).values.keys
+      .sorted()
+    {
+      guard let path = installedSettings.dropIn(replacing: key),
+        before.canonicalValues(key) != after.canonicalValues(key),
+        wanted.canonicalValues(key) != after.canonicalValues(key)
       else { continue }
       return refusal(
         "it has the flag --\(key), which \(path) would override once it is in config.yaml",
@@ -121,7 +123,7 @@ struct UnitMigration {
   }
 
   private func argumentMismatchRefusal(_ running: String?) -> Diagnostic? {
-    let keys = installed.differences(from: running, fingerprints)
+    let keys = installedSettings.differences(from: running, fingerprints)
     guard !keys.isEmpty else { return nil }
     return refusal(
       "its Node reports other values than the unit and the config files have for"

@@ -41,13 +41,13 @@ struct ClusterKubeconfig: Resource {
     let clusterState = try ClusterState.read(cluster, &facts)
     let local = try facts.read(localFact, on: .controller)
     if isRequested { try requireInstalled(clusterState) }
-    guard let rewrite, let source = source(clusterState) else {
+    guard let rewrite, let source = sourceServer(clusterState) else {
       return .deferred(
         Diagnostic("no server of \(cluster.name) has a kubeconfig yet", at: spec.path.location)
       )
     }
-    if let local, !spec.merge, local.clusterCount > 1 || !local.hasOwnEntry {
-      return .refused(containsOtherClusters)
+    if let local, !spec.merge, local.clusterCount > 1 || !local.hasEntryForCluster {
+      return .refused(otherClustersError)
     }
     let renews = [.certificates, .authorities].contains(cluster.rotation?.subject)
     let isRenewed = renews && facts.changing(ClusterState.service(source)) != nil
@@ -67,7 +67,7 @@ struct ClusterKubeconfig: Resource {
   }
 
   /// Returns the server to fetch the kubeconfig from, depending on the cluster's status.
-  private func source(_ clusterState: ClusterState) -> HostName? {
+  private func sourceServer(_ clusterState: ClusterState) -> HostName? {
     switch clusterState.status {
     case .running: clusterState.runningServers.first?.host
     case .stopped: clusterState.serversWithData.first?.host
@@ -107,9 +107,10 @@ struct ClusterKubeconfig: Resource {
     guard local.mode == "600" else { return false }
     for server in clusterState.runningServers {
       let served = try facts.read(KubeconfigContent.serverFact(rewrite), on: server.host)
-      guard let served, !served.values.isEmpty else { continue }
-      if merges(into: local)
-        ? served.values.isSubset(of: local.values) : served.values == local.values
+      guard let served, !served.valueFingerprints.isEmpty else { continue }
+      if shouldMerge(into: local)
+        ? served.valueFingerprints.isSubset(of: local.valueFingerprints)
+        : served.valueFingerprints == local.valueFingerprints
       {
         return true
       }
@@ -120,7 +121,7 @@ struct ClusterKubeconfig: Resource {
   /// Returns whether to merge into the local file instead of overwriting it.
   ///
   /// Even without `kubeconfig.merge`, a file with a user-set namespace is merged to preserve that namespace.
-  private func merges(into local: KubeconfigContent?) -> Bool {
+  private func shouldMerge(into local: KubeconfigContent?) -> Bool {
     spec.merge || local?.hasNamespace == true
   }
 
@@ -131,9 +132,10 @@ struct ClusterKubeconfig: Resource {
     _ local: KubeconfigContent, _ rewrite: KubeconfigRewrite, _ source: HostName,
     _ facts: inout FactReader
   ) throws(Diagnostic) -> Bool {
-    guard local.hasOwnEntry, local.entryServer != rewrite.server else { return false }
+    guard local.hasEntryForCluster, local.entryServer != rewrite.server else { return false }
     guard let ca = local.entryCA else { return true }
-    return try facts.read(KubeconfigContent.serverFact(rewrite), on: source)?.values.contains(ca)
+    return try facts.read(KubeconfigContent.serverFact(rewrite), on: source)?.valueFingerprints
+      .contains(ca)
       != true
   }
 
@@ -170,8 +172,8 @@ struct ClusterKubeconfig: Resource {
   ) -> ResourceChange {
     let fetch = Fetch(
       script: rewrite.script, localPath: spec.path.value,
-      disposal: merges(into: local) ? .mergeKubeconfig : .replace)
-    let waits = cluster.managed.contains(source) ? [ClusterState.service(source)] : []
+      disposal: shouldMerge(into: local) ? .mergeKubeconfig : .replace)
+    let waits = cluster.managedHosts.contains(source) ? [ClusterState.service(source)] : []
     return ResourceChange(
       local == nil ? .create : .update,
       fields: [
@@ -186,7 +188,7 @@ struct ClusterKubeconfig: Resource {
       steps: [step("fetch", "fetch the kubeconfig from \(source)", on: source, [.fetch(fetch)])])
   }
 
-  private var containsOtherClusters: Diagnostic {
+  private var otherClustersError: Diagnostic {
     Diagnostic(
       "\(spec.path.value) contains other clusters",
       reason: "the file would be overwritten with one that contains only \(cluster.name)",

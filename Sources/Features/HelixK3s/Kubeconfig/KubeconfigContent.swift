@@ -5,12 +5,12 @@ import HelixSpec
 /// A summary of a kubeconfig, with fingerprints in place of its connection values.
 struct KubeconfigContent: Sendable, Hashable {
   /// Keyed fingerprints of addresses, CA, certificate and key.
-  var values: Set<String>
+  var valueFingerprints: Set<String>
   var mode: String
   /// The number of clusters in the file.
   var clusterCount: Int
   /// Whether the file has an entry named after this cluster.
-  var hasOwnEntry: Bool
+  var hasEntryForCluster: Bool
   /// The server URL in this cluster's entry, or nil if it is unknown.
   var entryServer: String?
   /// The fingerprint of the CA in this cluster's entry, or nil if it is unknown.
@@ -75,8 +75,8 @@ struct KubeconfigContent: Sendable, Hashable {
       throw Diagnostic("cannot read the kubeconfig", reason: "the output is incomplete")
     }
     return KubeconfigContent(
-      values: Set(lines.all("value")), mode: lines["mode"] ?? "",
-      clusterCount: lines.number("clusters") ?? 0, hasOwnEntry: lines.has("ours"),
+      valueFingerprints: Set(lines.all("value")), mode: lines["mode"] ?? "",
+      clusterCount: lines.number("clusters") ?? 0, hasEntryForCluster: lines.has("ours"),
       entryServer: lines["entry-server"], entryCA: lines["entry-ca"],
       hasNamespace: lines.has("namespace"))
   }
@@ -84,7 +84,7 @@ struct KubeconfigContent: Sendable, Hashable {
   @Sendable
   private static func summary(_ content: KubeconfigContent?) -> String {
     guard let content else { return "absent" }
-    let values = content.values.sorted().map(abbreviatedHash).joined(separator: " ")
+    let values = content.valueFingerprints.sorted().map(abbreviatedHash).joined(separator: " ")
     return content.mode.isEmpty ? values : "\(values) (\(content.mode))"
   }
 }

@@ -31,7 +31,9 @@ struct K3sContainers: Resource {
     guard clusterState.ca != nil, restored != nil || clusterState.usesSQLite else { return nil }
     let state = try facts.read(K3sHostState.fact, on: node.host)
     var pending: Int?
-    if let restored, let since = state.containersSince, since < restored { pending = restored }
+    if let restored, let since = state.earliestContainerStartTime, since < restored {
+      pending = restored
+    }
     // Plan for a possible rollback only on agents. The rollback itself restarts the server's containers.
     var upgradedServer: HostName?
     if node.role == .agent, state.unit(.agent).isActive, clusterState.isMember(.agent, state),
@@ -54,24 +56,29 @@ struct K3sContainers: Resource {
     }
     let restarted = node.role == .agent ? "k3s and the containers" : "the containers"
     var change = ResourceChange(
-      .update, fields: [FieldChange("containers", before: "running", after: "restarted\(suffix)")],
+      .update,
+      fields: [
+        FieldChange("containers", before: "running", after: "restarted\(rollbackConditionSuffix)")
+      ],
       reason: "a snapshot has replaced the datastore; \(ContainerRestart.reason)",
-      disruption: "restarts \(restarted) on \(node.host)\(suffix)",
+      disruption: "restarts \(restarted) on \(node.host)\(rollbackConditionSuffix)",
       dependencies: try orderingDependencies(&facts), steps: steps)
     if pendingRestoreTime == nil, let upgradedServer {
       change.reason = "a rollback on \(upgradedServer) may restore the SQLite datastore"
       change.dependencies += Dependency.on([ClusterState.service(upgradedServer)], .planned)
-    } else if let warning = try ClusterState.read(node.cluster, &facts).manualContainerRestart {
+    } else if let warning = try ClusterState.read(node.cluster, &facts)
+      .manualContainerRestartWarning
+    {
       change.warnings = [warning]
     }
     return .change(change)
   }
 
-  func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool {
+  func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool {
     pendingRestoreTime == nil
   }
 
-  private var suffix: String {
+  private var rollbackConditionSuffix: String {
     pendingRestoreTime == nil ? " only if a rollback restores the datastore" : ""
   }
 
@@ -80,9 +87,9 @@ struct K3sContainers: Resource {
     guard let upgradedServer else {
       return [ContainerRestart(on: node, restoredAt: pendingRestoreTime).step(id)]
     }
-    let read = ContainerRestart.readRecord(StepID(address, "read-restore"), on: upgradedServer)
+    let read = ContainerRestart.readRestoreTime(StepID(address, "read-restore"), on: upgradedServer)
     var restart = ContainerRestart(on: node).step(id)
-    restart.title += suffix
+    restart.title += rollbackConditionSuffix
     restart.after = [read.id]
     return [read, restart]
   }
@@ -111,7 +118,7 @@ extension K3sLabelsAndTaints {
   /// Adds a `K3sContainers` resource if the node's containers need a restart.
   ///
   /// It is added here because `K3sLabelsAndTaints` is the last resource of each node.
-  func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
+  func discoveredResources(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
     guard let containers = try K3sContainers.find(on: node, &facts) else { return [] }
     return [containers]
   }

@@ -55,10 +55,10 @@ struct K3sLabelsAndTaints: Resource {
     case .starting(let host):
       guard !wanted.isEmpty else { return unconfigured }
       let isNew = try ClusterState.read(node.cluster, &facts).isNew
-      return isNew ? .change(registration(on: host)) : .deferred(stoppedClusterDeferral)
+      return isNew ? .change(changeForNewNode(on: host)) : .deferred(stoppedClusterDeferral)
     case .available(let host):
       guard let update = try Self.update(of: node, &facts) else {
-        return wanted.isEmpty ? unconfigured : .change(registration(on: host))
+        return wanted.isEmpty ? unconfigured : .change(changeForNewNode(on: host))
       }
       if !update.fields.isEmpty { return .change(change(update, on: host)) }
       guard !wanted.isEmpty else { return unconfigured }
@@ -74,7 +74,7 @@ struct K3sLabelsAndTaints: Resource {
   ) throws(Diagnostic) -> LabelsAndTaintsUpdate? {
     let clusterState = try ClusterState.read(node.cluster, &facts)
     guard let server = clusterState.runningServers.first else { return nil }
-    let view = try facts.shared(LiveNodes.self) { (facts) throws(Diagnostic) in
+    let view = try facts.sharedView(LiveNodes.self) { (facts) throws(Diagnostic) in
       guard let nodes = try facts.read(fact(of: node.cluster), on: server.host) else {
         throw Diagnostic("the Kubernetes API did not return the node list")
       }
@@ -85,7 +85,7 @@ struct K3sLabelsAndTaints: Resource {
     if !clusterState.isMember(node.role, state) {
       // Ignore a stale Node object, because it will be deleted before the host joins.
       let machine = try facts.read(MachineFacts.fact, on: node.host)
-      guard clusterState.keepsNode(of: node, state, machine) else { return nil }
+      guard clusterState.canReuseNodeObject(of: node, state, machine) else { return nil }
     }
     let declared = wanted(node)
     // If the host's settings cannot be read, assume that they contain all declared taints.
@@ -115,7 +115,7 @@ extension K3sLabelsAndTaints {
   ) -> LabelsAndTaintsUpdate? {
     // Ignore errors. A node outside this run has no facts, and any other node reports errors in `compare`.
     guard !wanted(node).taints.keys.allSatisfy(\.isRestorable), facts.isReachable(node.host),
-      let update = try? update(of: node, &facts), update.precedesConfig
+      let update = try? update(of: node, &facts), update.mustPrecedeConfigChange
     else { return nil }
     return update
   }
@@ -127,7 +127,7 @@ extension K3sLabelsAndTaints {
   /// The time to wait for evicted pods to be replaced, in seconds.
   private static let replacementTimeout = 300
 
-  private func registration(on server: HostName) -> ResourceChange {
+  private func changeForNewNode(on server: HostName) -> ResourceChange {
     var change = ResourceChange(
       .create, fields: LabelsAndTaintsUpdate.fields(from: LabelsAndTaints(), to: wanted),
       reason: "the node is not in the cluster yet", steps: [])
@@ -140,16 +140,16 @@ extension K3sLabelsAndTaints {
   ) -> ResourceChange {
     var change = ResourceChange(
       .update, fields: update.fields, reason: update.reason,
-      disruption: update.evicts
+      disruption: update.evictsPods
         ? "evicts the pods on \(node.name) that do not tolerate the new taint" : nil,
       warnings: [warning(update, server)].compactMap(\.self), steps: [])
-    guard update.precedesConfig else {
+    guard update.mustPrecedeConfigChange else {
       runAfterService(update, on: server, in: &change)
       return change
     }
     let index = node.cluster.nodes(at: node.location).prefix { $0.host != node.host }.count
     change.steps = [
-      updateStep(update, on: server, wait: update.evicts ? Self.replacementTimeout : 0)
+      updateStep(update, on: server, wait: update.evictsPods ? Self.replacementTimeout : 0)
     ]
     change.dependencies =
       Dependency.on([service], .planned)

@@ -13,10 +13,10 @@ struct LabelsAndTaints: Sendable, Hashable {
     var description: String { "\(key):\(effect)" }
     /// The taint's name in the node's annotation.
     var name: String { "taint/\(self)" }
-    var evicts: Bool { effect == "NoExecute" }
+    var evictsPods: Bool { effect == "NoExecute" }
 
     /// Whether a controller is known to remove the taint once a new node is ready for pods.
-    var isStartup: Bool {
+    var isStartupTaint: Bool {
       // Cilium, Istio, Datadog and several CSI drivers use these suffixes, each with its own domain prefix.
       key.hasSuffix("/agent-not-ready") || key.hasSuffix("/not-ready")
         || Self.startupKeys.contains(key)
@@ -24,7 +24,7 @@ struct LabelsAndTaints: Sendable, Hashable {
     }
 
     /// Whether helix-infra re-adds this taint if it disappears from a registered node.
-    var isRestorable: Bool { !evicts && !isStartup }
+    var isRestorable: Bool { !evictsPods && !isStartupTaint }
 
     private static let startupKeys: Set<String> = [
       "karpenter.sh/unregistered",
@@ -81,7 +81,7 @@ struct LiveLabelsAndTaints: Sendable, Hashable {
   static let annotation = "helix.infra/marks"
 
   /// The labels and taints that are declared or were set by an earlier run; all others are unmanaged.
-  var managed: LabelsAndTaints
+  var managedEntries: LabelsAndTaints
   var recordedNames: Set<String>
 
   /// Returns a fact that reads the managed labels and taints of the given nodes.
@@ -89,7 +89,7 @@ struct LiveLabelsAndTaints: Sendable, Hashable {
   /// The value is nil if the API does not respond.
   static func fact(_ wanted: [String: LabelsAndTaints]) -> Fact<[String: LiveLabelsAndTaints]?> {
     Fact<[String: LiveLabelsAndTaints]?>(
-      "k3s-node-marks", command: template, together: NodeQuery.program,
+      "k3s-node-marks", command: template, batchScript: NodeQuery.program,
       parse: { (answer) throws(Diagnostic) in try parse(answer, wanted) },
       summary: { $0.map(summary) ?? "no response" })
   }
@@ -113,7 +113,7 @@ struct LiveLabelsAndTaints: Sendable, Hashable {
       guard let wanted = wanted[name] else { continue }
       let remembered = Set(cells[2].split(separator: ",").map(String.init))
       nodes[name] = LiveLabelsAndTaints(
-        managed: try managed(
+        managedEntries: try managedEntries(
           labels: cells[3], taints: cells[4], of: wanted.names.union(remembered)),
         recordedNames: remembered)
     }
@@ -125,7 +125,7 @@ struct LiveLabelsAndTaints: Sendable, Hashable {
     }
   }
 
-  private static func managed(
+  private static func managedEntries(
     labels: Substring, taints: Substring, of names: Set<String>
   ) throws(Diagnostic) -> LabelsAndTaints {
     var marks = LabelsAndTaints()
@@ -139,8 +139,12 @@ struct LiveLabelsAndTaints: Sendable, Hashable {
 
   private static func summary(_ nodes: [String: LiveLabelsAndTaints]) -> String {
     let descriptions = nodes.sorted { $0.key < $1.key }.map { name, live in
-      let labels = live.managed.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-      let taints = live.managed.taints.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+      let labels = live.managedEntries.labels.sorted { $0.key < $1.key }.map {
+        "\($0.key)=\($0.value)"
+      }
+      let taints = live.managedEntries.taints.sorted { $0.key < $1.key }.map {
+        "\($0.key)=\($0.value)"
+      }
       return "\(name) \((labels + taints + live.recordedNames.sorted()).joined(separator: " "))"
     }
     let text = descriptions.joined(separator: ", ")

@@ -6,11 +6,11 @@ import HelixPlan
 struct LabelsAndTaintsUpdate {
   typealias TaintKey = LabelsAndTaints.TaintKey
 
-  private let live: LiveLabelsAndTaints
+  private let liveState: LiveLabelsAndTaints
   /// The node's labels and taints after the update.
-  private var wanted: LabelsAndTaints
+  private var desiredState: LabelsAndTaints
   /// The label and taint names to record in the node annotation.
-  private var names: Set<String>
+  private var namesToRecord: Set<String>
   /// The declared taints that are missing from the node and will not be re-added.
   private(set) var lostTaints: [TaintKey] = []
 
@@ -18,48 +18,48 @@ struct LabelsAndTaintsUpdate {
   ///
   /// `configured` contains the labels and taints from the k3s settings currently on the host.
   init(from live: LiveLabelsAndTaints, to declared: LabelsAndTaints, configured: LabelsAndTaints) {
-    self.live = live
-    wanted = declared
-    names = declared.names
+    self.liveState = live
+    desiredState = declared
+    namesToRecord = declared.names
     for taint in declared.taints.keys.sorted() where !taint.isRestorable {
       let isRecorded = live.recordedNames.contains(taint.name)
-      if let value = live.managed.taints[taint] {
+      if let value = live.managedEntries.taints[taint] {
         // Do not update a startup taint's value. Doing so could re-add the taint after its controller removes it.
-        if taint.isStartup { wanted.taints[taint] = value }
+        if taint.isStartupTaint { desiredState.taints[taint] = value }
       } else if isRecorded || configured.taints[taint] != nil {
         lostTaints.append(taint)
-        wanted.taints[taint] = nil
-        if !isRecorded { names.remove(taint.name) }
+        desiredState.taints[taint] = nil
+        if !isRecorded { namesToRecord.remove(taint.name) }
       }
     }
   }
 
   /// Creates the update for a node that registers during the run.
   init(registering declared: LabelsAndTaints) {
-    live = LiveLabelsAndTaints(managed: LabelsAndTaints(), recordedNames: [])
-    wanted = declared
-    names = declared.names
+    liveState = LiveLabelsAndTaints(managedEntries: LabelsAndTaints(), recordedNames: [])
+    desiredState = declared
+    namesToRecord = declared.names
     // Skip NoExecute and startup taints. The kubelet sets them at registration, and a controller may then remove them.
-    wanted.taints = declared.taints.filter(\.key.isRestorable)
+    desiredState.taints = declared.taints.filter(\.key.isRestorable)
   }
 
   /// The taints to set.
   ///
   /// Unchanged taints are skipped, because they may have been removed from the node since planning.
   private var changedTaints: [TaintKey] {
-    wanted.taints.filter { live.managed.taints[$0.key] != $0.value }.keys.sorted()
+    desiredState.taints.filter { liveState.managedEntries.taints[$0.key] != $0.value }.keys.sorted()
   }
 
-  var evicts: Bool { changedTaints.contains(where: \.evicts) }
+  var evictsPods: Bool { changedTaints.contains(where: \.evictsPods) }
 
   /// Whether the update must be applied before config.yaml changes.
   ///
   /// Once a new taint is in config.yaml, later plans would treat it as lost instead of adding it.
-  var precedesConfig: Bool { changedTaints.contains { !$0.isRestorable } }
+  var mustPrecedeConfigChange: Bool { changedTaints.contains { !$0.isRestorable } }
 
   /// The missing taints for which there is no evidence that they were ever applied.
   var unexplainedLostTaints: [TaintKey] {
-    lostTaints.filter { !$0.isStartup && !names.contains($0.name) }
+    lostTaints.filter { !$0.isStartupTaint && !namesToRecord.contains($0.name) }
   }
 }
 
@@ -67,20 +67,20 @@ struct LabelsAndTaintsUpdate {
 
 extension LabelsAndTaintsUpdate {
   var reason: String {
-    live.managed == wanted
+    liveState.managedEntries == desiredState
       ? "only the annotation \(LiveLabelsAndTaints.annotation), which lists the managed labels and"
         + " taints, changes"
       : "labels or taints differ"
   }
 
   var fields: [FieldChange] {
-    guard live.managed == wanted, live.recordedNames != names else {
-      return Self.fields(from: live.managed, to: wanted)
+    guard liveState.managedEntries == desiredState, liveState.recordedNames != namesToRecord else {
+      return Self.fields(from: liveState.managedEntries, to: desiredState)
     }
     return [
       FieldChange(
-        "remembered", before: Self.commaSeparated(live.recordedNames),
-        after: Self.commaSeparated(names))
+        "remembered", before: Self.commaSeparated(liveState.recordedNames),
+        after: Self.commaSeparated(namesToRecord))
     ]
   }
 
@@ -110,25 +110,29 @@ extension LabelsAndTaintsUpdate {
   ///
   /// The script then waits up to `wait` seconds for evicted pods to be replaced.
   func script(for node: String, wait: Int) -> String {
-    let labels = wanted.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-    let removedLabels = live.managed.labels.keys.filter { wanted.labels[$0] == nil }.sorted()
-    let removedTaints = live.managed.taints.keys.filter { wanted.taints[$0] == nil }.sorted()
+    let labels = desiredState.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+    let removedLabels = liveState.managedEntries.labels.keys.filter {
+      desiredState.labels[$0] == nil
+    }.sorted()
+    let removedTaints = liveState.managedEntries.taints.keys.filter {
+      desiredState.taints[$0] == nil
+    }.sorted()
     let recordedLast = changedTaints.filter { !$0.isRestorable }.map(\.name)
-    let interim = live.recordedNames.union(names.subtracting(recordedLast))
+    let interim = liveState.recordedNames.union(namesToRecord.subtracting(recordedLast))
     return renderScript(
       PackageResources.label_node_sh,
       [
         "node": node,
         "labels": (labels + removedLabels.map { "\($0)-" }).joined(separator: ","),
-        "taints": changedTaints.map(wanted.flag).joined(separator: ","),
+        "taints": changedTaints.map(desiredState.flag).joined(separator: ","),
         "removed_taints": removedTaints.map(\.description).joined(separator: ","),
-        "annotation_before": interim == live.recordedNames ? "" : annotation(interim),
-        "annotation_after": interim == names ? "" : annotation(names),
+        "annotation_before": interim == liveState.recordedNames ? "" : annotation(interim),
+        "annotation_after": interim == namesToRecord ? "" : annotation(namesToRecord),
         "wait": wait,
-      ], using: [.kubectl, Self.evictedPods])
+      ], using: [.kubectl, Self.evictedPodsLibrary])
   }
 
-  private static let evictedPods = ScriptLibrary(
+  private static let evictedPodsLibrary = ScriptLibrary(
     "evicted-pods.sh", PackageResources.evicted_pods_sh)
 
   /// Returns the argument of `kubectl annotate` that records the managed names.

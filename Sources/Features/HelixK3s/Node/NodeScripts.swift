@@ -7,7 +7,7 @@ package import HelixSpec
 package enum NodeScripts {
   static func unit(_ role: K3sNodeRole) -> String {
     """
-    # \(GeneratedFile.mark); settings belong into \(K3sPaths.config)
+    # \(GeneratedFile.marker); settings belong into \(K3sPaths.config)
     [Unit]
     Description=k3s \(role.rawValue)
     Documentation=https://k3s.io
@@ -72,10 +72,10 @@ package enum NodeScripts {
   ///
   /// The script detects Docker by the cri-dockerd directories, which exist only with `docker: true` (k3s
   /// pkg/agent/config, `CRIDockerd`).
-  fileprivate static let killOnAnyHost: String = kill(
-    in: .onHost,
+  fileprivate static let genericKillScript: String = kill(
+    in: .shellVariable,
     stopDockerPods: """
-      if [ -d /run/k3s/cri-dockerd ] || [ -d \(K3sDataDirectory.onHost.path)/agent/cri-dockerd ]; then
+      if [ -d /run/k3s/cri-dockerd ] || [ -d \(K3sDataDirectory.shellVariable.path)/agent/cri-dockerd ]; then
       \(killDockerPods)fi
       """)
 
@@ -111,7 +111,7 @@ package enum NodeScripts {
   }
 
   /// Returns the instruction that uninstalls k3s and deletes its data.
-  package static func uninstallation(_ role: K3sNodeRole) -> Instruction {
+  package static func uninstallInstruction(_ role: K3sNodeRole) -> Instruction {
     let script = renderScript(
       PackageResources.uninstall_node_sh,
       [
@@ -121,7 +121,7 @@ package enum NodeScripts {
       using: [
         .killK3s, .ownData, .removeKeepalived,
         ScriptLibrary("k3s-uninstall.sh", Array(uninstall(role).utf8)),
-        ScriptLibrary("k3s-uninstall-custom.sh", Array(uninstall(role, in: .onHost).utf8)),
+        ScriptLibrary("k3s-uninstall-custom.sh", Array(uninstall(role, in: .shellVariable).utf8)),
       ])
     let stillMounted = Diagnostic(
       "k3s was stopped but not uninstalled",
@@ -138,5 +138,5 @@ extension ScriptLibrary {
   /// Defines `helix_kill_k3s`, which stops k3s and its containers.
   package static let killK3s = ScriptLibrary(
     "kill-k3s.sh", PackageResources.kill_k3s_sh,
-    using: [.dataDir, ScriptLibrary("k3s-killall.sh", Array(NodeScripts.killOnAnyHost.utf8))])
+    using: [.dataDir, ScriptLibrary("k3s-killall.sh", Array(NodeScripts.genericKillScript.utf8))])
 }

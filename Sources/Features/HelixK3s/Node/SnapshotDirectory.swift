@@ -23,9 +23,9 @@ package struct SnapshotDirectory: Resource {
   package var address: ResourceAddress { node.address("k3s-snapshot-directory") }
   package var location: SourceLocation? { node.location }
   package var dependencies: [Dependency] { Dependency.on([node.address(K3sPreflight.kind)]) }
-  package var requiredFacts: [FactQuery] { [FactQuery(exists, on: node.host)] }
+  package var requiredFacts: [FactQuery] { [FactQuery(existenceFact, on: node.host)] }
 
-  private var exists: Fact<Bool> {
+  private var existenceFact: Fact<Bool> {
     Fact<Bool>(
       "k3s-snapshot-directory",
       command: "if [ -d \(shellQuoted(path)) ]; then echo present; else echo absent; fi",
@@ -34,7 +34,9 @@ package struct SnapshotDirectory: Resource {
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    if try facts.read(exists, on: node.host) { return .unchanged(reason: "directory exists") }
+    if try facts.read(existenceFact, on: node.host) {
+      return .unchanged(reason: "directory exists")
+    }
     return .change(
       ResourceChange(
         .create, fields: [FieldChange("path", after: path)],

@@ -31,7 +31,7 @@ struct ComponentBaseline: K3sResource {
       steps: [
         step(
           "record", "record the available packaged components", on: node.host,
-          [PackagedComponents(on: node.host).record])
+          [PackagedComponents(on: node.host).recordBaseline])
       ])
     change.rollout = restart.rollout
     return .change(change)
@@ -41,7 +41,7 @@ struct ComponentBaseline: K3sResource {
     whenUnreachable failure: Diagnostic, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome { .unchanged(reason: "the server is not upgraded") }
 
-  func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
+  func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
 }
 
 /// Checks the packaged components after a server is upgraded over SSH.
@@ -124,14 +124,14 @@ struct ComponentCheck: K3sResource {
     whenUnreachable failure: Diagnostic, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome { .unchanged(reason: "the server is not upgraded") }
 
-  func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool {
+  func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool {
     facts.changing(baseline.address) != nil
   }
 
   /// Returns the component checks that must pass before an agent is upgraded.
   ///
   /// Servers need no such dependencies, because the rollout order already makes them wait.
-  static func checksAwaited(
+  static func checksRequired(
     by change: ResourceChange, of node: K3sNode, _ facts: inout FactReader
   ) throws(Diagnostic) -> [Dependency] {
     guard change.rollout?.group == "agents",
@@ -159,7 +159,7 @@ private struct ImageRepair: Sendable {
     let cluster = node.cluster
     let states = try ClusterState.read(cluster, &facts).states
     let upgrades = try UpgradeRound.read(cluster, &facts).changes
-    let repair = try facts.shared(ImageRepair.self) { (facts) throws(Diagnostic) in
+    let repair = try facts.sharedView(ImageRepair.self) { (facts) throws(Diagnostic) in
       for server in cluster.servers
       where states[server.host]?.hasPendingComponentCheck == true && upgrades[server.host] == nil {
         let service = K3sService(node: cluster.node(server, .server, at: node.location))

@@ -57,9 +57,10 @@ struct K3sDrain: K3sResource {
   {
     let verb = drain.drain == nil ? "cordon" : "drain"
     let release =
-      context.release.map { "upgrade from \($0.from) to \($0.to)" } ?? "k3s version changes"
+      context.versionChange.map { "upgrade from \($0.from) to \($0.to)" } ?? "k3s version changes"
     var change = ResourceChange(
-      .update, fields: [drain.field(context.clusterState.nodes[node.name])], reason: release,
+      .update, fields: [drain.schedulingFieldChange(context.clusterState.nodes[node.name])],
+      reason: release,
       disruption: drain.disruption,
       dependencies: Dependency.on([ClusterState.service(node.host)], .planned),
       warnings: drain.warnings,
@@ -73,7 +74,7 @@ struct K3sDrain: K3sResource {
     return change
   }
 
-  func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
+  func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
 }
 
 /// Uncordons a node once its upgrade has ended, successful or not.
@@ -129,7 +130,7 @@ struct K3sUncordon: K3sResource {
       ])
   }
 
-  func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool {
+  func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool {
     facts.changing(node.address(K3sDrain.kind)) != nil
   }
 }

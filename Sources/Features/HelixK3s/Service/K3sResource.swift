@@ -18,11 +18,11 @@ extension K3sResource {
   ///
   /// The service reuses the outcomes of its parts. The drain reuses the outcomes of the service and its parts.
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    try facts.shared(ComparisonOutcome.self, for: address) { (facts) throws(Diagnostic) in
+    try facts.sharedView(ComparisonOutcome.self, for: address) { (facts) throws(Diagnostic) in
       let outcome = try self.decide(&facts)
       guard case .change(var change) = outcome else { return outcome }
       change.dependencies += K3sLabelsAndTaints.earlyUpdates(before: self.node, &facts)
-      let checks = try ComponentCheck.checksAwaited(by: change, of: self.node, &facts)
+      let checks = try ComponentCheck.checksRequired(by: change, of: self.node, &facts)
       change.dependencies += checks
       return .change(change)
     }
@@ -47,7 +47,7 @@ package struct NodeContext {
   package let membership: NodeMembership
   let round: UpgradeRound
   /// The planned change of the node's k3s version, if any.
-  let release: VersionChange?
+  let versionChange: VersionChange?
 }
 
 extension K3sNode {
@@ -76,7 +76,7 @@ extension K3sNode {
     let round = try UpgradeRound.read(cluster, &facts)
     let context = NodeContext(
       clusterState: clusterState, state: state, membership: membership, round: round,
-      release: round.changes[host].map { VersionChange(from: $0, to: round.target) })
+      versionChange: round.changes[host].map { VersionChange(from: $0, to: round.target) })
     let outcome = try difference(&facts, context)
     guard case .change = outcome.comparison else { return outcome }
     // Refuse changes during an unfinished CA rotation. Stopped servers may still start, as the rotation may need them.
@@ -85,7 +85,9 @@ extension K3sNode {
     {
       return Outcome(.refused(unfinished))
     }
-    if waitsForUpgrade, let diagnostic = try ReleaseObstacles(node: self).upgradeDeferral(&facts) {
+    if waitsForUpgrade,
+      let diagnostic = try VersionInstallChecks(node: self).upgradeDeferral(&facts)
+    {
       return Outcome(.deferred(diagnostic))
     }
     return clusterState.changeRefusal(to: role).map { Outcome(.refused($0)) } ?? outcome
@@ -103,10 +105,10 @@ extension K3sNode {
       prerequisites.append(rotation.address)
     }
     if role == .server, cluster.upgradesOverSSH { prerequisites.append(ClusterSnapshot.address) }
-    if cluster.rollout.hasCommands {
-      prerequisites.append(HookPurpose.restart.beforeHook(on: host))
+    if cluster.rollout.hasHooks {
+      prerequisites.append(HookPurpose.restart.beforeHookAddress(on: host))
     }
-    if cluster.cordons(role) { prerequisites.append(address(K3sDrain.kind)) }
+    if cluster.cordonsDuringUpgrade(role) { prerequisites.append(address(K3sDrain.kind)) }
     if role == .server, cluster.upgradesOverSSH {
       prerequisites.append(address(ComponentBaseline.kind))
     }

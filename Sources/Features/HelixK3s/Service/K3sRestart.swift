@@ -13,23 +13,23 @@ struct K3sRestart {
   /// The name of the node's unit, without `.service`.
   let service: String
   /// The k3s version that the node must report, or nil to accept any version.
-  let release: K3sVersion?
+  let expectedVersion: K3sVersion?
   let files: [StagedFile]
   /// Whether the old files remain usable after k3s has run with the new files.
   let canRollBack: Bool
   /// Seconds for which a canary must stay healthy.
-  let watch: Int
+  let watchSeconds: Int
   /// The snapshot to save while k3s is stopped, set only when upgrading a SQLite server.
   var snapshot: SQLiteSnapshot?
   /// The name of the pre-upgrade snapshot, set only when upgrading an etcd server.
   var etcdSnapshot: String?
   /// Whether an interrupted run has already restarted k3s, so that only the verification is left.
-  var resumes = false
+  var isResuming = false
 
   struct SQLiteSnapshot {
     let name: String
     /// Whether the minor version changes, in which case a rollback always restores the snapshot.
-    let crossesMinor: Bool
+    let changesMinorVersion: Bool
   }
 
   /// The number of seconds that k3s may take to become healthy, including any data conversion after an upgrade.
@@ -37,14 +37,17 @@ struct K3sRestart {
 
   var instruction: Instruction {
     let title =
-      resumes ? "verify the interrupted k3s restart on \(node.host)" : "restart k3s on \(node.host)"
+      isResuming
+      ? "verify the interrupted k3s restart on \(node.host)" : "restart k3s on \(node.host)"
     return .launch(
       BackgroundScript(
         title, script: script, timeout: timeout, failures: failures,
         diagnosis: JoinDiagnosis.afterRestart.name))
   }
 
-  private var verification: ChangeVerification { ChangeVerification(node: node, watch: watch) }
+  private var verification: ChangeVerification {
+    ChangeVerification(node: node, watch: watchSeconds)
+  }
 
   /// The worst-case duration of the script, in seconds.
   ///
@@ -65,8 +68,8 @@ struct K3sRestart {
   /// The node is monitored as a canary, because the interrupted run may not have completed its canary check.
   static func resume(on node: K3sNode, service: String) -> Instruction {
     K3sRestart(
-      node: node, service: service, release: nil, files: [], canRollBack: true,
-      watch: node.cluster.rollout.watch, resumes: true
+      node: node, service: service, expectedVersion: nil, files: [], canRollBack: true,
+      watchSeconds: node.cluster.rollout.watchSeconds, isResuming: true
     ).instruction
   }
 
@@ -75,18 +78,18 @@ struct K3sRestart {
       PackageResources.restart_k3s_sh,
       [
         "host": node.host, "node": node.name, "role": node.role.rawValue,
-        "service": service, "version": release?.description ?? "",
+        "service": service, "version": expectedVersion?.description ?? "",
         "has_network": node.cluster.providesNetwork,
         "files": files.map(\.path).joined(separator: " "),
         "removed": files.filter(\.isRemoval).map(\.path).joined(separator: " "),
         "digest": RolledBackChange.digest(of: files), "can_roll_back": canRollBack,
-        "rotation": rotation, "watch": watch, "longest": Self.healthTimeout,
-        "watch_setting": node.cluster.rollout.watch,
+        "rotation": rotation, "watch": watchSeconds, "longest": Self.healthTimeout,
+        "watch_setting": node.cluster.rollout.watchSeconds,
         "known_errors": Self.knownErrors, "fatal_errors": Self.fatalErrors,
-        "resumes": resumes, "snapshot_prefix": pathPrefix(ofSnapshot: snapshot?.name),
+        "resumes": isResuming, "snapshot_prefix": pathPrefix(ofSnapshot: snapshot?.name),
         "etcd_snapshot_prefix": pathPrefix(ofSnapshot: etcdSnapshot),
         "rollback_heading": BackgroundScript.failedRollbackHeading,
-        "restores_data": snapshot?.crossesMinor == true ? "always" : "if-needed",
+        "restores_data": snapshot?.changesMinorVersion == true ? "always" : "if-needed",
       ],
       using: [
         .etcdMembers, .etcdQuorum, .kubectl, verification.library, .stagedFiles, .restartService,
@@ -134,9 +137,9 @@ extension K3sRestart {
   private enum Failure: Int {
     case rolledBack = 81
     case unhealthyAfterRollback = 82
-    case kept = 83
+    case notRolledBack = 83
     case nothingToRollBack = 84
-    case notSaved = 85
+    case snapshotFailed = 85
     case unverified = 86
     case notRestarted = 87
     case upgradeKept = 88
@@ -153,7 +156,7 @@ extension K3sRestart {
         "\(node.host) failed its health check and is still unhealthy after the rollback",
         reason: "the previous files are restored, and the output shows both failures",
         remedy: recoveryRemedy),
-      Failure.kept.rawValue: Diagnostic(
+      Failure.notRolledBack.rawValue: Diagnostic(
         "\(node.host) failed its health check; the change was not rolled back",
         reason: "a rollback stops its etcd member, and etcd could lose quorum without it",
         remedy: "run apply again once the other servers are healthy, which rolls the change back;"
@@ -180,8 +183,8 @@ extension K3sRestart {
           + " the numbered steps in the output")
     }
     guard snapshot != nil else { return failures }
-    failures[Failure.kept.rawValue] = nil
-    failures[Failure.notSaved.rawValue] = Diagnostic(
+    failures[Failure.notRolledBack.rawValue] = nil
+    failures[Failure.snapshotFailed.rawValue] = Diagnostic(
       "cannot save the SQLite datastore on \(node.host), so k3s was not upgraded",
       reason: "a failed upgrade could not be rolled back without the snapshot",
       remedy: "fix the error in the output, then run apply again")

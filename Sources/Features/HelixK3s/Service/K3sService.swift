@@ -57,10 +57,11 @@ package struct K3sService: K3sResource {
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
       guard let decision = RestartDecision(self.node, context, changing: changing) else {
         return .unchanged(
-          reason: "running and joined to the cluster", warning: self.keptUpgradeWarning(context))
+          reason: "running and joined to the cluster", warning: self.failedUpgradeWarning(context))
       }
-      if let diagnostic = self.upgradeWhileStopped(context) { return .deferred(diagnostic) }
-      if decision.isRestart, let diagnostic = context.clusterState.runningUpgradeJob(on: self.node)
+      if let diagnostic = self.stoppedClusterDeferral(context) { return .deferred(diagnostic) }
+      if decision.isRestart,
+        let diagnostic = context.clusterState.runningUpgradeJobError(on: self.node)
       {
         return .deferred(diagnostic)
       }
@@ -102,7 +103,7 @@ package struct K3sService: K3sResource {
   /// For an adopted node that is not migrated yet, these changes are left to the next plan. The tasks could otherwise
   /// change flags after the migration has read them.
   private func filesChangedByTasks(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
-    let files = try ServiceFiles.changing(on: node.host, &facts)
+    let files = try ServiceFiles.changingPaths(on: node.host, &facts)
     guard !files.isEmpty, try facts.read(InstalledUnit.fact(node.role), on: node.host).isAdopted
     else { return files }
     return try EffectiveSettings.read(node, &facts)?.isMigrated == true ? files : []
@@ -111,7 +112,7 @@ package struct K3sService: K3sResource {
   /// Returns the files that have changed since k3s started.
   private func unappliedFiles(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
     // Ignore registries.yaml if cluster.yaml declares no registries. The user then manages the file and restarts k3s.
-    let files = try facts.read(K3sHostState.fact, on: node.host).newerFiles
+    let files = try facts.read(K3sHostState.fact, on: node.host).filesChangedSinceStart
       .filter { $0 != K3sPaths.registries || node.cluster.registries != nil }
     // Other installers rewrite the unit and config on every run. Use the Node's arguments to detect real changes.
     guard !files.isEmpty, try facts.read(InstalledUnit.fact(node.role), on: node.host).isAdopted,
@@ -166,9 +167,9 @@ package struct K3sService: K3sResource {
   }
 
   /// Defers the restart if an interrupted run installed a new k3s version and no server is responding.
-  private func upgradeWhileStopped(_ context: NodeContext) -> Diagnostic? {
+  private func stoppedClusterDeferral(_ context: NodeContext) -> Diagnostic? {
     guard context.clusterState.isStopped, context.state.hasUnverifiedFiles,
-      context.state.newerFiles.contains(K3sPaths.binary)
+      context.state.filesChangedSinceStart.contains(K3sPaths.binary)
     else { return nil }
     return Diagnostic(
       "cannot change the k3s version on \(node.host) while no server of \(node.cluster.name) is responding",
@@ -188,7 +189,7 @@ package struct K3sService: K3sResource {
     return warning
   }
 
-  private func keptUpgradeWarning(_ context: NodeContext) -> Diagnostic? {
+  private func failedUpgradeWarning(_ context: NodeContext) -> Diagnostic? {
     guard context.state.hasKeptFailedUpgrade else { return nil }
     return Diagnostic(
       "workloads on \(node.host) failed after its upgrade in an earlier run",
@@ -199,7 +200,9 @@ package struct K3sService: K3sResource {
   }
 
   private func irreversibleUpgradeWarning(_ context: NodeContext) -> Diagnostic? {
-    guard let release = context.release, context.isPointOfNoReturn(for: node) else { return nil }
+    guard let release = context.versionChange, context.isPointOfNoReturn(for: node) else {
+      return nil
+    }
     return Diagnostic(
       "\(release.to) on \(node.host) cannot be rolled back automatically to \(release.from)",
       reason: "etcd converts its data once this last server runs the new etcd version",
@@ -215,14 +218,15 @@ package struct K3sService: K3sResource {
     var change = ResourceChange(
       decision.action, fields: [decision.field] + removals, reason: decision.reason,
       disruption: decision.isRestart
-        ? context.clusterState.restartDescription(node, release: context.release) : nil,
+        ? context.clusterState.restartDescription(node, release: context.versionChange) : nil,
       warnings: [crashLoopWarning(context), irreversibleUpgradeWarning(context)].compactMap(\.self),
       steps: steps.all)
     if decision.isRestart {
-      steps.watchSeconds = node.cluster.rollout.watch
+      steps.watchSeconds = node.cluster.rollout.watchSeconds
       change.canarySteps = steps.all
-      change.canaryFields = RolloutChecks(on: node, watch: node.cluster.rollout.watch).fields
-      change.confirmationReason = context.state.rolledBack?.confirmationReason(for: files, on: node)
+      change.canaryFields = RolloutChecks(on: node, watch: node.cluster.rollout.watchSeconds).fields
+      change.confirmationReason = context.state.rolledBackChange?.confirmationReason(
+        for: files, on: node)
     }
     if steps.sqliteSnapshot != nil {
       change.disruption? += "; a rollback that restores the data restarts the containers"
@@ -238,13 +242,13 @@ package struct K3sService: K3sResource {
   }
 
   /// Returns whether the change is a restart caused by file changes in this run, not by a stopped or unhealthy k3s.
-  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool {
+  package func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool {
     // Only restarts have canary steps.
     guard change.canarySteps != nil else { return false }
     var facts = facts
     let changes = parts.flatMap { facts.changing($0.address.kind, on: node.host) }
     return changes.contains { $0.change.needsRestart }
-      || (try? ServiceFiles.changing(on: node.host, &facts))?.isEmpty == false
+      || (try? ServiceFiles.changingPaths(on: node.host, &facts))?.isEmpty == false
   }
 }
 

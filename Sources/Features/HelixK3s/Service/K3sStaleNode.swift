@@ -32,7 +32,7 @@ struct K3sStaleNode: K3sResource {
         return .change(self.orphanedMemberRemoval(apiServer, context))
       }
       if stale.isReporting, !stale.machineID.isEmpty, stale.machineID != machine.machineID {
-        return .refused(self.nameConflict(stale))
+        return .refused(self.nameConflictError(stale))
       }
       let unit = context.state.unit(self.node.role)
       let isThisHost = stale.machineID.isEmpty || stale.machineID == machine.machineID
@@ -43,7 +43,7 @@ struct K3sStaleNode: K3sResource {
       guard let apiServer = context.clusterState.apiServer(for: self.node) else {
         return .deferred(Diagnostic("no server of \(self.node.cluster.name) is responding"))
       }
-      if context.clusterState.keepsNode(of: self.node, context.state, machine) {
+      if context.clusterState.canReuseNodeObject(of: self.node, context.state, machine) {
         return .change(self.changeKeepingNode(apiServer, context))
       }
       return .change(self.change(stale, apiServer, context))
@@ -101,8 +101,8 @@ struct K3sStaleNode: K3sResource {
       steps: [
         step(
           "forget", title, on: apiServer.host,
-          NodeDeletion(name: node.name).deletion(machineID: stale.machineID),
-          spends: isVoter ? .membership : nil, timeout: 180)
+          NodeDeletion(name: node.name).instructions(machineID: stale.machineID),
+          quorumCost: isVoter ? .membership : nil, timeout: 180)
       ])
   }
 
@@ -130,7 +130,7 @@ struct K3sStaleNode: K3sResource {
           "forget", "prepare \(node.name) to rejoin etcd using \(apiServer.host)",
           on: apiServer.host,
           removal + [.run(script: NodeDeletion(name: node.name).deletePassword)],
-          spends: hasMember ? .membership : nil, timeout: 180)
+          quorumCost: hasMember ? .membership : nil, timeout: 180)
       ])
   }
 
@@ -158,7 +158,7 @@ struct K3sStaleNode: K3sResource {
           "forget",
           "remove the stale etcd member of \(node.name) using the etcd API on \(apiServer.host)",
           on: apiServer.host, [.run(script: EtcdAPI.removalScript(ofMember: node.name))],
-          spends: .removal
+          quorumCost: .removal
         )
       ])
   }
@@ -176,7 +176,7 @@ struct K3sStaleNode: K3sResource {
       at: node.place)
   }
 
-  private func nameConflict(_ stale: LiveNode) -> Diagnostic {
+  private func nameConflictError(_ stale: LiveNode) -> Diagnostic {
     Diagnostic(
       "node name \"\(node.name)\" is in use by another machine",
       reason:

@@ -24,8 +24,8 @@ package struct NodeHooks: Sendable {
   }
 
   /// Wraps the node's resources in `before` and `after` hooks if any hooks are configured.
-  package func around(_ resources: [any Resource]) -> [any Resource] {
-    guard resource.node.cluster.rollout.hasCommands else { return resources }
+  package func wrapping(_ resources: [any Resource]) -> [any Resource] {
+    guard resource.node.cluster.rollout.hasHooks else { return resources }
     return [BeforeHook(hooks: self)] + resources + [AfterHook(hooks: self)]
   }
 
@@ -68,7 +68,7 @@ package struct BeforeHook: K3sResource {
   let hooks: NodeHooks
 
   package var node: K3sNode { hooks.resource.node }
-  package var address: ResourceAddress { hooks.purpose.beforeHook(on: node.host) }
+  package var address: ResourceAddress { hooks.purpose.beforeHookAddress(on: node.host) }
   /// The hook's prerequisites and the matching `after` hooks.
   ///
   /// A plan limited to this hook must also include the `after` hooks, which undo its effects.
@@ -76,13 +76,13 @@ package struct BeforeHook: K3sResource {
     Dependency.on(hooks.prerequisites + [BeforeAllHook.address])
       + Dependency.on(
         hooks.resource.dependencies.targets(.selected) + [
-          hooks.purpose.afterHook(on: node.host), AfterAllHook.address,
+          hooks.purpose.afterHookAddress(on: node.host), AfterAllHook.address,
         ], .selected)
   }
   package var ownFacts: [FactQuery] { hooks.resource.ownFacts }
 
   static func markStepID(_ node: HostName, _ purpose: HookPurpose) -> StepID {
-    HookStep.mark(of: purpose.beforeHook(on: node))
+    HookStep.markerStepID(of: purpose.beforeHookAddress(on: node))
   }
 
   package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -119,7 +119,7 @@ package struct BeforeHook: K3sResource {
       remedy: "run the hooks manually if the node needs them", severity: .warning)
   }
 
-  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
+  package func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
 }
 
 /// The hook that runs once a node is healthy again, after either a successful change or a rollback.
@@ -128,7 +128,7 @@ package struct AfterHook: K3sResource {
   let hooks: NodeHooks
 
   package var node: K3sNode { hooks.resource.node }
-  package var address: ResourceAddress { hooks.purpose.afterHook(on: node.host) }
+  package var address: ResourceAddress { hooks.purpose.afterHookAddress(on: node.host) }
   package var ownFacts: [FactQuery] { hooks.resource.ownFacts }
   package var dependencies: [Dependency] {
     Dependency.on(hooks.resource.dependencies.targets(.selected) + hooks.lastResources, .selected)
@@ -145,9 +145,10 @@ package struct AfterHook: K3sResource {
     // Run only if the `before` hook has started. Otherwise there is nothing to undo.
     let prerequisiteSteps = isPending ? [] : [BeforeHook.markStepID(node.host, hooks.purpose)]
     let check = step(
-      HookStep.check(of: address).name, "check on \(server) that \(node.name) is back in service",
+      HookStep.readinessStepID(of: address).name,
+      "check on \(server) that \(node.name) is back in service",
       on: server, after: prerequisiteSteps,
-      [.wait(nodeInService)])
+      [.wait(nodeInServiceWait)])
     let steps = [check] + commands.steps(of: address, on: node, in: node.cluster, after: [check.id])
     let done = step(
       "done", "mark the after hook of \(node.name) as complete using kubectl on \(server)",
@@ -159,7 +160,8 @@ package struct AfterHook: K3sResource {
         ? "an interrupted run left this hook pending"
         : "hook runs when the node is back in service",
       dependencies: Dependency.on(isPending ? [] : [hooks.resource.address], .planned)
-        + Dependency.on([hooks.purpose.beforeHook(on: node.host)] + hooks.lastResources, .finished),
+        + Dependency.on(
+          [hooks.purpose.beforeHookAddress(on: node.host)] + hooks.lastResources, .finished),
       steps: steps + [done])
     if case .change(let resourceChange) = try hooks.resource.compare(&facts),
       resourceChange.rollout != nil
@@ -172,7 +174,7 @@ package struct AfterHook: K3sResource {
   }
 
   /// Waits until the node is ready and helix-infra has uncordoned it.
-  private var nodeInService: Wait {
+  private var nodeInServiceWait: Wait {
     var wait = HealthGate(node: node).nodeReady
     wait.timeout = 120
     // The readiness script already defines `helix_kubectl`.
@@ -184,7 +186,7 @@ package struct AfterHook: K3sResource {
     return wait
   }
 
-  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool {
-    facts.changing(hooks.purpose.beforeHook(on: node.host)) != nil
+  package func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool {
+    facts.changing(hooks.purpose.beforeHookAddress(on: node.host)) != nil
   }
 }

@@ -10,10 +10,10 @@ package enum ServiceFiles {
   /// Returns a checksum-recording script for each running k3s host that has no current checksums.
   ///
   /// `apply` runs these scripts before its first step, so that edits by tasks in the same run are detected.
-  package static func missingRecords(in observation: Observation) -> [HostName: String] {
+  package static func pendingRecordScripts(in observation: Observation) -> [HostName: String] {
     var scripts: [HostName: String] = [:]
     for host in observation.hosts.keys {
-      guard let unit = observation.value(of: K3sHostState.fact, on: host)?.unrecordedUnit
+      guard let unit = observation.value(of: K3sHostState.fact, on: host)?.unitWithStaleChecksums
       else { continue }
       scripts[host] = recordScript(unit)
     }
@@ -25,7 +25,8 @@ package enum ServiceFiles {
   }
 
   /// Returns the service files that earlier tasks in this run will write or delete.
-  static func changing(on host: HostName, _ facts: inout FactReader) throws(Diagnostic) -> [String]
+  static func changingPaths(on host: HostName, _ facts: inout FactReader) throws(Diagnostic)
+    -> [String]
   {
     let patterns = try facts.read(K3sHostState.fact, on: host).watchedFiles
     return facts.changing("file", on: host).compactMap(changedPath).filter { path in

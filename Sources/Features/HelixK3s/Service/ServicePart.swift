@@ -19,7 +19,7 @@ extension ServicePart {
   }
 
   func partOutcome(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
-    try facts.shared(PartOutcome.self, for: address) { (facts) throws(Diagnostic) in
+    try facts.sharedView(PartOutcome.self, for: address) { (facts) throws(Diagnostic) in
       try self.decidePart(&facts)
     }
   }

@@ -22,8 +22,9 @@ package struct ServiceSteps {
   private var role: K3sNodeRole { node.role }
   private var unitName: String { context.state.unit(role).name }
 
-  private var gate: HealthGate {
-    HealthGate(node: node, release: context.release?.to, service: unitName, usesSQLite: usesSQLite)
+  private var healthGate: HealthGate {
+    HealthGate(
+      node: node, release: context.versionChange?.to, service: unitName, usesSQLite: usesSQLite)
   }
 
   private var usesSQLite: Bool { context.state.datastore == .sqlite }
@@ -31,7 +32,7 @@ package struct ServiceSteps {
   var all: [Step] {
     switch role {
     case .server: [serverStep] + [joinConfigStep].compactMap(\.self)
-    case .agent: [agentStep] + [nodeStep].compactMap(\.self)
+    case .agent: [agentStep] + [agentReadinessStep].compactMap(\.self)
     }
   }
 
@@ -44,7 +45,7 @@ package struct ServiceSteps {
   }
 
   /// The instructions that start k3s and wait until an agent is running or a server is healthy.
-  private var start: [Instruction] {
+  private var startInstructions: [Instruction] {
     if decision.isRestart { return [restart.instruction] }
     // Start k3s without blocking, because systemctl would hang if the node cannot join. Then wait on the same host,
     // where an agent that exits after startup can be diagnosed. If the servers start later, wait only for the service.
@@ -52,7 +53,7 @@ package struct ServiceSteps {
       role == .agent && decision.kind == .resume && context.clusterState.runningServers.isEmpty
     var waits =
       startsBeforeServers && !context.state.hasUnverifiedFiles
-      ? [gate.serviceRunning] : gate.localChecks
+      ? [healthGate.serviceRunning] : healthGate.localChecks
     if context.state.unit(role).crashLoop != nil {
       waits.append(CrashLoop.recovery(of: unitName, on: node.host))
     }
@@ -72,8 +73,9 @@ package struct ServiceSteps {
 
   private var restart: K3sRestart {
     K3sRestart(
-      node: node, service: unitName, release: context.release?.to, files: files,
-      canRollBack: !context.isPointOfNoReturn(for: node) && !oldTokenIsInvalid, watch: watchSeconds,
+      node: node, service: unitName, expectedVersion: context.versionChange?.to, files: files,
+      canRollBack: !context.isPointOfNoReturn(for: node) && !oldTokenIsInvalid,
+      watchSeconds: watchSeconds,
       snapshot: sqliteSnapshot, etcdSnapshot: etcdSnapshot)
   }
 
@@ -81,15 +83,15 @@ package struct ServiceSteps {
   ///
   /// A snapshot saved by a resumed upgrade does not contain the previous version's data.
   private var etcdSnapshot: String? {
-    guard role == .server, !usesSQLite, let release = context.release else { return nil }
+    guard role == .server, !usesSQLite, let release = context.versionChange else { return nil }
     return ClusterSnapshot.name(for: release.to, hasBegun: false)
   }
 
   var sqliteSnapshot: K3sRestart.SQLiteSnapshot? {
-    guard role == .server, usesSQLite, let release = context.release else { return nil }
+    guard role == .server, usesSQLite, let release = context.versionChange else { return nil }
     return K3sRestart.SQLiteSnapshot(
-      name: ClusterSnapshot.name(for: release.to, hasBegun: context.round.hasBegun),
-      crossesMinor: release.from.minor != release.to.minor)
+      name: ClusterSnapshot.name(for: release.to, hasBegun: context.round.hasUpgradeStarted),
+      changesMinorVersion: release.from.minor != release.to.minor)
   }
 
   /// Whether an agent can no longer start with its old token, because the CA or the token has changed.
@@ -100,7 +102,7 @@ package struct ServiceSteps {
   package static func startScript(_ unit: String) -> String {
     """
     set -e
-    rm -f \(K3sPaths.noRestart)
+    rm -f \(K3sPaths.noRestartDropIn)
     systemctl enable --quiet --no-reload \(unit)
     systemctl daemon-reload
     systemctl reset-failed \(unit) 2>/dev/null || true
@@ -113,27 +115,30 @@ package struct ServiceSteps {
 
 extension ServiceSteps {
   private var serverStep: Step {
-    var instructions = start
+    var instructions = startInstructions
     if decision.isRestart, !usesSQLite {
       instructions =
         [.run(script: EtcdLeadership.transferScript)] + instructions
-        + [.wait(EtcdLeadership.electionWait), .wait(gate.otherNodesReady(context.clusterState))]
+        + [
+          .wait(EtcdLeadership.electionWait),
+          .wait(healthGate.otherNodesReady(context.clusterState)),
+        ]
     }
     if context.membership == .initialise {
       instructions += [
-        .wait(tokenFileExists), .learn(JoinPoint.Identity.name, script: caHashScript),
+        .wait(tokenFileWait), .learn(JoinPoint.Identity.name, script: caHashScript),
       ]
     }
     if decision.kind == .start, !context.clusterState.caHistory.isEmpty {
       let list = context.clusterState.caHistory.map { "\($0)\n" }.joined()
       instructions.append(
-        .write(FileWrite(path: K3sPaths.authorities, content: .init(list), mode: "0600")))
+        .write(FileWrite(path: K3sPaths.caHashHistory, content: .init(list), mode: "0600")))
     }
     return service.step(
       verb, "\(title) and wait until it is healthy", on: node.host, instructions,
-      spends: quorumCost,
-      brings: node.host
-    ).watching(for: watchSeconds)
+      quorumCost: quorumCost,
+      healthyVoterOnSuccess: node.host
+    ).withCanaryWatch(for: watchSeconds)
   }
 
   private var title: String {
@@ -166,7 +171,7 @@ extension ServiceSteps {
     }
   }
 
-  private var tokenFileExists: Wait {
+  private var tokenFileWait: Wait {
     Wait(
       "the cluster's token is written", script: "[ -s \(node.dataDirectory.serverToken) ]",
       timeout: 120,
@@ -189,19 +194,19 @@ extension ServiceSteps {
     service.step(
       verb,
       "\(decision.isRestart ? "restart" : "start") k3s on \(node.host) and wait until it is running",
-      on: node.host, start
-    ).watching(for: watchSeconds)
+      on: node.host, startInstructions
+    ).withCanaryWatch(for: watchSeconds)
   }
 
   /// The readiness check of an agent, which runs on a server because an agent has no admin kubeconfig.
-  private var nodeStep: Step? {
+  private var agentReadinessStep: Step? {
     guard let server = kubectlHost else { return nil }
     return Step(
       StepID(service.address, "ready"),
-      title: "check on \(server) that \(node.name) is \(gate.readyDescription)",
+      title: "check on \(server) that \(node.name) is \(healthGate.readyDescription)",
       host: server, after: [StepID(service.address, verb)],
-      instructions: [.wait(gate.nodeReady)]
-        + (decision.isRestart ? [.wait(gate.otherNodesReady(context.clusterState))] : []),
+      instructions: [.wait(healthGate.nodeReady)]
+        + (decision.isRestart ? [.wait(healthGate.otherNodesReady(context.clusterState))] : []),
       timeout: 780)
   }
 
@@ -219,13 +224,13 @@ extension NodeContext {
   /// After this upgrade, etcd converts its data to a format that older versions cannot open (etcd
   /// server/version/monitor.go).
   func isPointOfNoReturn(for node: K3sNode) -> Bool {
-    guard node.role == .server, state.datastore != .sqlite, let release,
-      !release.from.hasSameEtcd(as: release.to)
+    guard node.role == .server, state.datastore != .sqlite, let versionChange,
+      !versionChange.from.hasSameEtcd(as: versionChange.to)
     else { return false }
     let before = clusterState.servers(before: node)
     return node.cluster.servers.allSatisfy { server in
       server.host == node.host || before.contains(server.host)
-        || clusterState.versions[server.host].map { $0.hasSameEtcd(as: release.to) } ?? false
+        || clusterState.versions[server.host].map { $0.hasSameEtcd(as: versionChange.to) } ?? false
     }
   }
 }

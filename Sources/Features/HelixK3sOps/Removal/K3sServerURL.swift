@@ -8,7 +8,7 @@ import HelixSpec
 /// A running node ignores the address, but needs it to find the cluster after a restart.
 struct K3sServerURL: Resource {
   let node: K3sNode
-  let leaving: [String]
+  let leavingNodeNames: [String]
 
   var address: ResourceAddress { node.address("k3s-server-url") }
 
@@ -30,7 +30,7 @@ struct K3sServerURL: Resource {
       return .unchanged(reason: "config does not point to a server that is being removed")
     }
     let remaining = try ClusterState.read(node.cluster, &facts).runningServers.filter {
-      !leaving.contains($0.nodeName) && $0.host != node.host
+      !leavingNodeNames.contains($0.nodeName) && $0.host != node.host
     }
     guard let server = remaining.first else {
       return .unchanged(reason: "no other server is available")
@@ -49,7 +49,7 @@ struct K3sServerURL: Resource {
 
   private func leavingServer(at url: String) -> K3sCluster.Member? {
     node.cluster.servers.first {
-      leaving.contains($0.nodeName) && url.hasPrefix(node.cluster.url($0))
+      leavingNodeNames.contains($0.nodeName) && url.hasPrefix(node.cluster.url($0))
     }
   }
 

@@ -8,10 +8,10 @@ import HelixSpec
 
 extension NodeRemoval {
   private var place: Diagnostic.Place {
-    .host(leaving.host, address: leaving.declared?.member.address)
+    .host(leavingNode.host, address: leavingNode.inventoryNode?.member.address)
   }
 
-  func stillRunning(_ failure: Diagnostic?) -> Diagnostic {
+  func stillRunningError(_ failure: Diagnostic?) -> Diagnostic {
     Diagnostic(
       "k3s is still running on \(name), and helix-infra cannot stop it",
       reason: failure?.summary ?? "the node is not in the inventory",
@@ -19,7 +19,7 @@ extension NodeRemoval {
         + (failure == nil ? "add it to the inventory" : "make the host reachable"), at: place)
   }
 
-  var noQuorum: Diagnostic {
+  var noQuorumError: Diagnostic {
     Diagnostic(
       "cannot remove \(name): etcd would not have quorum",
       reason: "etcd has two voting members and needs both, but they are not both healthy",
@@ -27,14 +27,14 @@ extension NodeRemoval {
         + " apply --lost \(name)", at: place)
   }
 
-  var noRemainingServer: Diagnostic {
+  var noRemainingServerError: Diagnostic {
     Diagnostic(
       "none of the remaining servers of cluster \(cluster.name) is responding",
       reason: "deleting a node requires the Kubernetes API and etcd quorum",
       remedy: "bring the other servers back online first", at: place)
   }
 
-  var alreadyDeleted: Diagnostic {
+  var alreadyDeletedDeferral: Diagnostic {
     Diagnostic(
       "node \"\(name)\" does not exist in cluster \(cluster.name)",
       reason: "it was already deleted, or the name is misspelt",
@@ -43,7 +43,7 @@ extension NodeRemoval {
 
   /// Returns the error for a host name that is also the name of another node in the cluster.
   func ambiguousNameError(_ clusterState: ClusterState) -> Diagnostic? {
-    guard let other = leaving.hostArgument?.lowercased(),
+    guard let other = leavingNode.hostArgument?.lowercased(),
       clusterState.nodes[other] != nil || clusterState.orphanedMembers.contains(other)
     else { return nil }
     return Diagnostic(
@@ -53,7 +53,7 @@ extension NodeRemoval {
         + " rename the host in the inventory", at: place)
   }
 
-  func unknownNode(_ clusterState: ClusterState) -> Diagnostic {
+  func unknownNodeError(_ clusterState: ClusterState) -> Diagnostic {
     let known = cluster.members.map(\.nodeName) + clusterState.nodes.keys.sorted()
     return Diagnostic(
       "node \"\(name)\" does not exist in cluster \(cluster.name)",
@@ -65,7 +65,7 @@ extension NodeRemoval {
 
 extension NodeRemoval {
   func fields(_ found: Findings) -> [FieldChange] {
-    let live = found.live
+    let live = found.liveNode
     return [
       live.map { FieldChange("node", before: $0.isReady ? "ready" : "not ready") },
       found.isEtcdMember
@@ -74,20 +74,22 @@ extension NodeRemoval {
           before: (live?.isVoter == false ? "learner" : "voting member")
             + (live == nil ? " without a Node object" : ""))
         : nil,
-      found.installed.map { _ in FieldChange("k3s", before: "installed") },
+      found.nodeToUninstall.map { _ in FieldChange("k3s", before: "installed") },
     ].compactMap(\.self)
   }
 
   func disruption(_ found: Findings, _ clusterState: ClusterState) -> String? {
-    let data = leaving.declared?.role == .server ? "k3s, its snapshots" : "k3s"
+    let data = leavingNode.inventoryNode?.role == .server ? "k3s, its snapshots" : "k3s"
     let remaining = clusterState.tracker.votes.voters.count {
-      !removedEarlier.contains($0) && $0 != name
+      !previouslyRemovedNodes.contains($0) && $0 != name
     }
     let parts = [
       found.drain?.disruption,
       found.isEtcdMember
         ? "leaves etcd with \(remaining) voting member\(remaining == 1 ? "" : "s")" : nil,
-      found.installed.map { _ in "deletes \(data) and the local volumes on \(leaving.host)" },
+      found.nodeToUninstall.map { _ in
+        "deletes \(data) and the local volumes on \(leavingNode.host)"
+      },
     ].compactMap(\.self)
     return parts.isEmpty ? nil : parts.joined(separator: ", ")
   }
@@ -99,10 +101,10 @@ extension NodeRemoval {
         Diagnostic(
           "k3s remains installed on \(name)", reason: "the host is unreachable",
           remedy: "before the host is used again, "
-            + (leaving.declared?.role ?? .agent).uninstallAdvice, severity: .warning))
+            + (leavingNode.inventoryNode?.role ?? .agent).uninstallAdvice, severity: .warning))
     }
-    guard let node = leaving.declared else { return warnings }
-    if cluster.rollout.hasCommands {
+    guard let node = leavingNode.inventoryNode else { return warnings }
+    if cluster.rollout.hasHooks {
       warnings.append(
         Diagnostic(
           "rollout hooks do not run for the removal of \(name)",

@@ -18,7 +18,7 @@ extension NodeRemoval {
   }
 
   func saveSnapshot(_ found: Findings) -> [Step] {
-    guard found.installed != nil else { return [] }
+    guard found.nodeToUninstall != nil else { return [] }
     let save = BackgroundScript(
       "save an etcd snapshot",
       script: SnapshotList.saveScript("before-removal", of: cluster, on: found.server), timeout: 600
@@ -32,10 +32,10 @@ extension NodeRemoval {
   /// k3s exits when its etcd member is removed, and would rejoin if restarted. The drop-in in /run lasts only until the
   /// next boot, so the service is also disabled.
   func disableRestart(_ found: Findings) -> [Step] {
-    guard let node = found.installed else { return [] }
+    guard let node = found.nodeToUninstall else { return [] }
     let script = """
-      mkdir -p "$(dirname \(K3sPaths.noRestart))"
-      printf '[Service]\\nRestart=no\\n' >\(K3sPaths.noRestart)
+      mkdir -p "$(dirname \(K3sPaths.noRestartDropIn))"
+      printf '[Service]\\nRestart=no\\n' >\(K3sPaths.noRestartDropIn)
       systemctl disable --quiet k3s.service
       systemctl daemon-reload
       """
@@ -48,7 +48,7 @@ extension NodeRemoval {
   ///
   /// If the server is still an etcd member, leadership is transferred first.
   func stopK3s(_ found: Findings) -> [Step] {
-    guard let node = found.installed else { return [] }
+    guard let node = found.nodeToUninstall else { return [] }
     let isStillMember = found.isEtcdMember && !found.isNeededForQuorum
     // Kill the containers too. They would otherwise keep running while the cluster starts their replacements.
     let script = """
@@ -56,12 +56,12 @@ extension NodeRemoval {
       unit=$(helix_k3s_service \(node.role.rawValue)).service
       if systemctl cat "$unit" >/dev/null 2>&1; then systemctl disable --quiet --now "$unit"; fi
       helix_kill_k3s
-      rm -f \(K3sPaths.noRestart)
+      rm -f \(K3sPaths.noRestartDropIn)
       """
     return phase(
       "stop", "stop and disable k3s on \(node.host)", on: node.host,
       (isStillMember ? [.run(script: EtcdLeadership.transferScript)] : []) + [.run(script: script)],
-      spends: isStillMember ? .voter(node.host) : nil)
+      quorumCost: isStillMember ? .voter(node.host) : nil)
   }
 
   /// Deletes the Node object, which makes k3s remove the corresponding etcd member.
@@ -69,37 +69,38 @@ extension NodeRemoval {
   /// If there is no Node object, the etcd member is removed directly.
   func deleteNode(_ found: Findings) -> [Step] {
     let server = found.server
-    if let live = found.live {
+    if let live = found.liveNode {
       return phase(
         "delete", "delete node \(name) using the API on \(server)", on: server,
-        (isLost ? [.wait(nodeStopsReporting)] : [])
-          + NodeDeletion(name: name).deletion(machineID: live.machineID),
-        spends: found.isEtcdMember ? (isLost || !live.isReporting ? .removal : .membership) : nil)
+        (isLost ? [.wait(nodeNotReadyWait)] : [])
+          + NodeDeletion(name: name).instructions(machineID: live.machineID),
+        quorumCost: found.isEtcdMember
+          ? (isLost || !live.isReporting ? .removal : .membership) : nil)
     }
     guard found.isEtcdMember else { return [] }
     return phase(
       "delete", "remove member \(name) from etcd on \(server)", on: server,
-      [.run(script: EtcdAPI.removalScript(ofMember: name))], spends: .removal)
+      [.run(script: EtcdAPI.removalScript(ofMember: name))], quorumCost: .removal)
   }
 
   func uninstallK3s(_ found: Findings) -> [Step] {
-    guard let node = found.installed else { return [] }
+    guard let node = found.nodeToUninstall else { return [] }
     return phase(
       "uninstall", "uninstall k3s on \(node.host)", on: node.host,
-      [NodeScripts.uninstallation(node.role)])
+      [NodeScripts.uninstallInstruction(node.role)])
   }
 
   private func phase(
     _ id: String, _ title: String, on host: HostName, _ instructions: [Instruction],
-    undo: [Instruction] = [], spends: QuorumCost? = nil
+    undo: [Instruction] = [], quorumCost: QuorumCost? = nil
   ) -> [Step] {
-    [step(id, title, on: host, instructions, undo: undo, spends: spends, timeout: 300)]
+    [step(id, title, on: host, instructions, undo: undo, quorumCost: quorumCost, timeout: 300)]
   }
 
   /// Waits until the node is no longer Ready, to confirm that it is really lost.
   ///
   /// Kubernetes takes some time to detect an unreachable node.
-  private var nodeStopsReporting: Wait {
+  private var nodeNotReadyWait: Wait {
     Wait(
       "node \(name) is no longer Ready",
       script: """

@@ -8,15 +8,15 @@ import HelixSpec
 /// Removes one node from the cluster; `steps` lists the phases.
 struct NodeRemoval: Resource {
   let cluster: K3sCluster
-  let leaving: LeavingNode
+  let leavingNode: LeavingNode
   /// The nodes that this run removes before this one.
-  let removedEarlier: [String]
+  let previouslyRemovedNodes: [String]
   /// All nodes that this run removes.
-  let allRemoved: [String]
+  let allNodesToRemove: [String]
   /// Whether the node's machine is permanently lost.
   let isLost: Bool
   /// The resources that point the remaining nodes at another server.
-  let serverURLs: [ResourceAddress]
+  let serverURLUpdates: [ResourceAddress]
   let after: [ResourceAddress]
 
   /// The observed node state that determines which removal steps are needed.
@@ -24,9 +24,9 @@ struct NodeRemoval: Resource {
     /// The remaining server through which the node is drained and deleted.
     let server: HostName
     /// The Node object, or nil if it has already been deleted.
-    let live: LiveNode?
+    let liveNode: LiveNode?
     /// The node, if k3s must be stopped and uninstalled on its machine.
-    let installed: K3sNode?
+    let nodeToUninstall: K3sNode?
     /// The drain to perform, or nil if the node cannot be drained.
     let drain: NodeDrain?
     let isEtcdMember: Bool
@@ -60,9 +60,9 @@ struct NodeRemoval: Resource {
     ])
   }
 
-  var name: String { leaving.name }
-  var address: ResourceAddress { ResourceAddress(host: leaving.host, kind: "k3s-removal") }
-  var location: SourceLocation? { leaving.declared?.location }
+  var name: String { leavingNode.name }
+  var address: ResourceAddress { ResourceAddress(host: leavingNode.host, kind: "k3s-removal") }
+  var location: SourceLocation? { leavingNode.inventoryNode?.location }
 
   var dependencies: [Dependency] { Dependency.on(after) }
   var requiredFacts: [FactQuery] {
@@ -77,11 +77,13 @@ struct NodeRemoval: Resource {
   ///
   /// If the node name is not in the inventory, every host is a candidate.
   private var possibleHosts: [HostName] {
-    leaving.declared.map { [$0.host] } ?? (isLostHost ? [] : cluster.members.map(\.host))
+    leavingNode.inventoryNode.map { [$0.host] } ?? (isLostHost ? [] : cluster.members.map(\.host))
   }
 
   private var isLostHost: Bool {
-    (cluster.lost.servers + cluster.lost.agents).contains { cluster.nodeName(of: $0) == name }
+    (cluster.lostNodes.servers + cluster.lostNodes.agents).contains {
+      cluster.nodeName(of: $0) == name
+    }
   }
 
   func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
@@ -91,11 +93,11 @@ struct NodeRemoval: Resource {
   func outcome(
     whenUnreachable failure: Diagnostic, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {
-    try outcome(nil, leaving.declared.map { _ in failure }, &facts)
+    try outcome(nil, leavingNode.inventoryNode.map { _ in failure }, &facts)
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let state = try leaving.declared.map { node throws(Diagnostic) in
+    let state = try leavingNode.inventoryNode.map { node throws(Diagnostic) in
       try facts.read(K3sHostState.fact, on: node.host)
     }
     return try outcome(state, nil, &facts)
@@ -108,7 +110,7 @@ struct NodeRemoval: Resource {
     _ state: K3sHostState?, _ failure: Diagnostic?, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(cluster, &facts)
-    if let layout = clusterState.layoutRefusal(forRemovalOf: leaving, state) {
+    if let layout = clusterState.layoutRefusal(forRemovalOf: leavingNode, state) {
       return .refused(layout)
     }
     if case .inconsistent(let diagnostic) = clusterState.status { return .refused(diagnostic) }
@@ -116,29 +118,33 @@ struct NodeRemoval: Resource {
       return .refused(nameError)
     }
     guard
-      let server = clusterState.runningServers.first(where: { !allRemoved.contains($0.nodeName) })
+      let server = clusterState.runningServers.first(where: {
+        !allNodesToRemove.contains($0.nodeName)
+      })
     else {
-      return isLost ? .deferred(K3sCluster.quorumDeferral(name)) : .refused(noRemainingServer)
+      return isLost ? .deferred(K3sCluster.quorumDeferral(name)) : .refused(noRemainingServerError)
     }
     let live = clusterState.nodes[name]
     if live == nil, state.map({ !$0.hasK3s }) ?? true, !clusterState.orphanedMembers.contains(name)
     {
-      guard leaving.declared != nil || isLostHost else {
+      guard leavingNode.inventoryNode != nil || isLostHost else {
         // An unknown lost node is not an error, because an earlier run may have deleted it.
-        return isLost ? .deferred(alreadyDeleted) : .refused(unknownNode(clusterState))
+        return isLost ? .deferred(alreadyDeletedDeferral) : .refused(unknownNodeError(clusterState))
       }
       return .unchanged(reason: "node is not in the cluster")
     }
     if let refusal = refusal(live, state, failure, clusterState) { return .refused(refusal) }
     var drain: NodeDrain?
     if live?.isReporting == true, !isLost {
-      drain = self.drain.awaiting(try facts.read(DisruptionBudgets.fact, on: server.host))
+      drain = self.drain.awaitingBlockingBudgets(
+        try facts.read(DisruptionBudgets.fact, on: server.host))
     }
     let isMember = live?.etcd != nil || clusterState.tracker.votes.members?.contains(name) == true
     // Skip the uninstall if only the etcd member remains, as happens after the machine is reinstalled.
     let isInstalled = state.map { live != nil || $0.hasK3s } ?? false
     let found = Findings(
-      server: server.host, live: live, installed: isInstalled ? leaving.declared : nil,
+      server: server.host, liveNode: live,
+      nodeToUninstall: isInstalled ? leavingNode.inventoryNode : nil,
       drain: drain, isEtcdMember: isMember,
       isNeededForQuorum: isMember && live != nil && isOneOfTwoVoters(clusterState) && !isLost)
     return .change(
@@ -146,36 +152,38 @@ struct NodeRemoval: Resource {
         .delete, fields: fields(found),
         reason: "node is being removed from cluster \(cluster.name)",
         disruption: disruption(found, clusterState),
-        dependencies: Dependency.on(serverURLs, .succeededIfChanged),
+        dependencies: Dependency.on(serverURLUpdates, .succeededIfChanged),
         warnings: warnings(state) + (drain?.warnings ?? []), steps: steps(found)))
   }
 
   private func refusal(
     _ live: LiveNode?, _ state: K3sHostState?, _ failure: Diagnostic?, _ clusterState: ClusterState
   ) -> Diagnostic? {
-    if let state, let foreign = clusterState.foreignCluster(of: leaving.host, state) {
+    if let state, let foreign = clusterState.foreignClusterError(of: leavingNode.host, state) {
       return foreign
     }
-    if state == nil, live?.isReporting == true, !isLost { return stillRunning(failure) }
+    if state == nil, live?.isReporting == true, !isLost { return stillRunningError(failure) }
     if isOneOfTwoVoters(clusterState),
       !clusterState.tracker.votes.unhealthyVoters.isEmpty || state == nil
     {
-      return noQuorum
+      return noQuorumError
     }
     return nil
   }
 
   /// Returns whether this node will be one of exactly two voting members when its removal starts.
   private func isOneOfTwoVoters(_ clusterState: ClusterState) -> Bool {
-    let remaining = clusterState.tracker.votes.voters.filter { !removedEarlier.contains($0) }
+    let remaining = clusterState.tracker.votes.voters.filter {
+      !previouslyRemovedNodes.contains($0)
+    }
     return remaining.count == 2 && remaining.contains(name)
   }
 
   private var drain: NodeDrain {
     let node =
-      leaving.declared
+      leavingNode.inventoryNode
       ?? K3sNode(
-        cluster: cluster, member: .init(host: leaving.host, address: name), role: .agent,
+        cluster: cluster, member: .init(host: leavingNode.host, address: name), role: .agent,
         location: SourceLocation(file: name, line: 1, column: 1))
     return NodeDrain(
       node: node, purpose: "removal",

@@ -12,7 +12,7 @@ extension K3sHostState {
 
 extension ClusterState {
   /// Returns an error if the host belongs to another cluster, whose data must not be deleted.
-  func foreignCluster(of host: HostName, _ state: K3sHostState) -> Diagnostic? {
+  func foreignClusterError(of host: HostName, _ state: K3sHostState) -> Diagnostic? {
     guard ca != nil, let other = state.serverCA ?? state.agentCA, !isClusterCA(other) else {
       return nil
     }
@@ -28,7 +28,7 @@ extension ClusterState {
   ///
   /// For an agent, only the agent's own layout is checked.
   func layoutRefusal(forRemovalOf leaving: LeavingNode, _ state: K3sHostState?) -> Diagnostic? {
-    guard let node = leaving.declared else {
+    guard let node = leaving.inventoryNode else {
       let isInEtcd = nodes[leaving.name]?.etcd != nil || orphanedMembers.contains(leaving.name)
       return isInEtcd ? unsupportedLayout : nil
     }

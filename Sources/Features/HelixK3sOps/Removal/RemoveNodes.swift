@@ -25,23 +25,24 @@ package struct RemoveNodes: ClusterOperation {
     let nodeNames = names.map(spec.k3s.nodeName(forArgument:))
     let leaving = nodeNames.uniqued().map { name in
       LeavingNode(
-        name: name, declared: all.first { $0.name == name },
+        name: name, inventoryNode: all.first { $0.name == name },
         hostArgument: zip(names, nodeNames).first { $1 == name && $0.lowercased() != name }?.0)
     }
     let leavingNames = leaving.map(\.name)
 
     let recoverQuorum =
-      isLost ? [QuorumRecovery(cluster: cluster, lost: names, location: spec.name.location)] : []
+      isLost
+      ? [QuorumRecovery(cluster: cluster, lostNodeNames: names, location: spec.name.location)] : []
     let repointRemainingNodes = all.filter { !leavingNames.contains($0.name) }
-      .map { K3sServerURL(node: $0, leaving: leavingNames) }
+      .map { K3sServerURL(node: $0, leavingNodeNames: leavingNames) }
     // Each removal changes the number of voting members, so nodes are removed one at a time.
     var removals: [NodeRemoval] = []
     for node in leaving {
       removals.append(
         NodeRemoval(
-          cluster: cluster, leaving: node, removedEarlier: removals.map(\.name),
-          allRemoved: leavingNames, isLost: isLost,
-          serverURLs: repointRemainingNodes.map(\.address),
+          cluster: cluster, leavingNode: node, previouslyRemovedNodes: removals.map(\.name),
+          allNodesToRemove: leavingNames, isLost: isLost,
+          serverURLUpdates: repointRemainingNodes.map(\.address),
           after: removals.suffix(1).map(\.address)))
     }
     let phases: [[any Resource]] = [recoverQuorum, repointRemainingNodes, removals]
@@ -55,9 +56,9 @@ struct LeavingNode: Sendable {
   /// The inventory entry for the node, if any.
   ///
   /// Without an entry, helix-infra cannot log in to the machine.
-  var declared: K3sNode?
+  var inventoryNode: K3sNode?
   /// The host name by which the user selected the node, if it differs from the node name.
   var hostArgument: String?
 
-  var host: HostName { declared?.host ?? HostName(name) }
+  var host: HostName { inventoryNode?.host ?? HostName(name) }
 }

@@ -41,7 +41,7 @@ struct Uninstallation: Resource {
       return .refused(layout)
     }
     if case .inconsistent(let diagnostic) = clusterState.status { return .refused(diagnostic) }
-    if let foreign = clusterState.foreignCluster(of: host, state) { return .refused(foreign) }
+    if let foreign = clusterState.foreignClusterError(of: host, state) { return .refused(foreign) }
     let data = role == .server ? "the cluster's data, its snapshots" : "k3s"
     return .change(
       ResourceChange(
@@ -50,7 +50,8 @@ struct Uninstallation: Resource {
         disruption: "deletes \(data) and the local volumes on \(host)",
         steps: [
           step(
-            "uninstall", "uninstall k3s on \(host)", on: host, [NodeScripts.uninstallation(role)])
+            "uninstall", "uninstall k3s on \(host)", on: host,
+            [NodeScripts.uninstallInstruction(role)])
         ]))
   }
 }

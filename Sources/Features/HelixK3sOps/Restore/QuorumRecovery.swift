@@ -9,7 +9,7 @@ import HelixPlan
 struct QuorumRecovery: Resource {
   /// The cluster without its lost nodes.
   let cluster: K3sCluster
-  let lost: [String]
+  let lostNodeNames: [String]
   let location: SourceLocation
 
   private var restore: SnapshotRestore {
@@ -18,14 +18,14 @@ struct QuorumRecovery: Resource {
 
   var address: ResourceAddress { restore.address }
   var requiredFacts: [FactQuery] {
-    cluster.facts.clusterState + cluster.servers.map { FactQuery(Self.revision, on: $0.host) }
+    cluster.facts.clusterState + cluster.servers.map { FactQuery(Self.revisionFact, on: $0.host) }
       + cluster.lostServerQueries
   }
 
   /// A fact that reads a server's etcd revision from the metrics, which are available even without quorum.
   ///
   /// The script prints with `%.0f`, because a revision can exceed mawk's `%d` limit of 2^31 - 1.
-  private static let revision = Fact<Int?>(
+  private static let revisionFact = Fact<Int?>(
     "k3s-etcd-revision",
     command: """
       \(ScriptLibrary.http)
@@ -39,31 +39,31 @@ struct QuorumRecovery: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(cluster, &facts)
     guard clusterState.hasLostQuorum else {
-      let declared = cluster.lost.servers + cluster.lost.agents
+      let declared = cluster.lostNodes.servers + cluster.lostNodes.agents
       let known = Set(declared.map(cluster.nodeName(of:)))
-      if clusterState.isStopped, let name = cluster.lost.names.subtracting(known).min() {
-        return .refused(unknownRole(name))
+      if clusterState.isStopped, let name = cluster.lostNodes.names.subtracting(known).min() {
+        return .refused(unknownRoleError(name))
       }
       return .unchanged(reason: "etcd can reach quorum without the lost nodes")
     }
     if let layout = clusterState.unsupportedLayout { return .refused(layout) }
-    if let refusal = try cluster.runningLostServer(&facts) { return .refused(refusal) }
+    if let refusal = try cluster.lostServerStillRunningError(&facts) { return .refused(refusal) }
     if let host = clusterState.unreachableServers.keys.min() {
-      return .refused(restore.unreachable(host, clusterState.unreachableServers[host]))
+      return .refused(restore.unreachableHostError(host, clusterState.unreachableServers[host]))
     }
     var revisions: [(server: K3sCluster.Member, revision: Int?)] = []
     for server in clusterState.serversWithData {
-      revisions.append((server, try facts.read(Self.revision, on: server.host)))
+      revisions.append((server, try facts.read(Self.revisionFact, on: server.host)))
     }
     if revisions.count > 1, let unknown = revisions.first(where: { $0.revision == nil }) {
-      return .refused(unknownRevision(unknown.server))
+      return .refused(unknownRevisionError(unknown.server))
     }
     let best = revisions.max { ($0.revision ?? 0) < ($1.revision ?? 0) }
     guard let server = best?.server else { return .unchanged(reason: "no server has etcd data") }
     var change = restore.change(
       from: .init(server: server, path: nil),
       .init(agents: cluster.agents.map(\.host).filter(facts.isReachable)))
-    let names = lost.joined(separator: ", ")
+    let names = lostNodeNames.joined(separator: ", ")
     change.action = .update
     change.fields = [
       FieldChange("etcd", before: "no quorum", after: "\(server.host) as the only member")
@@ -75,7 +75,7 @@ struct QuorumRecovery: Resource {
     return .change(change)
   }
 
-  private func unknownRole(_ name: String) -> Diagnostic {
+  private func unknownRoleError(_ name: String) -> Diagnostic {
     Diagnostic(
       "no server is responding, and it is unknown whether \(name) was a server",
       reason: "etcd is recovered from a single server only if so many servers are lost that it"
@@ -83,7 +83,7 @@ struct QuorumRecovery: Resource {
       remedy: "add \(name) back to the inventory until the cluster is running again")
   }
 
-  private func unknownRevision(_ server: K3sCluster.Member) -> Diagnostic {
+  private func unknownRevisionError(_ server: K3sCluster.Member) -> Diagnostic {
     Diagnostic(
       "cannot determine whether \(server.host) has newer etcd data than the other servers",
       reason: "its etcd does not report a revision, and recovery must use the newest data",
@@ -95,16 +95,16 @@ struct QuorumRecovery: Resource {
 extension K3sCluster {
   /// Probes the addresses of the lost servers.
   private var lostServerProbes: Fact<[String: EndpointProbe]> {
-    EndpointProbe.fact(lost.addresses.map(hostAndPort), id: "k3s-lost-served")
+    EndpointProbe.fact(lostNodes.addresses.map(hostAndPort), id: "k3s-lost-served")
   }
 
   var lostServerQueries: [FactQuery] {
-    lost.addresses.isEmpty ? [] : members.map { FactQuery(lostServerProbes, on: $0.host) }
+    lostNodes.addresses.isEmpty ? [] : members.map { FactQuery(lostServerProbes, on: $0.host) }
   }
 
   /// Returns an error if any host can still reach a server marked as lost.
-  func runningLostServer(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
-    guard !lost.addresses.isEmpty else { return nil }
+  func lostServerStillRunningError(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+    guard !lostNodes.addresses.isEmpty else { return nil }
     for member in members where facts.isReachable(member.host) {
       let found = try facts.read(lostServerProbes, on: member.host)
       guard let address = found.keys.sorted().first(where: { found[$0]?.isCluster == true }) else {

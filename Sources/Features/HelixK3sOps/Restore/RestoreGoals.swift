@@ -31,7 +31,7 @@ extension SnapshotRestore {
       // Suggest `apply`, because repeating the restore would discard all writes since the server started.
       incomplete: "The snapshot was restored, but not all containers were restarted."
         + " To continue, run: helix-infra apply",
-      notStarted: Goal.NotStarted(failed) { $0.name == Self.readTimeStep })
+      notStarted: Goal.NotStartedMessage(failed) { $0.name == Self.readRestoreTimeStepName })
   }
 }
 
@@ -43,7 +43,7 @@ extension QuorumRecovery {
     return Goal(
       resources: [address], reached: "Quorum is restored on \(server).",
       next: "To remove the lost nodes and make the remaining changes, run: helix-infra apply"
-        + lost.map { " --lost \(shellQuoted($0))" }.joined(),
+        + lostNodeNames.map { " --lost \(shellQuoted($0))" }.joined(),
       incomplete: "The recovery of quorum did not complete.")
   }
 }
@@ -51,13 +51,13 @@ extension QuorumRecovery {
 extension NodeRemoval {
   /// Returns the combined goal for all lost nodes if this is the last removal in the run.
   func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal? {
-    guard isLost, name == allRemoved.last else { return nil }
-    let hosts = allRemoved.map { name in
+    guard isLost, name == allNodesToRemove.last else { return nil }
+    let hosts = allNodesToRemove.map { name in
       cluster.members.first { $0.nodeName == name }?.host ?? HostName(name)
     }
     let removals = hosts.map { ResourceAddress(host: $0, kind: address.kind) }
       .filter { facts.changing($0) != nil }
-    let declared = (cluster.lost.servers + cluster.lost.agents).map(\.rawValue)
+    let declared = (cluster.lostNodes.servers + cluster.lostNodes.agents).map(\.rawValue)
     let next =
       declared.isEmpty
       ? nil
@@ -65,8 +65,8 @@ extension NodeRemoval {
     guard !removals.isEmpty else {
       // The recovery of quorum may have deleted the nodes already.
       guard case .unchanged = outcome else { return nil }
-      return .unneeded(
-        "The cluster no longer has \(allRemoved.joined(separator: ", ")).", next: next)
+      return .alreadyReached(
+        "The cluster no longer has \(allNodesToRemove.joined(separator: ", ")).", next: next)
     }
     let names = removals.map(\.scope.name).joined(separator: ", ")
     return Goal(

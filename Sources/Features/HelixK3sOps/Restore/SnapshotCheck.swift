@@ -30,7 +30,7 @@ package struct SnapshotCheck: Resource {
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     guard let host = cluster.servers.first?.host,
       let bucket = SnapshotBucket(cluster.settings(of: host, .server)), bucket.hasKeys
-    else { return .refused(noCredentials) }
+    else { return .refused(missingCredentialsError) }
     let key = (folder.split(separator: "/").map(String.init) + [name]).joined(separator: "/")
     let url = "s3://\(bucket.name)/\(key)"
     let request = bucket.curlConfig(
@@ -55,7 +55,7 @@ package struct SnapshotCheck: Resource {
         ]))
   }
 
-  private var noCredentials: Diagnostic {
+  private var missingCredentialsError: Diagnostic {
     Diagnostic(
       "cannot download \"\(name)\" to check its token",
       reason: "cluster.yaml does not set the S3 bucket and credentials",

@@ -5,7 +5,7 @@ import HelixRollout
 // MARK: - Refusals
 
 extension SnapshotRestore {
-  func unreachable(_ host: HostName, _ failure: Diagnostic?) -> Diagnostic {
+  func unreachableHostError(_ host: HostName, _ failure: Diagnostic?) -> Diagnostic {
     if let failure, failure.isAccessDenied { return failure }
     return Diagnostic(
       "cannot restore while \(host) is unreachable",
@@ -16,7 +16,7 @@ extension SnapshotRestore {
       at: .host(host, address: nil))
   }
 
-  func notInstalled(_ host: HostName) -> Diagnostic {
+  func notInstalledError(_ host: HostName) -> Diagnostic {
     Diagnostic(
       "k3s is not installed on \(host)", reason: "restoring a snapshot requires k3s",
       remedy: isSQLite
@@ -25,7 +25,7 @@ extension SnapshotRestore {
       at: .host(host, address: nil))
   }
 
-  func tokenMismatch(_ server: K3sCluster.Member) -> Diagnostic {
+  func tokenMismatchError(_ server: K3sCluster.Member) -> Diagnostic {
     Diagnostic(
       "the token of cluster \(cluster.name) cannot decrypt \(name)",
       reason:
@@ -48,7 +48,7 @@ extension SnapshotRestore {
       remedy: "download the snapshot to this machine with the aws CLI, then restore from that file")
   }
 
-  func unknownSnapshot(_ names: [String]) -> Diagnostic {
+  func unknownSnapshotError(_ names: [String]) -> Diagnostic {
     Diagnostic(
       "snapshot \"\(name)\" does not exist",
       remedy: suggestion(for: name, among: names)
@@ -71,7 +71,7 @@ extension SnapshotRestore {
       source.hasOldKeys ? oldKeysWarning : nil,
       others == 0 ? nil : deferredRejoinWarning(others),
       deferredRestartWarning(peers),
-      cluster.rollout.hasCommands ? hooksSkipped : nil,
+      cluster.rollout.hasHooks ? skippedHooksWarning : nil,
     ].compactMap(\.self)
   }
 
@@ -104,7 +104,7 @@ extension SnapshotRestore {
           + " helix-infra secrets-encrypt rotate-keys", severity: .warning)
   }
 
-  private var hooksSkipped: Diagnostic {
+  private var skippedHooksWarning: Diagnostic {
     Diagnostic(
       "rollout hooks do not run during a restore", reason: "all servers stop at once",
       remedy: "run the hook commands manually if the nodes need them", severity: .warning)

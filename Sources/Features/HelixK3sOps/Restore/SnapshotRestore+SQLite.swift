@@ -39,7 +39,7 @@ extension SnapshotRestore {
         at: server.member.place)
     }
     // k3s uploads only etcd snapshots to S3.
-    if source.isRemote { return unknownSnapshot([]) }
+    if source.isRemote { return unknownSnapshotError([]) }
     let hasEtcd = clusterState.states.values.contains { $0.datastore == .etcd }
     guard hasEtcd || cluster.servers.count > 1 else { return nil }
     return Diagnostic(

@@ -20,7 +20,7 @@ extension SnapshotRestore {
   ///
   /// The marker exists from the time the data is restored until k3s starts. It is stored in the etcd directory, so it
   /// is moved or deleted along with the data.
-  static let markerFile = "\(K3sDataDirectory.onHost.etcd)/helix-restored"
+  static let markerFile = "\(K3sDataDirectory.shellVariable.etcd)/helix-restored"
 
   static let restoreMarkerFact = Fact<Bool>(
     "k3s-restored", command: "\(ScriptLibrary.dataDir)\n[ ! -e \(markerFile) ] || echo yes",
@@ -42,7 +42,7 @@ extension SnapshotRestore {
 
   /// Finds the snapshot on the servers or in S3, or returns the reason to refuse the restore.
   func findSnapshot(_ facts: inout FactReader) throws(Diagnostic) -> Result<Source, Diagnostic> {
-    guard let first = cluster.servers.first else { return .failure(unknownSnapshot([])) }
+    guard let first = cluster.servers.first else { return .failure(unknownSnapshotError([])) }
     var all: [(server: K3sCluster.Member, snapshot: EtcdSnapshot)] = []
     var includesS3 = false
     var keysChanged: [Int] = []
@@ -74,10 +74,10 @@ extension SnapshotRestore {
           isRemote: snapshot.isRemote,
           hasOldKeys: snapshot.savedAt <= changed))
     }
-    if let foreign = found.first { return .failure(tokenMismatch(foreign.server)) }
+    if let foreign = found.first { return .failure(tokenMismatchError(foreign.server)) }
     // If S3 could not be listed, assume that the snapshot is there. Listing S3 requires a running server.
     guard !includesS3, cluster.serverSettings["etcd-s3"]?.texts == ["true"] else {
-      return .failure(unknownSnapshot(all.map(\.snapshot.name)))
+      return .failure(unknownSnapshotError(all.map(\.snapshot.name)))
     }
     return .success(Source(server: first, path: name, isRemote: true))
   }

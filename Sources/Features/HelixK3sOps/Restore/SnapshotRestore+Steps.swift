@@ -47,7 +47,7 @@ extension SnapshotRestore {
         \(ScriptLibrary.dataDir)
         helix_with_config_files helix_file_records | grep -q '^key\tserver\t' ||
           systemctl disable --quiet k3s.service || :
-        etcd=\(K3sDataDirectory.onHost.etcd)
+        etcd=\(K3sDataDirectory.shellVariable.etcd)
         [ ! -d "$etcd" ] || mv "$etcd" "$etcd-before-restore-$(date +%s)"
         """)
     return cluster.servers.map { server in
@@ -154,10 +154,10 @@ extension SnapshotRestore {
   }
 
   /// The name of the first step after the cluster has been restored.
-  static let readTimeStep = "read-restore"
+  static let readRestoreTimeStepName = "read-restore"
 
   func readRestoreTime(on host: HostName) -> [Step] {
-    [ContainerRestart.readRecord(StepID(address, Self.readTimeStep), on: host)]
+    [ContainerRestart.readRestoreTime(StepID(address, Self.readRestoreTimeStepName), on: host)]
   }
 
   /// Restarts the containers on the restored server and the reachable agents, one node at a time.

@@ -99,9 +99,9 @@ package struct SnapshotRestore: Resource {
     let clusterState = try ClusterState.read(cluster, &facts)
     if let layout = clusterState.unsupportedLayout { return .refused(layout) }
     if let host = clusterState.unreachableServers.keys.min() {
-      return .refused(unreachable(host, clusterState.unreachableServers[host]))
+      return .refused(unreachableHostError(host, clusterState.unreachableServers[host]))
     }
-    if let refusal = try cluster.runningLostServer(&facts) { return .refused(refusal) }
+    if let refusal = try cluster.lostServerStillRunningError(&facts) { return .refused(refusal) }
     // Refuse if a node is registered under another name, because the restore deletes nodes missing from the inventory.
     if let mismatch = clusterState.misnamedNodes.keys.min().flatMap(clusterState.nameMismatch) {
       return .refused(mismatch)
@@ -112,7 +112,7 @@ package struct SnapshotRestore: Resource {
       if let serverWithoutK3s = cluster.servers.first(where: {
         clusterState.versions[$0.host] == nil
       }) {
-        return .refused(notInstalled(serverWithoutK3s.host))
+        return .refused(notInstalledError(serverWithoutK3s.host))
       }
       switch try findSnapshot(&facts) {
       case .success(let found): source = found
@@ -120,7 +120,7 @@ package struct SnapshotRestore: Resource {
       }
       if let mismatch = datastoreMismatch(source, clusterState) { return .refused(mismatch) }
     case .data:
-      guard let first = cluster.servers.first else { return .refused(unknownSnapshot([])) }
+      guard let first = cluster.servers.first else { return .refused(unknownSnapshotError([])) }
       source = Source(server: first, path: name, isRemote: true)
     case .start:
       guard let server = try findRestoredServer(&facts) else {
@@ -132,7 +132,7 @@ package struct SnapshotRestore: Resource {
       return .refused(s3ConfigSecretRefusal)
     }
     var restore = change(from: source, try peers(of: source.server.host, &facts))
-    if part == .whole, let warning = clusterState.manualContainerRestart {
+    if part == .whole, let warning = clusterState.manualContainerRestartWarning {
       restore.warnings.append(warning)
     }
     return .change(restore)

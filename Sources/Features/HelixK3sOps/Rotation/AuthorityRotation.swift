@@ -14,14 +14,14 @@ struct AuthorityRotation: Resource {
   let cluster: K3sCluster
 
   /// The staging directory for the new CAs, next to the current keys in the k3s data directory.
-  fileprivate static let directory = "\(K3sDataDirectory.onHost.server)/rotate-ca"
-  private static let recentlyReplaced = Fact.recentlyWritten(
-    K3sDataDirectory.onHost.serverCA, id: "k3s-ca-replaced", using: [.dataDir])
+  fileprivate static let directory = "\(K3sDataDirectory.shellVariable.server)/rotate-ca"
+  private static let recentlyReplacedFact = Fact.recentlyWritten(
+    K3sDataDirectory.shellVariable.serverCA, id: "k3s-ca-replaced", using: [.dataDir])
 
   var address: ResourceAddress { Self.address }
   var requiredFacts: [FactQuery] {
     cluster.facts.clusterState + cluster.agents.map { FactQuery(K3sHostState.fact, on: $0.host) }
-      + cluster.servers.map { FactQuery(Self.recentlyReplaced, on: $0.host) }
+      + cluster.servers.map { FactQuery(Self.recentlyReplacedFact, on: $0.host) }
   }
 
   /// Whether this run creates a CA, instead of resuming the rotation of an earlier run.
@@ -45,7 +45,7 @@ struct AuthorityRotation: Resource {
     // If the current CA appears earlier in the history, it came from a snapshot restore, not a rotation.
     guard let ca = clusterState.ca, !earlier.isEmpty, !earlier.contains(ca) else { return false }
     return clusterState.cluster.servers.allSatisfy {
-      facts.observation.value(of: recentlyReplaced, on: $0.host) == true
+      facts.observation.value(of: recentlyReplacedFact, on: $0.host) == true
     }
   }
 
@@ -135,7 +135,7 @@ extension AuthorityRotation {
   /// Records the old and new CA hashes on every server.
   ///
   /// Later plans can then recognize that servers with either CA belong to the same cluster.
-  func recordBothHashes() -> [Step] {
+  func recordOldAndNewCAHashes() -> [Step] {
     let record = StdinScript(
       "record the CA",
       script: renderScript(

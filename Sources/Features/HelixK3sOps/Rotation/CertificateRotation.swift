@@ -8,20 +8,20 @@ struct CertificateRotation: Resource {
   static let address = ResourceAddress(.cluster, kind: "certificates")
   let cluster: K3sCluster
 
-  static let recentlyRotated = Fact.recentlyWritten(
-    K3sPaths.rotatedCertificates, id: "k3s-certificates-rotated")
+  static let recentlyRotatedFact = Fact.recentlyWritten(
+    K3sPaths.certificateRotationMarker, id: "k3s-certificates-rotated")
 
   var address: ResourceAddress { Self.address }
   var requiredFacts: [FactQuery] {
     cluster.facts.clusterState
-      + cluster.members.map { FactQuery(Self.recentlyRotated, on: $0.host) }
+      + cluster.members.map { FactQuery(Self.recentlyRotatedFact, on: $0.host) }
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(cluster, &facts)
     var old: [String] = []
     for member in cluster.members where facts.isReachable(member.host) {
-      if try !facts.read(Self.recentlyRotated, on: member.host) { old.append(member.nodeName) }
+      if try !facts.read(Self.recentlyRotatedFact, on: member.host) { old.append(member.nodeName) }
     }
     guard !old.isEmpty else {
       return .unchanged(reason: "all certificates were rotated within the last hour")

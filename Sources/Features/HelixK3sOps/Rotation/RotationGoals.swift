@@ -27,13 +27,14 @@ extension TokenRotation {
     // Succeed if the token was rotated recently. The user may be retrying because the first result was lost.
     let observation = facts.observation
     if cluster.servers.contains(where: {
-      observation.value(of: Self.recentlyRotated, on: $0.host) == true
+      observation.value(of: Self.recentlyRotatedFact, on: $0.host) == true
     }) {
-      return .unneeded(
+      return .alreadyReached(
         "The token was not rotated again: the cluster switched to the current value within the"
           + " last hour.", next: next)
     }
-    var goal = Goal.unneeded("The token was not rotated: its secret has no new value.", next: next)
+    var goal = Goal.alreadyReached(
+      "The token was not rotated: its secret has no new value.", next: next)
     goal.isFailure = true
     return goal
   }
@@ -49,7 +50,7 @@ extension CertificateRotation {
     }
     let observation = facts.observation
     let isResumed = cluster.members.contains {
-      observation.value(of: Self.recentlyRotated, on: $0.host) == true
+      observation.value(of: Self.recentlyRotatedFact, on: $0.host) == true
     }
     return Goal(
       reached: "The certificates were rotated.", incomplete: incomplete,
@@ -101,8 +102,8 @@ extension SecretsKeyRotation {
       // Report no result yet, because another round follows after the servers are repaired or restarted.
       return Goal(reached: nil, incomplete: incomplete)
     }
-    guard stage.name == Command.reencrypt.result else {
-      var goal = Goal.unneeded(notRotated, next: "Run the same command again to rotate it.")
+    guard stage.name == Command.reencrypt.resultingStage else {
+      var goal = Goal.alreadyReached(notRotated, next: "Run the same command again to rotate it.")
       goal.isFailure = true
       return goal
     }

@@ -108,13 +108,13 @@ package struct RotateCertificates: KeyRotation {
   }
 
   package func requiredFacts(of node: K3sNode) -> [FactQuery] {
-    [FactQuery(CertificateRotation.recentlyRotated, on: node.host)]
+    [FactQuery(CertificateRotation.recentlyRotatedFact, on: node.host)]
   }
 
   package func restartReason(
     of node: K3sNode, _ facts: inout FactReader
   ) throws(Diagnostic) -> String? {
-    try facts.read(CertificateRotation.recentlyRotated, on: node.host)
+    try facts.read(CertificateRotation.recentlyRotatedFact, on: node.host)
       ? nil : "certificates are being rotated"
   }
 }
@@ -153,7 +153,7 @@ extension AuthorityRotation {
     inOrder([
       saveSnapshot(on: server),
       createAuthorities(on: server),
-      recordBothHashes(),
+      recordOldAndNewCAHashes(),
       storeInDatastore(on: server),
     ])
   }

@@ -26,17 +26,17 @@ struct SecretsKeyRotation: Resource {
     {
       return .refused(diagnostic)
     }
-    guard stage.isEncrypted else { return .refused(notEncrypted) }
+    guard stage.isEncrypted else { return .refused(encryptionDisabledError) }
     guard cluster.serverSettings["secrets-encryption-provider"]?.texts != ["secretbox"] else {
-      return .refused(secretboxUnsupported)
+      return .refused(secretboxUnsupportedError)
     }
-    if let host = stage.serverWithUnknownKey { return .refused(unknownKey(host)) }
+    if let host = stage.serverWithUnknownKey { return .refused(unknownKeyError(host)) }
     // Refuse if a server is missing from the inventory, because k3s requires matching keys on all servers.
     let declared = Set(cluster.servers.map(\.nodeName))
     if let node = clusterState.nodes.filter({ $0.value.encryptionConfigHash != nil }).keys.sorted()
       .first(where: { !declared.contains($0) })
     {
-      return .refused(clusterState.nameMismatch(node) ?? undeclaredServer(node))
+      return .refused(clusterState.nameMismatch(node) ?? undeclaredServerError(node))
     }
     // Run the stage on the first running server in rollout order. If no server is running, only do repairs.
     let server = clusterState.inRolloutOrder(clusterState.runningServers).first?.host
@@ -61,7 +61,7 @@ struct SecretsKeyRotation: Resource {
         after: "the copy from etcd (the current file is kept as a backup)")
     }
     if let command {
-      fields.append(FieldChange("stage", before: stage.name, after: command.result))
+      fields.append(FieldChange("stage", before: stage.name, after: command.resultingStage))
     }
     return ResourceChange(
       .replace, fields: fields,
@@ -88,14 +88,14 @@ struct SecretsKeyRotation: Resource {
       severity: .warning)
   }
 
-  private var notEncrypted: Diagnostic {
+  private var encryptionDisabledError: Diagnostic {
     Diagnostic(
       "Secrets encryption is not enabled in cluster \(cluster.name)",
       reason: "k3s was started without secrets-encryption",
       remedy: "enable it with the k3s CLI; see https://docs.k3s.io/cli/secrets-encrypt")
   }
 
-  private func unknownKey(_ host: HostName) -> Diagnostic {
+  private func unknownKeyError(_ host: HostName) -> Diagnostic {
     Diagnostic(
       "\(host) has a Secrets encryption key that no other server has",
       reason: "k3s secrets-encrypt rotate-keys was interrupted on that host, and Secrets may"
@@ -106,14 +106,14 @@ struct SecretsKeyRotation: Resource {
       at: .host(host, address: nil))
   }
 
-  private func undeclaredServer(_ node: String) -> Diagnostic {
+  private func undeclaredServerError(_ node: String) -> Diagnostic {
     Diagnostic(
       "\(node) is a server of cluster \(cluster.name) but is not in the inventory",
       reason: "k3s rotates the key only if every server completes each stage",
       remedy: "remove it: helix-infra node remove \(node)")
   }
 
-  private var secretboxUnsupported: Diagnostic {
+  private var secretboxUnsupportedError: Diagnostic {
     Diagnostic(
       "helix-infra cannot rotate the key of the secretbox provider",
       reason:
@@ -124,7 +124,7 @@ struct SecretsKeyRotation: Resource {
 
 /// Completes a stage by waiting until all servers have the same keys.
 struct SecretsKeysMatch: Resource {
-  static let match = Wait(
+  static let matchingKeysWait = Wait(
     "all servers have the same encryption keys",
     script: """
       \(ScriptLibrary.dataDir)
@@ -152,7 +152,7 @@ struct SecretsKeysMatch: Resource {
           step(
             "check", "verify that all servers have the same encryption keys, on \(server)",
             on: server,
-            [.wait(Self.match)])
+            [.wait(Self.matchingKeysWait)])
         ]))
   }
 }
@@ -167,7 +167,7 @@ extension SecretsKeyRotation {
     var number: Int { (Self.allCases.firstIndex(of: self) ?? 0) + 1 }
 
     /// The stage that k3s reports after this subcommand completes.
-    var result: String { self == .reencrypt ? "reencrypt_finished" : rawValue }
+    var resultingStage: String { self == .reencrypt ? "reencrypt_finished" : rawValue }
 
     var title: String {
       switch self {
@@ -179,7 +179,7 @@ extension SecretsKeyRotation {
 
     var script: String {
       renderScript(
-        PackageResources.rotate_secrets_key_sh, ["subcommand": rawValue, "result": result],
+        PackageResources.rotate_secrets_key_sh, ["subcommand": rawValue, "result": resultingStage],
         using: [.dataDir])
     }
   }
@@ -197,7 +197,7 @@ extension SecretsKeyRotation {
       # move the encryption keys aside
       \(ScriptLibrary.dataDir)
       aside=$(date +%s)
-      for file in \(K3sDataDirectory.onHost.secretsKey) \(K3sDataDirectory.onHost.secretsState); do
+      for file in \(K3sDataDirectory.shellVariable.secretsKey) \(K3sDataDirectory.shellVariable.secretsState); do
         [ ! -e "$file" ] || mv "$file" "$file.$aside"
       done
       systemctl reset-failed k3s.service 2>/dev/null || :
@@ -208,7 +208,7 @@ extension SecretsKeyRotation {
       return step(
         "repair-\(host)", "reload the encryption keys from etcd on \(host)", on: host,
         [.run(script: moveKeysAside)] + HealthGate(node: node).localChecks.map { .wait($0) },
-        brings: host)
+        healthyVoterOnSuccess: host)
     }
   }
 
@@ -231,7 +231,9 @@ extension SecretsKeyRotation {
     return [
       step(
         command.rawValue, "\(command.title) on \(server)", on: server,
-        (stage.stuckServers.isEmpty ? [] : [.wait(SecretsKeysMatch.match)]) + [.launch(script)])
+        (stage.stuckServers.isEmpty ? [] : [.wait(SecretsKeysMatch.matchingKeysWait)]) + [
+          .launch(script)
+        ])
     ]
   }
 }

@@ -36,7 +36,7 @@ struct SecretsKeyStage: Sendable {
     "k3s-secrets-key",
     command: """
       \(ScriptLibrary.dataDir)
-      key=\(K3sDataDirectory.onHost.secretsKey)
+      key=\(K3sDataDirectory.shellVariable.secretsKey)
       [ ! -f "$key" ] || stat -c 'changed %Y' "$key"
       systemctl is-active --quiet k3s.service ||
         ! journalctl -u k3s -n 100 -o cat | grep 'newer than datastore' | grep -q "$key" ||
@@ -55,7 +55,7 @@ struct SecretsKeyStage: Sendable {
   static func read(
     _ cluster: K3sCluster, _ facts: inout FactReader
   ) throws(Diagnostic) -> SecretsKeyStage {
-    try facts.shared(SecretsKeyStage.self) { (facts) throws(Diagnostic) in
+    try facts.sharedView(SecretsKeyStage.self) { (facts) throws(Diagnostic) in
       try SecretsKeyStage(cluster, &facts)
     }
   }

@@ -17,12 +17,12 @@ struct TokenRotation: Resource {
   var address: ResourceAddress { Self.address }
   var requiredFacts: [FactQuery] {
     cluster.facts.clusterState
-      + cluster.servers.map { FactQuery(Self.recentlyRotated, on: $0.host) }
+      + cluster.servers.map { FactQuery(Self.recentlyRotatedFact, on: $0.host) }
   }
 
   /// Whether the server got a new token file from a rotation that started within the last hour.
-  static let recentlyRotated = Fact.recentlyWritten(
-    K3sPaths.keptTokens, id: "k3s-token-rotated", notAfter: K3sPaths.token)
+  static let recentlyRotatedFact = Fact.recentlyWritten(
+    K3sPaths.tokenHistory, id: "k3s-token-rotated", notAfter: K3sPaths.token)
 
   func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
     try ClusterState.read(cluster, &facts).quorum
@@ -65,7 +65,7 @@ struct TokenRotation: Resource {
             + " a new snapshot",
           remedy:
             "keep the old token for as long as you keep those snapshots; it is saved in"
-            + " \(K3sPaths.keptTokens) on every server", severity: .warning)
+            + " \(K3sPaths.tokenHistory) on every server", severity: .warning)
       ],
       steps: steps(to: token, on: server))
   }
@@ -118,7 +118,8 @@ extension TokenRotation {
     return [
       step(
         Self.rotateStep.name, "rotate the cluster token on \(server)", on: server,
-        [.feed(StdinScript("rotate the token", script: script, input: token))], spends: .membership)
+        [.feed(StdinScript("rotate the token", script: script, input: token))],
+        quorumCost: .membership)
     ]
   }
 }

@@ -68,7 +68,7 @@ struct EtcdDefragmentation: Resource {
       [
         .run(titled: "defragment etcd", script),
         .wait(isLast ? healthy : Self.toleratingNoSpace(healthy)),
-      ], spends: .voter(server.host), brings: server.host, timeout: 660)
+      ], quorumCost: .voter(server.host), healthyVoterOnSuccess: server.host, timeout: 660)
   }
 
   /// Relaxes a health check so that it also passes while a NOSPACE alarm is active.

@@ -39,7 +39,7 @@ package struct PruneSnapshots: ClusterOperation {
   {
     let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
     return cluster.servers.map {
-      SnapshotPrune(cluster: cluster, host: $0.host, name: name, keep: keep)
+      SnapshotPrune(cluster: cluster, host: $0.host, name: name, retentionCount: keep)
     }
   }
 }

@@ -9,28 +9,28 @@ struct SnapshotPrune: Resource {
   let cluster: K3sCluster
   let host: HostName
   let name: String
-  let keep: Int
+  let retentionCount: Int
 
-  private var list: Fact<SnapshotList> { SnapshotList.fact(of: cluster, on: host) }
+  private var snapshotListFact: Fact<SnapshotList> { SnapshotList.fact(of: cluster, on: host) }
   var address: ResourceAddress { ResourceAddress(host: host, kind: "snapshots", name: name) }
-  var requiredFacts: [FactQuery] { [FactQuery(list, on: host)] }
+  var requiredFacts: [FactQuery] { [FactQuery(snapshotListFact, on: host)] }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let all = try facts.read(list, on: host).snapshots.filter {
+    let all = try facts.read(snapshotListFact, on: host).snapshots.filter {
       !$0.isRemote && matchesName($0.name)
     }
-    let old = all.sorted { ($0.savedAt, $0.name) > ($1.savedAt, $1.name) }.dropFirst(keep)
+    let old = all.sorted { ($0.savedAt, $0.name) > ($1.savedAt, $1.name) }.dropFirst(retentionCount)
     guard !old.isEmpty else {
       return .unchanged(
         reason:
-          "\(all.count) snapshot\(all.count == 1 ? "" : "s"), within the retention limit of \(keep)"
+          "\(all.count) snapshot\(all.count == 1 ? "" : "s"), within the retention limit of \(retentionCount)"
       )
     }
     let files = old.map { shellQuoted($0.location) }.joined(separator: " ")
     return .change(
       ResourceChange(
         .delete, fields: old.map { FieldChange($0.name, before: "\($0.size >> 10) KiB") },
-        reason: "retention limit is \(keep)",
+        reason: "retention limit is \(retentionCount)",
         steps: [
           step(
             "delete", "delete \(old.count) old snapshot\(old.count == 1 ? "" : "s") on \(host)",

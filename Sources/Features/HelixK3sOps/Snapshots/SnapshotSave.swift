@@ -30,7 +30,7 @@ struct SnapshotSave: Resource {
     }
     let sqlite = clusterState.sqliteServer
     if let node = sqlite?.node, requiresUpload, cluster.uploadsSnapshotsToS3(on: node.host) {
-      return .refused(uploadUnsupported(from: node))
+      return .refused(uploadUnsupportedError(from: node))
     }
     guard let host = sqlite?.node.host ?? server?.host else {
       return .refused(
@@ -60,10 +60,10 @@ struct SnapshotSave: Resource {
     return .change(
       ResourceChange(
         .create, fields: [FieldChange("snapshot", after: "\(name)-… on \(host)")],
-        reason: "requested", disruption: sqlite?.outage, steps: steps))
+        reason: "requested", disruption: sqlite?.outageDescription, steps: steps))
   }
 
-  private func uploadUnsupported(from server: K3sNode) -> Diagnostic {
+  private func uploadUnsupportedError(from server: K3sNode) -> Diagnostic {
     Diagnostic(
       "cannot upload a snapshot to S3, because \(server.host) uses SQLite as its datastore",
       reason: "etcd-s3 is set, but k3s uploads only etcd snapshots",

@@ -1,5 +1,5 @@
 # Reads many objects with one `kubectl get` and one dry run, and prints an answer for each, as
-# `FactRequest.together` specifies and `LiveObject` parses.
+# `FactRequest.batchScript` specifies and `LiveObject` parses.
 #
 # kubectl prints no object if the API rejects one of many. Its error names the missing kinds and namespaces;
 # objects that are rejected for another reason are found by bisection.

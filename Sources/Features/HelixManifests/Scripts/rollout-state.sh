@@ -1,6 +1,6 @@
 # Functions that evaluate the rollout of an object. CHECK is a case of `ObjectRollout.Check`.
 
-# The jsonpath that prints one line for each object of a list; see `ObjectRollout.cells`.
+# The jsonpath that prints one line for each object of a list; see `ObjectRollout.stateColumns`.
 helix_state_path=${helix_state_path?}
 
 # `helix_read_state LINE` sets the variables that the other functions read. All are empty for a missing object.

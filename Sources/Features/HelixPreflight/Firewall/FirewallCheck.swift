@@ -7,7 +7,7 @@ import HelixSpec
 struct FirewallCheck {
   /// Traffic that the firewall blocks or may block.
   struct BlockedTraffic {
-    var required: RequiredPort
+    var requiredPort: RequiredPort
     /// The sending node; nil for pods.
     var sender: HostName?
     /// The source address or network to allow in the suggested rule.
@@ -48,7 +48,7 @@ struct FirewallCheck {
       problems += try check(
         cluster.node(server, .server, at: node.location), from: node.host, &facts
       )
-      .filter { $0.blocks != .noNode || !cluster.managed.contains(server.host) }
+      .filter { $0.blockedNodes != .noNode || !cluster.managedHosts.contains(server.host) }
     }
     for index in problems.indices.dropFirst() { problems[index].name += "-\(index + 1)" }
     return problems
@@ -87,7 +87,7 @@ struct FirewallCheck {
         expected.contains { !trace($0, port).mayDrop }
       }
       guard !isOpen else { return nil }
-      let subnet = expected.lazy.compactMap { $0.flatMap(link(to:)) }.first?.network
+      let subnet = expected.lazy.compactMap { $0.flatMap(localInterface(to:)) }.first?.network
       // If the sender is in another subnet, also try an unknown source address, because a router may apply NAT.
       let possible =
         expected + sender.otherAddresses.map { IPAddress($0) } + (subnet == nil ? [nil] : [])
@@ -96,7 +96,7 @@ struct FirewallCheck {
         node.cluster.hostsWithSecretAddress.contains(sender.host)
         ? nil : sender.expectedAddresses.first
       return BlockedTraffic(
-        required: required, sender: sender.host,
+        requiredPort: required, sender: sender.host,
         source: shown ?? "ADDRESS_OF_\(sender.host)",
         subnet: subnet, isConfirmed: !traces.contains(where: \.mayAccept),
         chains: traces.first?.chains ?? [])
@@ -113,13 +113,13 @@ struct FirewallCheck {
         packet.destinations = destinations(network.base.family, preferring: nil)
         guard required.senders == .nodesAndPods, filter.trace(packet).mayDrop else { return nil }
         return BlockedTraffic(
-          required: required, source: network.description, isConfirmed: false, chains: [])
+          requiredPort: required, source: network.description, isConfirmed: false, chains: [])
       }
     }
   }
 
   private func packet(from source: IPAddress?, _ family: IPFamily, to port: NetworkPort) -> Packet {
-    let link = source.flatMap(link(to:))
+    let link = source.flatMap(localInterface(to:))
     return Packet(
       family: family, source: source, destinations: destinations(family, preferring: link),
       interface: link?.name, port: port)
@@ -139,7 +139,7 @@ struct FirewallCheck {
   }
 
   /// Returns the interface whose subnet contains an address, or nil unless exactly one interface matches.
-  private func link(to address: IPAddress) -> MachineFacts.Interface? {
+  private func localInterface(to address: IPAddress) -> MachineFacts.Interface? {
     let links = machine.interfaces.filter { $0.network.contains(address) }
     return links.allSatisfy { $0.name == links[0].name } ? links.first : nil
   }
@@ -147,15 +147,15 @@ struct FirewallCheck {
   private func problem(_ manager: PacketFilter.Manager, _ gaps: [BlockedTraffic]) -> HostProblem {
     let proven = gaps.filter(\.isConfirmed)
     let shown = proven.isEmpty ? gaps : proven
-    let ports = shown.map(\.required.port.description).uniqued().joined(separator: ", ")
+    let ports = shown.map(\.requiredPort.port.description).uniqued().joined(separator: ", ")
     let senders = shortList(shown.map { $0.sender?.rawValue ?? "pods" }.uniqued())
-    let needs = gaps.map { "\($0.required.port) (\($0.required.purpose))" }.uniqued()
+    let needs = gaps.map { "\($0.requiredPort.port) (\($0.requiredPort.purpose))" }.uniqued()
     return node.problem(
       "firewall",
       "\(manager.name) on \(node.host) \(proven.isEmpty ? "may block" : "blocks") \(ports) from \(senders)",
       reason: "the cluster needs \(needs.joined(separator: ", "))",
       remedy: FirewallFix(manager: manager, blockedTraffic: gaps).remedy(on: node.host),
       fixedBy: [manager.name, ".nft"],
-      blocks: proven.contains(where: \.required.isEssential) ? .newNode : .noNode)
+      blocks: proven.contains(where: \.requiredPort.isEssential) ? .newNode : .noNode)
   }
 }

@@ -31,10 +31,10 @@ struct FirewallFix {
   private var groups: [Group] {
     var bySource: [String: [FirewallCheck.BlockedTraffic]] = [:]
     var order: [String] = []
-    let counts = Dictionary(blockedTraffic.map { ($0.required.port, 1) }, uniquingKeysWith: +)
+    let counts = Dictionary(blockedTraffic.map { ($0.requiredPort.port, 1) }, uniquingKeysWith: +)
     for gap in blockedTraffic where gap.sender != nil {
       let subnet =
-        counts[gap.required.port, default: 0] > Self.maximumListedNodes ? gap.subnet : nil
+        counts[gap.requiredPort.port, default: 0] > Self.maximumListedNodes ? gap.subnet : nil
       let source = subnet?.subnet ?? gap.source
       if bySource[source] == nil { order.append(source) }
       bySource[source, default: []].append(gap)
@@ -43,7 +43,7 @@ struct FirewallFix {
     for source in order {
       let traffic = bySource[source] ?? []
       let group = Group(
-        sources: [source], ports: traffic.map(\.required.port).uniqued(),
+        sources: [source], ports: traffic.map(\.requiredPort.port).uniqued(),
         zone: traffic.first.flatMap { zone(in: $0.chains) }, isIPv6: source.contains(":"))
       let index = groups.firstIndex {
         $0.ports == group.ports && $0.zone == group.zone && $0.isIPv6 == group.isIPv6

@@ -24,13 +24,13 @@ struct NFTable {
   var filters: [PacketFilter] {
     let ipFamily: IPFamily? = ["ip": .ipv4, "ip6": .ipv6][family]
     guard objects != nil else { return [.unreadable(manager(of: "input"), family: ipFamily)] }
-    let flags = all("table").first?["flags"].flatMap(patterns) ?? []
+    let flags = objectsOfType("table").first?["flags"].flatMap(patterns) ?? []
     guard !flags.contains(where: { $0.first == "dormant" }) else { return [] }
     var chains: [String: [PacketFilter.Rule]] = [:]
-    for rule in all("rule") {
+    for rule in objectsOfType("rule") {
       chains[rule["chain"]?.text ?? "", default: []] += rules(rule["expr"]?.list ?? [])
     }
-    return all("chain").compactMap { chain in
+    return objectsOfType("chain").compactMap { chain in
       guard chain["hook"]?.text == "input", chain["type"]?.text == "filter",
         let base = chain["name"]?.text
       else { return nil }
@@ -44,7 +44,9 @@ struct NFTable {
     name == "firewalld" ? .firewalld : .nftables(chain: [family, name, chain])
   }
 
-  private func all(_ type: String) -> [Mapping] { (objects ?? []).compactMap { $0[type]?.mapping } }
+  private func objectsOfType(_ type: String) -> [Mapping] {
+    (objects ?? []).compactMap { $0[type]?.mapping }
+  }
 
   /// Converts the statements of an nftables rule to filter rules.
   ///
@@ -129,7 +131,9 @@ struct NFTable {
   /// Returns the elements of a list, set or map, or nil if they are missing from the nft output.
   private func elements(_ node: YAMLNode) -> [YAMLNode]? {
     if let text = node.text, text.hasPrefix("@") {
-      return (all("set") + all("map")).first { $0["name"]?.text == String(text.dropFirst()) }?[
+      return (objectsOfType("set") + objectsOfType("map")).first {
+        $0["name"]?.text == String(text.dropFirst())
+      }?[
         "elem"]?.list
     }
     return node.list ?? node.mapping?["set"]?.list

@@ -19,7 +19,7 @@ struct TrafficSource: Sendable {
   static func all(in cluster: K3sCluster, _ facts: inout FactReader) throws(Diagnostic)
     -> [TrafficSource]
   {
-    try facts.shared([TrafficSource].self) { (facts) throws(Diagnostic) in
+    try facts.sharedView([TrafficSource].self) { (facts) throws(Diagnostic) in
       let observation = facts.observation
       return K3sNodeRole.allCases.flatMap { role in
         cluster.members(role).map { TrafficSource($0, role, cluster, observation) }

@@ -7,13 +7,13 @@ import HelixPlan
 /// Facts are read directly from the observation, without recording dependencies. Otherwise every host would depend on
 /// every other host's facts, and the plan would grow quadratically.
 struct ClusterPeers: Sendable {
-  var byMachineID: [String: [HostName]] = [:]
+  var hostsByMachineID: [String: [HostName]] = [:]
   var medianClockOffset: Int?
 
   static func read(
     _ cluster: K3sCluster, _ facts: inout FactReader
   ) throws(Diagnostic) -> ClusterPeers {
-    try facts.shared(ClusterPeers.self) { (facts) throws(Diagnostic) in
+    try facts.sharedView(ClusterPeers.self) { (facts) throws(Diagnostic) in
       ClusterPeers(cluster, facts.observation)
     }
   }
@@ -24,7 +24,7 @@ struct ClusterPeers: Sendable {
       if let machine = observation.value(of: MachineFacts.fact, on: host),
         !machine.machineID.isEmpty
       {
-        byMachineID[machine.machineID, default: []].append(host)
+        hostsByMachineID[machine.machineID, default: []].append(host)
       }
       if let clock = observation.value(of: ClockReading.fact, on: host) {
         clocks.append(clock)

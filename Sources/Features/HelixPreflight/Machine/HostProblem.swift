@@ -24,12 +24,12 @@ struct HostProblem: Sendable {
   /// Lowercase keywords that identify native tasks that may fix the problem.
   ///
   /// The keywords are matched as substrings of file paths, package names and service names.
-  var fixedBy: [String]
-  var blocks = Scope.newNode
+  var fixKeywords: [String]
+  var blockedNodes = Scope.newNode
 
   func outcome(isNewNode: Bool, _ facts: FactReader) -> ComparisonOutcome {
     var diagnostic = diagnostic
-    guard blocks == .everyNode || blocks == .newNode && isNewNode else {
+    guard blockedNodes == .everyNode || blockedNodes == .newNode && isNewNode else {
       diagnostic.severity = .warning
       return .unchanged(reason: diagnostic.summary, warning: diagnostic)
     }
@@ -47,7 +47,7 @@ struct HostProblem: Sendable {
     !facts.changing("task", on: host).isEmpty
       || ["file", "package", "service"].flatMap { facts.changing($0, on: host) }.contains {
         let name = $0.resource.address.name.lowercased()
-        return fixedBy.contains { name.contains($0) }
+        return fixKeywords.contains { name.contains($0) }
       }
   }
 }
@@ -79,6 +79,6 @@ extension K3sNode {
   ) -> HostProblem {
     HostProblem(
       name: name, diagnostic: Diagnostic(summary, reason: reason, remedy: remedy, at: place),
-      host: host, fixedBy: fixedBy, blocks: blocks)
+      host: host, fixKeywords: fixedBy, blockedNodes: blocks)
   }
 }

@@ -10,7 +10,8 @@ struct MachineChecks {
 
   var problems: [HostProblem] {
     [
-      memoryCgroup, cgroupVersion, diskSpace, noexec, defaultRoute,
+      memoryCgroupProblem, cgroupVersionProblem, diskSpaceProblem, noexecProblem,
+      defaultRouteProblem,
       machine.selinux?.missingPolicy(on: node),
     ].compactMap(\.self)
   }
@@ -23,7 +24,7 @@ struct MachineChecks {
 extension MachineChecks {
   private static let bootFiles = ["/boot/", "grub"]
 
-  private var memoryCgroup: HostProblem? {
+  private var memoryCgroupProblem: HostProblem? {
     guard !machine.hasMemoryController else { return nil }
     let parameters = "cgroup_memory=1 cgroup_enable=memory"
     // Append to the first line, because Raspberry Pi firmware ignores the rest (docs.k3s.io/installation/requirements).
@@ -38,7 +39,7 @@ extension MachineChecks {
       fixedBy: Self.bootFiles, blocks: .everyNode)
   }
 
-  private var cgroupVersion: HostProblem? {
+  private var cgroupVersionProblem: HostProblem? {
     let version = node.cluster.version.value
     guard machine.usesCgroupV1, version.minor >= 35,
       settings["kubelet-arg"]?.texts.contains("fail-cgroupv1=false") != true
@@ -57,17 +58,17 @@ extension MachineChecks {
 extension MachineChecks {
   private static let mountFiles = ["fstab", ".mount"]
 
-  private var diskSpace: HostProblem? {
+  private var diskSpaceProblem: HostProblem? {
     node.diskError(to: isNewNode ? .install : .run, on: machine).map {
       HostProblem(
-        name: "disk", diagnostic: $0, host: node.host, fixedBy: Self.mountFiles + ["kubelet"])
+        name: "disk", diagnostic: $0, host: node.host, fixKeywords: Self.mountFiles + ["kubelet"])
     }
   }
 
   /// The problem to report if the data or binary directory is mounted `noexec`.
   ///
   /// k3s extracts its binaries to the data directory and runs them there (k3s cmd/k3s/main.go, `stageAndRun`).
-  private var noexec: HostProblem? {
+  private var noexecProblem: HostProblem? {
     for space in [machine.data, machine.binary] where space.isNoexec {
       let mount = space.mountPoint
       return node.problem(
@@ -89,7 +90,7 @@ extension MachineChecks {
   /// k3s uses the route to choose the node's address (pkg/util/net.go, `GetHostnameAndIPs`). Flannel uses the route to
   /// choose its interface (pkg/agent/flannel/flannel.go, `LookupExtInterface`).
   /// With `flannel-iface`, no route is needed.
-  private var defaultRoute: HostProblem? {
+  private var defaultRouteProblem: HostProblem? {
     let missing = machine.familiesWithoutDefaultRoute
     guard !missing.isEmpty, !isSet("flannel-iface"), !isSet("vpn-auth"), !isSet("vpn-auth-file")
     else { return nil }
@@ -124,7 +125,7 @@ extension MachineChecks {
   }
 
   private func isSet(_ key: String) -> Bool {
-    settings[key] != nil || state.settings.outsideConfig(node.role, key) != nil
+    settings[key] != nil || state.settings.valueOutsideConfigFile(node.role, key) != nil
   }
 }
 

@@ -25,14 +25,14 @@ package struct JournalMerge {
     incomplete: Set<HostName> = []
   ) -> [(host: HostName, entry: JournalEntry)] {
     var merged: [(host: HostName, entry: JournalEntry)] = []
-    while !incomplete.contains(where: { isEmpty($0) }), let next = oldest {
+    while !incomplete.contains(where: { isEmpty($0) }), let next = oldestEntry {
       queues[next.host]?.removeFirst()
       merged.append(next)
     }
     return merged
   }
 
-  private var oldest: (host: HostName, entry: JournalEntry)? {
+  private var oldestEntry: (host: HostName, entry: JournalEntry)? {
     hosts.compactMap { host in queues[host]?.first.map { (host: host, entry: $0) } }
       .min { $0.entry.time < $1.entry.time }
   }

@@ -8,14 +8,14 @@ package struct JournalQuery: Hashable, Sendable {
   /// The number of entries to search for the last k3s failure if neither `lines` nor `since` is given.
   ///
   /// In a crash loop, k3s may already have logged more than `defaultLines` entries since it last failed.
-  package static let failureSearch = 2000
+  package static let failureSearchLines = 2000
   /// The exit status of the script if journalctl does not accept `since`.
   package static let invalidSinceStatus = 64
 
   /// The number of most recent entries to read, or nil to read all entries.
   package private(set) var lines: Int?
   private var since: String?
-  private var search = 0
+  private var searchLines = 0
   /// The journal cursor of the last entry on the previous page.
   private(set) var cursor: String?
 
@@ -25,7 +25,9 @@ package struct JournalQuery: Hashable, Sendable {
   package init(lines: Int? = nil, since: String? = nil) {
     self.lines = lines
     self.since = since.map(Self.journalctlTime)
-    if lines == nil, since == nil { (self.lines, search) = (Self.defaultLines, Self.failureSearch) }
+    if lines == nil, since == nil {
+      (self.lines, searchLines) = (Self.defaultLines, Self.failureSearchLines)
+    }
   }
 
   /// The read-only script that prints a `JournalPage`; it needs root.
@@ -34,7 +36,7 @@ package struct JournalQuery: Hashable, Sendable {
       PackageResources.journal_page_sh,
       [
         "cursor": cursor ?? "", "since": since ?? "", "lines": lines.map { "\($0)" } ?? "",
-        "search": search,
+        "search": searchLines,
       ], using: [.k3sUnits])
   }
 
@@ -46,9 +48,9 @@ package struct JournalQuery: Hashable, Sendable {
   }
 
   /// Returns the query for all entries that follow `page`.
-  package func continued(after page: JournalPage) -> JournalQuery {
+  package func nextQuery(after page: JournalPage) -> JournalQuery {
     var next = self
-    (next.lines, next.search) = (nil, 0)
+    (next.lines, next.searchLines) = (nil, 0)
     if let last = page.entries.last {
       (next.cursor, next.since) = (last.cursor, nil)
     } else if lines == 0 {

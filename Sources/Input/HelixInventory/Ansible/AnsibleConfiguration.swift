@@ -38,7 +38,7 @@ package struct AnsibleConfiguration {
   private static let rolesPath = Setting("", "defaults", "roles_path", "ANSIBLE_ROLES_PATH")
   private static let privateKeyFile = Setting(
     "ansible_private_key_file", "defaults", "private_key_file", "ANSIBLE_PRIVATE_KEY_FILE")
-  private static let login = [
+  private static let connectionSettings = [
     privateKeyFile,
     Setting("ansible_ssh_port", "defaults", "remote_port", "ANSIBLE_REMOTE_PORT"),
     Setting("ansible_ssh_user", "defaults", "remote_user", "ANSIBLE_REMOTE_USER"),
@@ -56,12 +56,12 @@ package struct AnsibleConfiguration {
   ]
 
   /// The supported settings, listed both as `section.key` and by environment variable name.
-  static let appliedNames =
+  static let supportedSettingNames =
     ([
       hostList, rolesPath, vaultIdentities, vaultPasswordFile, vaultLabel, vaultMatch,
       askVaultPassword,
     ]
-    + login).flatMap { ["\($0.section).\($0.key)", $0.environment] }
+    + connectionSettings).flatMap { ["\($0.section).\($0.key)", $0.environment] }
 
   /// The inventory sources, as absolute paths or relative to the working directory; nil if none is set.
   private(set) var inventory: Located<[String]>?
@@ -90,7 +90,7 @@ package struct AnsibleConfiguration {
       return value.flatMap { $0.value.isEmpty ? nil : $0 }
     }
     rolePaths = (value(Self.rolesPath)?.value ?? "").split(separator: ":").map {
-      absolute(String($0), beside: value(Self.rolesPath)?.location.file ?? "")
+      resolvePath(String($0), beside: value(Self.rolesPath)?.location.file ?? "")
     }
     inventory = value(Self.hostList).flatMap { Self.paths(in: $0, reader: reader) }
     warnings = ReportedSetting.all.flatMap { Self.warnings(for: $0, in: lines, reader: reader) }
@@ -98,16 +98,16 @@ package struct AnsibleConfiguration {
     vault.identities = (value(Self.vaultIdentities)?.value ?? "").split(separator: ",")
       .map(\.trimmingWhitespace).filter { !$0.isEmpty }
     vault.passwordFile = value(Self.vaultPasswordFile).map {
-      absolute($0.value, beside: $0.location.file)
+      resolvePath($0.value, beside: $0.location.file)
     }
     vault.defaultLabel = value(Self.vaultLabel)?.value ?? vault.defaultLabel
     vault.matchesLabels = isTrue(Self.vaultMatch)
     vault.promptsForPassword = isTrue(Self.askVaultPassword)
-    for setting in Self.login {
+    for setting in Self.connectionSettings {
       guard let found = value(setting) else { continue }
       let text =
         setting.key == Self.privateKeyFile.key
-        ? absolute(found.value, beside: found.location.file) : found.value
+        ? resolvePath(found.value, beside: found.location.file) : found.value
       variables.set(
         Mapping.Entry(
           key: setting.variable, keyLocation: found.location,
@@ -141,17 +141,17 @@ package struct AnsibleConfiguration {
     let paths = list.value.split(separator: ",").map(\.trimmingWhitespace).filter { !$0.isEmpty }
       .map {
         written -> String in
-        if written.hasPrefix("{{CWD}}") { return normalized("." + written.dropFirst(7)) }
-        let path = expanded(
+        if written.hasPrefix("{{CWD}}") { return normalizedPath("." + written.dropFirst(7)) }
+        let path = expandingVariables(
           written == "~" || written.hasPrefix("~/") ? "$HOME" + written.dropFirst() : written,
           reader: reader)
-        return normalized(path.hasPrefix("/") ? path : "\(directory)/\(path)")
+        return normalizedPath(path.hasPrefix("/") ? path : "\(directory)/\(path)")
       }
     return paths.isEmpty ? nil : Located(paths, at: list.location)
   }
 
   /// Expands `$NAME` and `${NAME}`, leaving unset variables unchanged like Python's `os.path.expandvars`.
-  private static func expanded(_ path: String, reader: any SourceReader) -> String {
+  private static func expandingVariables(_ path: String, reader: any SourceReader) -> String {
     let parts = path.split(separator: "$", omittingEmptySubsequences: false)
     return parts.dropFirst().reduce(String(parts[0])) { result, part in
       let isBraced = part.hasPrefix("{") && part.contains("}")
@@ -165,7 +165,7 @@ package struct AnsibleConfiguration {
   }
 
   /// Removes `.`, `..` and repeated slashes, as Python's `os.path.normpath` does.
-  private static func normalized(_ path: String) -> String {
+  private static func normalizedPath(_ path: String) -> String {
     var parts: [Substring] = []
     for part in path.split(separator: "/") where part != "." {
       if part == "..", let last = parts.last, last != ".." {
@@ -179,7 +179,7 @@ package struct AnsibleConfiguration {
   }
 
   /// Resolves a path in ansible.cfg relative to that file's directory.
-  private func absolute(_ path: String, beside file: String) -> String {
+  private func resolvePath(_ path: String, beside file: String) -> String {
     if path.hasPrefix("$HOME/") { return "~" + path.dropFirst(5) }
     guard !path.hasPrefix("/"), !path.hasPrefix("~"), let slash = file.lastIndex(of: "/") else {
       return path

@@ -6,7 +6,7 @@ internal import HelixYAML
 struct AnsibleReader {
   private let inventorySource: InventorySource
   /// A playbook directory whose group_vars/ and host_vars/ also apply.
-  private let playbooks: String?
+  private let playbookFolder: String?
   private let reader: any SourceReader
   private let extraVariables: Mapping
   private(set) var problems: [Diagnostic] = []
@@ -16,7 +16,7 @@ struct AnsibleReader {
   /// These errors are fatal only if the run uses the host.
   private var hostProblems: [HostName: [Diagnostic]] = [:]
   private(set) var hostsFiles: [String] = []
-  private var undecrypted: [HostName: UndecryptedFile] = [:]
+  private var undecryptedFiles: [HostName: UndecryptedFile] = [:]
   /// The output of `ansible-inventory`; nil if there is no dynamic inventory.
   private var answer: InventoryOutput?
 
@@ -27,7 +27,7 @@ struct AnsibleReader {
     reader: any SourceReader, extraVariables: Mapping
   ) {
     self.inventorySource = inventorySource
-    self.playbooks = playbooks
+    self.playbookFolder = playbooks
     self.reader = reader
     self.extraVariables = extraVariables
   }
@@ -44,17 +44,18 @@ struct AnsibleReader {
     problems += draft.problems
     warnings += draft.warnings
     var (groupFiles, hostFiles): ([[String: FileVariables]], [[String: FileVariables]]) = ([], [])
-    for folder in inventorySource.variableFolders + [playbooks].compactMap(\.self) {
+    for folder in inventorySource.variableFolders + [playbookFolder].compactMap(\.self) {
       var files = VariableFiles(in: folder, reader: reader)
       groupFiles.append(files.variables(in: "group_vars", known: draft.groupNames))
       hostFiles.append(
         files.variables(in: "host_vars", known: draft.hostNames.map(\.rawValue)))
       problems += files.problems
       warnings += files.warnings
-      for host in draft.hostNames where !files.undecrypted.isEmpty {
+      for host in draft.hostNames where !files.undecryptedFiles.isEmpty {
         let owners =
           ["host_vars/\(host)"] + draft.groupsByPrecedence(of: host).map { "group_vars/\($0)" }
-        undecrypted[host] = undecrypted[host] ?? owners.compactMap { files.undecrypted[$0] }.first
+        undecryptedFiles[host] =
+          undecryptedFiles[host] ?? owners.compactMap { files.undecryptedFiles[$0] }.first
       }
     }
     var precedence = VariablePrecedence(
@@ -64,7 +65,7 @@ struct AnsibleReader {
       HelixSpec.Group(
         name: $0.name, children: $0.children, hosts: $0.hosts, location: $0.location)
     }
-    hostProblems = undecrypted.mapValues(\.problems)
+    hostProblems = undecryptedFiles.mapValues(\.problems)
     checkNames(hosts)
     readConnections(of: &hosts, in: groups)
     return (hosts, groups)
@@ -85,7 +86,7 @@ struct AnsibleReader {
     return Host(
       name: name, connection: Connection(address: name.rawValue),
       groups: ([InventoryDraft.all] + draft.groupsByPrecedence(of: name)).sorted(),
-      variables: undecrypted[name]?.variables ?? precedence.variables(of: name),
+      variables: undecryptedFiles[name]?.variables ?? precedence.variables(of: name),
       location: known.location)
   }
 
@@ -105,16 +106,18 @@ struct AnsibleReader {
       problems.append(error)
     }
     for position in hosts.indices {
-      let (variables, renderingProblems) = templates.rendered(hosts[position])
+      let (variables, renderingProblems) = templates.renderVariables(hosts[position])
       var connection = ConnectionReader(
         host: hosts[position].name, variables: variables, defaults: defaults)
       hosts[position].connection = connection.connection()
       let host = hosts[position].name
       let own =
-        hostProblems[host, default: []] + connection.problems.map { attributed($0, at: host) }
+        hostProblems[host, default: []]
+        + connection.problems.map { attributedDiagnostic($0, at: host) }
       hostProblems[host] = own
-      hosts[position].connectionProblems = own + renderingProblems.map { attributed($0, at: host) }
-      warnings += connection.warnings.map { attributed($0, at: host) }
+      hosts[position].connectionProblems =
+        own + renderingProblems.map { attributedDiagnostic($0, at: host) }
+      warnings += connection.warnings.map { attributedDiagnostic($0, at: host) }
     }
     warnings += templates.warnings
   }
@@ -171,9 +174,9 @@ struct AnsibleReader {
     }
   }
 
-  private func attributed(_ problem: Diagnostic, at host: HostName) -> Diagnostic {
+  private func attributedDiagnostic(_ problem: Diagnostic, at host: HostName) -> Diagnostic {
     guard let answer else { return problem }
-    return DynamicInventory.attributed(problem, at: host, in: answer, of: hostsFiles)
+    return DynamicInventory.attributedDiagnostic(problem, at: host, in: answer, of: hostsFiles)
   }
 
   private var firstFileLocation: SourceLocation {
@@ -217,7 +220,7 @@ struct AnsibleReader {
           "invalid host name \"\(host.name)\"",
           reason: "a host name can contain only letters, digits, dots, dashes and underscores",
           remedy: "correct the name, and set the host's address in ansible_host", at: host.location)
-        problem = attributed(problem, at: host.name)
+        problem = attributedDiagnostic(problem, at: host.name)
         hostProblems[host.name, default: []].append(problem)
         // An invalid name may be a mistyped line, so warn even if no play uses the host.
         problem.severity = .warning

@@ -19,10 +19,10 @@ struct ConnectionReader {
   /// Returns the connection, recording a problem and using the default for each invalid setting.
   mutating func connection() -> Connection {
     checkTransport()
-    warnAboutMisspelt()
+    warnAboutMisspelledVariables()
     let becomeMethod = becomeMethod()
     var connection = Connection(
-      address: text(ConnectionVariables.addresses, orSecret: .address) ?? host.rawValue,
+      address: text(ConnectionVariables.addressNames, orSecret: .address) ?? host.rawValue,
       port: port(),
       user: text(["ansible_user", "ansible_ssh_user"], orSecret: .user),
       password: password(ConnectionVariables.loginPasswords, .password),
@@ -32,7 +32,8 @@ struct ConnectionReader {
     connection.secrets = secrets
     connection.leadingSSHArguments = arguments("ansible_ssh_args")
     connection.sshArguments =
-      timeout() + arguments("ansible_ssh_common_args") + arguments("ansible_ssh_extra_args")
+      timeoutArguments() + arguments("ansible_ssh_common_args")
+      + arguments("ansible_ssh_extra_args")
     return connection
   }
 
@@ -75,7 +76,7 @@ struct ConnectionReader {
       return nil
     }
     guard let text = entry.value.scalarText else {
-      problems.append(wrongType(entry, expected: "text"))
+      problems.append(typeMismatchError(entry, expected: "text"))
       return nil
     }
     return text
@@ -106,19 +107,19 @@ struct ConnectionReader {
       _ = plainText(entry)
       return nil
     default:
-      problems.append(wrongType(entry, expected: "true or false"))
+      problems.append(typeMismatchError(entry, expected: "true or false"))
       return nil
     }
   }
 
-  func wrongType(_ entry: Mapping.Entry, expected: String) -> Diagnostic {
+  func typeMismatchError(_ entry: Mapping.Entry, expected: String) -> Diagnostic {
     Diagnostic(
       "\(entry.key) must be \(expected), not \(entry.value.value.typeName)",
       remedy: "set it to \(expected)", at: entry.value.location)
   }
 
   /// Returns the ssh arguments for the connection timeout, which Ansible places before the extra arguments.
-  private mutating func timeout() -> [Located<String>] {
+  private mutating func timeoutArguments() -> [Located<String>] {
     guard let entry = entry(["ansible_timeout", "ansible_ssh_timeout"]),
       let text = plainText(entry)
     else { return [] }
@@ -142,11 +143,12 @@ struct ConnectionReader {
     }
     for name in ["ansible_host_key_checking", "ansible_ssh_host_key_checking"] {
       guard boolean(name) == false, let entry = entry([name]) else { continue }
-      warnAboutIgnored([name], at: entry.value.location)
+      warnAboutIgnoredSettings([name], at: entry.value.location)
     }
   }
 
-  private mutating func warnAboutIgnored(_ settings: [String], at location: SourceLocation) {
+  private mutating func warnAboutIgnoredSettings(_ settings: [String], at location: SourceLocation)
+  {
     guard !settings.isEmpty else { return }
     warnings.append(
       Diagnostic(
@@ -156,7 +158,7 @@ struct ConnectionReader {
         severity: .warning))
   }
 
-  private mutating func warnAboutMisspelt() {
+  private mutating func warnAboutMisspelledVariables() {
     for entry in variables.entries where entry.key.hasPrefix("ansible_") {
       guard !ConnectionVariables.all.contains(entry.key),
         let remedy = correction(of: entry.key, among: ConnectionVariables.all)
@@ -198,7 +200,7 @@ struct ConnectionReader {
     let unchecked = options.filter {
       $0.disablesHostKeyChecking || $0.discardsKnownHosts && (isDefault || !restrictsKnownHosts)
     }
-    warnAboutIgnored(unchecked.map { $0.arguments[1] }, at: entry.value.location)
+    warnAboutIgnoredSettings(unchecked.map { $0.arguments[1] }, at: entry.value.location)
     return options.filter { !unchecked.contains($0) }.flatMap(\.arguments).map {
       Located($0, at: entry.value.location)
     }
@@ -269,9 +271,10 @@ extension ConnectionReader {
   mutating func becomeMethod() -> BecomeMethod {
     let method = method()
     // Do not warn about sudo.ws, the classic sudo that Ansible needs on hosts with sudo-rs. helix-infra supports both.
-    warnAboutUnused(
+    warnAboutUnusedVariable(
       "ansible_become_exe", unless: [method.rawValue, "/usr/bin/\(method.rawValue)", "sudo.ws"])
-    warnAboutUnused("ansible_become_flags", unless: ["-H", "-S", "-n", "-H -S", "-H -S -n"])
+    warnAboutUnusedVariable(
+      "ansible_become_flags", unless: ["-H", "-S", "-n", "-H -S", "-H -S -n"])
     let user = text(["ansible_become_user"])
     return BecomeMethod(
       method: method, user: user.map { $0 == "root" ? .root : .user($0) } ?? .root,
@@ -297,7 +300,7 @@ extension ConnectionReader {
     return .sudo
   }
 
-  private mutating func warnAboutUnused(_ name: String, unless usual: [String]) {
+  private mutating func warnAboutUnusedVariable(_ name: String, unless usual: [String]) {
     guard let entry = entry([name]), let text = entry.value.scalarText, !text.isEmpty,
       !usual.contains(text)
     else { return }

@@ -9,7 +9,7 @@ enum ConnectionVariables {
   ]
 
   /// Variables that helix-infra reads.
-  private static let supported = [
+  private static let supportedNames = [
     "ansible_host", "ansible_ssh_host", "ansible_port", "ansible_ssh_port", "ansible_user",
     "ansible_ssh_user", "ansible_ssh_private_key_file", "ansible_private_key_file",
     "ansible_ssh_args", "ansible_ssh_common_args", "ansible_ssh_extra_args", "ansible_become",
@@ -19,7 +19,7 @@ enum ConnectionVariables {
   ]
 
   /// Variables that only `ansible-playbook` reads.
-  private static let ansibleOnly = [
+  private static let ansibleOnlyNames = [
     "ansible_python_interpreter", "ansible_shell_type", "ansible_shell_executable",
     "ansible_ssh_executable", "ansible_sftp_extra_args", "ansible_scp_extra_args",
     "ansible_ssh_pipelining", "ansible_pipelining",
@@ -31,31 +31,31 @@ enum ConnectionVariables {
     "ansible_all_ipv4_addresses", "ansible_default_ipv4", "ansible_interfaces", "ansible_async_dir",
   ]
 
-  static let addresses = ["ansible_host", "ansible_ssh_host"]
+  static let addressNames = ["ansible_host", "ansible_ssh_host"]
 
   /// Variables that cannot be secrets.
-  static let nonSecret = Set(supported).subtracting(
-    addresses + ["ansible_user", "ansible_ssh_user"])
+  static let nonSecret = Set(supportedNames).subtracting(
+    addressNames + ["ansible_user", "ansible_ssh_user"])
 
   /// The variables that can contain templates.
   ///
   /// `transport` is excluded, because it may be an unrelated user variable.
-  static let templatable = loginPasswords + becomePasswords + supported + ["host_key"]
+  static let templatableNames = loginPasswords + becomePasswords + supportedNames + ["host_key"]
 
-  static let all = Set(loginPasswords + becomePasswords + supported + ansibleOnly)
+  static let all = Set(loginPasswords + becomePasswords + supportedNames + ansibleOnlyNames)
 
   /// The connection variables, except `ansible_become` and `ansible_become_user`.
-  static let loginSettings = Set(loginPasswords + becomePasswords + supported)
+  static let loginSettings = Set(loginPasswords + becomePasswords + supportedNames)
     .subtracting(["ansible_become", "ansible_become_user"])
 }
 
 /// Renders the templates in connection variables, as Ansible does before connecting.
 struct ConnectionTemplates {
-  private let shared: SharedVariables
+  private let sharedVariables: SharedVariables
   private let renderer: Renderer
 
   init(_ shared: SharedVariables, reader: any SourceReader) {
-    self.shared = shared
+    self.sharedVariables = shared
     renderer = Renderer(sources: reader)
   }
 
@@ -64,27 +64,27 @@ struct ConnectionTemplates {
   /// Returns a host's rendered variables and any rendering errors.
   ///
   /// The errors matter only if a command connects to the host.
-  func rendered(_ host: Host) -> (variables: Mapping, problems: [Diagnostic]) {
+  func renderVariables(_ host: Host) -> (variables: Mapping, problems: [Diagnostic]) {
     var variables = host.variables
     var problems: [Diagnostic] = []
-    for name in ConnectionVariables.templatable {
-      if let given = shared.extraVariables.entry(name) { variables.set(given) }
+    for name in ConnectionVariables.templatableNames {
+      if let given = sharedVariables.extraVariables.entry(name) { variables.set(given) }
       guard var entry = variables.entry(name), let text = entry.value.text,
         TemplatedNode.mayBeTemplate(text)
       else { continue }
       do throws(Diagnostic) {
-        entry.value = try renderer.render(entry.value, in: HostScope(host, shared))
+        entry.value = try renderer.render(entry.value, in: HostScope(host, sharedVariables))
         switch entry.value.value {
         // As in Ansible, an empty value means unset.
         case .text(""): entry.value.value = .null
-        case .bool, .integer, .number: entry.value.written = entry.value.value.templateText
+        case .bool, .integer, .number: entry.value.sourceText = entry.value.value.templateText
         default: break
         }
       } catch {
         problems.append(renderingProblem(name, error))
         // Unset the variable, unless it is the address. An unset address would default to the host name, which could
         // resolve to the wrong machine.
-        if !ConnectionVariables.addresses.contains(name) { entry.value.value = .null }
+        if !ConnectionVariables.addressNames.contains(name) { entry.value.value = .null }
       }
       variables.set(entry)
     }

@@ -83,7 +83,7 @@ extension DynamicInventory {
     let variables = list["_meta"]?.mapping?["hostvars"]?.mapping ?? Mapping()
     let path = name.entry("_meta").entry("hostvars")
     let hosts = variables.mapValues {
-      hiding(secrets, amongVariables: $0.value, path.entry($0.key))
+      replacingSecrets(secrets, amongVariables: $0.value, path.entry($0.key))
     }
     let top = SourceLocation(file: answer.source)
     func named(_ names: YAMLNode, _ value: (String) -> YAMLNode?) -> YAMLNode {
@@ -96,7 +96,8 @@ extension DynamicInventory {
     let groups = Mapping(list.entries.filter { $0.key != "_meta" }).mapValues { group in
       let body = (group.value.mapping ?? Mapping()).mapValues { entry in
         entry.key == "vars"
-          ? hiding(secrets, amongVariables: entry.value, name.entry(group.key).entry("vars"))
+          ? replacingSecrets(
+            secrets, amongVariables: entry.value, name.entry(group.key).entry("vars"))
           : named(entry.value) { entry.key == "hosts" ? hosts[$0] : nil }
       }
       return YAMLNode(.mapping(body), at: group.value.location)
@@ -107,17 +108,19 @@ extension DynamicInventory {
   /// Replaces each value containing a secret with a secret reference.
   ///
   /// The variables in `ConnectionVariables.nonSecret` are left unchanged.
-  private func hiding(
+  private func replacingSecrets(
     _ secrets: [String], amongVariables node: YAMLNode, _ name: SecretName
   ) -> YAMLNode {
     let variables = (node.mapping ?? Mapping()).mapValues { entry in
       ConnectionVariables.nonSecret.contains(entry.key)
-        ? entry.value : hiding(secrets, in: entry.value, name.entry(entry.key))
+        ? entry.value : replacingSecrets(secrets, in: entry.value, name.entry(entry.key))
     }
     return YAMLNode(.mapping(variables), at: node.location)
   }
 
-  private func hiding(_ secrets: [String], in node: YAMLNode, _ name: SecretName) -> YAMLNode {
+  private func replacingSecrets(_ secrets: [String], in node: YAMLNode, _ name: SecretName)
+    -> YAMLNode
+  {
     var node = node
     switch node.value {
     case .sensitive: node.value = .sensitive("\(secret: name)")
@@ -126,17 +129,17 @@ extension DynamicInventory {
       if secrets.contains(where: text.contains) { node.value = .sensitive("\(secret: name)") }
     case .list(let elements):
       node.value = .list(
-        elements.enumerated().map { hiding(secrets, in: $1, name.element($0)) })
+        elements.enumerated().map { replacingSecrets(secrets, in: $1, name.element($0)) })
     case .mapping(let mapping):
       node.value = .mapping(
-        mapping.mapValues { hiding(secrets, in: $0.value, name.entry($0.key)) })
+        mapping.mapValues { replacingSecrets(secrets, in: $0.value, name.entry($0.key)) })
     default: break
     }
     return node
   }
 
   /// Reports a problem in the `ansible-inventory` output against a host, because the output has no source file.
-  static func attributed(
+  static func attributedDiagnostic(
     _ problem: Diagnostic, at host: HostName, in answer: InventoryOutput, of files: [String]
   ) -> Diagnostic {
     guard problem.location?.file == answer.source else { return problem }

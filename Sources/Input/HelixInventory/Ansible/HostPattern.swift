@@ -8,7 +8,7 @@ package import HelixSpec
 /// regardless of position. Unlike in Ansible, a name that matches nothing is an error: a misspelt `!x` would
 /// otherwise select the hosts that it was meant to exclude.
 package struct HostPattern: Sendable, Hashable {
-  enum Sign: Sendable, Hashable { case plain, intersection, exclusion }
+  enum TermOperator: Sendable, Hashable { case plain, intersection, exclusion }
 
   enum Subscript: Sendable, Hashable {
     case index(Int)
@@ -18,7 +18,7 @@ package struct HostPattern: Sendable, Hashable {
 
   /// One part of a pattern.
   struct Term: Sendable, Hashable {
-    var sign: Sign
+    var sign: TermOperator
     /// A name, a glob, or `~` and a regular expression.
     var expression: String
     var part: Subscript?
@@ -47,7 +47,7 @@ package struct HostPattern: Sendable, Hashable {
     if !terms.contains(where: { $0.sign == .plain }) {
       selected = lookup.hosts(ofGroup: "all")
     }
-    for sign in [Sign.plain, .intersection, .exclusion] {
+    for sign in [TermOperator.plain, .intersection, .exclusion] {
       for term in terms where term.sign == sign {
         let matched = try lookup.hosts(for: term)
         switch sign {
@@ -67,12 +67,12 @@ private struct HostLookup {
   private static let controllerNames: Set<String> = ["localhost", "127.0.0.1", "::1"]
 
   private let names: [HostName]
-  private let known: Set<HostName>
+  private let knownHosts: Set<HostName>
   private let tree: GroupTree
 
   init(_ inventory: Inventory) {
     names = inventory.hosts.map(\.name)
-    known = Set(names)
+    knownHosts = Set(names)
     tree = GroupTree(inventory.groups)
   }
 
@@ -81,7 +81,7 @@ private struct HostLookup {
   func hosts(for term: HostPattern.Term) throws(Diagnostic) -> [HostName] {
     // Prefer an exact host name over a group, but only for plain terms. Ansible first compares the whole term,
     // including any "!" or "&", with the host names.
-    if term.sign == .plain, term.part == nil, known.contains(HostName(term.expression)) {
+    if term.sign == .plain, term.part == nil, knownHosts.contains(HostName(term.expression)) {
       return [HostName(term.expression)]
     }
     let matched = try matches(term)
@@ -91,7 +91,7 @@ private struct HostLookup {
 
   private func matches(_ term: HostPattern.Term) throws(Diagnostic) -> [HostName] {
     let expression = term.expression
-    let test = try Self.test(for: term)
+    let test = try Self.nameMatcher(for: term)
     let groups = tree.names.filter(test)
     var matched = tree.hosts(ofEach: groups)
     // A plain name that matches a group is not also matched against hosts.
@@ -101,13 +101,13 @@ private struct HostLookup {
     }
     if matched.isEmpty, groups.isEmpty {
       guard expression != "all", expression != "*" else { return [] }
-      guard Self.controllerNames.contains(expression) else { throw unknown(term) }
+      guard Self.controllerNames.contains(expression) else { throw unknownHostError(term) }
       return [.controller]
     }
     return matched.uniqued()
   }
 
-  private static func test(
+  private static func nameMatcher(
     for term: HostPattern.Term
   ) throws(Diagnostic) -> (String) -> Bool {
     guard term.expression.hasPrefix("~") else {
@@ -138,7 +138,7 @@ private struct HostLookup {
     }
   }
 
-  private func unknown(_ term: HostPattern.Term) -> Diagnostic {
+  private func unknownHostError(_ term: HostPattern.Term) -> Diagnostic {
     let expression = term.expression
     if expression.hasPrefix("~") || Glob.isPattern(expression) {
       return Diagnostic(

@@ -14,7 +14,7 @@ struct HostPatternParser {
   func terms() throws(Diagnostic) -> [HostPattern.Term] {
     var terms: [HostPattern.Term] = []
     var (reached, offset) = (text.value.startIndex, 0)
-    for piece in pieces() {
+    for piece in splitTerms() {
       offset += text.value[reached..<piece.startIndex].count
       reached = piece.startIndex
       terms.append(try term(piece, at: location(of: piece, offset)))
@@ -32,12 +32,12 @@ struct HostPatternParser {
   /// Splits the pattern into terms at commas.
   ///
   /// A pattern without commas is split at the colons outside brackets.
-  private func pieces() -> [Substring] {
+  private func splitTerms() -> [Substring] {
     let whole = text.value[...]
     let parts: [Substring]
     if whole.contains(",") {
       parts = whole.split(separator: ",")
-    } else if isAddress(whole) {
+    } else if isIPv6Address(whole) {
       parts = [whole]
     } else {
       parts = splitAtColons(whole)
@@ -46,7 +46,7 @@ struct HostPatternParser {
   }
 
   /// Returns whether the text looks like an IPv6 address, which must not be split at its colons.
-  private func isAddress(_ text: Substring) -> Bool {
+  private func isIPv6Address(_ text: Substring) -> Bool {
     let body = text.first == "!" || text.first == "&" ? text.dropFirst() : text
     return body.count(where: { $0 == ":" }) >= 2
       && body.allSatisfy { $0.isHexDigit || $0 == ":" || $0 == "." }
@@ -80,7 +80,7 @@ struct HostPatternParser {
   private func term(
     _ piece: Substring, at place: SourceLocation
   ) throws(Diagnostic) -> HostPattern.Term {
-    let sign: HostPattern.Sign =
+    let sign: HostPattern.TermOperator =
       switch piece.first {
       case "!": .exclusion
       case "&": .intersection
@@ -96,7 +96,8 @@ struct HostPatternParser {
       _ = try Self.regex(body.dropFirst(), at: place)
       return .init(sign: sign, expression: String(body), part: nil, location: place)
     }
-    guard let (name, inner) = bracketed(body), let part = try subscripted(inner, at: place) else {
+    guard let (name, inner) = splitBrackets(body), let part = try parseSubscript(inner, at: place)
+    else {
       return .init(sign: sign, expression: String(body), part: nil, location: place)
     }
     return .init(sign: sign, expression: String(name), part: part, location: place)
@@ -114,7 +115,7 @@ struct HostPatternParser {
   }
 
   /// Splits `name[inner]` into the name and the contents of the brackets.
-  private func bracketed(_ body: Substring) -> (name: Substring, inner: Substring)? {
+  private func splitBrackets(_ body: Substring) -> (name: Substring, inner: Substring)? {
     guard body.last == "]", let open = body.lastIndex(of: "["), open > body.startIndex else {
       return nil
     }
@@ -122,7 +123,7 @@ struct HostPatternParser {
   }
 
   /// Parses a subscript; returns nil if the brackets contain a glob character class.
-  private func subscripted(
+  private func parseSubscript(
     _ inner: Substring, at place: SourceLocation
   ) throws(Diagnostic) -> HostPattern.Subscript? {
     if let index = number(inner.first == "-" ? inner.dropFirst() : inner) {

@@ -12,7 +12,7 @@ enum HostRange {
     _ text: Located<String>
   ) throws(Diagnostic) -> (names: [HostName], variables: Mapping) {
     let (pattern, port) = splitPort(text.value)
-    let names = try expanded(pattern, in: text)
+    let names = try expandRanges(pattern, in: text)
     guard !names.contains("") else {
       throw Diagnostic(
         "a host has an empty name",
@@ -27,7 +27,7 @@ enum HostRange {
   }
 
   /// Expands the first range in a name, then recursively expands the remaining ranges.
-  private static func expanded(
+  private static func expandRanges(
     _ name: String, in text: Located<String>
   ) throws(Diagnostic) -> [String] {
     guard let open = name.firstIndex(of: "["), let close = name[open...].firstIndex(of: "]") else {
@@ -36,7 +36,7 @@ enum HostRange {
     let (head, tail) = (name[..<open], name[name.index(after: close)...])
     var names: [String] = []
     for value in try values(name[name.index(after: open)..<close], at: text.location) {
-      names += try expanded(head + value + tail, in: text)
+      names += try expandRanges(head + value + tail, in: text)
       guard names.count <= maxNames else {
         throw Diagnostic(
           "\"\(text.value)\" expands to more than \(maxNames) hosts",
@@ -71,13 +71,15 @@ enum HostRange {
   ) throws(Diagnostic) -> [String] {
     let bounds = inner.split(separator: ":", omittingEmptySubsequences: false)
     guard bounds.count == 2 || bounds.count == 3 else {
-      throw malformed(inner, "a range must be [start:end] or [start:end:step]", at: place)
+      throw malformedRangeError(inner, "a range must be [start:end] or [start:end:step]", at: place)
     }
     let step = bounds.count == 3 ? Int(bounds[2]) ?? 0 : 1
-    guard step > 0 else { throw malformed(inner, "the step must be a positive integer", at: place) }
+    guard step > 0 else {
+      throw malformedRangeError(inner, "the step must be a positive integer", at: place)
+    }
     let first = bounds[0].isEmpty ? "0" : bounds[0]
     let last = bounds[1]
-    guard !last.isEmpty else { throw malformed(inner, "the range has no end", at: place) }
+    guard !last.isEmpty else { throw malformedRangeError(inner, "the range has no end", at: place) }
     if let letters = letters(first, last) {
       guard !letters.isEmpty else { throw reversedRangeError(inner, first, last, at: place) }
       return stride(from: 0, to: letters.count, by: step).map { letters[$0] }
@@ -90,17 +92,18 @@ enum HostRange {
     at place: SourceLocation
   ) throws(Diagnostic) -> [String] {
     guard let start = Int(first), let end = Int(last) else {
-      throw malformed(inner, "start and end must both be numbers or both be letters", at: place)
+      throw malformedRangeError(
+        inner, "start and end must both be numbers or both be letters", at: place)
     }
     guard start <= end else { throw reversedRangeError(inner, first, last, at: place) }
     let isPadded = first.hasPrefix("0") && first.count > 1
     guard !isPadded || first.count == last.count else {
-      throw malformed(
+      throw malformedRangeError(
         inner, "with leading zeros, start and end must have the same length", at: place)
     }
     let length = end.subtractingReportingOverflow(start)
     guard !length.overflow, length.partialValue / step < maxNames else {
-      throw malformed(inner, "it expands to more than \(maxNames) names", at: place)
+      throw malformedRangeError(inner, "it expands to more than \(maxNames) names", at: place)
     }
     return stride(from: start, through: end, by: step).map { number in
       let digits = String(number)
@@ -117,7 +120,7 @@ enum HostRange {
     return start <= end ? Array(alphabet[start...end]) : []
   }
 
-  private static func malformed(
+  private static func malformedRangeError(
     _ inner: Substring, _ reason: String, at place: SourceLocation
   ) -> Diagnostic {
     Diagnostic(

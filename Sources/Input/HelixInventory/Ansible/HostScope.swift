@@ -27,7 +27,7 @@ package final class HostScope: VariableScope {
     "group_names", "groups", "hostvars", "inventory_dir", "inventory_hostname",
     "inventory_hostname_short",
   ]
-  private static let address = "ansible_host"
+  private static let addressVariable = "ansible_host"
 
   package let host: Host
   private let shared: SharedVariables
@@ -45,7 +45,7 @@ package final class HostScope: VariableScope {
 
   package var memberNames: [String] {
     Self.magic.union(shared.extraVariables.keys).union(host.variables.keys)
-      .union([Self.address]).sorted()
+      .union([Self.addressVariable]).sorted()
   }
 
   package var undecryptedFile: String? {
@@ -70,14 +70,14 @@ package final class HostScope: VariableScope {
 
   /// Looks up an extra variable from the command line.
   package func extraVariable(_ name: String) -> Member? {
-    shared.extraVariables[name].map(Member.written)
+    shared.extraVariables[name].map(Member.unrendered)
   }
 
   /// Looks up an inventory variable; as in Ansible, `ansible_host` has a default.
   package func inventoryVariable(_ name: String) -> Member? {
-    if let node = host.variables[name] { return .written(node) }
-    if name == Self.address { return .value(.text(host.connection.address)) }
-    return FactNames.refusal(of: name)
+    if let node = host.variables[name] { return .unrendered(node) }
+    if name == Self.addressVariable { return .value(.text(host.connection.address)) }
+    return FactNames.unsupportedFactMember(of: name)
   }
 }
 
@@ -89,15 +89,15 @@ struct GroupLists: VariableScope {
   ///
   /// Templates read these lists once per host. The remaining lists are computed on demand, because caching every
   /// list takes quadratic time for nested groups.
-  private var lists: [String: Value] = [:]
+  private var cachedHostLists: [String: Value] = [:]
 
   init(_ inventory: Inventory) {
     tree = GroupTree(inventory.groups)
-    for name in tree.names.prefix(32) { lists[name] = list(of: name) }
+    for name in tree.names.prefix(32) { cachedHostLists[name] = list(of: name) }
   }
 
   func member(_ name: String) -> Member? {
-    tree.contains(name) ? .value(lists[name] ?? list(of: name)) : nil
+    tree.contains(name) ? .value(cachedHostLists[name] ?? list(of: name)) : nil
   }
 
   var memberNames: [String] { tree.names.sorted() }
@@ -139,7 +139,7 @@ enum FactNames {
   /// If `name` is an Ansible fact, returns a placeholder that raises an error when a template uses it.
   ///
   /// If facts were merely undefined, the `default` filter would silently give a different result than in Ansible.
-  static func refusal(of name: String) -> Member? {
+  static func unsupportedFactMember(of name: String) -> Member? {
     guard name.hasPrefix("ansible_") else { return nil }
     let fact = name.dropFirst("ansible_".count)
     guard fact == "facts" || fact == "local" || facts.contains(String(fact)) else { return nil }

@@ -16,14 +16,14 @@ struct INIInventory {
   private var group = InventoryDraft.ungrouped
   /// The current section, or nil while skipping the lines after an invalid header.
   private var section: Section? = .hosts
-  private var defined: Set<String>
+  private var definedGroups: Set<String>
   private var pendingGroups: [PendingGroup] = []
 
   /// Creates a parser that extends `draft`, the inventory parsed from earlier files.
   init(file: String, _ draft: InventoryDraft) {
     self.file = file
     self.draft = draft
-    defined = Set(draft.groupNames)
+    definedGroups = Set(draft.groupNames)
   }
 
   mutating func read(_ text: String) {
@@ -94,7 +94,7 @@ struct INIInventory {
     if section == .variables {
       pendingGroups.append(PendingGroup(name: group, location: place, isChild: false))
     } else {
-      defined.insert(group)
+      definedGroups.insert(group)
     }
     draft.addGroup(group, at: place)
   }
@@ -157,14 +157,14 @@ struct INIInventory {
   // MARK: - Helpers
 
   private mutating func reportUndefinedGroups() {
-    for one in pendingGroups where !defined.contains(one.name) {
+    for one in pendingGroups where !definedGroups.contains(one.name) {
       draft.problems.append(
         Diagnostic(
           "the group \"\(one.name)\" is not defined",
           reason: one.isChild
             ? "a child group must have its own section"
             : "a :vars section must refer to a defined group",
-          remedy: correction(of: one.name, among: defined)
+          remedy: correction(of: one.name, among: definedGroups)
             ?? "add a section [\(one.name)]", at: one.location))
     }
   }

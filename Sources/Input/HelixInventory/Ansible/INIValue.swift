@@ -18,38 +18,38 @@ enum INIValue {
 private struct PythonLiteral {
   private static let maxDepth = 50
 
-  private var rest: Substring
+  private var remainingInput: Substring
   private let place: SourceLocation
 
   init(_ text: String, at place: SourceLocation) {
-    rest = text[...]
+    remainingInput = text[...]
     self.place = place
   }
 
   /// Parses the entire input and returns its value and source text, or nil if it is not a literal.
   mutating func parse() -> (value: Value, written: String)? {
-    let text = rest
+    let text = remainingInput
     guard let value = elements(closing: nil, depth: 0) else { return nil }
-    return (value, text[..<rest.startIndex].trimmingWhitespace)
+    return (value, text[..<remainingInput.startIndex].trimmingWhitespace)
   }
 
   private mutating func value(depth: Int) -> Value? {
-    guard depth < Self.maxDepth, let first = rest.first else { return nil }
+    guard depth < Self.maxDepth, let first = remainingInput.first else { return nil }
     switch first {
     case "[":
-      rest.removeFirst()
+      remainingInput.removeFirst()
       return elements(closing: "]", depth: depth)
     case "(":
-      rest.removeFirst()
+      remainingInput.removeFirst()
       return elements(closing: ")", depth: depth)
     case "{":
-      rest.removeFirst()
-      return braces(depth: depth)
+      remainingInput.removeFirst()
+      return parseDictionaryOrSet(depth: depth)
     case "0"..."9", ".", "+", "-": return number()
     default:
       if let strings = strings() { return .text(strings) }
-      let word = rest.prefix(while: Self.isIdentifierCharacter)
-      rest = rest[word.endIndex...]
+      let word = remainingInput.prefix(while: Self.isIdentifierCharacter)
+      remainingInput = remainingInput[word.endIndex...]
       switch word {
       case "None": return .null
       case "True": return .bool(true)
@@ -66,21 +66,23 @@ private struct PythonLiteral {
   // MARK: - Collections
 
   private mutating func skipBlanks() {
-    while let first = rest.first, " \t\u{c}".contains(first) { rest.removeFirst() }
+    while let first = remainingInput.first, " \t\u{c}".contains(first) {
+      remainingInput.removeFirst()
+    }
   }
 
   private mutating func take(_ mark: Unicode.Scalar) -> Bool {
     skipBlanks()
-    guard rest.first == mark else { return false }
-    rest.removeFirst()
+    guard remainingInput.first == mark else { return false }
+    remainingInput.removeFirst()
     return true
   }
 
   /// Consumes the closing bracket, or checks for a comment or the end of the input if `closing` is nil.
-  private mutating func takeEnd(_ closing: Unicode.Scalar?) -> Bool {
+  private mutating func consumeTerminator(_ closing: Unicode.Scalar?) -> Bool {
     if let closing { return take(closing) }
     skipBlanks()
-    return rest.isEmpty || rest.first == "#"
+    return remainingInput.isEmpty || remainingInput.first == "#"
   }
 
   /// Parses a list or tuple.
@@ -89,7 +91,7 @@ private struct PythonLiteral {
   private mutating func elements(closing: Unicode.Scalar?, depth: Int) -> Value? {
     var elements: [YAMLNode] = []
     var commas = 0
-    while !takeEnd(closing) {
+    while !consumeTerminator(closing) {
       guard elements.count == commas, let value = value(depth: depth + 1) else { return nil }
       elements.append(YAMLNode(value, at: place))
       if take(",") { commas += 1 }
@@ -102,7 +104,7 @@ private struct PythonLiteral {
   ///
   /// As in Ansible, a set becomes a list. The template `{{ "x" }}` is not parsed as a nested set, because
   /// collections are not valid keys.
-  private mutating func braces(depth: Int) -> Value? {
+  private mutating func parseDictionaryOrSet(depth: Int) -> Value? {
     var entries = Mapping()
     var elements: [YAMLNode] = []
     var isNextAllowed = true
@@ -128,17 +130,17 @@ private struct PythonLiteral {
 
   private mutating func number() -> Value? {
     var sign = 1
-    if rest.first == "-" || rest.first == "+" {
-      sign = rest.popFirst() == "-" ? -1 : 1
+    if remainingInput.first == "-" || remainingInput.first == "+" {
+      sign = remainingInput.popFirst() == "-" ? -1 : 1
       skipBlanks()
     }
     var token = ""
-    while let next = rest.first,
+    while let next = remainingInput.first,
       Self.isIdentifierCharacter(next) || next == "."
         || (next == "+" || next == "-") && token.last == "e" && !token.hasPrefix("0x")
     {
       token += next.properties.lowercaseMapping
-      rest.removeFirst()
+      remainingInput.removeFirst()
     }
     switch Self.number(token) {
     case .integer(let number): return .integer(sign * number)
@@ -190,11 +192,11 @@ private struct PythonLiteral {
   private mutating func strings() -> String? {
     var text: String?
     while true {
-      let prefix = rest.prefix(while: Self.isIdentifierCharacter)
+      let prefix = remainingInput.prefix(while: Self.isIdentifierCharacter)
       guard ["", "r", "R", "u", "U"].contains(prefix),
-        let quote = rest[prefix.endIndex...].first, quote == "'" || quote == "\""
+        let quote = remainingInput[prefix.endIndex...].first, quote == "'" || quote == "\""
       else { return text }
-      rest = rest[prefix.endIndex...]
+      remainingInput = remainingInput[prefix.endIndex...]
       guard let string = string(quote, isRaw: prefix.lowercased() == "r") else { return nil }
       text = (text ?? "") + string
       skipBlanks()
@@ -203,20 +205,20 @@ private struct PythonLiteral {
 
   private mutating func string(_ quote: Unicode.Scalar, isRaw: Bool) -> String? {
     let three = String(repeating: String(quote), count: 3)
-    let mark = rest.hasPrefix(three) ? three : String(quote)
-    rest = rest.dropFirst(mark.count)
+    let mark = remainingInput.hasPrefix(three) ? three : String(quote)
+    remainingInput = remainingInput.dropFirst(mark.count)
     var text = ""
-    while !rest.hasPrefix(mark) {
-      guard let scalar = rest.popFirst() else { return nil }
+    while !remainingInput.hasPrefix(mark) {
+      guard let scalar = remainingInput.popFirst() else { return nil }
       guard scalar == "\\" else {
         text.append(scalar)
         continue
       }
-      guard let next = rest.popFirst() else { return nil }
+      guard let next = remainingInput.popFirst() else { return nil }
       guard let escaped = isRaw ? "\\\(next)" : escape(next) else { return nil }
       text += escaped
     }
-    rest = rest.dropFirst(mark.count)
+    remainingInput = remainingInput.dropFirst(mark.count)
     return text
   }
 
@@ -231,21 +233,22 @@ private struct PythonLiteral {
     case "r": "\r"
     case "t": "\t"
     case "v": "\u{b}"
-    case "x": code(rest.prefix(2), count: 2, radix: 16)
-    case "u": code(rest.prefix(4), count: 4, radix: 16)
-    case "U": code(rest.prefix(8), count: 8, radix: 16)
+    case "x": parseCodePoint(remainingInput.prefix(2), count: 2, radix: 16)
+    case "u": parseCodePoint(remainingInput.prefix(4), count: 4, radix: 16)
+    case "U": parseCodePoint(remainingInput.prefix(8), count: 8, radix: 16)
     case "N": nil
     case "0"..."7":
-      code(rest.prefix(2).prefix { ("0"..."7").contains($0) }, before: scalar, radix: 8)
+      parseCodePoint(
+        remainingInput.prefix(2).prefix { ("0"..."7").contains($0) }, before: scalar, radix: 8)
     default: "\\\(scalar)"
     }
   }
 
-  private mutating func code(
+  private mutating func parseCodePoint(
     _ digits: Substring, before: Unicode.Scalar? = nil, count: Int? = nil, radix: Int
   ) -> String? {
     guard count == nil || digits.count == count, digits.allSatisfy(\.isHexDigit) else { return nil }
-    rest = rest[digits.endIndex...]
+    remainingInput = remainingInput[digits.endIndex...]
     let number = UInt32((before.map { String($0) } ?? "") + digits, radix: radix)
     return number.flatMap { Unicode.Scalar($0) }.map { String($0) }
   }

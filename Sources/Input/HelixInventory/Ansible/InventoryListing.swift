@@ -4,7 +4,7 @@ package import HelixSpec
 /// Formats an inventory like `ansible-inventory` with `--list`, `--host` or `--graph`.
 package enum InventoryListing {
   /// The magic variables that `ansible-inventory` omits from its output, even if the inventory sets them.
-  private static let unlisted: Set<String> = [
+  private static let omittedVariables: Set<String> = [
     "ansible_async_path", "ansible_collection_name", "ansible_config_file",
     "ansible_dependent_role_names", "ansible_diff_mode", "ansible_facts", "ansible_forks",
     "ansible_inventory_sources", "ansible_limit", "ansible_play_batch", "ansible_play_hosts",
@@ -32,7 +32,7 @@ package enum InventoryListing {
         remedy: RoleNames.remedy(for: name.rawValue, among: inventory.hosts.map(\.name.rawValue))
           ?? "list hosts and groups: helix-infra inventory --graph")
     }
-    return JSONText.write(.mapping(listed(host)))
+    return JSONText.write(.mapping(listedVariables(host)))
   }
 
   /// Returns the output of `ansible-inventory --graph`, rooted at `group`.
@@ -70,7 +70,7 @@ package enum InventoryListing {
     }
     var variables = Mapping()
     for name in tree.hosts(of: "all") {
-      guard let listed = hosts[name].map(listed), !listed.isEmpty else { continue }
+      guard let listed = hosts[name].map(listedVariables), !listed.isEmpty else { continue }
       variables.set(entry(name.rawValue, .mapping(listed)))
     }
     let meta = Mapping([
@@ -80,11 +80,12 @@ package enum InventoryListing {
     return YAMLNode(.mapping(top), at: noLocation)
   }
 
-  private static func listed(_ host: Host) -> Mapping {
-    Mapping(host.variables.entries.filter { !unlisted.contains($0.key) }).mapValues { entry in
+  private static func listedVariables(_ host: Host) -> Mapping {
+    Mapping(host.variables.entries.filter { !omittedVariables.contains($0.key) }).mapValues {
+      entry in
       var node = entry.value
       // Print the original text of a literal that was escaped to prevent template rendering.
-      if let text = node.text, let written = node.written, text.contains("{{ '{' }}") {
+      if let text = node.text, let written = node.sourceText, text.contains("{{ '{' }}") {
         node.value = .text(written)
       }
       return node

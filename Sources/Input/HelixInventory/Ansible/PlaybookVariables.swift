@@ -22,7 +22,7 @@ extension InventoryReader {
     let inventorySource: InventorySource
     do throws(Diagnostic) {
       inventorySource = try InventorySource(source, reader: reader)
-      guard !isSame(inventorySource.folder, playbooks) else { return inventory }
+      guard !isSameFolder(inventorySource.folder, playbooks) else { return inventory }
       let own = (
         groups: try reader.names(in: "\(playbooks)/group_vars"),
         hosts: try reader.names(in: "\(playbooks)/host_vars")
@@ -50,7 +50,7 @@ extension InventoryReader {
     return seen
   }
 
-  private static func isSame(_ folder: String, _ other: String) -> Bool {
+  private static func isSameFolder(_ folder: String, _ other: String) -> Bool {
     let parts = { (path: String) in path.split(separator: "/").filter { $0 != "." } }
     return folder.hasPrefix("/") == other.hasPrefix("/") && parts(folder) == parts(other)
   }
@@ -58,12 +58,12 @@ extension InventoryReader {
 
 extension Inventory {
   /// The inventory with one playbook directory's variables applied, and the hosts targeted by that directory's plays.
-  package typealias View = (inventory: Inventory, hosts: Set<HostName>)
+  package typealias PlaybookView = (inventory: Inventory, hosts: Set<HostName>)
 
   /// Returns the inventory with each host's connection settings taken from the playbooks that target it.
   ///
   /// - Throws: diagnostics if playbooks disagree, because a run uses one set of connection settings per host.
-  package func withConnections(as views: [View]) throws(Diagnostics) -> Inventory {
+  package func withConnections(as views: [PlaybookView]) throws(Diagnostics) -> Inventory {
     var inventory = self
     var problems: [Diagnostic] = []
     for (position, host) in hosts.enumerated() {

@@ -43,7 +43,7 @@ struct VariableFiles {
   /// The files that could not be decrypted, keyed by `host_vars/HOST` or `group_vars/GROUP`.
   ///
   /// A failure in `group_vars/all` is recorded in `problems` instead.
-  private(set) var undecrypted: [String: UndecryptedFile] = [:]
+  private(set) var undecryptedFiles: [String: UndecryptedFile] = [:]
 
   /// - Parameters:
   ///   - folder: The directory that contains group_vars/ and host_vars/.
@@ -61,7 +61,8 @@ struct VariableFiles {
   /// - Returns: Merged variables by the name of their group or host.
   mutating func variables(in kind: String, known: [String]) -> [String: FileVariables] {
     let root = "\(folder)/\(kind)"
-    guard let names = catching({ reader throws(Diagnostic) in try reader.names(in: root) }) else {
+    guard let names = recordingErrors({ reader throws(Diagnostic) in try reader.names(in: root) })
+    else {
       return [:]
     }
     var sources: [String: [String]] = [:]
@@ -89,11 +90,13 @@ struct VariableFiles {
   ) -> FileVariables {
     var variables = FileVariables()
     var files: [String] = []
-    if let path = first(of: [""] + Self.extensions, for: owner, among: candidates, in: root) {
+    if let path = firstMatchingPath(
+      of: [""] + Self.extensions, for: owner, among: candidates, in: root)
+    {
       files += filesBelow(path)
     }
     let encrypted = EncryptedVariables.extensions
-    if let path = first(of: encrypted, for: owner, among: candidates, in: root) {
+    if let path = firstMatchingPath(of: encrypted, for: owner, among: candidates, in: root) {
       files.append(path)
     }
     let scope = "\(root.dropFirst(folder.count + 1))/\(owner)"
@@ -108,7 +111,7 @@ struct VariableFiles {
   }
 
   /// Returns the first match in Ansible's search order, and reports the files that it shadows.
-  private mutating func first(
+  private mutating func firstMatchingPath(
     of extensions: [String], for owner: String, among candidates: [String], in root: String
   ) -> String? {
     let ranked = extensions.map { owner + $0 }.filter(candidates.contains)
@@ -127,7 +130,7 @@ struct VariableFiles {
   ///
   /// If `path` is a file, the result contains only that file.
   private mutating func filesBelow(_ path: String) -> [String] {
-    let files = catching { reader throws(Diagnostic) in
+    let files = recordingErrors { reader throws(Diagnostic) in
       try reader.files(below: path) { name, isFolder in
         guard !Self.isHidden(name) else { return false }
         return !name.contains(".") || !isFolder && Self.extensions.contains(where: name.hasSuffix)
@@ -137,7 +140,9 @@ struct VariableFiles {
   }
 
   /// Returns the result of `read`, or records its error and returns nil.
-  private mutating func catching<Result>(_ read: (any SourceReader) throws(Diagnostic) -> Result?)
+  private mutating func recordingErrors<Result>(
+    _ read: (any SourceReader) throws(Diagnostic) -> Result?
+  )
     -> Result?
   {
     do throws(Diagnostic) {
@@ -173,7 +178,7 @@ struct VariableFiles {
     } catch {
       let found = Diagnostics(of: error, at: SourceLocation(file: path)).all
       if isVaulted, scope != "group_vars/\(InventoryDraft.all)" {
-        undecrypted[scope] = UndecryptedFile(path: path, problems: found)
+        undecryptedFiles[scope] = UndecryptedFile(path: path, problems: found)
       } else {
         problems += found
       }

@@ -18,7 +18,7 @@ package final class VaultedValues: SecretStore {
   private static let minRedactedLength = 4
 
   private let reader: any SourceReader
-  private let files = Mutex<[String: Result<[SecretName: Content], Diagnostic>]>([:])
+  private let fileCache = Mutex<[String: Result<[SecretName: Content], Diagnostic>]>([:])
 
   /// - Parameter reader: Reads the files, and decrypts them.
   package init(_ reader: any SourceReader) { self.reader = reader }
@@ -126,7 +126,7 @@ extension VaultedValues {
   }
 
   private func contents(of file: String) throws(Diagnostic) -> [SecretName: Content] {
-    try files.withLock { (files) throws(Diagnostic) in
+    try fileCache.withLock { (files) throws(Diagnostic) in
       if let known = files[file] { return try known.get() }
       let read = Result { () throws(Diagnostic) in try self.read(file) }
       files[file] = read
@@ -184,7 +184,7 @@ extension VaultedValues {
         collect(entry.value, name?.entry(entry.key), into: &contents)
       }
     case .sensitive(let text):
-      guard let own = name ?? text.secrets.first, let ciphertext = node.written else { return }
+      guard let own = name ?? text.secrets.first, let ciphertext = node.sourceText else { return }
       contents[own] = .encrypted(ciphertext, node.location)
     default:
       if let name { contents[name] = .value(node.value.templateText) }

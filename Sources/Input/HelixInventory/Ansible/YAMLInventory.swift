@@ -14,7 +14,8 @@ struct YAMLInventory {
   mutating func read(_ document: YAMLNode) {
     guard let top = document.mapping else {
       draft.problems.append(
-        wrongType(document, what: "an inventory", expected: "a mapping of groups", example: "all:"))
+        typeMismatchError(
+          document, what: "an inventory", expected: "a mapping of groups", example: "all:"))
       return
     }
     for entry in top.entries { readGroup(entry) }
@@ -27,7 +28,7 @@ struct YAMLInventory {
     case .mapping(let body): readBody(body, of: entry.key)
     default:
       draft.problems.append(
-        wrongType(
+        typeMismatchError(
           entry.value, what: "the group \"\(entry.key)\"",
           expected: "a mapping with hosts, children or vars", example: "hosts:"))
     }
@@ -81,9 +82,9 @@ struct YAMLInventory {
     case .null: break
     case .mapping(let mapping): hosts.variables = hosts.variables.merging(mapping)
     default:
-      throw wrongType(
+      throw typeMismatchError(
         entry.value, what: "the host \"\(entry.key)\"", expected: "a mapping of variables",
-        example: Self.variable(in: entry.value.scalarText ?? "192.168.1.10"))
+        example: Self.exampleVariable(in: entry.value.scalarText ?? "192.168.1.10"))
     }
     for name in hosts.names {
       draft.addHost(name, to: group, at: entry.keyLocation)
@@ -92,7 +93,7 @@ struct YAMLInventory {
   }
 
   /// Converts an INI-style `name=value` or a bare address to a YAML example.
-  private static func variable(in text: String) -> String {
+  private static func exampleVariable(in text: String) -> String {
     let word = text.prefix { !$0.isWhitespace }
     guard let sign = word.firstIndex(of: "=") else { return "ansible_host: \(text)" }
     return "\(word[..<sign]): \(word[word.index(after: sign)...])"
@@ -112,7 +113,7 @@ struct YAMLInventory {
     default:
       let first = node.list?.first?.scalarText ?? "name"
       draft.problems.append(
-        wrongType(
+        typeMismatchError(
           node, what: "\"\(what)\"",
           expected: what == "vars" ? "a mapping of variables" : "a mapping of names",
           example: what == "vars" ? "name: value" : "\(first):"))
@@ -120,7 +121,7 @@ struct YAMLInventory {
     }
   }
 
-  private func wrongType(
+  private func typeMismatchError(
     _ node: YAMLNode, what: String, expected: String, example: String
   ) -> Diagnostic {
     Diagnostic(

@@ -108,7 +108,7 @@ extension AWSDocument {
   static func serviceProblems(_ target: Fields) -> [Diagnostic] {
     var problems: [Diagnostic] = []
     var names: [String: String] = [:]
-    for entry in target.open("services").entries {
+    for entry in target.mappingOrEmpty("services").entries {
       guard let service = service(in: entry), let fields = Fields(entry.value) else { continue }
       if let other = names.updateValue(service.name, forKey: AWSSpec.logicalID(of: service.name)) {
         problems.append(
@@ -140,7 +140,9 @@ extension AWSDocument {
   private static func variableProblems(_ service: Fields, at location: SourceLocation)
     -> [Diagnostic]
   {
-    let (environment, secrets) = (service.open("environment"), service.open("secrets"))
+    let (environment, secrets) = (
+      service.mappingOrEmpty("environment"), service.mappingOrEmpty("secrets")
+    )
     let invalid = (environment.entries + secrets.entries).filter {
       $0.key.isEmpty || $0.key.contains("=") || $0.value.scalarText == nil
     }

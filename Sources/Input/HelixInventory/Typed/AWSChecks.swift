@@ -7,7 +7,7 @@ extension AWSDocument {
     return accountProblems(top)
       + top.networkProblems(because: "AWS security groups require a prefix length")
       + top.texts("buckets").filter { !$0.value.isBucket }.map(invalidBucketName)
-      + top.open("targets").entries.flatMap { entry -> [Diagnostic] in
+      + top.mappingOrEmpty("targets").entries.flatMap { entry -> [Diagnostic] in
         guard let fields = Fields(entry.value) else { return [] }
         return nameAndRegionProblems(fields, of: entry, in: top)
           + platformProblems(fields, of: entry)
@@ -37,7 +37,7 @@ extension AWSDocument {
           "invalid target name \"\(entry.key)\"", reason: DNSName.rule,
           remedy: "use a name such as frankfurt", at: entry.keyLocation))
     }
-    for service in target.open("services").entries where !DNSName.isLabel(service.key) {
+    for service in target.mappingOrEmpty("services").entries where !DNSName.isLabel(service.key) {
       problems.append(
         Diagnostic(
           "invalid service name \"\(service.key)\"", reason: DNSName.rule,

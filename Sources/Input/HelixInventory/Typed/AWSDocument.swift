@@ -192,7 +192,7 @@ enum AWSDocument {
       "The memory of a task in MiB. Fargate allows only certain amounts for each `cpu`.",
       default: .integer(AWSSpec.Service.defaultMemory)),
     .optional(
-      "environment", .open,
+      "environment", .openMapping,
       "The environment variables of the container. They are visible in the template."),
     .optional(
       "secrets",
@@ -202,7 +202,7 @@ enum AWSDocument {
 
   static func spec(_ document: YAMLNode) -> AWSSpec? {
     guard let top = Fields(document) else { return nil }
-    let targets = top.open("targets").entries.compactMap { entry -> AWSSpec.Target? in
+    let targets = top.mappingOrEmpty("targets").entries.compactMap { entry -> AWSSpec.Target? in
       guard let fields = Fields(entry.value),
         let platform = fields.text("platform").flatMap({ AWSSpec.Platform(rawValue: $0.value) }),
         let region = fields.text("region") ?? top.text("region")
@@ -216,7 +216,7 @@ enum AWSDocument {
         snapshotBucket: fields.text("snapshot-bucket"),
         veleroBucket: fields.text("velero-bucket"), platform: platform,
         version: fields.text("version"))
-      target.recoveryPoint = fields.seconds("rpo")
+      target.recoveryPointObjective = fields.seconds("rpo")
       target.diskSize = fields.integer("disk-size") ?? target.diskSize
       target.network = fields.fields("network").map { network in
         AWSSpec.Network(
@@ -227,14 +227,14 @@ enum AWSDocument {
       }
       target.checks = fields.texts("checks")
       target.dns = fields.fields("dns").flatMap(dns)
-      target.stoppedInDrills = fields.texts("quiet")
+      target.deploymentsStoppedInDrills = fields.texts("quiet")
       target.restore = fields.fields("restore").flatMap(restore)
-      target.autoscale = fields.fields("autoscale").flatMap(limits)
+      target.autoscale = fields.fields("autoscale").flatMap(autoscaleRange)
       target.manifests = fields.texts("manifests").map(\.value)
       if fields["storage-classes"] != nil {
         target.storageClasses = fields.texts("storage-classes").map(\.value)
       }
-      target.services = fields.open("services").entries.compactMap(service(in:))
+      target.services = fields.mappingOrEmpty("services").entries.compactMap(service(in:))
       return target
     }
     var spec = AWSSpec(targets: targets, account: top.text("account"))
@@ -264,7 +264,7 @@ enum AWSDocument {
     return restore
   }
 
-  private static func limits(_ fields: Fields) -> ClosedRange<Int>? {
+  private static func autoscaleRange(_ fields: Fields) -> ClosedRange<Int>? {
     let minimum = fields.integer("min") ?? 0
     return fields.integer("max").flatMap { minimum <= $0 ? minimum...$0 : nil }
   }
@@ -272,7 +272,7 @@ enum AWSDocument {
   static func service(in entry: Mapping.Entry) -> AWSSpec.Service? {
     guard let fields = Fields(entry.value), let image = fields.text("image") else { return nil }
     func texts(_ key: String) -> [String: String] {
-      fields.open(key).entries.reduce(into: [:]) { $0[$1.key] = $1.value.scalarText }
+      fields.mappingOrEmpty(key).entries.reduce(into: [:]) { $0[$1.key] = $1.value.scalarText }
     }
     var service = AWSSpec.Service(name: entry.key, image: image.value, port: fields.integer("port"))
     service.publicPort = fields.integer("public-port")

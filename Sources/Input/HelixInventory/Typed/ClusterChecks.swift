@@ -6,7 +6,7 @@ struct ClusterChecks {
   /// The oldest k3s version for which helix-infra knows the flags, limits and upgrade rules.
   ///
   /// The health check of a server needs the node condition `EtcdIsVoter` (k3s commit c5cd7b3d6).
-  private static let oldestKnown = (minor: 28, patch: 4)
+  private static let oldestSupportedVersion = (minor: 28, patch: 4)
 
   private let top: Fields
   private let k3s: Fields
@@ -45,7 +45,7 @@ struct ClusterChecks {
       guard let config = hostConfigs[name] else { continue }
       configs.check(hostConfig: config, isServer: servers?.contains(name) == true)
     }
-    configs.checkAgreement(of: (servers ?? []).map { hostConfigs[$0] ?? Mapping() })
+    configs.checkServerConsistency(of: (servers ?? []).map { hostConfigs[$0] ?? Mapping() })
     var networks = NetworkChecks(
       k3s, serverOverrides: servers?.first.flatMap { hostConfigs[$0] },
       nodes: nodes.compactMap { hosts[$0] })
@@ -54,7 +54,7 @@ struct ClusterChecks {
     warnings += configs.warnings + networks.warnings
     if let registries = k3s.fields("registries") {
       let settings =
-        ["config", "server-config", "agent-config"].map(k3s.open)
+        ["config", "server-config", "agent-config"].map(k3s.mappingOrEmpty)
         + nodes.compactMap { hostConfigs[$0] }
       warnings += RegistriesChecks(registries.mapping, settings: settings).warnings
     }
@@ -85,7 +85,7 @@ struct ClusterChecks {
           at: tag.location))
       return
     }
-    let oldest = Self.oldestKnown
+    let oldest = Self.oldestSupportedVersion
     let isTooOld = (version.minor, version.patch) < (oldest.minor, oldest.patch)
     guard version.major != 1 || isTooOld || version.minor > K3sFlags.lastMinor else { return }
     warnings.append(
@@ -187,7 +187,7 @@ struct ClusterChecks {
       return
     }
     guard isAddress(endpoint) else { return }
-    checkOwners(of: endpoint, servers: servers, agents: agents)
+    checkEndpointHost(of: endpoint, servers: servers, agents: agents)
   }
 
   private mutating func isAddress(_ endpoint: Located<String>) -> Bool {
@@ -209,7 +209,7 @@ struct ClusterChecks {
     return false
   }
 
-  private mutating func checkOwners(
+  private mutating func checkEndpointHost(
     of endpoint: Located<String>, servers: [HostName], agents: [HostName]
   ) {
     func owner(_ names: [HostName]) -> HostName? {

@@ -65,14 +65,16 @@ enum ClusterDocument {
     .required(
       "token", .secret, "The secret that contains the token with which nodes join the cluster."),
     .optional(
-      "config", .open,
+      "config", .openMapping,
       "Settings for the k3s config.yaml of every node. The keys are k3s flags without"
         + " the leading dashes."),
     .optional(
-      "server-config", .open, "Settings for the k3s config.yaml of servers. They override `config`."
+      "server-config", .openMapping,
+      "Settings for the k3s config.yaml of servers. They override `config`."
     ),
     .optional(
-      "agent-config", .open, "Settings for the k3s config.yaml of agents. They override `config`."),
+      "agent-config", .openMapping,
+      "Settings for the k3s config.yaml of agents. They override `config`."),
     .optional(
       "artifacts",
       .fields([
@@ -94,11 +96,11 @@ enum ClusterDocument {
       "The source of k3s binaries and image archives. Defaults to the k3s releases on"
         + " GitHub."),
     .optional(
-      "registries", .open,
+      "registries", .openMapping,
       "The contents of the k3s registries.yaml on every node. If unset, helix-infra"
         + " does not manage that file."),
     .optional(
-      "environment", .open,
+      "environment", .openMapping,
       "Environment variables of the k3s service on every node, such as `HTTPS_PROXY`. Each"
         + " value is a string or `{ secret: NAME }`. If a proxy is set, helix-infra adds the"
         + " node's subnets and the cluster's networks to `NO_PROXY`."),
@@ -160,12 +162,12 @@ enum ClusterDocument {
     else { return nil }
     var nodes = K3sSpec(
       version: Located(version, at: tag.location),
-      servers: selected(k3s.texts("servers"), in: hosts),
-      agents: selected(k3s.texts("agents"), in: hosts), endpoint: k3s.endpoint, token: token)
+      servers: selectedHosts(k3s.texts("servers"), in: hosts),
+      agents: selectedHosts(k3s.texts("agents"), in: hosts), endpoint: k3s.endpoint, token: token)
     nodes.usesVirtualIP = k3s.mapping["endpoint"]?.mapping != nil
-    nodes.config = k3s.open("config")
-    nodes.serverConfig = addingTLSSAN(k3s.open("server-config"), k3s.endpoint)
-    nodes.agentConfig = k3s.open("agent-config")
+    nodes.config = k3s.mappingOrEmpty("config")
+    nodes.serverConfig = addingTLSSAN(k3s.mappingOrEmpty("server-config"), k3s.endpoint)
+    nodes.agentConfig = k3s.mappingOrEmpty("agent-config")
     nodes.artifacts = origin(k3s.fields("artifacts"))
     nodes.images = images(k3s.fields("artifacts"))
     nodes.registries = k3s.fields("registries").map { Located($0.mapping, at: $0.location) }
@@ -182,7 +184,9 @@ enum ClusterDocument {
   }
 
   /// Returns the hosts that the patterns select; `ClusterChecks` reports invalid patterns.
-  private static func selected(_ patterns: [Located<String>], in hosts: Inventory) -> [HostName] {
+  private static func selectedHosts(_ patterns: [Located<String>], in hosts: Inventory)
+    -> [HostName]
+  {
     (try? HostPattern(joining: patterns)?.select(from: hosts)) ?? []
   }
 

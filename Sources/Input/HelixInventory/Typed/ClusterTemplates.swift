@@ -112,9 +112,9 @@ struct ClusterTemplates {
       return mapping(node) { $0.rendered($1.value, of: $1.key, on: nodes) }
     case .text(let text) where TemplatedNode.mayBeTemplate(text):
       do throws(Diagnostic) {
-        rendered = try result(of: node, key, on: nodes) ?? node
-        if rendered.text == nil, rendered.written == nil {
-          rendered.written = rendered.value.templateText
+        rendered = try renderUniformValue(of: node, key, on: nodes) ?? node
+        if rendered.text == nil, rendered.sourceText == nil {
+          rendered.sourceText = rendered.value.templateText
         }
       } catch {
         problems.append(error)
@@ -125,7 +125,7 @@ struct ClusterTemplates {
   }
 
   /// Renders a template that must have the same value on all nodes; returns nil if there are no nodes.
-  private func result(
+  private func renderUniformValue(
     of node: YAMLNode, _ key: String, on nodes: [Host]
   ) throws(Diagnostic) -> YAMLNode? {
     var first: (host: Host, value: Value)?

@@ -15,14 +15,15 @@ struct ConfigChecks {
   init(_ k3s: Fields, hostConfigs: [Mapping], hasAgents: Bool) {
     self.k3s = k3s
     self.hasAgents = hasAgents
-    let settings: [Mapping] = [k3s.open("config"), k3s.open("server-config")] + hostConfigs
+    let settings: [Mapping] =
+      [k3s.mappingOrEmpty("config"), k3s.mappingOrEmpty("server-config")] + hostConfigs
     hasFlannelConf = settings.contains { $0["flannel-conf"] != nil }
     release = k3s.text("version").flatMap { K3sVersion($0.value) }
   }
 
   mutating func check() {
     for part in ["config", "server-config", "agent-config"] {
-      for entry in k3s.open(part).entries { check(entry, in: part) }
+      for entry in k3s.mappingOrEmpty(part).entries { check(entry, in: part) }
     }
     for part in ["server-config", "agent-config"] { checkImageThresholds(in: part) }
   }
@@ -40,9 +41,10 @@ struct ConfigChecks {
   }
 
   /// Warns if `k3s_config` gives servers different values for a setting that must match on all servers.
-  mutating func checkAgreement(of hostConfigs: [Mapping]) {
+  mutating func checkServerConsistency(of hostConfigs: [Mapping]) {
     for flag in K3sFlags.all where flag.sharing == .expected {
-      let common = k3s.open("server-config")[flag.name] ?? k3s.open("config")[flag.name]
+      let common =
+        k3s.mappingOrEmpty("server-config")[flag.name] ?? k3s.mappingOrEmpty("config")[flag.name]
       let values = hostConfigs.map {
         ($0[flag.name] ?? common)?.value.templateText.lowercased() ?? flag.defaultValue
       }
@@ -327,8 +329,8 @@ struct ConfigChecks {
   ///
   /// If the user sets only one threshold, it can easily conflict with the other threshold's default.
   private mutating func checkImageThresholds(in part: String) {
-    let own = k3s.open(part)
-    let common = k3s.open("config")["kubelet-arg"]
+    let own = k3s.mappingOrEmpty(part)
+    let common = k3s.mappingOrEmpty("config")["kubelet-arg"]
     let appended = own["kubelet-arg+"].map { [common, $0] }
     let lists = appended ?? [own["kubelet-arg"] ?? common]
     let arguments = lists.compactMap { $0 }.flatMap { $0.list ?? [$0] }

@@ -9,7 +9,7 @@ struct EncryptedManifests {
   /// The non-empty documents.
   private(set) var documents: [YAMLNode] = []
   private(set) var warnings: [Diagnostic] = []
-  private(set) var names: [String: SecretName] = [:]
+  private(set) var secretNamesByCiphertext: [String: SecretName] = [:]
 
   static func isCiphertext(_ text: String) -> Bool {
     text.hasPrefix(EncryptedVariables.ciphertextPrefix)
@@ -64,7 +64,9 @@ struct EncryptedManifests {
   }
 
   private mutating func index(_ node: YAMLNode, as name: SecretName) {
-    if let text = node.text, Self.isCiphertext(text), names[text] == nil { names[text] = name }
+    if let text = node.text, Self.isCiphertext(text), secretNamesByCiphertext[text] == nil {
+      secretNamesByCiphertext[text] = name
+    }
     for entry in node.mapping?.entries ?? [] { index(entry.value, as: name.entry(entry.key)) }
     for (number, element) in (node.list ?? []).enumerated() {
       index(element, as: name.element(number))

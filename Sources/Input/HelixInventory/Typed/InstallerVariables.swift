@@ -34,10 +34,10 @@ struct InstallerVariables {
   ]
 
   /// Generic variable names, which are reported only if an installer-specific variable is also set.
-  private static let generic: Set<String> = ["token", "extra_args"]
+  private static let genericVariableNames: Set<String> = ["token", "extra_args"]
 
   /// Maps installer variables to the k3s flags that they set.
-  private static let settings = [
+  private static let flagsByVariable = [
     "flannel_iface": "flannel-iface", "cluster_cidr": "cluster-cidr", "k3s_node_ip": "node-ip",
     "k3s_server_location": "data-dir",
   ]
@@ -67,7 +67,9 @@ struct InstallerVariables {
       ignored += entries
       advice.append("\(entries.map(\.key).joined(separator: ", ")) (use \(key))")
     }
-    guard ignored.contains(where: { !Self.generic.contains($0.key) }) else { return nil }
+    guard ignored.contains(where: { !Self.genericVariableNames.contains($0.key) }) else {
+      return nil
+    }
     let files = ignored.map(\.keyLocation.file).uniqued().sorted()
     return Diagnostic(
       "variables of other k3s installers are ignored in \(files.joined(separator: ", "))",
@@ -86,7 +88,7 @@ struct InstallerVariables {
       switch key {
       case "k3s.version": k3s.version.value.description
       case "k3s.endpoint": k3s.endpoint?.value
-      default: Self.settings[name].flatMap { setting($0, on: host.name) }
+      default: Self.flagsByVariable[name].flatMap { setting($0, on: host.name) }
       }
     return declared.map(Value.text) != value
   }

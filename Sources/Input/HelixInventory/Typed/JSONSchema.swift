@@ -22,7 +22,7 @@ package struct JSONSchema: Sendable {
   }
 
   /// Returns the schema with a description.
-  func described(_ description: String) -> JSONSchema {
+  func withDescription(_ description: String) -> JSONSchema {
     description.isEmpty ? self : and(JSONSchema(["description": .text(description)]))
   }
 
@@ -93,12 +93,12 @@ extension JSONSchema {
   }
 
   package static func enumeration(_ words: [String], _ description: String = "") -> JSONSchema {
-    JSONSchema(["enum": list(words)]).described(description)
+    JSONSchema(["enum": list(words)]).withDescription(description)
   }
 
   /// Returns a `$ref` to one of the definitions passed to `document`.
   package static func reference(_ name: String, _ description: String = "") -> JSONSchema {
-    JSONSchema(["$ref": .text("#/$defs/\(name)")]).described(description)
+    JSONSchema(["$ref": .text("#/$defs/\(name)")]).withDescription(description)
   }
 }
 
@@ -132,7 +132,7 @@ extension JSONSchema {
   }
 
   /// The schema, restricted to objects with exactly one property.
-  package var single: JSONSchema {
+  package var withSingleProperty: JSONSchema {
     and(JSONSchema(["minProperties": .integer(1), "maxProperties": .integer(1)]))
   }
 
@@ -171,7 +171,7 @@ extension JSONSchema {
   }
 
   /// Returns a schema that requires the properties, with any values.
-  package static func having(_ properties: String...) -> JSONSchema {
+  package static func requiringProperties(_ properties: String...) -> JSONSchema {
     JSONSchema(["required": list(properties)])
   }
 
@@ -184,7 +184,7 @@ extension JSONSchema {
     return JSONSchema(keywords)
   }
 
-  package static func lacking(_ property: String) -> JSONSchema {
-    JSONSchema(["not": having(property).value])
+  package static func forbiddingProperty(_ property: String) -> JSONSchema {
+    JSONSchema(["not": requiringProperties(property).value])
   }
 }

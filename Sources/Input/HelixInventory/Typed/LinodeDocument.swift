@@ -58,7 +58,7 @@ enum LinodeDocument {
     _ document: YAMLNode, read: (Located<String>) -> String?
   ) -> LinodeSpec? {
     guard let top = Fields(document), let token = top.secret("token") else { return nil }
-    let pools = top.open("pools").entries.compactMap { entry -> LinodeSpec.Pool? in
+    let pools = top.mappingOrEmpty("pools").entries.compactMap { entry -> LinodeSpec.Pool? in
       guard let fields = Fields(entry.value), let type = fields.text("type"),
         let region = fields.text("region") ?? top.text("region"),
         let maximum = fields.integer("maximum")
@@ -89,7 +89,7 @@ enum LinodeDocument {
   }
 
   private static func labels(_ pool: Fields) -> [String: String] {
-    let entries = pool.open("labels").entries.compactMap { entry in
+    let entries = pool.mappingOrEmpty("labels").entries.compactMap { entry in
       entry.value.scalarText.map { (entry.key, $0) }
     }
     return Dictionary(entries) { first, _ in first }
@@ -100,7 +100,7 @@ enum LinodeDocument {
   static func problems(_ document: YAMLNode) -> [Diagnostic] {
     guard let top = Fields(document) else { return [] }
     return top.networkProblems(because: "Linode firewalls require a prefix length")
-      + top.open("pools").entries.flatMap { entry -> [Diagnostic] in
+      + top.mappingOrEmpty("pools").entries.flatMap { entry -> [Diagnostic] in
         guard let fields = Fields(entry.value) else { return [] }
         return nameProblems(entry) + regionProblems(fields, of: entry, in: top)
           + sizeProblems(fields) + labelProblems(fields)
@@ -157,7 +157,7 @@ enum LinodeDocument {
 
   private static func labelProblems(_ pool: Fields) -> [Diagnostic] {
     var problems: [Diagnostic] = []
-    for entry in pool.open("labels").entries {
+    for entry in pool.mappingOrEmpty("labels").entries {
       guard let value = entry.value.scalarText,
         !LabelSyntax.isKey(entry.key) || !LabelSyntax.isValue(value)
       else { continue }

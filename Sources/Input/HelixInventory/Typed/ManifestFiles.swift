@@ -72,7 +72,7 @@ extension ManifestFiles {
       }
       guard let found else { return [name] }
       if found.isEmpty {
-        refuse(
+        reportError(
           "no manifests found in \(name)", emptyMessage.reason, emptyMessage.remedy, path.location)
       }
       let built = found.filter(isKustomization).map(Self.folder)
@@ -94,14 +94,14 @@ extension ManifestFiles {
   private mutating func source(_ file: String, at place: SourceLocation) -> Source? {
     do {
       guard let text = try reader.text(of: file) else {
-        refuse(
+        reportError(
           "file or directory \(file) does not exist",
           "paths are relative to the parent of the inventory directory",
           "correct the path, or create the file", place)
         return nil
       }
-      if isKustomization(file) { return try kustomized(Self.folder(of: file), at: file) }
-      if let source = try encrypted(text, file: file) { return source }
+      if isKustomization(file) { return try buildKustomization(Self.folder(of: file), at: file) }
+      if let source = try parseEncryptedFile(text, file: file) { return source }
       return Source(documents: try parse(text, file: file), origin: .plainFile)
     } catch {
       problems += Diagnostics(of: error, at: place).all
@@ -110,33 +110,36 @@ extension ManifestFiles {
   }
 
   /// Parses a SOPS-encrypted manifest file; returns nil if the file is not encrypted.
-  private mutating func encrypted(_ text: String, file: String) throws(Diagnostics) -> Source? {
+  private mutating func parseEncryptedFile(_ text: String, file: String) throws(Diagnostics)
+    -> Source?
+  {
     guard text.contains(EncryptedVariables.ciphertextPrefix) else { return nil }
     var found = EncryptedManifests()
     try found.add(text, file: file)
     guard found.documents.contains(where: EncryptedManifests.isEncrypted) else { return nil }
     warnings += found.warnings
     return Source(
-      documents: found.documents.flatMap(items).map { keepingStrings(in: $0, at: []) },
-      origin: .encryptedFile, names: found.names)
+      documents: found.documents.flatMap(items).map { preservingMetadataStrings(in: $0, at: []) },
+      origin: .encryptedFile, names: found.secretNamesByCiphertext)
   }
 
   private mutating func parse(_ text: String, file: String) throws(Diagnostics) -> [YAMLNode] {
     let (documents, found) = try YAMLReader.readManifests(text, file: file)
     warnings += found
-    return documents.flatMap(items).map { keepingStrings(in: $0, at: []) }
+    return documents.flatMap(items).map { preservingMetadataStrings(in: $0, at: []) }
   }
 
   /// Treats ambiguous values such as `y` or `1e3` as strings in names, labels and annotations.
   ///
   /// This preserves the behavior of earlier helix-infra versions.
-  private mutating func keepingStrings(in node: YAMLNode, at path: [String]) -> YAMLNode {
+  private mutating func preservingMetadataStrings(in node: YAMLNode, at path: [String]) -> YAMLNode
+  {
     let maps = [["metadata", "labels"], ["metadata", "annotations"]]
     if let mapping = node.mapping, maps.contains(where: { $0.starts(with: path) }) {
-      let kept = mapping.mapValues { keepingStrings(in: $0.value, at: path + [$0.key]) }
+      let kept = mapping.mapValues { preservingMetadataStrings(in: $0.value, at: path + [$0.key]) }
       return YAMLNode(.mapping(kept), at: node.location)
     }
-    guard path.first == "metadata", let written = node.written,
+    guard path.first == "metadata", let written = node.sourceText,
       (try? YAMLReader.readOne(written, file: ""))?.text != nil
     else { return node }
     warnings.append(
@@ -153,11 +156,11 @@ extension ManifestFiles {
   }
 
   /// Builds a kustomization with kubectl; source locations refer to kubectl's output.
-  private mutating func kustomized(_ folder: String, at file: String) throws -> Source? {
+  private mutating func buildKustomization(_ folder: String, at file: String) throws -> Source? {
     let folder = folder.isEmpty ? "." : String(folder.dropLast())
     let text: String
     do throws(Diagnostic) {
-      text = try reader.kustomized(folder)
+      text = try reader.kustomizeOutput(folder)
     } catch {
       var placed = error
       placed.place = .source(SourceLocation(file: file))
@@ -171,8 +174,8 @@ extension ManifestFiles {
       let hasData = ["ConfigMap", "Secret"].contains(object.mapping?["kind"]?.text ?? "")
       for entry in object.mapping?.entries ?? []
       where !hasData || !SecretDocument.valueFields.contains(entry.key) {
-        guard let open = Self.substitution(in: entry.value) else { continue }
-        refuse(
+        guard let open = Self.firstFluxVariable(in: entry.value) else { continue }
+        reportError(
           "\"\(open.value)\" contains a Flux variable, which helix-infra does not substitute",
           "only Flux performs post-build variable substitution",
           "let Flux apply the object, or replace the variable with its value", open.location)
@@ -182,16 +185,18 @@ extension ManifestFiles {
     if objects.contains(where: EncryptedManifests.containsCiphertext) {
       try sources.add(kustomization: folder, reader: reader)
     }
-    return Source(documents: objects, origin: .kustomization, names: sources.names)
+    return Source(
+      documents: objects, origin: .kustomization, names: sources.secretNamesByCiphertext)
   }
 
   /// Returns the first string that contains a Flux variable (`postBuild.substitute`).
-  private static func substitution(in node: YAMLNode) -> Located<String>? {
+  private static func firstFluxVariable(in node: YAMLNode) -> Located<String>? {
     switch node.value {
     case .text(let text):
       text.contains(/\$\{[A-Za-z_][A-Za-z0-9_]*[}:=-]/) ? Located(text, at: node.location) : nil
-    case .list(let nodes): nodes.lazy.compactMap(substitution).first
-    case .mapping(let mapping): mapping.entries.lazy.compactMap { substitution(in: $0.value) }.first
+    case .list(let nodes): nodes.lazy.compactMap(firstFluxVariable).first
+    case .mapping(let mapping):
+      mapping.entries.lazy.compactMap { firstFluxVariable(in: $0.value) }.first
     default: nil
     }
   }
@@ -210,7 +215,7 @@ extension ManifestFiles {
 extension ManifestFiles {
   private mutating func object(_ document: YAMLNode, in source: Source) -> ManifestObject? {
     guard let top = Fields(document) else {
-      refuse(
+      reportError(
         "this YAML document is not a Kubernetes object",
         "expected a mapping, but found \(document.value.typeName)",
         "use a mapping with apiVersion, kind and metadata", document.location)
@@ -224,7 +229,7 @@ extension ManifestFiles {
       // Treat the object as a Secret even if its apiVersion is mistyped, so that its values stay out of the plan.
       let hasValues = SecretDocument.valueFields.contains { top[$0] != nil }
       if object.isSecret || object.kind == "Secret" && hasValues {
-        return try attaching(secret, to: object)
+        return try attachingSecret(secret, to: object)
       }
       return isEncrypted ? try withoutSOPSBlock(object) : object
     } catch {
@@ -250,7 +255,7 @@ extension ManifestFiles {
     if let node = fields.mapping[key], let text = node.text, !text.isEmpty {
       return Located(text, at: node.location)
     }
-    refuse(
+    reportError(
       "the Kubernetes object has no valid \(key)", nil,
       "set \(key), for example \(key): \(example)",
       fields.mapping[key]?.location ?? place)
@@ -259,7 +264,7 @@ extension ManifestFiles {
 
   private mutating func name(of top: Fields) -> Located<String>? {
     guard let metadata = top.fields("metadata") else {
-      refuse(
+      reportError(
         "the Kubernetes object has no valid name", "metadata is missing or is not a mapping",
         "add metadata: { name: … }", top.mapping["metadata"]?.location ?? top.location)
       return nil
@@ -268,12 +273,12 @@ extension ManifestFiles {
       return Located(name, at: node.location)
     }
     if let generated = metadata.mapping.entry("generateName") {
-      refuse(
+      reportError(
         "metadata.generateName is not supported",
         "every apply would create another object", "set metadata.name instead",
         generated.keyLocation)
     } else {
-      refuse(
+      reportError(
         "the Kubernetes object has no valid name",
         metadata.mapping["name"].map {
           "metadata.name must be a non-empty string, but is \($0.value.typeName)"
@@ -284,7 +289,7 @@ extension ManifestFiles {
   }
 
   /// Moves the content of a Secret from the object's `body` property to its `secret` property.
-  private mutating func attaching(
+  private mutating func attachingSecret(
     _ document: SecretDocument, to object: ManifestObject
   ) throws(Diagnostic) -> ManifestObject {
     try document.requireKnownFields()
@@ -314,14 +319,14 @@ extension ManifestFiles {
   private mutating func checkMetadata(_ metadata: Fields?) {
     guard let metadata else { return }
     if let namespace = metadata.mapping["namespace"], namespace.text == nil {
-      refuse(
+      reportError(
         "metadata.namespace must be a string, but is \(namespace.value.typeName)", nil,
         "set it to the name of a namespace, or remove the key", namespace.location)
     }
     for part in ["labels", "annotations"] {
-      for entry in metadata.open(part).entries {
+      for entry in metadata.mappingOrEmpty(part).entries {
         if entry.value.text == nil {
-          refuse(
+          reportError(
             "\"\(entry.key)\" must be a string, but is \(entry.value.value.typeName)",
             "Kubernetes accepts only string values in \(part)", "put the value in quotes",
             entry.value.location)
@@ -376,7 +381,7 @@ extension ManifestFiles {
       let identity = [object.group, object.kind, object.namespace ?? "", object.name]
       if let place = first.updateValue(object.location, forKey: identity.joined(separator: "/")) {
         let namespace = object.namespace.map { "\($0)/" } ?? ""
-        refuse(
+        reportError(
           "\(object.kind) \(namespace)\(object.name) is declared twice",
           "it is also declared at \(place), and the two would overwrite each other",
           "remove one of them",
@@ -385,7 +390,7 @@ extension ManifestFiles {
     }
   }
 
-  private mutating func refuse(
+  private mutating func reportError(
     _ summary: String, _ reason: String?, _ remedy: String, _ place: SourceLocation
   ) {
     problems.append(Diagnostic(summary, reason: reason, remedy: remedy, at: place))

@@ -4,21 +4,21 @@ import HelixSpec
 /// The schema and parser of the `manifests` section of cluster.yaml.
 enum ManifestsDocument {
   private static let files = Schema.list(of: .text(example: "manifests"))
-  private static let filesMeaning =
+  private static let filesDescription =
     "Manifest files and directories, relative to the parent of the inventory"
     + " directory."
 
   private static let defaultPhase = ManifestPhase(objects: [])
 
   static let schema = Schema.fields([
-    .optional("files", files, filesMeaning),
+    .optional("files", files, filesDescription),
     .optional(
       "phases",
       .list(
         of: .fields([
           .required(
             "name", .text(example: "network"), "The name of the phase. It is shown in the plan."),
-          .optional("files", files, filesMeaning),
+          .optional("files", files, filesDescription),
           .optional(
             "ready", .list(of: check),
             "Additional readiness checks for the phase. Each is an object, written as"

@@ -40,8 +40,8 @@ struct NetworkChecks {
 
   /// Returns the entry that takes effect on servers.
   private func entry(_ key: String) -> Mapping.Entry? {
-    serverOverrides?.entry(key) ?? k3s.open("server-config").entry(key)
-      ?? k3s.open("config").entry(key)
+    serverOverrides?.entry(key) ?? k3s.mappingOrEmpty("server-config").entry(key)
+      ?? k3s.mappingOrEmpty("config").entry(key)
   }
 
   /// Splits a list or a comma-separated string, as used for dual-stack settings.
@@ -109,7 +109,7 @@ struct NetworkChecks {
         report(
           asWarning: mayBeUnused(pod),
           Diagnostic(
-            "\(described(service)) overlaps with \(described(pod))",
+            "\(describe(service)) overlaps with \(describe(pod))",
             reason: "a pod and a Service could get the same IP address",
             remedy: "choose networks that do not overlap", at: place))
       }
@@ -132,9 +132,9 @@ struct NetworkChecks {
       // Only warn if another resolver, such as NodeLocal DNSCache, may be in use. Kubelets accept any resolver, but
       // the packaged CoreDNS needs a Service IP.
       report(
-        asWarning: has("coredns", in: "disable") || text.value.hasPrefix("169.254."),
+        asWarning: settingContains("coredns", in: "disable") || text.value.hasPrefix("169.254."),
         Diagnostic(
-          "cluster-dns \(text.value) is outside \(services.map(described).joined(separator: " and "))",
+          "cluster-dns \(text.value) is outside \(services.map(describe).joined(separator: " and "))",
           reason: "the cluster DNS address is a Service IP, so it must be in service-cidr",
           remedy: "use an address in service-cidr, usually the tenth", at: text.location))
     }
@@ -149,7 +149,7 @@ struct NetworkChecks {
     report(
       asWarning: mayBeUnused(network),
       Diagnostic(
-        "\(first.name)'s address \(first.connection.address)\(others) is inside \(described(network))",
+        "\(first.name)'s address \(first.connection.address)\(others) is inside \(describe(network))",
         reason: "the host would be unreachable from the other nodes",
         remedy: "set \(network.name) in k3s.server-config to a network that contains no hosts",
         at: first.variables["ansible_host"]?.location ?? first.location))
@@ -162,18 +162,18 @@ struct NetworkChecks {
     report(
       asWarning: mayBeUnused(network),
       Diagnostic(
-        "the endpoint \(endpoint.value) is inside \(described(network))",
+        "the endpoint \(endpoint.value) is inside \(describe(network))",
         reason: "nodes would route the address to the cluster's internal network and fail to join",
         remedy: "use an address in the hosts' network", at: endpoint.location))
   }
 
-  private func has(_ word: String, in key: String) -> Bool {
+  private func settingContains(_ word: String, in key: String) -> Bool {
     entry(key).map { parts($0.value).contains { $0.value == word } } ?? false
   }
 
   /// Returns whether the network may be unused, because a CNI such as Cilium or Calico has its own address pool.
   private func mayBeUnused(_ network: Network) -> Bool {
-    network.name == "cluster-cidr" && has("none", in: "flannel-backend")
+    network.name == "cluster-cidr" && settingContains("none", in: "flannel-backend")
   }
 
   /// Reports a conflict as an error, or as a warning if the cluster may work despite it.
@@ -184,7 +184,7 @@ struct NetworkChecks {
     warnings.append(warning)
   }
 
-  private func described(_ network: Network) -> String {
+  private func describe(_ network: Network) -> String {
     let origin = network.location == nil ? "the default " : ""
     return "\(origin)\(network.name) \(network.range)"
   }

@@ -14,7 +14,7 @@ package struct NewInventory: Sendable {
     (self.name, self.servers, self.agents, self.user) = (name, servers, agents, user)
     let problems =
       [Self.problem(ofName: name), serversProblem, userProblem].compactMap(\.self)
-      + (servers + agents).uniqued().compactMap(Self.problem(ofAddress:)) + duplicates
+      + (servers + agents).uniqued().compactMap(Self.problem(ofAddress:)) + duplicateAddressProblems
     guard problems.isEmpty else { throw Diagnostics(problems) }
   }
 
@@ -98,7 +98,7 @@ package struct NewInventory: Sendable {
   /// An error for each duplicate address.
   ///
   /// IP addresses are compared by value, and DNS names are compared case-insensitively.
-  private var duplicates: [Diagnostic] {
+  private var duplicateAddressProblems: [Diagnostic] {
     var seen: Set<[UInt8]> = []
     let repeated = (servers + agents).filter { address in
       !seen.insert(IPAddress(address)?.bytes ?? Array(address.lowercased().utf8)).inserted

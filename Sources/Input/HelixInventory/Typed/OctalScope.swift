@@ -16,7 +16,7 @@ struct OctalScope: VariableScope {
 
   func member(_ name: String) -> Member? {
     switch base.member(name) {
-    case .written(let node)?: .written(Self.withOctalText(node))
+    case .unrendered(let node)?: .unrendered(Self.withOctalText(node))
     case .scope(let inner)?: .scope(OctalScope(inner))
     case let other: other
     }
@@ -27,7 +27,7 @@ struct OctalScope: VariableScope {
     switch node.value {
     // Values below 8 are the same in octal and decimal.
     case .integer(let number) where number > 7:
-      guard let written = node.written, written.hasPrefix("0"), Int(written, radix: 8) == number
+      guard let written = node.sourceText, written.hasPrefix("0"), Int(written, radix: 8) == number
       else { break }
       result = YAMLNode(.text(written), at: node.location)
     case .list(let elements): result.value = .list(elements.map(withOctalText))
@@ -48,7 +48,7 @@ extension YAMLNode {
     switch (value, other?.value) {
     case (.text, .text(let text)?): result.value = .text(text)
     case (.integer(let number), .text(let text)?) where Int(text, radix: 8) == number:
-      result.written = text
+      result.sourceText = text
     case (.list(let own), .list(let others)?) where own.count == others.count:
       result.value = .list(zip(own, others).map { $0.withOctalDigits(from: $1) })
     case (.mapping(let own), .mapping(let others)?):

@@ -53,7 +53,7 @@ struct RegistriesChecks {
         "move them to configs.REGISTRY.auth", at: section.keyLocation)
     }
     guard let schema = Self.sections[section.key] else { return }
-    check(section.value, is: .open, named: section.key)
+    check(section.value, is: .openMapping, named: section.key)
     for registry in section.value.mapping?.entries ?? [] {
       if Self.sections[registry.key] != nil {
         warn(
@@ -82,7 +82,7 @@ struct RegistriesChecks {
 
   private mutating func check(_ node: YAMLNode, is schema: Schema, named name: String) {
     switch (schema, node.namedSecret == nil ? node.value : .text("")) {
-    case (_, .null), (.open, .mapping), (.bool, .bool): break
+    case (_, .null), (.openMapping, .mapping), (.bool, .bool): break
     case (.text, .text), (.text, .sensitive), (.text, .integer), (.text, .number), (.text, .bool):
       break
     case (.list(let inner), .list(let items)):

@@ -27,7 +27,7 @@ enum RolloutDocument {
     "watch", .durationOrZero,
     "How long the canary, the first node to get a change, must stay healthy before"
       + " the rollout continues. With `0s`, the canary gets only the health check of every node.",
-    default: .duration(seconds: RolloutSpec().watch))
+    default: .duration(seconds: RolloutSpec().watchSeconds))
 
   private static let hooks: [Schema.Field] = [
     .optional(
@@ -82,7 +82,8 @@ enum RolloutDocument {
   /// Reads the `rollout` section, or its alias `turns`.
   static func spec(_ top: Fields, in hosts: Inventory) -> RolloutSpec {
     var spec = RolloutSpec()
-    spec.watch = (top.fields("rollout") ?? top.fields("turns"))?.seconds("watch") ?? spec.watch
+    spec.watchSeconds =
+      (top.fields("rollout") ?? top.fields("turns"))?.seconds("watch") ?? spec.watchSeconds
     if let rollout = top.fields("rollout") {
       var defaults = HookCommand("")
       defaults.place = .node

@@ -20,7 +20,7 @@ package indirect enum Schema: Sendable {
   /// A mapping with arbitrary keys whose values share a schema.
   case mapping(of: Schema)
   /// A mapping whose keys are validated elsewhere.
-  case open
+  case openMapping
   /// Either of two schemas, tried in order.
   ///
   /// If neither matches, the errors are reported against the second schema.
@@ -34,7 +34,7 @@ package indirect enum Schema: Sendable {
     /// The description in the JSON Schema and the reference pages.
     ///
     /// The description of a required key must start with a noun phrase ("The …"), because error messages quote it.
-    package var meaning: String
+    package var documentation: String
     /// The default value, or nil if the key has no fixed default.
     var defaultValue: Value?
     /// Whether the key is deprecated.
@@ -43,28 +43,29 @@ package indirect enum Schema: Sendable {
     package var isDeprecated = false
 
     package static func required(_ key: String, _ schema: Schema, _ meaning: String) -> Field {
-      Field(key: key, schema: schema, isRequired: true, meaning: meaning)
+      Field(key: key, schema: schema, isRequired: true, documentation: meaning)
     }
 
     static func optional(
       _ key: String, _ schema: Schema, _ meaning: String, default value: Value? = nil
     ) -> Field {
-      Field(key: key, schema: schema, isRequired: false, meaning: meaning, defaultValue: value)
+      Field(
+        key: key, schema: schema, isRequired: false, documentation: meaning, defaultValue: value)
     }
 
     package static func deprecated(_ key: String, _ schema: Schema, _ meaning: String) -> Field {
-      Field(key: key, schema: schema, isRequired: false, meaning: meaning, isDeprecated: true)
+      Field(key: key, schema: schema, isRequired: false, documentation: meaning, isDeprecated: true)
     }
 
     /// The first sentence of the description, as a phrase for an error message.
-    var subject: String {
-      let sentence = (meaning + " ").split(separator: ". ").first ?? ""
+    var summaryPhrase: String {
+      let sentence = (documentation + " ").split(separator: ". ").first ?? ""
       return sentence.prefix(1).lowercased() + String(sentence.dropFirst())
     }
 
     /// The JSON Schema of the key's value, with its annotations.
     fileprivate var json: JSONSchema {
-      let json = schema.json.described(meaning).defaulting(to: defaultValue)
+      let json = schema.json.withDescription(documentation).defaulting(to: defaultValue)
       return isDeprecated ? json.deprecated : json
     }
   }
@@ -81,7 +82,7 @@ package indirect enum Schema: Sendable {
     case .duration, .durationOrZero: "a duration such as 300s or 5m"
     case .secret: "a secret reference such as { secret: NAME }"
     case .list: "a list"
-    case .fields, .mapping, .open: "a mapping"
+    case .fields, .mapping, .openMapping: "a mapping"
     case .either(let first, let second): "\(first.expectedValue), or \(second.expectedValue)"
     }
   }
@@ -97,7 +98,7 @@ extension Schema {
       .integer(from: range.lowerBound, to: range.upperBound == .max ? nil : range.upperBound)
     case .bool: .bool()
     case .duration, .durationOrZero: .duration
-    case .secret: .object(["secret": .scalar.described("The name of the secret.")])
+    case .secret: .object(["secret": .scalar.withDescription("The name of the secret.")])
     case .list(let inner): .list(of: inner.json)
     case .fields(let fields):
       .object(
@@ -105,7 +106,7 @@ extension Schema {
           $0[$1.isRequired ? $1.key : "\($1.key)?"] = $1.json
         })
     case .mapping(of: let inner): .mapping(of: inner.json)
-    case .open: .openObject()
+    case .openMapping: .openObject()
     case .either(let first, let second): .any([first.json, second.json])
     }
   }
@@ -192,7 +193,7 @@ struct Fields {
 
   func fields(_ key: String) -> Fields? { Fields(mapping[key]) }
 
-  func open(_ key: String) -> Mapping { mapping[key]?.mapping ?? Mapping() }
+  func mappingOrEmpty(_ key: String) -> Mapping { mapping[key]?.mapping ?? Mapping() }
 }
 
 extension Fields {

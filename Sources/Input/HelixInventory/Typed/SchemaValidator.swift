@@ -9,25 +9,26 @@ struct SchemaValidator {
     switch schema {
     case .fields(let fields): checkFields(node, fields, name: name)
     case .mapping(of: let inner):
-      guard let mapping = node.mapping else { return refuse(node, name, schema) }
+      guard let mapping = node.mapping else { return reportTypeMismatch(node, name, schema) }
       for entry in mapping.entries { check(entry.value, is: inner, name: entry.key) }
     case .list(let inner):
-      guard let list = node.list else { return refuse(node, name, schema) }
+      guard let list = node.list else { return reportTypeMismatch(node, name, schema) }
       for element in list { check(element, is: inner, name: name) }
-    case .open: if node.mapping == nil { refuse(node, name, schema) }
+    case .openMapping: if node.mapping == nil { reportTypeMismatch(node, name, schema) }
     case .either(let first, let second):
       let isSecond =
-        !Self.fits(node, first) || Self.fits(node, second) && !Self.hasKey(node, of: first)
+        !Self.matchesType(node, first)
+        || Self.matchesType(node, second) && !Self.hasKey(node, of: first)
       check(node, is: isSecond ? second : first, name: name)
     case .secret: checkSecret(node, name: name)
     case .enumeration(let words): checkEnumeration(node, words, name: name)
     case .text, .integer, .bool, .duration, .durationOrZero:
-      if !Self.fits(node, schema) { refuse(node, name, schema) }
+      if !Self.matchesType(node, schema) { reportTypeMismatch(node, name, schema) }
     }
   }
 
   /// Returns whether a node has the schema's type, without checking nested values.
-  private static func fits(_ node: YAMLNode, _ schema: Schema) -> Bool {
+  private static func matchesType(_ node: YAMLNode, _ schema: Schema) -> Bool {
     switch schema {
     case .text: node.value != .null && node.scalarText?.isEmpty == false
     case .integer(let range):
@@ -37,8 +38,8 @@ struct SchemaValidator {
     case .durationOrZero: DurationText.seconds(node) != nil
     case .list: node.list != nil
     case .enumeration: node.scalarText != nil
-    case .secret, .fields, .mapping, .open: node.mapping != nil
-    case .either(let first, let second): fits(node, first) || fits(node, second)
+    case .secret, .fields, .mapping, .openMapping: node.mapping != nil
+    case .either(let first, let second): matchesType(node, first) || matchesType(node, second)
     }
   }
 
@@ -49,7 +50,7 @@ struct SchemaValidator {
   }
 
   private mutating func checkFields(_ node: YAMLNode, _ fields: [Schema.Field], name: String) {
-    guard let mapping = node.mapping else { return refuse(node, name, .fields(fields)) }
+    guard let mapping = node.mapping else { return reportTypeMismatch(node, name, .fields(fields)) }
     for entry in mapping.entries {
       if let field = fields.first(where: { $0.key == entry.key }) {
         // An optional key without a value counts as absent.
@@ -68,13 +69,15 @@ struct SchemaValidator {
       problems.append(
         Diagnostic(
           "\(name) is missing the required key \"\(field.key)\"",
-          reason: "it specifies \(field.subject)",
+          reason: "it specifies \(field.summaryPhrase)",
           remedy: "add \(field.key): \(field.schema.example)", at: node.location))
     }
   }
 
   private mutating func checkEnumeration(_ node: YAMLNode, _ words: [String], name: String) {
-    guard let text = node.scalarText else { return refuse(node, name, .enumeration(words)) }
+    guard let text = node.scalarText else {
+      return reportTypeMismatch(node, name, .enumeration(words))
+    }
     guard !words.contains(text) else { return }
     problems.append(
       Diagnostic(
@@ -108,7 +111,7 @@ struct SchemaValidator {
         remedy: "use the name of a file under secrets/, for example k3s-token", at: named.location))
   }
 
-  private mutating func refuse(_ node: YAMLNode, _ name: String, _ schema: Schema) {
+  private mutating func reportTypeMismatch(_ node: YAMLNode, _ name: String, _ schema: Schema) {
     problems.append(
       Diagnostic(
         "\(name) must be \(schema.expectedValue), but is \(node.displayText)",
@@ -133,7 +136,7 @@ extension YAMLNode {
 extension Schema {
   fileprivate var isMapping: Bool {
     switch self {
-    case .fields, .mapping, .open: true
+    case .fields, .mapping, .openMapping: true
     default: false
     }
   }
@@ -148,7 +151,7 @@ extension Schema {
     case .duration, .durationOrZero: "300s"
     case .secret: "{ secret: NAME }"
     case .list(let inner): "[\(inner.example)]"
-    case .fields, .mapping, .open: "{ … }"
+    case .fields, .mapping, .openMapping: "{ … }"
     case .either(let first, _): first.example
     }
   }

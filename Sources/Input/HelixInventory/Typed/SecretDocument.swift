@@ -9,7 +9,8 @@ struct SecretDocument {
   }
 
   static let valueFields: [String] = ["data", "stringData"]
-  private static let lastApplied: String = "kubectl.kubernetes.io/last-applied-configuration"
+  private static let lastAppliedAnnotation: String =
+    "kubectl.kubernetes.io/last-applied-configuration"
 
   let top: Fields
   let origin: Origin
@@ -24,11 +25,13 @@ struct SecretDocument {
   ///
   /// The annotation contains a copy of the values, and the usual SOPS rule does not encrypt annotations.
   var warnings: [Diagnostic] {
-    guard top.fields("metadata")?.fields("annotations")?[Self.lastApplied] != nil else { return [] }
+    guard top.fields("metadata")?.fields("annotations")?[Self.lastAppliedAnnotation] != nil else {
+      return []
+    }
     return [
       Diagnostic(
         "an annotation of this Secret may contain its values in plain text",
-        reason: "\(Self.lastApplied) is a copy of an earlier manifest; it is not applied",
+        reason: "\(Self.lastAppliedAnnotation) is a copy of an earlier manifest; it is not applied",
         remedy: "remove the annotation with helix-infra secrets edit, and change the values if the"
           + " file was shared", at: location, severity: .warning)
     ]
@@ -88,7 +91,9 @@ struct SecretDocument {
     return SecretManifest(
       namespace: metadata.text("namespace")?.value ?? "default", name: name.value,
       type: top.text("type")?.value ?? "Opaque", labels: texts(metadata.fields("labels")),
-      annotations: texts(metadata.fields("annotations")).filter { $0.key != Self.lastApplied },
+      annotations: texts(metadata.fields("annotations")).filter {
+        $0.key != Self.lastAppliedAnnotation
+      },
       data: try entries(), location: name.location)
   }
 
@@ -114,7 +119,9 @@ struct SecretDocument {
           values[entry.key] = TemplateText("")
           continue
         }
-        guard origin != .plainFile, let name = names[text] else { throw unencrypted(entry.key) }
+        guard origin != .plainFile, let name = names[text] else {
+          throw unencryptedValueError(entry.key)
+        }
         let value: TemplateText =
           "\(secret: field == "data" ? name.coded(.decodedFromBase64) : name)"
         values[entry.key] = value
@@ -123,7 +130,7 @@ struct SecretDocument {
     return values.map { SecretManifest.Entry(key: $0.key, value: $0.value) }
   }
 
-  private func unencrypted(_ key: String) -> Diagnostic {
+  private func unencryptedValueError(_ key: String) -> Diagnostic {
     switch origin {
     case .plainFile:
       Diagnostic(

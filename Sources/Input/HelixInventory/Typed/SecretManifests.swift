@@ -62,7 +62,8 @@ struct SecretManifests {
       remedy: "list the file under manifests in cluster.yaml instead", at: document.location)
     guard let top = Fields(document) else { throw otherKind }
     let secret = SecretDocument(
-      top: top, origin: top["sops"] == nil ? .plainFile : .encryptedFile, names: file.names)
+      top: top, origin: top["sops"] == nil ? .plainFile : .encryptedFile,
+      names: file.secretNamesByCiphertext)
     try secret.requireReadableMetadata()
     guard top.text("kind")?.value == "Secret", top.text("apiVersion")?.value == "v1" else {
       throw otherKind
@@ -74,7 +75,7 @@ struct SecretManifests {
 
 extension SecretManifests {
   /// Reports Secrets that are declared twice or that appear in the upgrade controller's manifests.
-  static func misplaced(in cluster: ClusterSpec) -> [Diagnostic] {
+  static func misplacedSecretProblems(in cluster: ClusterSpec) -> [Diagnostic] {
     var problems: [Diagnostic] = []
     let bootstrap = cluster.secrets?.bootstrap?.allSecrets ?? []
     for secret in cluster.manifests?.objects.compactMap(\.secret) ?? [] {

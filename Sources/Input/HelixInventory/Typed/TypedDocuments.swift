@@ -22,7 +22,7 @@ struct TypedDocuments {
   /// Parses the typed files into an inventory whose hosts are already loaded.
   mutating func read(names: [String], into inventory: inout Inventory, checkingHosts: Bool) {
     checkNames(names, &inventory)
-    inventory.warnings += ignoredDocuments
+    inventory.warnings += ignoredDocumentWarnings
     let overrides = clusterOverrides(inventory.hosts)
     let variables = SharedVariables(inventory, folder: folder, extraVariables: extraVariables)
     var templates = ClusterTemplates(inventory, names: variables, reader: reader)
@@ -50,9 +50,9 @@ struct TypedDocuments {
       var manifests = SecretManifests(reader: reader)
       var objects = ManifestFiles(reader: reader)
       inventory.cluster = ClusterDocument.spec(document, in: inventory) {
-        manifests.read($0.map(inventorySource.resolved))
+        manifests.read($0.map(inventorySource.resolvePath))
       } objects: {
-        objects.read($0.map { $0.map(inventorySource.resolved) })
+        objects.read($0.map { $0.map(inventorySource.resolvePath) })
       }
       inventory.cluster?.k3s.hostConfig = hostConfigs
       if let k3s = inventory.cluster?.k3s,
@@ -63,15 +63,15 @@ struct TypedDocuments {
       let unbuilt = objects.kustomizeErrors
       inventory.cluster?.manifests?.buildErrors = unbuilt
       if let playbook = inventory.cluster?.playbook {
-        inventory.cluster?.playbook = inventorySource.resolved(playbook)
+        inventory.cluster?.playbook = inventorySource.resolvePath(playbook)
       }
       if let secrets = inventory.cluster?.secrets {
-        inventory.cluster?.secrets = secrets.resolved(from: inventorySource)
+        inventory.cluster?.secrets = secrets.resolvingPaths(from: inventorySource)
       }
       if let folder = inventory.cluster?.upgrade?.controller.manifests {
         inventory.cluster?.upgrade?.controller.objects =
           objects.read(
-            [[inventorySource.resolved(folder)]],
+            [[inventorySource.resolvePath(folder)]],
             emptyMessage: (
               "upgrade.controller.manifests must contain the manifests that install the controller",
               "add system-upgrade-controller.yaml from the controller's release, or remove"
@@ -80,7 +80,7 @@ struct TypedDocuments {
           ).first
       }
       SecretManifests.suggestManifests(in: &problems, of: document)
-      problems += inventory.cluster.map(SecretManifests.misplaced) ?? []
+      problems += inventory.cluster.map(SecretManifests.misplacedSecretProblems) ?? []
       inventory.warnings += manifests.warnings + objects.warnings
       problems +=
         manifests.problems + objects.problems + objects.kustomizeErrors.dropFirst(unbuilt.count)
@@ -89,7 +89,7 @@ struct TypedDocuments {
       problems += LinodeDocument.problems(document)
       var files = UserDataFiles(reader: reader)
       inventory.linode = LinodeDocument.spec(document) {
-        files.read(inventorySource.resolved($0))
+        files.read(inventorySource.resolvePath($0))
       }
       problems += files.problems
     }
@@ -141,7 +141,7 @@ struct TypedDocuments {
   }
 
   /// A warning for each typed file that is ignored because it is outside the first inventory source's directory.
-  private var ignoredDocuments: [Diagnostic] {
+  private var ignoredDocumentWarnings: [Diagnostic] {
     inventorySource.variableFolders.filter { $0 != folder }
       .flatMap { other in Self.names.map { "\(other)/\($0)" } }.filter(reader.exists).map {
         Diagnostic(

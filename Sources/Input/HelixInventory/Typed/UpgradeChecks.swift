@@ -252,7 +252,7 @@ extension UpgradeChecks {
           remedy: "add a day, or remove \"days\" to allow every day",
           at: days.location))
     }
-    if let zone = window.text("time-zone"), !Self.isZone(zone.value) {
+    if let zone = window.text("time-zone"), !Self.isTimeZoneName(zone.value) {
       problems.append(
         Diagnostic(
           "invalid time zone \"\(zone.value)\"", reason: "the time zone must be an IANA name",
@@ -271,7 +271,7 @@ extension UpgradeChecks {
   }
 
   /// Checks only the format of an IANA name, because the controller has its own time zone database.
-  private static func isZone(_ text: String) -> Bool {
+  private static func isTimeZoneName(_ text: String) -> Bool {
     if text == "UTC" || text == "Local" { return true }
     let parts = text.split(separator: "/", omittingEmptySubsequences: false)
     return parts.count >= 2

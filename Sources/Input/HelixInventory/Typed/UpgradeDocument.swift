@@ -65,7 +65,7 @@ enum UpgradeDocument {
       "Whether to drain a node before it is upgraded. A mapping enables the drain and"
         + " sets its options.", default: .bool(defaultPlan.drain != nil)),
     .optional(
-      "tolerations", .list(of: .open),
+      "tolerations", .list(of: .openMapping),
       "The tolerations of the upgrade pods, in Kubernetes syntax. Defaults to those"
         + " that the nodes' taints require. Only the `controller` strategy uses this key."),
     .optional(
@@ -168,7 +168,7 @@ enum UpgradeDocument {
     plan.exclusive = fields.bool("exclusive") ?? plan.exclusive
     plan.window = window(fields.fields("window"))
     plan.deadline = fields.seconds("deadline")
-    plan.prepare = fields.text("prepare")
+    plan.prepareImage = fields.text("prepare")
     return plan
   }
 

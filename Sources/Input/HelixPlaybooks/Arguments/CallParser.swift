@@ -53,7 +53,7 @@ struct CallParser {
     let call = ModuleCall(
       module: module, writtenName: entry.key, location: entry.keyLocation, arguments: arguments,
       folder: folder)
-    return checkPresence(taken, of: call) && isValid ? call : nil
+    return checkRequiredArguments(taken, of: call) && isValid ? call : nil
   }
 
   // MARK: - Collecting arguments
@@ -95,7 +95,7 @@ struct CallParser {
         "\"\(self.entry.key)\" does not support the argument \"\(entry.key)\"",
         reason: "ignoring it would change what the task does",
         remedy: suggestion(for: entry.key, among: known) ?? "remove it", at: entry.keyLocation
-      ).delegated(UnsupportedArguments.has(entry.key, self.entry.key) ? .always : .never))
+      ).delegated(UnsupportedArguments.isAnsibleOnly(entry.key, self.entry.key) ? .always : .never))
     return nil
   }
 
@@ -145,11 +145,12 @@ struct CallParser {
 
   // MARK: - Missing and conflicting arguments
 
-  private func checkPresence(_ taken: [String: Mapping.Entry], of call: ModuleCall) -> Bool {
+  private func checkRequiredArguments(_ taken: [String: Mapping.Entry], of call: ModuleCall) -> Bool
+  {
     var isValid = true
     for parameter in module.parameters where parameter.isRequired {
       guard (taken[parameter.name]?.value.value ?? .null) == .null else { continue }
-      problems.add(call.missing(parameter))
+      problems.add(call.missingArgumentError(parameter))
       isValid = false
     }
     let sourceFile = module.parameters.first { parameter in

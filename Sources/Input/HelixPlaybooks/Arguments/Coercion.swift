@@ -31,7 +31,7 @@ struct Coercion {
     }
     var node = node
     node.value = try value(of: node)
-    node.written = nil
+    node.sourceText = nil
     guard case .text(let text) = node.value, !parameter.choices.isEmpty,
       !parameter.choices.contains(text)
     else { return node }
@@ -41,7 +41,7 @@ struct Coercion {
       remedy: correction(of: text, among: parameter.choices) ?? "use one of these values",
       at: node.location
     ).delegated(
-      UnsupportedArguments.has(text, in: parameter.name, of: module) ? .always : .never)
+      UnsupportedArguments.isAnsibleOnly(text, in: parameter.name, of: module) ? .always : .never)
   }
 
   private func value(of node: YAMLNode) throws(Diagnostic) -> Value {
@@ -76,13 +76,13 @@ struct Coercion {
     case .text(let text): return text
     case .integer, .number:
       let text = node.value.templateText
-      guard let written = node.written, written != text else { return text }
+      guard let written = node.sourceText, written != text else { return text }
       throw Diagnostic(
         "\"\(written)\" would be converted to \(text)", reason: "YAML reads it as a number",
         remedy: "quote the value", at: node.location)
     case .bool:
       let text = node.value.templateText
-      guard node.written != nil else {
+      guard node.sourceText != nil else {
         throw Diagnostic(
           "\"\(parameter.name)\" must be a string, but this expression returns \(text)",
           reason: "the conversion is ambiguous: a boolean could become True, true or yes",
@@ -90,7 +90,7 @@ struct Coercion {
           at: node.location)
       }
       throw Diagnostic(
-        "\"\(node.written ?? "")\" would be converted to \"\(text)\"",
+        "\"\(node.sourceText ?? "")\" would be converted to \"\(text)\"",
         reason: "YAML reads it as a boolean, but \"\(parameter.name)\" must be a string",
         remedy: "quote the value", at: node.location)
     default: throw typeMismatch(node, wanted: "a string")
@@ -220,19 +220,19 @@ enum FileMode {
       if let octal = octal(text.trimmingWhitespace) { return octal }
       if isSymbolic(text) { return text }
     case .integer(let number):
-      if let written = node.written, let octal = octal(written) {
+      if let written = node.sourceText, let octal = octal(written) {
         // YAML parses 0644 as octal but 644 as decimal, which is a different mode.
-        guard written.hasPrefix("0") else { throw decimal(written, at: node.location) }
+        guard written.hasPrefix("0") else { throw decimalModeError(written, at: node.location) }
         return octal
       } else if lacksLeadingZero(number) {
-        throw decimal(String(number), at: node.location)
+        throw decimalModeError(String(number), at: node.location)
       } else if (0...0o7777).contains(number), let octal = octal(String(number, radix: 8)) {
         return octal
       }
     default: break
     }
     throw Diagnostic(
-      "invalid file mode \"\(node.written ?? node.value.templateText)\"",
+      "invalid file mode \"\(node.sourceText ?? node.value.templateText)\"",
       remedy: node.text == "preserve"
         ? "set the source file's mode explicitly, for example \"0755\" for a script"
         : "set \(name) to a quoted octal value such as \"0644\"", at: node.location
@@ -272,7 +272,7 @@ enum FileMode {
       }
   }
 
-  private static func decimal(_ written: String, at place: SourceLocation) -> Diagnostic {
+  private static func decimalModeError(_ written: String, at place: SourceLocation) -> Diagnostic {
     Diagnostic(
       "\"\(written)\" is a decimal number, not the mode 0\(written)",
       reason: "YAML reads only numbers that begin with 0 as octal",

@@ -31,7 +31,7 @@ struct ModuleCall {
   /// The playbook's directory, against which source paths are resolved.
   let folder: String
   /// The arguments that are the same for every host.
-  private let fixed: Mapping
+  private let constantArguments: Mapping
 
   init(
     module: ModuleSpec, writtenName: String, location: SourceLocation, arguments: [Argument],
@@ -42,7 +42,7 @@ struct ModuleCall {
     self.location = location
     self.arguments = arguments
     self.folder = folder
-    fixed = Mapping(
+    constantArguments = Mapping(
       arguments.compactMap { argument in
         if case .fixed(let node) = argument.content { Self.entry(argument, node) } else { nil }
       })
@@ -56,7 +56,7 @@ struct ModuleCall {
     _ task: TaskCall, in scope: TaskScope, _ renderer: Renderer, _ sources: SourceFiles
   ) throws(Diagnostic) -> [TaskCall] {
     var task = task
-    task.arguments = fixed
+    task.arguments = constantArguments
     var source: (files: CopySource, place: SourceLocation)?
     for argument in arguments {
       if case .fixed = argument.content { continue }
@@ -68,7 +68,7 @@ struct ModuleCall {
       {
         task.arguments.set(Self.entry(argument, node))
       } else if argument.parameter.isRequired {
-        throw missing(argument.parameter)
+        throw missingArgumentError(argument.parameter)
       }
     }
     return source.map { $0.files.calls(task, at: $0.place) } ?? [task]
@@ -111,12 +111,12 @@ struct ModuleCall {
   private func text(
     of template: Template, in scope: TaskScope, _ renderer: Renderer, at place: SourceLocation
   ) throws(Diagnostic) -> YAMLNode {
-    let result = try renderer.render(template, in: scope.forFiles)
+    let result = try renderer.render(template, in: scope.forTemplateFiles)
     try Coercion.rejectNestedOmit(in: result.value, at: place)
     // If the template evaluates to `none`, write an empty file, as Ansible does.
     if result.value == .null { return YAMLNode(.text(""), at: place) }
     if case .sensitive = result.value { return YAMLNode(result.value, at: place) }
-    guard let text = result.value.written else {
+    guard let text = result.value.templateOutput else {
       throw Diagnostic(
         "cannot render a list or mapping that contains secrets",
         reason:
@@ -126,7 +126,7 @@ struct ModuleCall {
     return YAMLNode(.text(text.plain ?? ""), at: place)
   }
 
-  func missing(_ parameter: ModuleSpec.Parameter) -> Diagnostic {
+  func missingArgumentError(_ parameter: ModuleSpec.Parameter) -> Diagnostic {
     Diagnostic(
       "\"\(writtenName)\" requires the argument \"\(parameter.name)\"",
       remedy: "add \(parameter.name)",

@@ -5,16 +5,16 @@ internal import HelixTemplates
 /// Reads and caches the files and parsed templates that playbooks refer to.
 final class SourceFiles {
   let reader: any SourceReader
-  private var texts: [ExactText: String] = [:]
+  private var textCache: [ExactText: String] = [:]
   private var templates: [ExactText: Template] = [:]
 
   init(_ reader: any SourceReader) { self.reader = reader }
 
   /// Returns a file's contents, or nil if it does not exist.
   func text(of path: String) throws(Diagnostic) -> String? {
-    if let text = texts[ExactText(path)] { return text }
+    if let text = textCache[ExactText(path)] { return text }
     let text = try reader.text(of: path)
-    texts[ExactText(path)] = text
+    textCache[ExactText(path)] = text
     return text
   }
 
@@ -66,7 +66,7 @@ final class SourceFiles {
     } catch {
       throw withDefaultLocation(error, place)
     }
-    throw missing(path, candidates(path, in: "files", beside: folder), at: place)
+    throw missingFileError(path, candidates(path, in: "files", beside: folder), at: place)
   }
 
   private func contents(
@@ -100,11 +100,11 @@ final class SourceFiles {
   ) throws(Diagnostic) -> CopySource.Content? {
     guard let bytes = try reader.bytes(of: path) else { return nil }
     guard let text = String(validating: bytes, as: UTF8.self) else { return .bytes(bytes) }
-    guard !VaultedValues.isEncrypted(text) else { throw Self.vaulted(path, at: place) }
+    guard !VaultedValues.isEncrypted(text) else { throw Self.vaultEncryptedError(path, at: place) }
     return .text(YAMLNode(.text(text), at: place))
   }
 
-  private static func vaulted(_ path: String, at place: SourceLocation) -> Diagnostic {
+  private static func vaultEncryptedError(_ path: String, at place: SourceLocation) -> Diagnostic {
     Diagnostic("\(path) is encrypted with ansible-vault", at: place).delegated()
   }
 
@@ -123,7 +123,7 @@ final class SourceFiles {
     }
     if let template = templates[ExactText(file.path)] { return template }
     guard !VaultedValues.isEncrypted(file.text) else {
-      throw Diagnostics(Self.vaulted(file.path, at: place))
+      throw Diagnostics(Self.vaultEncryptedError(file.path, at: place))
     }
     let template = try Template(file.text, origin: .file(file.path))
     templates[ExactText(file.path)] = template
@@ -146,7 +146,7 @@ final class SourceFiles {
         throw withDefaultLocation(error, place)
       }
     }
-    throw missing(path, candidates, at: place)
+    throw missingFileError(path, candidates, at: place)
   }
 
   private func withDefaultLocation(_ error: Diagnostic, _ place: SourceLocation) -> Diagnostic {
@@ -166,7 +166,7 @@ final class SourceFiles {
     return candidates
   }
 
-  private func missing(
+  private func missingFileError(
     _ path: String, _ candidates: [String], at place: SourceLocation
   ) -> Diagnostic {
     let near = names(in: FilePath.folder(of: candidates[0]))

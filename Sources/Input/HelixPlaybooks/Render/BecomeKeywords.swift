@@ -54,7 +54,7 @@ extension TaskScope {
     _ name: String, _ renderer: Renderer
   ) throws(Diagnostic) -> YAMLNode? {
     guard host.extraVariable(name) == nil, variables[name] != nil || play.playVariable(name) != nil,
-      case .written(let node)? = member(name)
+      case .unrendered(let node)? = member(name)
     else { return nil }
     return try renderer.render(node, in: self)
   }

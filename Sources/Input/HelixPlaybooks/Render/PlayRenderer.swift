@@ -74,7 +74,7 @@ struct PlayRenderer {
       do throws(Diagnostic) {
         return (pattern.text.value, try selection.hosts(of: pattern))
       } catch {
-        throw error.delegated(context.makesGroups ? .always : .never)
+        throw error.delegated(context.mayCreateGroups ? .always : .never)
       }
     }
   }
@@ -88,7 +88,7 @@ struct PlayRenderer {
 
   /// Builds the play's variable scope, with the highest-precedence layer first.
   private func scope(of play: PlaySyntax) -> PlayScope? {
-    let written = [play.variables.imported, play.variables.own]
+    let written = [play.variables.importedVariables, play.variables.declaredVariables]
     let outer = PlayScope(
       folder: play.folder, extraVariables: inventoryScope.extraVariables, layers: written)
     var files: [Mapping] = []

@@ -21,7 +21,7 @@ final class PlayScope: VariableScope {
   }
 
   func member(_ name: String) -> Member? {
-    magic(name) ?? extraVariables[name].map(Member.written) ?? playVariable(name)
+    magic(name) ?? extraVariables[name].map(Member.unrendered) ?? playVariable(name)
   }
 
   var memberNames: [String] {
@@ -43,7 +43,7 @@ final class PlayScope: VariableScope {
   /// Looks up a variable that the play defines.
   func playVariable(_ name: String) -> Member? {
     for layer in layers {
-      if let node = layer[name] { return .written(node) }
+      if let node = layer[name] { return .unrendered(node) }
     }
     return nil
   }
@@ -59,7 +59,7 @@ struct TaskScope: VariableScope {
   let variables: Mapping
   var loopVariable: (name: String, value: Value)?
   /// Whether the scope renders a template file, where `ansible_managed` is also defined.
-  private var isFile = false
+  private var isTemplateFile = false
 
   init(host: HostScope, play: PlayScope, variables: Mapping) {
     self.host = host
@@ -68,9 +68,9 @@ struct TaskScope: VariableScope {
   }
 
   /// A copy of the scope for rendering template files.
-  var forFiles: TaskScope {
+  var forTemplateFiles: TaskScope {
     var scope = self
-    scope.isFile = true
+    scope.isTemplateFile = true
     return scope
   }
 
@@ -84,9 +84,9 @@ struct TaskScope: VariableScope {
   func member(_ name: String) -> Member? {
     if let loopVariable, loopVariable.name == name { return .value(loopVariable.value) }
     if let magic = host.magic(name) ?? play.magic(name) ?? host.extraVariable(name) { return magic }
-    if let node = variables[name] { return .written(node) }
+    if let node = variables[name] { return .unrendered(node) }
     if let member = play.playVariable(name) ?? host.inventoryVariable(name) { return member }
-    return isFile && name == "ansible_managed" ? .value(.text("Ansible managed")) : nil
+    return isTemplateFile && name == "ansible_managed" ? .value(.text("Ansible managed")) : nil
   }
 
   var undecryptedFile: String? { play.undecryptedFile ?? host.undecryptedFile }

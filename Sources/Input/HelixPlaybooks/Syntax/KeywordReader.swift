@@ -44,7 +44,8 @@ struct KeywordReader {
       guard let text = text(of: element), !TemplatedNode.mayBeTemplate(text) else {
         problems.add(
           Diagnostic(
-            "a tag must be a literal string", reason: "the value is \(Self.word(for: element))",
+            "a tag must be a literal string",
+            reason: "the value is \(Self.typeDescription(for: element))",
             remedy: "use the tag's name", at: element.location))
         continue
       }
@@ -57,12 +58,12 @@ struct KeywordReader {
   private func text(of node: YAMLNode) -> String? {
     switch node.value {
     case .text(let text): text
-    case .integer, .number: node.written ?? node.value.templateText
+    case .integer, .number: node.sourceText ?? node.value.templateText
     default: nil
     }
   }
 
-  private static func word(for node: YAMLNode) -> String {
+  private static func typeDescription(for node: YAMLNode) -> String {
     node.text == nil ? node.value.typeName : "a template"
   }
 
@@ -74,8 +75,8 @@ struct KeywordReader {
       return Mapping()
     }
     for entry in variables.entries {
-      if !Self.isName(entry.key) { problems.add(Self.badName(entry)) }
-      if Self.isReserved(entry.key) { problems.add(Self.reservedName(entry)) }
+      if !Self.isValidVariableName(entry.key) { problems.add(Self.invalidNameError(entry)) }
+      if Self.isReserved(entry.key) { problems.add(Self.reservedNameError(entry)) }
       _ = context.template(entry.value)
     }
     return variables
@@ -106,7 +107,7 @@ struct KeywordReader {
     ).delegated(node.value.secrets.contains(where: \.isVaulted) ? .always : .never)
   }
 
-  private static func isName(_ name: String) -> Bool {
+  private static func isValidVariableName(_ name: String) -> Bool {
     guard let first = name.unicodeScalars.first else { return false }
     return (first == "_" || first.properties.isXIDStart)
       && name.unicodeScalars.allSatisfy(\.properties.isXIDContinue)
@@ -116,14 +117,14 @@ struct KeywordReader {
     HostScope.magic.contains(name) || PlayScope.magic.contains(name)
   }
 
-  private static func reservedName(_ entry: Mapping.Entry) -> Diagnostic {
+  private static func reservedNameError(_ entry: Mapping.Entry) -> Diagnostic {
     Diagnostic(
       "\"\(entry.key)\" is reserved for an Ansible magic variable",
       reason: "overriding magic variables is not supported, although Ansible allows it for some",
       remedy: "rename the variable", at: entry.keyLocation)
   }
 
-  private static func badName(_ entry: Mapping.Entry) -> Diagnostic {
+  private static func invalidNameError(_ entry: Mapping.Entry) -> Diagnostic {
     Diagnostic(
       "invalid variable name \"\(entry.key)\"",
       reason: "templates can refer only to names that consist of letters, digits and underscores",

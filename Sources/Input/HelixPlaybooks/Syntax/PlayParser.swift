@@ -24,12 +24,13 @@ struct PlayParser {
     for entry in mapping.entries {
       if let problem = PlaybookKeywords.play.problem(with: entry) { problems.add(problem) }
     }
-    refuseFatalErrors()
+    rejectAnyErrorsFatal()
     _ = keywords.boolean("gather_facts")
     let tags = entry.tags.union(keywords.tags())
     let folder = FilePath.folder(of: entry.file)
     let variables = PlayVariables(
-      own: keywords.variables(), imported: entry.variables, files: variableFiles())
+      declaredVariables: keywords.variables(), importedVariables: entry.variables,
+      files: variableFiles())
     let play = PlaySyntax(
       name: keywords.name(), hosts: mapping["hosts"] ?? YAMLNode(.null, at: location),
       become: keywords.become(), variables: variables, tags: tags,
@@ -54,7 +55,7 @@ struct PlayParser {
   }
 
   /// Rejects `any_errors_fatal: true`, because a failed step stops only the steps that depend on it.
-  private func refuseFatalErrors() {
+  private func rejectAnyErrorsFatal() {
     guard keywords.boolean("any_errors_fatal") == true,
       let entry = mapping.entry("any_errors_fatal")
     else { return }
@@ -91,7 +92,7 @@ struct PlayParser {
       return nil
     }
     guard let role = context.catalogue.role(name) else {
-      problems.add(notBuiltIn(name, at: nameNode.location))
+      problems.add(unsupportedRoleError(name, at: nameNode.location))
       return nil
     }
     var own: Set<String> = []
@@ -104,7 +105,7 @@ struct PlayParser {
     return RoleSyntax(role: role, tags: tags.union(own), location: nameNode.location)
   }
 
-  private func notBuiltIn(_ name: String, at place: SourceLocation) -> Diagnostic {
+  private func unsupportedRoleError(_ name: String, at place: SourceLocation) -> Diagnostic {
     guard name.hasPrefix("helix.infra.") else {
       return Diagnostic(
         "\"\(name)\" is an Ansible role", reason: "native plays support only built-in roles",
@@ -139,9 +140,9 @@ struct PlaySyntax {
 
 /// The sources of a play's variables.
 struct PlayVariables {
-  var own: Mapping
+  var declaredVariables: Mapping
   /// The variables from enclosing `import_playbook` entries, which override the play's `vars`.
-  var imported: Mapping
+  var importedVariables: Mapping
   var files: [TemplatedNode]
 }
 

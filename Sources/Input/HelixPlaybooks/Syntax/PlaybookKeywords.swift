@@ -3,78 +3,83 @@ internal import HelixModel
 /// The supported and unsupported Ansible keywords of a playbook element.
 struct PlaybookKeywords {
   /// The element's name in error messages, such as "a play".
-  let owner: String
-  let supported: Set<String>
+  let elementName: String
+  let supportedKeywords: Set<String>
   /// Valid Ansible keywords that native plays do not support.
-  let others: Set<String>
+  let unsupportedKeywords: Set<String>
 
   /// Returns an error if the key is unknown or unsupported.
   func problem(with entry: Mapping.Entry) -> Diagnostic? {
-    if supported.contains(entry.key) { return nil }
-    guard others.contains(entry.key) || entry.key.hasPrefix("with_") else { return unknown(entry) }
+    if supportedKeywords.contains(entry.key) { return nil }
+    guard unsupportedKeywords.contains(entry.key) || entry.key.hasPrefix("with_") else {
+      return unknownKeyError(entry)
+    }
     return Diagnostic(
       "\"\(entry.key)\" is not supported in native plays",
-      reason: "ignoring it would change the behavior of \(owner)",
+      reason: "ignoring it would change the behavior of \(elementName)",
       remedy: Self.remedies[entry.key] ?? "remove it, or run this playbook with ansible-playbook",
       at: entry.keyLocation
     ).delegated()
   }
 
-  func unknown(_ entry: Mapping.Entry) -> Diagnostic {
+  func unknownKeyError(_ entry: Mapping.Entry) -> Diagnostic {
     Diagnostic(
-      "unknown key \"\(entry.key)\" in \(owner)",
-      remedy: suggestion(for: entry.key, among: supported.union(others)) ?? "remove it",
+      "unknown key \"\(entry.key)\" in \(elementName)",
+      remedy: suggestion(for: entry.key, among: supportedKeywords.union(unsupportedKeywords))
+        ?? "remove it",
       at: entry.keyLocation)
   }
 
   /// Returns whether a key is an Ansible keyword, supported or not.
   func isKeyword(_ key: String) -> Bool {
-    supported.contains(key) || others.contains(key) || key.hasPrefix("with_")
+    supportedKeywords.contains(key) || unsupportedKeywords.contains(key) || key.hasPrefix("with_")
   }
 }
 
 extension PlaybookKeywords {
   static let play = PlaybookKeywords(
-    owner: "a play",
-    supported: [
+    elementName: "a play",
+    supportedKeywords: [
       "any_errors_fatal", "become", "become_method", "become_user", "gather_facts", "hosts",
       "name", "post_tasks", "pre_tasks", "roles", "tags", "tasks", "vars", "vars_files",
     ],
-    others: shared.union([
+    unsupportedKeywords: commonUnsupportedKeywords.union([
       "fact_path", "force_handlers", "gather_subset", "gather_timeout", "handlers",
       "max_fail_percentage", "order", "serial", "strategy", "vars_prompt",
     ]))
 
   static let importPlaybook = PlaybookKeywords(
-    owner: "import_playbook",
-    supported: ["import_playbook", "ansible.builtin.import_playbook", "name", "tags", "vars"],
-    others: ["when"])
+    elementName: "import_playbook",
+    supportedKeywords: [
+      "import_playbook", "ansible.builtin.import_playbook", "name", "tags", "vars",
+    ],
+    unsupportedKeywords: ["when"])
 
   static let task = PlaybookKeywords(
-    owner: "a task",
-    supported: [
+    elementName: "a task",
+    supportedKeywords: [
       "args", "become", "become_method", "become_user", "loop", "loop_control", "name", "tags",
       "vars", "with_items",
     ],
-    others: shared.union([
+    unsupportedKeywords: commonUnsupportedKeywords.union([
       "action", "always", "any_errors_fatal", "async", "block", "changed_when", "delay",
       "delegate_facts", "delegate_to", "failed_when", "listen", "local_action", "notify", "poll",
       "register", "rescue", "retries", "until", "when",
     ]))
 
   static let role = PlaybookKeywords(
-    owner: "a role", supported: ["role", "name", "tags"],
-    others: shared.union([
+    elementName: "a role", supportedKeywords: ["role", "name", "tags"],
+    unsupportedKeywords: commonUnsupportedKeywords.union([
       "any_errors_fatal", "become", "become_method", "become_user", "delegate_facts",
       "delegate_to", "vars", "when",
     ]))
 
   static let loopControl = PlaybookKeywords(
-    owner: "loop_control", supported: ["label", "loop_var"],
-    others: ["break_when", "extended", "extended_allitems", "index_var", "pause"])
+    elementName: "loop_control", supportedKeywords: ["label", "loop_var"],
+    unsupportedKeywords: ["break_when", "extended", "extended_allitems", "index_var", "pause"])
 
   /// Unsupported keywords common to plays, roles and tasks.
-  private static let shared: Set<String> = [
+  private static let commonUnsupportedKeywords: Set<String> = [
     "become_exe", "become_flags", "check_mode", "collections", "connection", "debugger", "diff",
     "environment", "ignore_errors", "ignore_unreachable", "module_defaults", "no_log", "port",
     "remote_user", "run_once", "throttle", "timeout",

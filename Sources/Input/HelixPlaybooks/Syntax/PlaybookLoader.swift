@@ -15,13 +15,13 @@ struct PlayEntry {
   var variables: Mapping
 
   /// Whether the play may add hosts or groups with `add_host` or `group_by`.
-  var makesGroups: Bool { Self.makesGroups(YAMLNode(.mapping(mapping), at: location)) }
+  var mayCreateGroups: Bool { Self.mayCreateGroups(YAMLNode(.mapping(mapping), at: location)) }
 
-  private static func makesGroups(_ node: YAMLNode) -> Bool {
-    node.list?.contains(where: makesGroups)
+  private static func mayCreateGroups(_ node: YAMLNode) -> Bool {
+    node.list?.contains(where: mayCreateGroups)
       ?? node.mapping?.entries.contains { entry in
         ["add_host", "group_by"].contains(entry.key.split(separator: ".").last)
-          || makesGroups(entry.value)
+          || mayCreateGroups(entry.value)
       } ?? false
   }
 }
@@ -35,7 +35,7 @@ struct PlaybookLoader {
   private static let maxDepth = 50
 
   /// The stack of importing files, used to detect cycles.
-  private var chain: [String] = []
+  private var importStack: [String] = []
   private var count = 0
   /// The first import that only Ansible can resolve.
   ///
@@ -62,30 +62,30 @@ struct PlaybookLoader {
   private mutating func plays(
     of path: String, namedAt place: SourceLocation?, inheriting: Inheritance
   ) -> [PlayEntry] {
-    guard !chain.contains(path) else {
+    guard !importStack.contains(path) else {
       problems.add(importCycle(path, at: place))
       return []
     }
     count += 1
-    guard chain.count < Self.maxDepth else {
-      problems.add(tooDeep(at: place))
+    guard importStack.count < Self.maxDepth else {
+      problems.add(importDepthError(at: place))
       return []
     }
     guard count <= Self.maxPlaybooks else {
       // Report the limit once, and read no more playbooks.
-      if count <= Self.maxPlaybooks + 1 { problems.add(tooMany(at: place)) }
+      if count <= Self.maxPlaybooks + 1 { problems.add(tooManyImportsError(at: place)) }
       count = Self.maxPlaybooks + 1
       return []
     }
     guard let text = text(of: path, namedAt: place) else { return [] }
-    chain.append(path)
-    defer { chain.removeLast() }
+    importStack.append(path)
+    defer { importStack.removeLast() }
     let root = problems.catchingAll { () throws(Diagnostics) in
       try YAMLReader.readOne(text, file: path)
     }
     guard let root else { return [] }
     guard let list = root?.list, !list.isEmpty else {
-      problems.add(noPlays(in: path, root))
+      problems.add(noPlaysError(in: path, root))
       return []
     }
     return list.flatMap { entry(of: $0, in: path, inheriting: inheriting) }
@@ -98,7 +98,7 @@ struct PlaybookLoader {
         return nil
       }
       if let text = try context.sources.text(of: path) { return text }
-      problems.add(missing(path, at: place))
+      problems.add(missingPlaybookError(path, at: place))
     } catch {
       problems.add(error)
     }
@@ -174,15 +174,15 @@ struct PlaybookLoader {
   // MARK: - Messages
 
   private func importCycle(_ path: String, at place: SourceLocation?) -> Diagnostic {
-    let start = chain.firstIndex(of: path) ?? 0
+    let start = importStack.firstIndex(of: path) ?? 0
     return Diagnostic(
       "the playbook \"\(path)\" imports itself",
-      reason: (chain[start...] + [path]).joined(separator: " → "),
+      reason: (importStack[start...] + [path]).joined(separator: " → "),
       remedy: "remove one of these imports",
       at: place.map(Diagnostic.Place.source))
   }
 
-  private func tooDeep(at place: SourceLocation?) -> Diagnostic {
+  private func importDepthError(at place: SourceLocation?) -> Diagnostic {
     Diagnostic(
       "playbook imports are nested too deeply",
       reason: "the limit is \(Self.maxDepth) levels",
@@ -190,14 +190,14 @@ struct PlaybookLoader {
       at: place.map(Diagnostic.Place.source))
   }
 
-  private func tooMany(at place: SourceLocation?) -> Diagnostic {
+  private func tooManyImportsError(at place: SourceLocation?) -> Diagnostic {
     Diagnostic(
       "too many playbooks are imported",
       reason: "the limit is \(Self.maxPlaybooks), including repeated imports",
       remedy: "import each playbook once", at: place.map(Diagnostic.Place.source))
   }
 
-  private func missing(_ path: String, at place: SourceLocation?) -> Diagnostic {
+  private func missingPlaybookError(_ path: String, at place: SourceLocation?) -> Diagnostic {
     let folder = FilePath.folder(of: path)
     let names = context.sources.names(in: folder)
     let nearest = nearestName(to: FilePath.name(of: path), among: names)
@@ -218,7 +218,7 @@ struct PlaybookLoader {
         ?? "specify a playbook file", at: place.map(Diagnostic.Place.source))
   }
 
-  private func noPlays(in path: String, _ root: YAMLNode?) -> Diagnostic {
+  private func noPlaysError(in path: String, _ root: YAMLNode?) -> Diagnostic {
     Diagnostic(
       "\"\(path)\" contains no plays",
       reason: root.map { "a playbook must be a list of plays, not \($0.value.typeName)" },

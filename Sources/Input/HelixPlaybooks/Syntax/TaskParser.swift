@@ -61,10 +61,11 @@ struct TaskParser {
       }
     }
     for entry in unknownKeys {
-      problems.add(found.isEmpty ? unknownModule(entry) : PlaybookKeywords.task.unknown(entry))
+      problems.add(
+        found.isEmpty ? unknownModule(entry) : PlaybookKeywords.task.unknownKeyError(entry))
     }
     if let second = found.dropFirst().first {
-      problems.add(twoModules(found[0].0, second.0))
+      problems.add(multipleModulesError(found[0].0, second.0))
       return nil
     }
     if found.isEmpty, unknownKeys.isEmpty, !isExplained {
@@ -88,7 +89,8 @@ struct TaskParser {
       ).delegated()
     }
     let modules = context.catalogue.modules.flatMap(\.names)
-    let keys = PlaybookKeywords.task.supported.union(PlaybookKeywords.task.others)
+    let keys = PlaybookKeywords.task.supportedKeywords.union(
+      PlaybookKeywords.task.unsupportedKeywords)
     let nearest = nearestName(to: entry.key, among: modules + keys)
     // Treat a very close match as a typo. No real collection module has a short name that close to a known name.
     let near =
@@ -109,7 +111,7 @@ struct TaskParser {
     ).delegated(isTypo ? .never : .always)
   }
 
-  private func twoModules(_ first: Mapping.Entry, _ second: Mapping.Entry) -> Diagnostic {
+  private func multipleModulesError(_ first: Mapping.Entry, _ second: Mapping.Entry) -> Diagnostic {
     Diagnostic(
       "a task can have only one module",
       reason: "\"\(first.key)\" is already used on line \(first.keyLocation.line)",

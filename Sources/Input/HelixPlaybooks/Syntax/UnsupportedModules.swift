@@ -1,7 +1,7 @@
 /// Well-known Ansible modules without native support, grouped by the reason they are unsupported.
 enum UnsupportedModules {
   /// Modules that run an action instead of declaring a state.
-  private static let actions: Set<String> = [
+  private static let actionModules: Set<String> = [
     "add_host", "assert", "find", "gather_facts", "getent", "mount_facts", "package_facts",
     "service_facts", "set_stats", "validate_argument_spec", "async_status", "command", "debug",
     "expect", "fail", "fetch",
@@ -10,12 +10,12 @@ enum UnsupportedModules {
   ]
 
   /// Modules that import or include other tasks.
-  private static let imports: Set<String> = [
+  private static let importModules: Set<String> = [
     "import_role", "import_tasks", "include_role", "include_tasks",
   ]
 
   /// Declarative modules that have no resource type yet.
-  private static let states: Set<String> = [
+  private static let declarativeModules: Set<String> = [
     "apt_key", "apt_repository", "dnf5", "dpkg_selections", "sysvinit", "assemble",
     "authorized_key", "blockinfile", "cron",
     "deb822_repository", "debconf", "dnf", "docker_container", "firewalld", "get_url", "git",
@@ -27,13 +27,15 @@ enum UnsupportedModules {
   /// Returns the unqualified name of a listed module, or nil for any other module.
   static func shortName(of name: String) -> String? {
     let short = name.split(separator: ".").last.map(String.init) ?? name
-    let isKnown = actions.contains(short) || imports.contains(short) || states.contains(short)
+    let isKnown =
+      actionModules.contains(short) || importModules.contains(short)
+      || declarativeModules.contains(short)
     return isKnown ? short : nil
   }
 
   static func reason(for name: String) -> String {
-    if imports.contains(name) { return "a native play must list its tasks inline" }
-    if states.contains(name) {
+    if importModules.contains(name) { return "a native play must list its tasks inline" }
+    if declarativeModules.contains(name) {
       return "helix-infra does not implement it yet, so a plan cannot show its changes"
     }
     return "it runs an action instead of declaring a state, so a plan cannot show its changes"
@@ -44,7 +46,7 @@ enum UnsupportedModules {
     case "package", "dnf", "yum": "use ansible.builtin.apt"
     case "lineinfile", "blockinfile", "replace", "ini_file", "get_url":
       "manage the whole file with ansible.builtin.copy or ansible.builtin.template"
-    case _ where imports.contains(name): "move the tasks into this play"
+    case _ where importModules.contains(name): "move the tasks into this play"
     default: "use a declarative module, or run the play with ansible-playbook"
     }
   }
@@ -96,23 +98,23 @@ enum UnsupportedArguments {
 
   /// Returns whether an argument is optional in Ansible but required in native plays.
   static func isOptional(_ argument: String, _ module: String) -> Bool {
-    short(module) == "mount" && argument == "fstype"
+    unqualifiedName(module) == "mount" && argument == "fstype"
   }
 
-  private static func short(_ module: String) -> String {
+  private static func unqualifiedName(_ module: String) -> String {
     let short = module.split(separator: ".").last.map(String.init) ?? module
     return short == "systemd" ? "systemd_service" : short
   }
 
   /// Returns whether an argument is valid only in Ansible.
-  static func has(_ argument: String, _ module: String) -> Bool {
-    names[short(module)]?.contains(argument) == true
+  static func isAnsibleOnly(_ argument: String, _ module: String) -> Bool {
+    names[unqualifiedName(module)]?.contains(argument) == true
   }
 
   /// Returns whether an argument's value is supported only by Ansible.
   ///
   /// Every `fstype` value is assumed to be valid in Ansible, because there are too many to list.
-  static func has(_ value: String, in argument: String, of module: String) -> Bool {
-    values[short(module)]?[argument]?.contains(value) == true || argument == "fstype"
+  static func isAnsibleOnly(_ value: String, in argument: String, of module: String) -> Bool {
+    values[unqualifiedName(module)]?[argument]?.contains(value) == true || argument == "fstype"
   }
 }

@@ -34,7 +34,7 @@ package struct AWSSpec: Sendable {
     /// The Kubernetes minor version of an EKS target; nil means the cluster's k3s version.
     package var version: Located<String>?
     /// The maximum age of the newest snapshot, in seconds; nil for no limit.
-    package var recoveryPoint: Int?
+    package var recoveryPointObjective: Int?
     /// The disk size of each machine, in GiB.
     package var diskSize = Target.defaultDiskSize
     /// The existing network to use; if nil, a new network is created for the target.
@@ -45,7 +45,7 @@ package struct AWSSpec: Sendable {
     package var checks: [Located<String>] = []
     package var dns: DNSRecord?
     /// The Deployments to keep stopped during a drill, as `namespace/name`, in addition to the built-in list.
-    package var stoppedInDrills: [Located<String>] = []
+    package var deploymentsStoppedInDrills: [Located<String>] = []
     /// The restore settings for node-bound volumes; nil if their data does not move with the cluster.
     package var restore: Restore?
     /// The minimum and maximum size of the elastic agent group; nil if autoscaling is disabled.
@@ -110,16 +110,16 @@ package struct AWSSpec: Sendable {
 
     package var method: Method
     /// The `namespace/name` of the claims that are not restored.
-    package var excluded: [String]
+    package var excludedClaims: [String]
     /// The `namespace/name` of further workloads to pause during the restore.
-    package var paused: [String]
+    package var pausedWorkloads: [String]
     /// The namespaces that move to an EKS target; empty for the whole cluster.
     package var namespaces: [String] = []
 
     package init(_ method: Method, excluded: [String] = [], paused: [String] = []) {
       self.method = method
-      self.excluded = excluded
-      self.paused = paused
+      self.excludedClaims = excluded
+      self.pausedWorkloads = paused
     }
   }
 

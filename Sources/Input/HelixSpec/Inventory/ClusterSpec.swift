@@ -123,8 +123,8 @@ package struct KubeconfigSpec: Sendable {
 /// The `rollout:` section of cluster.yaml: the canary period, the checks and the hooks of a rollout.
 package struct RolloutSpec: Sendable {
   /// Seconds for which the canary must stay healthy before other nodes get the change.
-  package var watch = 60
-  /// The commands that must keep succeeding on the canary during the `watch` period.
+  package var watchSeconds = 60
+  /// The commands that must keep succeeding on the canary during the `watchSeconds` period.
   package var checks: [HookCommand] = []
   /// The hooks that run before a node is changed, and after it has recovered.
   package var before: [HookCommand] = []
@@ -135,7 +135,7 @@ package struct RolloutSpec: Sendable {
 
   package init() {}
 
-  package var hasCommands: Bool { ![before, after, beforeAll, afterAll].allSatisfy(\.isEmpty) }
+  package var hasHooks: Bool { ![before, after, beforeAll, afterAll].allSatisfy(\.isEmpty) }
 }
 
 /// A user-defined command that runs as a hook or as a check.

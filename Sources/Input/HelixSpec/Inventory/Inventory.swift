@@ -15,7 +15,7 @@ package struct Inventory: Sendable {
   /// The Linode autoscaler binary to upload to servers; nil if it is not available on this machine.
   package var autoscaler: LocalProgram?
   /// Nodes that the operator has marked as permanently lost; they are removed from `hosts`.
-  package private(set) var lost = LostNodes()
+  package private(set) var lostNodes = LostNodes()
   package var warnings: [Diagnostic]
   /// The store for values that ansible-vault has encrypted; nil if the inventory was built in memory.
   package var vaultedValues: (any SecretStore)?
@@ -56,10 +56,10 @@ package struct Inventory: Sendable {
       names.contains(k3s?.nodeName(of: host) ?? host.rawValue.lowercased())
     }
     let servers = (cluster?.k3s.servers ?? []).filter(isLost)
-    inventory.lost.names = names
-    inventory.lost.servers = servers
-    inventory.lost.agents = (cluster?.k3s.agents ?? []).filter(isLost)
-    inventory.lost.addresses = servers.compactMap { host($0)?.connection.address }
+    inventory.lostNodes.names = names
+    inventory.lostNodes.servers = servers
+    inventory.lostNodes.agents = (cluster?.k3s.agents ?? []).filter(isLost)
+    inventory.lostNodes.addresses = servers.compactMap { host($0)?.connection.address }
     inventory.hosts.removeAll { isLost($0.name) }
     for index in groups.indices { inventory.groups[index].hosts.removeAll(where: isLost) }
     inventory.cluster?.k3s.servers.removeAll(where: isLost)

@@ -16,7 +16,7 @@ package struct ManifestOptions: Hashable, Sendable {
   private static let forceKey = "\(prefix)force-conflicts"
 
   /// Whether to wait until the object is ready.
-  package var waits: Bool
+  package var waitsUntilReady: Bool
   /// The time limit of the wait, in seconds.
   package var timeout: Int
   /// Whether to take ownership of fields that other field managers own.
@@ -28,7 +28,7 @@ package struct ManifestOptions: Hashable, Sendable {
   package init(of body: Mapping) {
     let annotations = body["metadata"]?.mapping?["annotations"]?.mapping
     let text = { (key: String) in annotations?[key]?.scalarText }
-    waits = text(Self.waitKey) != "false"
+    waitsUntilReady = text(Self.waitKey) != "false"
     timeout = text(Self.timeoutKey).flatMap(secondsOfDuration) ?? Self.standardTimeout
     forcesConflicts = text(Self.forceKey) == "true"
   }
@@ -56,7 +56,7 @@ package struct ManifestOptions: Hashable, Sendable {
   }
 
   /// Returns the object without helix-infra's option annotations.
-  package static func stripped(_ body: Mapping) -> Mapping {
+  package static func removingOptionAnnotations(_ body: Mapping) -> Mapping {
     guard var metadata = body.entry("metadata"), let inner = metadata.value.mapping,
       var own = inner.entry("annotations"), let all = own.value.mapping,
       all.keys.contains(where: annotations.contains)

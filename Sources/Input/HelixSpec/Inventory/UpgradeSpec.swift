@@ -15,7 +15,7 @@ package struct UpgradeSpec: Sendable, Hashable {
 
   package var strategy: Strategy
   /// The intermediate versions for an upgrade across more than one minor version, oldest first.
-  package var through: [Located<K3sVersion>]
+  package var intermediateVersions: [Located<K3sVersion>]
   /// The URL of a release channel that the controller follows instead of `k3s.version`.
   package var channel: Located<String>?
   package var controller: Controller
@@ -29,7 +29,7 @@ package struct UpgradeSpec: Sendable, Hashable {
     location: SourceLocation
   ) {
     self.strategy = strategy
-    self.through = through
+    self.intermediateVersions = through
     self.channel = channel
     self.controller = controller
     self.servers = servers
@@ -78,7 +78,7 @@ extension UpgradeSpec {
     /// The image of the `prepare` container, which waits for the servers to be upgraded.
     ///
     /// If nil, the k3s-upgrade image is used.
-    package var prepare: Located<String>?
+    package var prepareImage: Located<String>?
     package var location: SourceLocation
 
     package init(drain: Drain? = nil, location: SourceLocation) {

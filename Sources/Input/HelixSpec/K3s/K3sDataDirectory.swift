@@ -7,7 +7,7 @@ package struct K3sDataDirectory: Sendable, Hashable {
   /// The directory as a shell variable, for use in scripts shared by all nodes.
   ///
   /// A script must source data-dir.sh to define the variable.
-  package static let onHost = K3sDataDirectory(path: #""$helix_data""#)
+  package static let shellVariable = K3sDataDirectory(path: #""$helix_data""#)
 
   package let path: String
 

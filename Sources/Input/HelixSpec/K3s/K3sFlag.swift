@@ -17,7 +17,7 @@ package struct K3sFlag: Sendable {
   /// Whether all servers must have the same value.
   ///
   /// k3s compares some flags when a server joins (`CriticalControlArgs` in pkg/daemons/config/types.go).
-  package enum Sharing: Sendable {
+  package enum ServerConsistency: Sendable {
     /// Different values are an error.
     case required
     /// Different values cause only a warning, because released versions of helix-infra accept them.
@@ -29,7 +29,7 @@ package struct K3sFlag: Sendable {
   }
 
   /// The manual procedure that changes a value in a running cluster.
-  package enum Procedure: Sendable {
+  package enum ChangeProcedure: Sendable {
     case rebuild, networkMigration, reencryption, newPort, tokenRotation
     /// All servers must restart at the same time.
     ///
@@ -37,7 +37,7 @@ package struct K3sFlag: Sendable {
     case outage
   }
 
-  package enum Form: Sendable {
+  package enum ValueFormat: Sendable {
     /// The path of a file or a directory on the node.
     case path
     /// A list that k3s also splits at commas (pkg/util/client.go, `SplitStringSlice`).
@@ -68,10 +68,10 @@ package struct K3sFlag: Sendable {
   /// The k3s default value; empty if helix-infra does not need to know the default.
   package let defaultValue: String
   package let secrecy: Secrecy
-  package let sharing: Sharing?
+  package let sharing: ServerConsistency?
   /// The manual procedure required to change the value in an existing cluster; nil if none is required.
-  package let procedure: Procedure?
-  package let form: Form?
+  package let procedure: ChangeProcedure?
+  package let form: ValueFormat?
   package let check: Check?
   package let refusal: Refusal?
   /// Whether the flag disables a node component or moves data to a location unknown to helix-infra.
@@ -84,15 +84,16 @@ package struct K3sFlag: Sendable {
   ///
   /// A nil element means that the minor version never supported the flag. Minor versions beyond the end of the list
   /// support the flag from patch 0.
-  let since: [Int?]
-  /// The equivalent of `since` for agents, which gained some flags later than servers (k3s ff679fb3a).
-  let sinceOnAgents: [Int?]
+  let firstSupportedPatches: [Int?]
+  /// The equivalent of `firstSupportedPatches` for agents, which gained some flags later than servers (k3s ff679fb3a).
+  let firstSupportedAgentPatches: [Int?]
 
   init(
     _ name: String, _ type: ValueType, _ nodes: Nodes, alias: String? = nil,
     variable: String? = nil,
-    default defaultValue: String? = nil, secret: Secrecy = .never, shared: Sharing? = nil,
-    fixed: Procedure? = nil, form: Form? = nil, check: Check? = nil, refusal: Refusal? = nil,
+    default defaultValue: String? = nil, secret: Secrecy = .never, shared: ServerConsistency? = nil,
+    fixed: ChangeProcedure? = nil, form: ValueFormat? = nil, check: Check? = nil,
+    refusal: Refusal? = nil,
     changesLayout: Bool = false, isHidden: Bool = false, since: [Int?] = [],
     sinceOnAgents: [Int?]? = nil
   ) {
@@ -110,8 +111,8 @@ package struct K3sFlag: Sendable {
     self.refusal = refusal
     self.changesLayout = changesLayout
     self.isHidden = isHidden
-    self.since = since
-    self.sinceOnAgents = sinceOnAgents ?? since
+    self.firstSupportedPatches = since
+    self.firstSupportedAgentPatches = sinceOnAgents ?? since
   }
 
   package func applies(to role: K3sNodeRole) -> Bool { role == .server || nodes == .all }

@@ -30,7 +30,9 @@ package enum K3sFlags {
   package static func firstRelease(
     with flag: String, after release: K3sVersion, onAgents: Bool
   ) -> String? {
-    guard let firsts = onAgents ? self[flag]?.sinceOnAgents : self[flag]?.since,
+    guard
+      let firsts = onAgents
+        ? self[flag]?.firstSupportedAgentPatches : self[flag]?.firstSupportedPatches,
       release.minor >= 28, release.minor - 28 < firsts.count
     else { return nil }
     let rest = firsts.enumerated().dropFirst(release.minor - 28)

@@ -6,14 +6,14 @@ package enum K3sPaths {
   package static let movedMarker = "/etc/rancher/helix-moved"
   package static let binary = "/usr/local/bin/k3s"
   /// The history of cluster tokens, kept from the first token rotation onward to decrypt older snapshots.
-  package static let keptTokens = "/var/lib/helix-infra/k3s-tokens"
+  package static let tokenHistory = "/var/lib/helix-infra/k3s-tokens"
   /// The hashes of the cluster's successive CAs, oldest first, recorded since its first CA rotation.
-  package static let authorities = "/var/lib/helix-infra/k3s-authorities"
+  package static let caHashHistory = "/var/lib/helix-infra/k3s-authorities"
   /// Marks a node whose certificates were rotated.
   ///
   /// File age does not prove a rotation, because an agent rewrites its certificates at every start
   /// (k3s pkg/agent/config/config.go, `get`).
-  package static let rotatedCertificates = "/run/helix-infra-certificates"
+  package static let certificateRotationMarker = "/run/helix-infra-certificates"
   package static let config = "/etc/rancher/k3s/config.yaml"
   /// The user's drop-in files, which override the config in the order of their names.
   package static let configDirectory = "/etc/rancher/k3s/config.yaml.d"
@@ -25,7 +25,7 @@ package enum K3sPaths {
   package static let nodePassword = "/etc/rancher/node/password"
 
   /// A drop-in that prevents systemd from restarting a server that is being removed from the cluster.
-  package static let noRestart = "/run/systemd/system/k3s.service.d/helix-leaves.conf"
+  package static let noRestartDropIn = "/run/systemd/system/k3s.service.d/helix-leaves.conf"
   package static let killScript = "/usr/local/bin/k3s-killall.sh"
 
   /// Returns the path at which a new version of a file is staged until k3s restarts.

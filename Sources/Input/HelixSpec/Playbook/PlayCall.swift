@@ -120,7 +120,7 @@ package struct TaskCall: Sendable {
   /// The files and packages managed on this host by earlier tasks in the play.
   ///
   /// This is set only for tasks that react to changes, such as a service restart.
-  package var earlier: [ResourceAddress] = []
+  package var earlierResources: [ResourceAddress] = []
 
   package init(
     module: String, arguments: Mapping, host: HostName, title: String, become: Become,
@@ -140,9 +140,9 @@ package struct RoleCall: Sendable {
   package var role: String
   package var hosts: [HostName]
   /// The hosts to which each role was applied earlier in the run, by role name.
-  package var earlier: [String: [HostName]]
+  package var earlierHostsByRole: [String: [HostName]]
   /// The roles that the run applies to any host after this call.
-  package var later: Set<String> = []
+  package var laterRoles: Set<String> = []
   /// Every role that the run applies to any host.
   package var given: Set<String>
   package var location: SourceLocation
@@ -153,7 +153,7 @@ package struct RoleCall: Sendable {
   ) {
     self.role = role
     self.hosts = hosts
-    self.earlier = earlier
+    self.earlierHostsByRole = earlier
     self.given = given
     self.location = location
   }

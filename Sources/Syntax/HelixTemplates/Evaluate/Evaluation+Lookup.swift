@@ -2,7 +2,7 @@ internal import HelixModel
 
 extension Evaluation {
   /// Python's dict methods, which shadow keys of the same name in Jinja2's dot notation.
-  private static let methods: Set<String> = [
+  private static let dictMethodNames: Set<String> = [
     "clear", "copy", "fromkeys", "get", "items", "keys", "pop", "popitem", "setdefault", "update",
     "values",
   ]
@@ -10,7 +10,7 @@ extension Evaluation {
   func variable(_ name: String, at span: Span) throws(Diagnostic) -> Operand {
     guard let member = scope.member(name) else {
       let scope = scope
-      return missing(.variable(name), in: scope, at: span)
+      return undefinedOperand(.variable(name), in: scope, at: span)
     }
     return try operand(for: member, named: name, in: scope, at: span)
   }
@@ -22,7 +22,7 @@ extension Evaluation {
     switch member {
     case .value(let value): return .value(value)
     case .scope(let inner): return .scope(inner)
-    case .written(let node): return try renderer.operand(for: node, named: name, in: scope)
+    case .unrendered(let node): return try renderer.operand(for: node, named: name, in: scope)
     case .refused(let reason, let remedy):
       let error = TemplateError(
         "\"\(name)\" is not supported", reason: reason, remedy: remedy)
@@ -34,18 +34,20 @@ extension Evaluation {
   func member(
     _ name: String, of base: Operand, at span: Span
   ) throws(Diagnostic) -> Operand {
-    if case .value(.mapping) = base, Self.methods.contains(name) {
-      return missing(.method(name), at: span)
+    if case .value(.mapping) = base, Self.dictMethodNames.contains(name) {
+      return undefinedOperand(.method(name), at: span)
     }
-    if case .written(let node, _, _) = base, node.mapping != nil, Self.methods.contains(name) {
-      return missing(.method(name), at: span)
+    if case .unrendered(let node, _, _) = base, node.mapping != nil,
+      Self.dictMethodNames.contains(name)
+    {
+      return undefinedOperand(.method(name), at: span)
     }
     return try item(.text(name), of: base, at: span)
   }
 
   /// Evaluates `base[key]`.
   func item(_ key: Value, of base: Operand, at span: Span) throws(Diagnostic) -> Operand {
-    try withLocation(span) { () throws(TemplateError) in try SecretText.refuse([key]) }
+    try withLocation(span) { () throws(TemplateError) in try SecretText.rejectSecrets([key]) }
     switch base {
     case .undefined: return base
     case .scope(let inner): return try entry(key, of: inner, at: span)
@@ -54,7 +56,7 @@ extension Evaluation {
       case .found(let node): return .value(node.value)
       case .missing(let missing): return .undefined(missing)
       }
-    case .written(let node, let scope, let name):
+    case .unrendered(let node, let scope, let name):
       switch try element(key, of: node.value, at: span) {
       case .found(let inner): return try renderer.operand(for: inner, named: name, in: scope)
       case .missing(let missing): return .undefined(missing)
@@ -67,59 +69,60 @@ extension Evaluation {
   ) throws(Diagnostic) -> Operand {
     let name = PythonText.string(of: key)
     guard let member = inner.member(name) else {
-      return missing(.key(name), in: inner, at: span)
+      return undefinedOperand(.key(name), in: inner, at: span)
     }
     return try operand(for: member, named: name, in: inner, at: span)
   }
 
-  private enum Element {
+  private enum LookupResult {
     case found(YAMLNode)
     case missing(Undefined)
   }
 
   private func element(
     _ key: Value, of container: Value, at span: Span
-  ) throws(Diagnostic) -> Element {
+  ) throws(Diagnostic) -> LookupResult {
     switch (container, key) {
     case (.sensitive, .integer):
-      try withLocation(span) { () throws(TemplateError) in try SecretText.refuse([container]) }
-      return found(nil, .member("", of: container.typeName), at: span)
+      try withLocation(span) { () throws(TemplateError) in try SecretText.rejectSecrets([container])
+      }
+      return lookupResult(nil, .member("", of: container.typeName), at: span)
     case (.mapping(let mapping), _):
       let name = PythonText.string(of: key)
-      return found(mapping[name], .key(name), at: span) { mapping.keys }
+      return lookupResult(mapping[name], .key(name), at: span) { mapping.keys }
     case (.list(let list), .integer(let position)):
       let index = position < 0 ? list.count + position : position
-      return found(
+      return lookupResult(
         list.indices.contains(index) ? list[index] : nil,
         .position(position, count: list.count), at: span)
     case (.text(let text), .integer(let position)):
       let scalars = Array(text.unicodeScalars)
       let index = position < 0 ? scalars.count + position : position
       let letter = scalars.indices.contains(index) ? String(Character(scalars[index])) : nil
-      return found(
+      return lookupResult(
         letter.map { YAMLNode(.text($0), at: source.origin.start) },
         .position(position, count: scalars.count), at: span)
     default:
       let name = PythonText.string(of: key)
-      return found(nil, .member(name, of: container.typeName), at: span)
+      return lookupResult(nil, .member(name, of: container.typeName), at: span)
     }
   }
 
-  private func found(
+  private func lookupResult(
     _ node: YAMLNode?, _ kind: Undefined.Kind, at span: Span,
     known: @escaping () -> [String] = { [] }
-  ) -> Element {
+  ) -> LookupResult {
     if let node { return .found(node) }
-    return .missing(Undefined(kind: kind, span: span, source: source, known: known))
+    return .missing(Undefined(kind: kind, span: span, source: source, definedNames: known))
   }
 
-  private func missing(
+  private func undefinedOperand(
     _ kind: Undefined.Kind, in scope: (any VariableScope)? = nil, at span: Span
   ) -> Operand {
     .undefined(
       Undefined(
         kind: kind, span: span, source: source, undecryptedFile: scope?.undecryptedFile,
-        known: { scope?.memberNames ?? [] }))
+        definedNames: { scope?.memberNames ?? [] }))
   }
 
   /// Returns an operand's value, with all nested templates rendered.
@@ -129,7 +132,7 @@ extension Evaluation {
     case .undefined(let missing):
       guard let secret = missing.secret else { throw missing.diagnostic }
       return .sensitive("\(secret: secret)")
-    case .written(let node, let scope, let name):
+    case .unrendered(let node, let scope, let name):
       return try renderer.resolved(node, named: name, in: scope)
     case .scope:
       let error = TemplateError(

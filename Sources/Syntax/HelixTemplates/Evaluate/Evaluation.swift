@@ -24,7 +24,7 @@ struct Evaluation {
     case .filter(let base, let call): return try filter(call, on: base)
     case .test(let base, let test, let negated):
       return .value(.bool(try self.test(test, on: base) != negated))
-    case .choice(let first, let condition, let otherwise):
+    case .conditional(let first, let condition, let otherwise):
       if try isTrue(condition) { return try operand(of: first) }
       return try otherwise.map { other throws(Diagnostic) in try operand(of: other) }
         ?? .value(.null)
@@ -54,7 +54,7 @@ struct Evaluation {
       return try withLocation(span) { () throws(TemplateError) in
         try Operators.apply(operation, first, second)
       }
-    case .joined(let parts):
+    case .concatenation(let parts):
       let texts = try parts.map { part throws(Diagnostic) in
         try outputText(value(of: part), at: part.span)
       }
@@ -103,7 +103,8 @@ struct Evaluation {
     var mapping = Mapping()
     for pair in pairs {
       let written = try value(of: pair.key)
-      try withLocation(pair.key.span) { () throws(TemplateError) in try SecretText.refuse([written])
+      try withLocation(pair.key.span) { () throws(TemplateError) in
+        try SecretText.rejectSecrets([written])
       }
       guard case .text(let key) = written else {
         let error = TemplateError(
@@ -125,7 +126,7 @@ struct Evaluation {
     _ call: Expression.FilterCall, on base: Expression
   ) throws(Diagnostic) -> Operand {
     // Only `default` accepts an undefined input.
-    if call.filter.name == Filter.defaultName { return try fallback(call, on: base) }
+    if call.filter.name == Filter.defaultName { return try applyDefaultFilter(call, on: base) }
     let input = try value(of: base)
     let arguments = try call.arguments.map { argument throws(Diagnostic) in
       try argument.map { one throws(Diagnostic) in try value(of: one) }
@@ -135,7 +136,7 @@ struct Evaluation {
       try withLocation(call.span) { () throws(TemplateError) in try call.filter.applied(use) })
   }
 
-  private func fallback(
+  private func applyDefaultFilter(
     _ call: Expression.FilterCall, on base: Expression
   ) throws(Diagnostic) -> Operand {
     let operand = try operand(of: base)

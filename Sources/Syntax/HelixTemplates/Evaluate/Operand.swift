@@ -4,7 +4,7 @@ internal import HelixModel
 enum Operand {
   case value(Value)
   /// An unrendered list or mapping, whose elements can be templates.
-  case written(YAMLNode, any VariableScope, name: String)
+  case unrendered(YAMLNode, any VariableScope, name: String)
   case scope(any VariableScope)
   case undefined(Undefined)
 }
@@ -27,7 +27,7 @@ struct Undefined {
   /// An undecrypted file that may define the name.
   var undecryptedFile: String?
   /// Returns the defined names, for spelling suggestions.
-  var known: () -> [String]
+  var definedNames: () -> [String]
 
   /// The secret to use for this name, on the assumption that `undecryptedFile` defines it.
   var secret: SecretName? {
@@ -59,12 +59,12 @@ struct Undefined {
     case .variable(let name):
       TemplateError(
         "undefined variable \"\(name)\"",
-        remedy: correction(of: name, among: known())
+        remedy: correction(of: name, among: definedNames())
           ?? "define it, or use \(name) | default(…)")
     case .key(let name):
       TemplateError(
         "this value has no key \"\(name)\"",
-        remedy: suggestion(for: name, among: known()) ?? "add it, or use … | default(…)")
+        remedy: suggestion(for: name, among: definedNames()) ?? "add it, or use … | default(…)")
     case .position(let position, let count):
       TemplateError(
         "list index \(position) is out of range",

@@ -14,7 +14,7 @@ enum Operators {
     case .number(let number): return number != 0
     case .text(let text): return !text.isEmpty
     case .sensitive:
-      try SecretText.refuse([value])
+      try SecretText.rejectSecrets([value])
       return true
     case .list(let list): return !list.isEmpty
     case .mapping(let mapping): return !mapping.isEmpty
@@ -22,12 +22,12 @@ enum Operators {
   }
 
   static func signed(_ value: Value, negative: Bool) throws(TemplateError) -> Value {
-    try SecretText.refuse([value])
-    switch number(value) {
+    try SecretText.rejectSecrets([value])
+    switch coercingBoolToInteger(value) {
     case .integer(let number):
       let (result, overflow) = 0.subtractingReportingOverflow(number)
       guard negative else { return .integer(number) }
-      guard !overflow else { throw tooLarge() }
+      guard !overflow else { throw overflowError() }
       return .integer(result)
     case .number(let number): return .number(negative ? -number : number)
     default:
@@ -40,7 +40,7 @@ enum Operators {
   static func apply(
     _ operation: Arithmetic, _ left: Value, _ right: Value
   ) throws(TemplateError) -> Value {
-    switch (number(left), number(right)) {
+    switch (coercingBoolToInteger(left), coercingBoolToInteger(right)) {
     case (.integer(let first), .integer(let second)):
       return try integerResult(operation, first, second)
     case (.integer(let first), .number(let second)):
@@ -53,12 +53,12 @@ enum Operators {
       guard !left.containsSecret, !right.containsSecret else {
         return try joined(operation, left, right)
       }
-      return try collection(operation, left, right)
+      return try collectionResult(operation, left, right)
     }
   }
 
   /// Converts true and false to 1 and 0.
-  private static func number(_ value: Value) -> Value {
+  private static func coercingBoolToInteger(_ value: Value) -> Value {
     if case .bool(let flag) = value { .integer(flag ? 1 : 0) } else { value }
   }
 
@@ -76,7 +76,7 @@ enum Operators {
     case .floorDivide, .remainder:
       guard right != 0 else { throw divisionByZero() }
       let (quotient, overflow) = left.dividedReportingOverflow(by: right)
-      guard !overflow else { throw tooLarge() }
+      guard !overflow else { throw overflowError() }
       let rest = left - quotient * right
       // Python rounds toward negative infinity.
       let isShort = rest != 0 && (rest < 0) != (right < 0)
@@ -84,7 +84,7 @@ enum Operators {
       return .integer(isShort ? quotient - 1 : quotient)
     case .power: return .integer(try power(left, right))
     }
-    guard !result.overflow else { throw tooLarge() }
+    guard !result.overflow else { throw overflowError() }
     return .integer(result.partialValue)
   }
 
@@ -92,11 +92,11 @@ enum Operators {
     guard exponent >= 0 else { throw unsupportedPower() }
     if base == 0 || base == 1 { return exponent == 0 ? 1 : base }
     if base == -1 { return exponent.isMultiple(of: 2) ? 1 : -1 }
-    guard exponent < Int.bitWidth else { throw tooLarge() }
+    guard exponent < Int.bitWidth else { throw overflowError() }
     var result = 1
     for _ in 0..<exponent {
       let (product, overflow) = result.multipliedReportingOverflow(by: base)
-      guard !overflow else { throw tooLarge() }
+      guard !overflow else { throw overflowError() }
       result = product
     }
     return result
@@ -120,7 +120,7 @@ enum Operators {
     }
   }
 
-  private static func collection(
+  private static func collectionResult(
     _ operation: Arithmetic, _ left: Value, _ right: Value
   ) throws(TemplateError) -> Value {
     switch (operation, left, right) {
@@ -152,7 +152,7 @@ enum Operators {
     TemplateError("division by zero", remedy: "check that the divisor is not zero")
   }
 
-  private static func tooLarge() -> TemplateError {
+  private static func overflowError() -> TemplateError {
     TemplateError(
       "the result is out of the supported numeric range", remedy: "specify the value as a string")
   }
@@ -171,9 +171,9 @@ extension Operators {
   ) throws(TemplateError) -> Bool {
     // Allow `in` on a mapping with secret values, because it reads only the keys, which are never secret.
     if case .mapping = right, comparison == .isIn || comparison == .isNotIn {
-      try SecretText.refuse([left])
+      try SecretText.rejectSecrets([left])
     } else {
-      try SecretText.refuse([left, right])
+      try SecretText.rejectSecrets([left, right])
     }
     switch comparison {
     case .equal: return areEqual(left, right)
@@ -203,8 +203,8 @@ extension Operators {
           second[entry.key].map { areEqual(entry.value.value, $0.value) } ?? false
         }
     default:
-      if let first = wholeNumber(left), let second = wholeNumber(right) { return first == second }
-      guard let first = anyNumber(left), let second = anyNumber(right) else { return false }
+      if let first = integerValue(left), let second = integerValue(right) { return first == second }
+      guard let first = doubleValue(left), let second = doubleValue(right) else { return false }
       return first == second
     }
   }
@@ -216,13 +216,13 @@ extension Operators {
     case .text(let text): Array(text.utf8).hashValue
     case .list(let nodes): nodes.reduce(nodes.count) { 31 &* $0 &+ hash(of: $1.value) }
     case .mapping(let mapping): mapping.entries.reduce(1) { $0 &+ hash(of: $1.value.value) }
-    default: (anyNumber(value) ?? 0).hashValue
+    default: (doubleValue(value) ?? 0).hashValue
     }
   }
 
   static func isLess(_ left: Value, _ right: Value) throws(TemplateError) -> Bool {
-    if let first = wholeNumber(left), let second = wholeNumber(right) { return first < second }
-    if let first = anyNumber(left), let second = anyNumber(right) { return first < second }
+    if let first = integerValue(left), let second = integerValue(right) { return first < second }
+    if let first = doubleValue(left), let second = doubleValue(right) { return first < second }
     switch (left, right) {
     case (.text(let first), .text(let second)):
       return first.unicodeScalars.lexicographicallyPrecedes(second.unicodeScalars)
@@ -252,7 +252,7 @@ extension Operators {
     }
   }
 
-  private static func wholeNumber(_ value: Value) -> Int? {
+  private static func integerValue(_ value: Value) -> Int? {
     switch value {
     case .bool(let flag): flag ? 1 : 0
     case .integer(let number): number
@@ -260,7 +260,7 @@ extension Operators {
     }
   }
 
-  private static func anyNumber(_ value: Value) -> Double? {
-    if case .number(let number) = value { number } else { wholeNumber(value).map(Double.init) }
+  private static func doubleValue(_ value: Value) -> Double? {
+    if case .number(let number) = value { number } else { integerValue(value).map(Double.init) }
   }
 }

@@ -24,7 +24,7 @@ enum PythonText {
     case .mapping(let mapping):
       "{"
         + mapping.entries.map {
-          "\($0.plainKey.map(representation) ?? quoted($0.key)): \(representation(of: $0.value.value))"
+          "\($0.nonStringKey.map(representation) ?? quoted($0.key)): \(representation(of: $0.value.value))"
         }.joined(separator: ", ") + "}"
     }
   }
@@ -56,16 +56,16 @@ extension Value {
   package var templateText: String { PythonText.string(of: self) }
 
   /// The value as template output; nil if formatting it requires a secret's plaintext.
-  package var written: TemplateText? { try? SecretText.text(of: self) }
+  package var templateOutput: TemplateText? { try? SecretText.text(of: self) }
 
   /// The output of the `to_json` filter; nil if it exceeds the size limit.
-  package var json: Value? { try? SecretText.joined(PythonJSON.texts(of: self)) }
+  package var json: Value? { try? SecretText.joined(PythonJSON.fragments(of: self)) }
 }
 
 /// Formats values like Python's `json.dumps` with Ansible's settings: ASCII only, on one line.
 enum PythonJSON {
   /// Returns the JSON fragments to concatenate, keeping secrets as references.
-  static func texts(of value: Value) throws(TemplateError) -> [TemplateText] {
+  static func fragments(of value: Value) throws(TemplateError) -> [TemplateText] {
     switch value {
     case .null: return ["null"]
     case .bool(let flag): return [flag ? "true" : "false"]
@@ -76,7 +76,7 @@ enum PythonJSON {
       var texts: [TemplateText] = ["["]
       for (index, node) in nodes.enumerated() {
         if index > 0 { texts.append(", ") }
-        texts += try self.texts(of: node.value)
+        texts += try self.fragments(of: node.value)
       }
       return texts + ["]"]
     case .mapping(let mapping):
@@ -84,7 +84,7 @@ enum PythonJSON {
       for (index, entry) in mapping.entries.enumerated() {
         if index > 0 { texts.append(", ") }
         texts += [try quoted(.text(entry.key)), ": "]
-        texts += try self.texts(of: entry.value.value)
+        texts += try self.fragments(of: entry.value.value)
       }
       return texts + ["}"]
     }

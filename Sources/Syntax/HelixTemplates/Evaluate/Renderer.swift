@@ -14,19 +14,19 @@ package final class Renderer {
   }
 
   /// A variable that is being rendered.
-  private struct Link: Hashable {
+  private struct VariableReference: Hashable {
     var identity: String
     var name: String
     var location: SourceLocation
   }
 
   private let sources: (any SourceReader)?
-  private var parsed: [Key: TemplatedNode] = [:]
-  private var chain: [Link] = []
+  private var parsedTemplates: [Key: TemplatedNode] = [:]
+  private var referenceChain: [VariableReference] = []
   /// A cache of the variables rendered for the current template, so that each is rendered once.
-  private var rendered: [Link: Value] = [:]
+  private var renderedVariables: [VariableReference: Value] = [:]
   /// A cache of rendered results that are the same on every host.
-  private var shared: [Key: Value] = [:]
+  private var sharedResults: [Key: Value] = [:]
   /// The names of the user-defined variables that any template has read so far.
   package private(set) var usedVariables: Set<String> = []
   /// The warnings of all templates rendered so far, without duplicates.
@@ -41,7 +41,7 @@ package final class Renderer {
   package func render(
     _ template: Template, in scope: some VariableScope
   ) throws(Diagnostic) -> YAMLNode {
-    rendered.removeAll(keepingCapacity: true)
+    renderedVariables.removeAll(keepingCapacity: true)
     return YAMLNode(try value(of: template, in: scope), at: template.origin.start)
   }
 
@@ -49,7 +49,7 @@ package final class Renderer {
   package func render(
     _ template: TemplatedNode, in scope: some VariableScope
   ) throws(Diagnostic) -> YAMLNode {
-    rendered.removeAll(keepingCapacity: true)
+    renderedVariables.removeAll(keepingCapacity: true)
     return try node(of: template, in: scope)
   }
 
@@ -90,9 +90,9 @@ package final class Renderer {
       return try evaluated(template, in: scope)
     }
     let key = Key(text: template.source.text, location: template.origin.start)
-    if let known = shared[key] { return known }
+    if let known = sharedResults[key] { return known }
     let value = try evaluated(template, in: scope)
-    shared[key] = value
+    sharedResults[key] = value
     return value
   }
 
@@ -130,10 +130,10 @@ package final class Renderer {
 
   private func template(of node: YAMLNode) throws(Diagnostic) -> TemplatedNode {
     let key = node.text.map { Key(text: $0, location: node.location) }
-    if let key, let known = parsed[key] { return known }
+    if let key, let known = parsedTemplates[key] { return known }
     let template: TemplatedNode
     do { template = try TemplatedNode(node, sources: sources) } catch { throw error.all[0] }
-    if let key { parsed[key] = template }
+    if let key { parsedTemplates[key] = template }
     return template
   }
 
@@ -145,7 +145,7 @@ package final class Renderer {
   ) throws(Diagnostic) -> Operand {
     usedVariables.insert(name)
     switch node.value {
-    case .list, .mapping: return .written(node, scope, name: name)
+    case .list, .mapping: return .unrendered(node, scope, name: name)
     case .text(let text) where TemplatedNode.mayBeTemplate(text):
       return .value(try resolved(node, named: name, in: scope))
     default: return .value(node.value)
@@ -158,33 +158,33 @@ package final class Renderer {
   ) throws(Diagnostic) -> Value {
     let template = try template(of: node)
     guard !template.isConstant else { return node.value }
-    let link = Link(identity: scope.identity, name: name, location: node.location)
-    if let known = rendered[link] { return known }
-    guard !chain.contains(link) else { throw recursion(to: link) }
-    guard chain.count < Self.maxDepth else { throw tooLong(at: link) }
-    chain.append(link)
-    defer { chain.removeLast() }
+    let link = VariableReference(identity: scope.identity, name: name, location: node.location)
+    if let known = renderedVariables[link] { return known }
+    guard !referenceChain.contains(link) else { throw recursionError(to: link) }
+    guard referenceChain.count < Self.maxDepth else { throw depthLimitError(at: link) }
+    referenceChain.append(link)
+    defer { referenceChain.removeLast() }
     let value = try self.node(of: template, in: scope).value
     do { try TemplateLimit.check(value) } catch {
       throw Diagnostic(
         "the variable \"\(name)\" is too large", reason: error.reason, remedy: error.remedy,
         at: node.location)
     }
-    rendered[link] = value
+    renderedVariables[link] = value
     return value
   }
 
-  private func tooLong(at link: Link) -> Diagnostic {
-    let ends = (chain.prefix(3) + chain.suffix(2)).map(\.name)
+  private func depthLimitError(at link: VariableReference) -> Diagnostic {
+    let ends = (referenceChain.prefix(3) + referenceChain.suffix(2)).map(\.name)
     return Diagnostic(
       "the variable \"\(link.name)\" is nested more than \(Self.maxDepth) variable references deep",
       reason: (ends.prefix(3) + ["…"] + ends.suffix(2) + [link.name]).joined(separator: " → "),
       remedy: "use its value directly", at: link.location)
   }
 
-  private func recursion(to link: Link) -> Diagnostic {
-    let start = chain.firstIndex(of: link) ?? 0
-    let names = (chain[start...] + [link]).map(\.name)
+  private func recursionError(to link: VariableReference) -> Diagnostic {
+    let start = referenceChain.firstIndex(of: link) ?? 0
+    let names = (referenceChain[start...] + [link]).map(\.name)
     return Diagnostic(
       "the variable \"\(link.name)\" refers to itself",
       reason: names.joined(separator: " → "),

@@ -9,17 +9,17 @@ enum SecretText {
     case .text(let text): return TemplateText(text)
     default: break
     }
-    if let name = value.secrets.first { throw needsValue(of: name) }
+    if let name = value.secrets.first { throw plaintextRequiredError(of: name) }
     return TemplateText(PythonText.string(of: value))
   }
 
-  static func refuse(_ values: [Value?]) throws(TemplateError) {
+  static func rejectSecrets(_ values: [Value?]) throws(TemplateError) {
     for value in values {
-      if let name = value?.secrets.first { throw needsValue(of: name) }
+      if let name = value?.secrets.first { throw plaintextRequiredError(of: name) }
     }
   }
 
-  static func needsValue(of name: SecretName) -> TemplateError {
+  static func plaintextRequiredError(of name: SecretName) -> TemplateError {
     TemplateError(
       "this expression requires the value of the secret \(name.rawValue)",
       reason: "secret values are not available at plan time",
@@ -69,7 +69,7 @@ extension Operators {
     case (.add, .text(let first), .sensitive(let second)):
       return try SecretText.joined([TemplateText(first), second])
     default:
-      try SecretText.refuse([left, right])
+      try SecretText.rejectSecrets([left, right])
       return .null
     }
   }

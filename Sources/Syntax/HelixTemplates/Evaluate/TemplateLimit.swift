@@ -4,8 +4,8 @@ internal import HelixModel
 ///
 /// The limits are far above the size of real files.
 enum TemplateLimit {
-  private static let bytes = 16 << 20
-  private static let elements = 1_000_000
+  private static let maxBytes = 16 << 20
+  private static let maxElements = 1_000_000
 
   /// Returns a part's size in bytes, using a fixed estimate for a secret reference.
   static func size(of part: TemplateText.Part) -> Int {
@@ -13,19 +13,19 @@ enum TemplateLimit {
   }
 
   static func check(size: Int) throws(TemplateError) {
-    guard size > bytes else { return }
+    guard size > maxBytes else { return }
     throw TemplateError(
       "the rendered template is too long",
-      reason: "it would exceed \(bytes >> 20) MiB",
+      reason: "it would exceed \(maxBytes >> 20) MiB",
       remedy: "check for a variable that is expanded repeatedly, or copy a pre-rendered file")
   }
 
   static func check(_ value: Value) throws(TemplateError) {
-    var left = (bytes: bytes, elements: elements)
+    var left = (bytes: maxBytes, elements: maxElements)
     guard !fits(value, &left) else { return }
     throw TemplateError(
       "the rendered template is too large",
-      reason: "it would exceed \(elements) elements or \(bytes >> 20) MiB of text",
+      reason: "it would exceed \(maxElements) elements or \(maxBytes >> 20) MiB of text",
       remedy: "check for a variable that is expanded repeatedly")
   }
 

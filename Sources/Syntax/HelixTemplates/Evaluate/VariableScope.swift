@@ -24,7 +24,7 @@ package enum Member: Sendable {
   /// A value that needs no rendering.
   case value(Value)
   /// An unrendered value, whose templates are rendered in the same scope on access.
-  case written(YAMLNode)
+  case unrendered(YAMLNode)
   case scope(any VariableScope)
   /// A name that only Ansible can resolve; using it is an error, even with `default`.
   case refused(reason: String, remedy: String)

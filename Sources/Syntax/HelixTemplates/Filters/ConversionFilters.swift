@@ -9,7 +9,7 @@ extension Filter {
     Filter("int", ["default", "base"]) { use throws(TemplateError) in
       let base = try use.integer(1) ?? 10
       // Python integers are unbounded, so keep a value that exceeds 64 bits as a string.
-      if base == 10, case .text(let text) = use.value, isLong(text) { return use.value }
+      if base == 10, case .text(let text) = use.value, exceeds64Bits(text) { return use.value }
       return wholeNumber(use.value, base: base) ?? use.arguments[0] ?? .integer(0)
     },
     Filter("float", ["default"]) { use throws(TemplateError) in
@@ -17,7 +17,7 @@ extension Filter {
     },
     Filter("bool") { use throws(TemplateError) in try boolean(use.value) },
     Filter("to_json", takesSecrets: true) { use throws(TemplateError) in
-      try SecretText.joined(PythonJSON.texts(of: use.value))
+      try SecretText.joined(PythonJSON.fragments(of: use.value))
     },
     coding(.encodedInBase64), coding(.decodedFromBase64), coding(.encodedForURLs),
     coding(.quotedForShell),
@@ -26,14 +26,14 @@ extension Filter {
   /// Returns an encoding filter that also accepts secrets.
   private static func coding(_ coding: SecretName.Coding) -> Filter {
     Filter(coding.rawValue, takesSecrets: true) { use throws(TemplateError) in
-      if coding == .encodedForURLs { try refuseQuery(use.value) }
+      if coding == .encodedForURLs { try rejectCollection(use.value) }
       let isEmpty = coding == .quotedForShell && use.value == .null
       return try SecretText.coded(isEmpty ? .text("") : use.value, coding)
     }
   }
 
   /// Rejects lists and mappings, which Jinja2 would convert to a query string.
-  private static func refuseQuery(_ value: Value) throws(TemplateError) {
+  private static func rejectCollection(_ value: Value) throws(TemplateError) {
     switch value {
     case .list, .mapping:
       throw TemplateError(
@@ -43,7 +43,7 @@ extension Filter {
     }
   }
 
-  private static func isLong(_ text: String) -> Bool {
+  private static func exceeds64Bits(_ text: String) -> Bool {
     let digits = text.hasPrefix("-") ? text.dropFirst() : text[...]
     return digits.utf8.count > 18 && digits.first != "0" && Int(text) == nil
       && digits.utf8.allSatisfy { (0x30...0x39).contains($0) }
@@ -55,7 +55,7 @@ extension Filter {
     case .integer: return value
     case .number(let number): return Int(exactly: number.rounded(.towardZero)).map(Value.integer)
     case .text(let text):
-      if let whole = digits(text, base: base) { return .integer(whole) }
+      if let whole = parseInteger(text, base: base) { return .integer(whole) }
       guard let number = number(value) else { return nil }
       return Int(exactly: number.rounded(.towardZero)).map(Value.integer)
     default: return nil
@@ -63,7 +63,7 @@ extension Filter {
   }
 
   /// Parses an integer like Python's `int(text, base)`.
-  private static func digits(_ text: String, base: Int) -> Int? {
+  private static func parseInteger(_ text: String, base: Int) -> Int? {
     var body = text.trimmingWhitespace
     let sign = body.first == "-" ? "-" : ""
     if body.first == "-" || body.first == "+" { body.removeFirst() }

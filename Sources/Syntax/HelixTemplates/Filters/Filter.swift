@@ -35,7 +35,7 @@ struct Filter: Sendable {
 
   /// Applies the filter, rejecting secrets unless it supports them.
   func applied(_ use: Invocation) throws(TemplateError) -> Value {
-    if !takesSecrets { try SecretText.refuse([use.value] + use.arguments) }
+    if !takesSecrets { try SecretText.rejectSecrets([use.value] + use.arguments) }
     return try apply(use)
   }
 }
@@ -62,7 +62,7 @@ extension Filter {
     return byName[name.hasPrefix(collection) ? String(name.dropFirst(collection.count)) : name]
   }
 
-  static func unknown(_ name: String, at span: Span) -> TemplateError {
+  static func unknownFilterError(_ name: String, at span: Span) -> TemplateError {
     let known = byName.keys.sorted()
     return TemplateError(
       "unknown filter \"\(name)\"",
@@ -78,7 +78,7 @@ extension Filter {
     for (position, expression) in arguments.positional.enumerated() {
       guard position < parameters.count else {
         throw TemplateError(
-          "the filter \"\(name)\" takes \(counted(parameters.count))",
+          "the filter \"\(name)\" takes \(argumentCountText(parameters.count))",
           remedy: "remove this argument", at: expression.span
         ).delegated()
       }
@@ -107,7 +107,7 @@ extension Filter {
     return bound
   }
 
-  private func counted(_ count: Int) -> String {
+  private func argumentCountText(_ count: Int) -> String {
     switch count {
     case 0: "no arguments"
     case 1: "one argument"
@@ -147,7 +147,7 @@ extension Filter.Invocation {
     case .mapping(let mapping): return mapping.keys.map { Value.text($0) }
     case .text(let text): return text.unicodeScalars.map { Value.text(String(Character($0))) }
     default:
-      try SecretText.refuse([value])
+      try SecretText.rejectSecrets([value])
       throw TemplateError(
         "\(value.typeName) is not iterable", remedy: "use this filter on a list or a string")
     }

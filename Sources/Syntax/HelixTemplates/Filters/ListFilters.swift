@@ -3,8 +3,10 @@ internal import HelixModel
 extension Filter {
   static let listFilters: [Filter] = [
     Filter("length", takesSecrets: true) { use throws(TemplateError) in .integer(try count(use)) },
-    Filter("first", takesSecrets: true) { use throws(TemplateError) in try end(use, \.first) },
-    Filter("last", takesSecrets: true) { use throws(TemplateError) in try end(use, \.last) },
+    Filter("first", takesSecrets: true) { use throws(TemplateError) in try firstOrLast(use, \.first)
+    },
+    Filter("last", takesSecrets: true) { use throws(TemplateError) in try firstOrLast(use, \.last)
+    },
     Filter("join", ["d"], takesSecrets: true) { use throws(TemplateError) in try joined(use) },
     Filter("unique", ["case_sensitive"]) { use throws(TemplateError) in try unique(use) },
     Filter("sort", ["reverse", "case_sensitive"]) { use throws(TemplateError) in try sorted(use) },
@@ -26,13 +28,13 @@ extension Filter {
     case .mapping(let mapping): return mapping.entries.count
     case .text(let text): return text.unicodeScalars.count
     default:
-      try SecretText.refuse([use.value])
+      try SecretText.rejectSecrets([use.value])
       throw TemplateError(
         "\(use.value.typeName) has no length", remedy: "use this filter on a list or a string")
     }
   }
 
-  private static func end(
+  private static func firstOrLast(
     _ use: Invocation, _ choose: ([Value]) -> Value?
   ) throws(TemplateError) -> Value {
     guard let element = choose(try use.elements()) else {
@@ -48,7 +50,7 @@ extension Filter {
     var kept: [Value] = []
     let caseSensitive = try use.isTrue(0)
     for element in try use.elements() {
-      let key = folded(element, caseSensitive: caseSensitive)
+      let key = comparisonKey(element, caseSensitive: caseSensitive)
       let hash = Operators.hash(of: key)
       guard seen[hash]?.contains(where: { Operators.areEqual($0, key) }) != true else { continue }
       seen[hash, default: []].append(key)
@@ -61,23 +63,23 @@ extension Filter {
   private static func sorted(_ use: Invocation) throws(TemplateError) -> Value {
     let caseSensitive = try use.isTrue(1)
     var pairs: [(key: Value, value: Value)] = try use.elements().map {
-      (folded($0, caseSensitive: caseSensitive), $0)
+      (comparisonKey($0, caseSensitive: caseSensitive), $0)
     }
     let reverse = try use.isTrue(0)
-    pairs = try merged(pairs[...]) { left, right throws(TemplateError) in
+    pairs = try mergeSorted(pairs[...]) { left, right throws(TemplateError) in
       reverse ? try Operators.isLess(left, right) : try Operators.isLess(right, left)
     }
     return use.list(pairs.map(\.value))
   }
 
-  private static func merged(
+  private static func mergeSorted(
     _ pairs: ArraySlice<(key: Value, value: Value)>,
     isAfter: (Value, Value) throws(TemplateError) -> Bool
   ) throws(TemplateError) -> [(key: Value, value: Value)] {
     guard pairs.count > 1 else { return Array(pairs) }
     let middle = pairs.startIndex + pairs.count / 2
-    let left = try merged(pairs[..<middle], isAfter: isAfter)
-    let right = try merged(pairs[middle...], isAfter: isAfter)
+    let left = try mergeSorted(pairs[..<middle], isAfter: isAfter)
+    let right = try mergeSorted(pairs[middle...], isAfter: isAfter)
     var result: [(key: Value, value: Value)] = []
     var (first, second) = (0, 0)
     while first < left.count, second < right.count {
@@ -93,7 +95,7 @@ extension Filter {
   }
 
   /// Returns Jinja2's comparison key, which lowercases strings unless `caseSensitive` is set.
-  private static func folded(_ value: Value, caseSensitive: Bool) -> Value {
+  private static func comparisonKey(_ value: Value, caseSensitive: Bool) -> Value {
     guard !caseSensitive, case .text(let text) = value else { return value }
     return .text(text.lowercased())
   }

@@ -8,7 +8,7 @@ extension Filter {
       guard let characters = use.arguments[0] else {
         return try SecretText.coded(use.value, .trimmed)
       }
-      try SecretText.refuse([use.value, characters])
+      try SecretText.rejectSecrets([use.value, characters])
       return .text(trimmed(use.text, of: PythonText.string(of: characters)))
     },
     Filter("replace", ["old", "new", "count"], required: 2) { use throws(TemplateError) in
@@ -16,8 +16,8 @@ extension Filter {
         try replacing(
           use.text(0) ?? "", with: use.text(1) ?? "", in: use.text, atMost: try use.integer(2)))
     },
-    Filter("basename") { use throws(TemplateError) in .text(path(use.text).last) },
-    Filter("dirname") { use throws(TemplateError) in .text(path(use.text).folder) },
+    Filter("basename") { use throws(TemplateError) in .text(splitPath(use.text).last) },
+    Filter("dirname") { use throws(TemplateError) in .text(splitPath(use.text).folder) },
   ]
 
   private static func trimmed(_ text: String, of characters: String) -> String {
@@ -59,7 +59,7 @@ extension Filter {
   }
 
   /// Splits a path at its last slash, like Python's `posixpath`.
-  private static func path(_ text: String) -> (folder: String, last: String) {
+  private static func splitPath(_ text: String) -> (folder: String, last: String) {
     let scalars = text.unicodeScalars
     guard let slash = scalars.lastIndex(of: "/") else { return ("", text) }
     let nameStart = scalars.index(after: slash)

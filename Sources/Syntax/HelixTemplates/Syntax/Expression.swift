@@ -16,9 +16,9 @@ struct Expression: Sendable {
     case and(Expression, Expression)
     case or(Expression, Expression)
     case arithmetic(Arithmetic, Expression, Expression)
-    case joined([Expression])
+    case concatenation([Expression])
     case comparison(Expression, [(Comparison, Expression)])
-    case choice(Expression, condition: Expression, otherwise: Expression?)
+    case conditional(Expression, condition: Expression, otherwise: Expression?)
   }
 
   struct Pair: Sendable {
@@ -43,7 +43,7 @@ extension Expression {
     switch form {
     case .literal: []
     case .variable(let name): [name]
-    case .list(let elements), .joined(let elements): elements.flatMap(\.variables)
+    case .list(let elements), .concatenation(let elements): elements.flatMap(\.variables)
     case .mapping(let pairs): pairs.flatMap { $0.key.variables + $0.value.variables }
     case .member(let inner, _), .test(let inner, _, _), .not(let inner), .sign(let inner, _):
       inner.variables
@@ -53,7 +53,7 @@ extension Expression {
       .arithmetic(_, let left, let right):
       left.variables + right.variables
     case .comparison(let first, let rest): first.variables + rest.flatMap(\.1.variables)
-    case .choice(let first, let condition, let otherwise):
+    case .conditional(let first, let condition, let otherwise):
       first.variables + condition.variables + (otherwise?.variables ?? [])
     }
   }

@@ -9,9 +9,9 @@ struct Lexer {
   private let readsEscapes: Bool
   private(set) var position: Int
   /// The stack of open brackets; while it is not empty, `}}` does not end the expression.
-  private var open: [Token] = []
+  private var openBrackets: [Token] = []
   /// Whether the expression ended in `-}}`, which strips the following whitespace.
-  private(set) var trimsAfter = false
+  private(set) var trimsFollowingWhitespace = false
 
   init(_ scalars: [Unicode.Scalar], at position: Int, readsEscapes: Bool) {
     self.scalars = scalars
@@ -43,7 +43,7 @@ struct Lexer {
 
   private mutating func next() throws(TemplateError) -> Token {
     let start = position
-    if open.isEmpty, let end = closing() {
+    if openBrackets.isEmpty, let end = closingDelimiterEnd() {
       position = end
       return Token(form: .end, span: Span(start: start, end: end))
     }
@@ -59,9 +59,9 @@ struct Lexer {
   }
 
   /// Returns the index after the closing delimiter, or nil if there is none at the current position.
-  private mutating func closing() -> Int? {
+  private mutating func closingDelimiterEnd() -> Int? {
     if matches("-}}") {
-      trimsAfter = true
+      trimsFollowingWhitespace = true
       return position + 3
     }
     return matches("}}") ? position + 2 : nil
@@ -83,17 +83,17 @@ struct Lexer {
     }
     let span = Span(start: position, end: position + found.count)
     let token = Token(form: .symbol(slice(span)), span: span)
-    try balance(token)
+    try trackBrackets(token)
     position = span.end
     return token
   }
 
-  private mutating func balance(_ token: Token) throws(TemplateError) {
+  private mutating func trackBrackets(_ token: Token) throws(TemplateError) {
     let pairs = [")": "(", "]": "[", "}": "{"]
     guard case .symbol(let symbol) = token.form else { return }
-    if pairs.values.contains(symbol) { open.append(token) }
+    if pairs.values.contains(symbol) { openBrackets.append(token) }
     guard let opening = pairs[symbol] else { return }
-    guard let last = open.popLast() else {
+    guard let last = openBrackets.popLast() else {
       throw TemplateError(
         "unmatched \"\(symbol)\"", remedy: "remove it, or add the opening bracket", at: token.span)
     }
@@ -121,7 +121,9 @@ extension Lexer {
       return try integer(slice(Span(start: start, end: position)).dropFirst(2), base, start)
     }
     position = endOfDigits(position)
-    if let end = fraction(), let value = Double(plain(Span(start: start, end: end))) {
+    if let end = fractionEnd(),
+      let value = Double(textWithoutUnderscores(Span(start: start, end: end)))
+    {
       position = end
       return Token(form: .number(value), span: Span(start: start, end: end))
     }
@@ -149,7 +151,7 @@ extension Lexer {
   }
 
   /// Returns the end index of a number's fraction or exponent, or nil if it has neither.
-  private func fraction() -> Int? {
+  private func fractionEnd() -> Int? {
     var end = position
     if end + 1 < scalars.count, scalars[end] == ".", isDigit(scalars[end + 1]) {
       end = endOfDigits(end + 1)
@@ -176,7 +178,7 @@ extension Lexer {
     return Token(form: .integer(value), span: span)
   }
 
-  private func plain(_ span: Span) -> String { slice(span).filter { $0 != "_" } }
+  private func textWithoutUnderscores(_ span: Span) -> String { slice(span).filter { $0 != "_" } }
 
   private mutating func string(quote: Unicode.Scalar) throws(TemplateError) -> Token {
     let start = position

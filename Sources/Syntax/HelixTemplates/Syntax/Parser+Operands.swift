@@ -6,7 +6,7 @@ extension Parser {
   mutating func primary() throws(TemplateError) -> Expression {
     let token = current
     switch token.form {
-    case .name(let name): return try named(name, token)
+    case .name(let name): return try variableOrConstant(name, token)
     case .text: return text()
     case .integer(let number):
       advance()
@@ -21,17 +21,19 @@ extension Parser {
       throw TemplateError(
         "\".\" is not expected here", reason: "a leading dot is Go template syntax, not Jinja2",
         remedy: #"use {{ "{{.name}}" }} to output a literal {{.name}}"#, at: token.span)
-    case .symbol, .end: throw unexpected(wanted: "a value")
+    case .symbol, .end: throw unexpectedTokenError(wanted: "a value")
     }
   }
 
-  private mutating func named(_ name: String, _ token: Token) throws(TemplateError) -> Expression {
+  private mutating func variableOrConstant(_ name: String, _ token: Token) throws(TemplateError)
+    -> Expression
+  {
     let value: Value
     switch name {
     case "true", "True": value = .bool(true)
     case "false", "False": value = .bool(false)
     case "none", "None": value = .null
-    case "not", "and", "or", "if", "else", "in", "is": throw unexpected(wanted: "a value")
+    case "not", "and", "or", "if", "else", "in", "is": throw unexpectedTokenError(wanted: "a value")
     default:
       advance()
       return Expression(form: .variable(name), span: token.span)
@@ -56,15 +58,15 @@ extension Parser {
   private mutating func parenthesised() throws(TemplateError) -> Expression {
     let start = current
     advance()
-    guard !isSymbol(")") else { throw tuple(start.span...current.span) }
-    var inner = try choice()
-    guard !isSymbol(",") else { throw tuple(current.span) }
+    guard !isSymbol(")") else { throw unsupportedTupleError(start.span...current.span) }
+    var inner = try conditional()
+    guard !isSymbol(",") else { throw unsupportedTupleError(current.span) }
     inner.span = start.span...current.span
     try expect(")")
     return inner
   }
 
-  private func tuple(_ span: Span) -> TemplateError {
+  private func unsupportedTupleError(_ span: Span) -> TemplateError {
     TemplateError(
       "tuples are not supported", remedy: "use a list: [a, b]", at: span
     ).delegated()
@@ -79,7 +81,7 @@ extension Parser {
         try expect(",")
         if isSymbol("]") { break }
       }
-      elements.append(try choice())
+      elements.append(try conditional())
     }
     let end = current.span
     advance()
@@ -95,9 +97,9 @@ extension Parser {
         try expect(",")
         if isSymbol("}") { break }
       }
-      let key = try choice()
+      let key = try conditional()
       try expect(":")
-      pairs.append(.init(key: key, value: try choice()))
+      pairs.append(.init(key: key, value: try conditional()))
     }
     let end = current.span
     advance()
@@ -114,7 +116,7 @@ extension Parser {
       } else if skip("[") {
         expression = try item(of: expression)
       } else if isSymbol("(") {
-        throw call(of: expression)
+        throw unsupportedCallError(of: expression)
       } else {
         return expression
       }
@@ -138,23 +140,23 @@ extension Parser {
   }
 
   private mutating func item(of base: Expression) throws(TemplateError) -> Expression {
-    guard !isSymbol(":") else { throw slice() }
-    let key = try choice()
-    guard !isSymbol(":") else { throw slice() }
-    guard !isSymbol(",") else { throw tuple(current.span) }
+    guard !isSymbol(":") else { throw unsupportedSliceError() }
+    let key = try conditional()
+    guard !isSymbol(":") else { throw unsupportedSliceError() }
+    guard !isSymbol(",") else { throw unsupportedTupleError(current.span) }
     let end = current.span
     try expect("]")
     return Expression(form: .item(base, key), span: base.span...end)
   }
 
-  private func slice() -> TemplateError {
+  private func unsupportedSliceError() -> TemplateError {
     TemplateError(
       "slices are not supported",
       remedy: "use first or last, or set the list in a variable", at: current.span
     ).delegated()
   }
 
-  private func call(of expression: Expression) -> TemplateError {
+  private func unsupportedCallError(of expression: Expression) -> TemplateError {
     let name =
       switch expression.form {
       case .variable(let name): name
@@ -171,7 +173,7 @@ extension Parser {
 
   // MARK: - Filters and tests
 
-  mutating func filtered(_ expression: Expression) throws(TemplateError) -> Expression {
+  mutating func parseFiltersAndTests(_ expression: Expression) throws(TemplateError) -> Expression {
     var expression = expression
     while true {
       if skip("|") {
@@ -180,7 +182,7 @@ extension Parser {
         advance()
         expression = try test(on: expression)
       } else if isSymbol("(") {
-        throw call(of: expression)
+        throw unsupportedCallError(of: expression)
       } else {
         return expression
       }
@@ -193,7 +195,9 @@ extension Parser {
     var end = start
     var parts: [String] = []
     repeat {
-      guard case .name(let part) = current.form else { throw unexpected(wanted: "a name") }
+      guard case .name(let part) = current.form else {
+        throw unexpectedTokenError(wanted: "a name")
+      }
       parts.append(part)
       end = current.span
       advance()
@@ -203,7 +207,7 @@ extension Parser {
 
   private mutating func filter(on base: Expression) throws(TemplateError) -> Expression {
     let (name, span) = try dottedName()
-    guard let filter = Filter.named(name) else { throw Filter.unknown(name, at: span) }
+    guard let filter = Filter.named(name) else { throw Filter.unknownFilterError(name, at: span) }
     var end = span
     var arguments = CallArguments()
     if skip("(") { (arguments, end) = try self.arguments() }
@@ -222,7 +226,7 @@ extension Parser {
       if case .name(let name) = current.form, let value = try keywordValue() {
         arguments.named.append((name, value))
       } else {
-        arguments.positional.append(try choice())
+        arguments.positional.append(try conditional())
       }
     }
     let end = current.span
@@ -234,7 +238,7 @@ extension Parser {
   private mutating func keywordValue() throws(TemplateError) -> Expression? {
     let before = self
     advance()
-    if skip("=") { return try choice() }
+    if skip("=") { return try conditional() }
     self = before
     return nil
   }
@@ -252,7 +256,9 @@ extension Parser {
           ?? "compare with ==, or compute the value in vars", at: span
       ).delegated()
     }
-    if isSymbol("(") { throw unexpected(wanted: "an operator or the end of the expression") }
+    if isSymbol("(") {
+      throw unexpectedTokenError(wanted: "an operator or the end of the expression")
+    }
     return Expression(form: .test(base, test, negated: negated), span: base.span...span)
   }
 }

@@ -18,9 +18,9 @@ struct Parser {
         "empty expression between \"{{\" and \"}}\"", remedy: "add a variable or an expression",
         at: current.span)
     }
-    let expression = try choice()
+    let expression = try conditional()
     guard current.form == .end else {
-      throw unexpected(wanted: "an operator or the end of the expression")
+      throw unexpectedTokenError(wanted: "an operator or the end of the expression")
     }
     return expression
   }
@@ -29,7 +29,7 @@ struct Parser {
 
   var current: Token { tokens[min(position, tokens.count - 1)] }
 
-  private var following: Token { tokens[min(position + 1, tokens.count - 1)] }
+  private var nextToken: Token { tokens[min(position + 1, tokens.count - 1)] }
 
   mutating func advance() { position += 1 }
 
@@ -45,10 +45,10 @@ struct Parser {
   }
 
   mutating func expect(_ symbol: String) throws(TemplateError) {
-    guard skip(symbol) else { throw unexpected(wanted: "\"\(symbol)\"") }
+    guard skip(symbol) else { throw unexpectedTokenError(wanted: "\"\(symbol)\"") }
   }
 
-  func unexpected(wanted: String) -> TemplateError {
+  func unexpectedTokenError(wanted: String) -> TemplateError {
     TemplateError(
       "\(current.displayText) is not expected here", reason: "expected \(wanted)",
       remedy: "correct the expression", at: current.span)
@@ -56,7 +56,7 @@ struct Parser {
 
   // MARK: - Operators, lowest precedence first
 
-  mutating func choice() throws(TemplateError) -> Expression {
+  mutating func conditional() throws(TemplateError) -> Expression {
     depth += 1
     defer { depth -= 1 }
     guard depth < Self.maxDepth else {
@@ -71,11 +71,11 @@ struct Parser {
       var otherwise: Expression?
       if isWord("else") {
         advance()
-        otherwise = try choice()
+        otherwise = try conditional()
       }
       let span = expression.span...(otherwise ?? condition).span
       expression = Expression(
-        form: .choice(expression, condition: condition, otherwise: otherwise), span: span)
+        form: .conditional(expression, condition: condition, otherwise: otherwise), span: span)
     }
     return expression
   }
@@ -128,7 +128,7 @@ struct Parser {
     switch current.form {
     case .symbol(let symbol): operation = Comparison(rawValue: symbol)
     case .name("in"): operation = .isIn
-    case .name("not") where following.form == .name("in"):
+    case .name("not") where nextToken.form == .name("in"):
       operation = .isNotIn
       advance()
     default: break
@@ -138,15 +138,15 @@ struct Parser {
   }
 
   private mutating func sum() throws(TemplateError) -> Expression {
-    try arithmetic(["+", "-"]) { parser throws(TemplateError) in try parser.joined() }
+    try arithmetic(["+", "-"]) { parser throws(TemplateError) in try parser.concatenation() }
   }
 
-  private mutating func joined() throws(TemplateError) -> Expression {
+  private mutating func concatenation() throws(TemplateError) -> Expression {
     let first = try product()
     var parts = [first]
     while skip("~") { parts.append(try product()) }
     guard let last = parts.last, parts.count > 1 else { return first }
-    return Expression(form: .joined(parts), span: first.span...last.span)
+    return Expression(form: .concatenation(parts), span: first.span...last.span)
   }
 
   private mutating func product() throws(TemplateError) -> Expression {
@@ -154,7 +154,7 @@ struct Parser {
   }
 
   private mutating func power() throws(TemplateError) -> Expression {
-    try arithmetic(["**"]) { parser throws(TemplateError) in try parser.signed() }
+    try arithmetic(["**"]) { parser throws(TemplateError) in try parser.unary() }
   }
 
   /// Parses a left-associative chain of operators with equal precedence.
@@ -176,7 +176,7 @@ struct Parser {
     return Arithmetic(rawValue: symbol)
   }
 
-  private mutating func signed() throws(TemplateError) -> Expression {
+  private mutating func unary() throws(TemplateError) -> Expression {
     var signs: [Token] = []
     while isSymbol("-") || isSymbol("+") {
       signs.append(current)
@@ -188,6 +188,6 @@ struct Parser {
         form: .sign(expression, negative: sign.form == .symbol("-")),
         span: sign.span...expression.span)
     }
-    return try filtered(expression)
+    return try parseFiltersAndTests(expression)
   }
 }

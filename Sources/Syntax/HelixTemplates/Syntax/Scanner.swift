@@ -125,7 +125,7 @@ struct Scanner {
     do {
       pieces.append(.expression(try lexer.tokens()))
       position = lexer.position
-      if lexer.trimsAfter { skipBlanks() }
+      if lexer.trimsFollowingWhitespace { skipBlanks() }
     } catch {
       errors.append(error)
       skipTag(from: start, past: "}}")

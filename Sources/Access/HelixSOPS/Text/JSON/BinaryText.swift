@@ -9,7 +9,7 @@ extension SOPSText {
   ///
   /// If the file is not a SOPS JSON envelope, its entire content becomes a single value.
   init(binary bytes: [UInt8], file: String) {
-    if let wrapped = Self.wrapped(bytes, file: file) {
+    if let wrapped = Self.parseEnvelope(bytes, file: file) {
       self = wrapped
       return
     }
@@ -27,7 +27,7 @@ extension SOPSText {
     ]
   }
 
-  private static func wrapped(_ bytes: [UInt8], file: String) -> SOPSText? {
+  private static func parseEnvelope(_ bytes: [UInt8], file: String) -> SOPSText? {
     let blanks: [UInt8] = [0x20, 0x09, 0x0A, 0x0D]
     guard bytes.first(where: { !blanks.contains($0) }) == UInt8(ascii: "{"),
       let (tree, text) = try? TextTree.parseJSON(bytes),

@@ -11,8 +11,9 @@ struct JSONWriter {
   func text(_ value: SOPSTree, level: Int) -> [UInt8] {
     switch value {
     case .leaf(let leaf): JSONScalarEncoder.encode(leaf) ?? Array("null".utf8)
-    case .list(let items): brackets("[", "]", items.map { text($0, level: level + 1) }, level)
-    case .map(let fields): brackets("{", "}", fields.map { member($0, level: level + 1) }, level)
+    case .list(let items): joinInBrackets("[", "]", items.map { text($0, level: level + 1) }, level)
+    case .map(let fields):
+      joinInBrackets("{", "}", fields.map { member($0, level: level + 1) }, level)
     }
   }
 
@@ -24,21 +25,21 @@ struct JSONWriter {
   }
 
   /// Returns a line break and the indentation for a nesting level.
-  func gap(_ level: Int) -> [UInt8] {
+  func lineBreakAndIndent(_ level: Int) -> [UInt8] {
     guard let unit else { return [] }
     return lineBreak + Array(repeating: unit, count: level).flatMap { $0 }
   }
 
-  private func brackets(
+  private func joinInBrackets(
     _ first: String, _ last: String, _ parts: [[UInt8]], _ level: Int
   ) -> [UInt8] {
     guard !parts.isEmpty else { return Array((first + last).utf8) }
     var result = Array(first.utf8)
     for (index, part) in parts.enumerated() {
       if index > 0 { result += Array((unit == nil ? ", " : ",").utf8) }
-      result += gap(level + 1) + part
+      result += lineBreakAndIndent(level + 1) + part
     }
-    return result + gap(level) + Array(last.utf8)
+    return result + lineBreakAndIndent(level) + Array(last.utf8)
   }
 }
 
@@ -47,7 +48,7 @@ enum JSONScalarEncoder {
   /// Returns nil if JSON cannot represent the value.
   static func encode(_ value: SOPSValue) -> [UInt8]? {
     switch value {
-    case .text(let text): UTF8Step.isValid(text) ? JSONString.quoted(text) : nil
+    case .text(let text): UTF8ScalarDecoder.isValid(text) ? JSONString.quoted(text) : nil
     case .integer(let number): Array(String(number).utf8)
     case .number(let number): number.isFinite ? Array(number.plainDecimal.utf8) : nil
     case .boolean(let flag): Array((flag ? "true" : "false").utf8)

@@ -2,14 +2,16 @@ import HelixYAML
 
 /// Parses dotenv as SOPS does, without trimming whitespace or removing quotes.
 enum DotenvParser {
-  static let prefix = Array("sops_".utf8)
+  static let metadataPrefix = Array("sops_".utf8)
   static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
   static let byteOrderMarkSummary = "the file starts with a byte-order mark"
   private static let byteOrderMarkReason =
     "SOPS reads it as part of the first line; save the file as UTF-8 without it"
 
   static func parse(_ bytes: [UInt8], file: String) throws(ParseError) -> SOPSText {
-    guard UTF8Step.isValid(bytes) else { throw ParseError("the file is not valid UTF-8", at: 0) }
+    guard UTF8ScalarDecoder.isValid(bytes) else {
+      throw ParseError("the file is not valid UTF-8", at: 0)
+    }
     var lines = LineItems(bytes, file: file)
     if bytes.starts(with: byteOrderMark) {
       lines.reportUnsupported(byteOrderMarkSummary, because: byteOrderMarkReason, at: 0)
@@ -39,7 +41,7 @@ enum DotenvParser {
     let value = (equals + 1)..<line.upperBound
     let name = String(decoding: bytes[line.lowerBound..<equals], as: UTF8.self)
     let itemPosition = LinesBody.ItemPosition(range: value)
-    guard bytes[line].starts(with: prefix) else {
+    guard bytes[line].starts(with: metadataPrefix) else {
       let text = FlatMetadata.unescaped(String(decoding: bytes[value], as: UTF8.self))
       return try lines.add(Array(text.utf8), key: name, in: nil, at: itemPosition)
     }
@@ -48,7 +50,7 @@ enum DotenvParser {
     if text.last == 0x0D { text = text.dropLast() }
     try lines.add(
       LinesBody.Entry(
-        name: String(name.dropFirst(prefix.count)),
+        name: String(name.dropFirst(metadataPrefix.count)),
         line: line.lowerBound..<min(line.upperBound + 1, bytes.count),
         value: LinesBody.ItemPosition(range: text.startIndex..<text.endIndex),
         text: FlatMetadata.unescaped(String(decoding: text, as: UTF8.self))))

@@ -2,8 +2,8 @@ import HelixYAML
 
 /// Converts metadata to and from the flat key-value pairs that dotenv and INI require.
 enum FlatMetadata {
-  private static let map = "__map_"
-  private static let list = "__list_"
+  private static let mapSeparator = "__map_"
+  private static let listSeparator = "__list_"
 
   /// The maximum nesting depth, which valid metadata never exceeds.
   private static let maxTokens = 16
@@ -65,7 +65,9 @@ enum FlatMetadata {
     for entry in entries {
       var node = root
       let tokens = tokens(entry.name)
-      guard tokens.count <= maxTokens else { throw ParseError(TextLimit.tooDeep, at: entry.offset) }
+      guard tokens.count <= maxTokens else {
+        throw ParseError(TextLimit.tooDeepMessage, at: entry.offset)
+      }
       for token in tokens { node = node.child(token) }
       guard node.text == nil else {
         throw ParseError("duplicate SOPS metadata field", at: entry.offset)
@@ -85,12 +87,14 @@ enum FlatMetadata {
   private static func tokens(_ name: String) -> [Token] {
     var result: [Token] = []
     var rest = name[...]
-    var separator = map
+    var separator = mapSeparator
     while result.count <= maxTokens {
-      let next = [map, list].compactMap { mark in rest.firstRange(of: mark).map { (mark, $0) } }
-        .min { $0.1.lowerBound < $1.1.lowerBound }
+      let next = [mapSeparator, listSeparator].compactMap { mark in
+        rest.firstRange(of: mark).map { (mark, $0) }
+      }
+      .min { $0.1.lowerBound < $1.1.lowerBound }
       let part = next.map { rest[..<$0.1.lowerBound] } ?? rest
-      if separator == list, let index = Int(part), index >= 0 {
+      if separator == listSeparator, let index = Int(part), index >= 0 {
         result.append(.index(index))
       } else {
         result.append(.key(String(part)))
@@ -119,11 +123,13 @@ enum FlatMetadata {
     case .boolean(let flag): result.append((name, flag ? "true" : "false"))
     case .list(let items):
       for (index, item) in items.enumerated() {
-        flatten(item, name: name + list + String(index), to: &result)
+        flatten(item, name: name + listSeparator + String(index), to: &result)
       }
     case .fields(let fields):
       for field in fields {
-        flatten(field.value, name: name.isEmpty ? field.name : name + map + field.name, to: &result)
+        flatten(
+          field.value, name: name.isEmpty ? field.name : name + mapSeparator + field.name,
+          to: &result)
       }
     }
   }

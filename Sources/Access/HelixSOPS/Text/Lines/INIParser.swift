@@ -8,15 +8,17 @@ struct INIParser {
   private var lines: LineItems
   private var position = 0
   private var section: PathChain = PathChain(nil, .key("DEFAULT"))
-  private var isMetadata = false
-  private var keys: Set<String> = []
+  private var isInMetadataSection = false
+  private var keysInSection: Set<String> = []
   /// The comment lines since the last key or section.
-  private var pending: [Range<Int>] = []
+  private var pendingCommentLines: [Range<Int>] = []
 
   static let droppedReason = "the INI parser that SOPS uses (go-ini) would drop it"
 
   static func parse(_ bytes: [UInt8], file: String) throws(ParseError) -> SOPSText {
-    guard UTF8Step.isValid(bytes) else { throw ParseError("the file is not valid UTF-8", at: 0) }
+    guard UTF8ScalarDecoder.isValid(bytes) else {
+      throw ParseError("the file is not valid UTF-8", at: 0)
+    }
     var parser = INIParser(bytes: bytes, file: file)
     try parser.parse()
     return try SOPSText(parser.lines, bytes: bytes, format: .ini, file: file)
@@ -34,13 +36,13 @@ struct INIParser {
       guard let start = bytes[line].firstIndex(where: { !Self.isSpace($0) }) else { continue }
       let text = start..<trimmedEnd(start..<line.upperBound)
       switch bytes[start] {
-      case UInt8(ascii: "#"), UInt8(ascii: ";"): pending.append(text)
+      case UInt8(ascii: "#"), UInt8(ascii: ";"): pendingCommentLines.append(text)
       case UInt8(ascii: "["): try startSection(text, line)
       default: try readKey(text, line)
       }
     }
-    if lines.body.section != nil, isMetadata { endMetadata(at: bytes.count) }
-    guard let last = pending.first, !isMetadata else { return }
+    if lines.body.metadataSectionRange != nil, isInMetadataSection { endMetadata(at: bytes.count) }
+    guard let last = pendingCommentLines.first, !isInMetadataSection else { return }
     lines.reportUnsupported(
       "a comment follows the last key", because: Self.droppedReason, at: last.lowerBound)
     try addComment()
@@ -78,18 +80,20 @@ struct INIParser {
     guard let close = bytes[text].lastIndex(of: UInt8(ascii: "]")) else {
       throw ParseError("a section header has no closing \"]\"", at: text.lowerBound)
     }
-    if isMetadata { endMetadata(at: pending.first?.lowerBound ?? line.lowerBound) }
+    if isInMetadataSection {
+      endMetadata(at: pendingCommentLines.first?.lowerBound ?? line.lowerBound)
+    }
     let name = string((text.lowerBound + 1)..<close)
-    keys = []
+    keysInSection = []
     lines.startSection()
     section = PathChain(nil, .key(name))
-    isMetadata = name == "sops"
-    if isMetadata {
-      guard lines.body.section == nil else {
+    isInMetadataSection = name == "sops"
+    if isInMetadataSection {
+      guard lines.body.metadataSectionRange == nil else {
         throw ParseError("duplicate [sops] section", at: text.lowerBound)
       }
-      lines.body.section = line
-      if let first = pending.first {
+      lines.body.metadataSectionRange = line
+      if let first = pendingCommentLines.first {
         lines.reportUnsupported(
           "a comment follows the last key", because: Self.droppedReason,
           at: first.lowerBound)
@@ -107,19 +111,19 @@ struct INIParser {
   }
 
   private mutating func endMetadata(at offset: Int) {
-    guard let start = lines.body.section?.lowerBound else { return }
-    lines.body.section = start..<offset
+    guard let start = lines.body.metadataSectionRange?.lowerBound else { return }
+    lines.body.metadataSectionRange = start..<offset
   }
 
   /// Adds the pending comment lines as a single comment item.
   ///
   /// As in go-ini, a section's comment is the first item in the section, and a key's comment follows the key.
   private mutating func addComment() throws(ParseError) {
-    defer { pending = [] }
-    guard let first = pending.first, let last = pending.last else { return }
+    defer { pendingCommentLines = [] }
+    guard let first = pendingCommentLines.first, let last = pendingCommentLines.last else { return }
     let marks = bytes[first].prefix { $0 == bytes[first.lowerBound] || $0 == 0x20 }.count
     let start = first.lowerBound + marks
-    let rest = pending.dropFirst().map { Array(bytes[$0]) }
+    let rest = pendingCommentLines.dropFirst().map { Array(bytes[$0]) }
     let text = Array(
       ([Array(bytes[start..<max(start, first.upperBound)])] + rest)
         .joined(separator: [0x0A]))
@@ -131,9 +135,9 @@ struct INIParser {
   private mutating func readKey(_ text: Range<Int>, _ line: Range<Int>) throws(ParseError) {
     let (name, valueStart) = try keyName(text)
     let value = try readValue(trimmed(valueStart..<max(valueStart, text.upperBound)), line)
-    let content = Array(bytes[inner(value)])
-    if isMetadata {
-      pending = []
+    let content = Array(bytes[unquotedRange(value)])
+    if isInMetadataSection {
+      pendingCommentLines = []
       try lines.add(
         LinesBody.Entry(
           name: name, line: line.lowerBound..<position, value: value,
@@ -146,7 +150,7 @@ struct INIParser {
         because: "the INI parser that SOPS uses (go-ini) replaces it with a number",
         at: text.lowerBound)
     }
-    if !keys.insert(name).inserted {
+    if !keysInSection.insert(name).inserted {
       lines.reportUnsupported(
         "duplicate key in a section", because: Self.droppedReason, at: text.lowerBound)
     }
@@ -181,7 +185,7 @@ struct INIParser {
   // MARK: Values
 
   /// Returns the byte range of a value, excluding its quotes.
-  private func inner(_ itemPosition: LinesBody.ItemPosition) -> Range<Int> {
+  private func unquotedRange(_ itemPosition: LinesBody.ItemPosition) -> Range<Int> {
     let width = itemPosition.quote.rawValue.utf8.count
     return (itemPosition.range.lowerBound + width)..<(itemPosition.range.upperBound - width)
   }
@@ -189,7 +193,7 @@ struct INIParser {
   private mutating func readValue(
     _ text: Range<Int>, _ line: Range<Int>
   ) throws(ParseError) -> LinesBody.ItemPosition {
-    for quote in [LinesBody.Quote.triple, .back] {
+    for quote in [LinesBody.Quote.triple, .backtick] {
       let mark = Array(quote.rawValue.utf8)
       guard text.count > (quote == .triple ? 3 : 0), bytes[text].starts(with: mark) else {
         continue

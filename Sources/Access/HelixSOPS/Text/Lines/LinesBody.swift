@@ -6,7 +6,7 @@ struct LinesBody: Sendable {
   var itemPositions: [ItemPosition] = []
   var metadata: [Entry] = []
   /// The byte range of the `[sops]` section in an INI file.
-  var section: Range<Int>?
+  var metadataSectionRange: Range<Int>?
   /// The name and end offset of each INI section except `[sops]`.
   var sections: [(name: String, end: Int)] = []
 
@@ -30,7 +30,7 @@ struct LinesBody: Sendable {
     case none = ""
     case double = "\""
     case single = "'"
-    case back = "`"
+    case backtick = "`"
     case triple = "\"\"\""
   }
 }
@@ -40,15 +40,15 @@ struct LineItems {
   private(set) var items: [SOPSItem] = []
   private(set) var unsupportedContent: [Diagnostic] = []
   var body = LinesBody()
-  private var texts: [[UInt8]] = []
-  private var previous: [Int] = []
-  private var active = -1
+  private var commentTexts: [[UInt8]] = []
+  private var previousCommentIndices: [Int] = []
+  private var activeCommentIndex = -1
   private var cursor: LocationCursor
-  private let limit: Int
+  private let memoryLimit: Int
 
   init(_ bytes: [UInt8], file: String) {
     cursor = LocationCursor(file: file, bytes: bytes)
-    limit = TextLimit.memory(for: bytes.count)
+    memoryLimit = TextLimit.memory(for: bytes.count)
   }
 
   mutating func add(
@@ -57,10 +57,11 @@ struct LineItems {
     try checkMemoryLimit(itemPosition.range.lowerBound)
     items.append(
       SOPSItem(
-        document: 0, holder: section, step: .key(key), value: .text(value), activeComment: active,
+        document: 0, holder: section, step: .key(key), value: .text(value),
+        activeComment: activeCommentIndex,
         location: cursor.location(of: itemPosition.range.lowerBound)))
     body.itemPositions.append(itemPosition)
-    active = -1
+    activeCommentIndex = -1
   }
 
   mutating func add(
@@ -69,16 +70,16 @@ struct LineItems {
     try checkMemoryLimit(range.lowerBound)
     items.append(
       SOPSItem(
-        document: 0, holders: sections, comment: comment, activeComment: active,
+        document: 0, holders: sections, comment: comment, activeComment: activeCommentIndex,
         location: cursor.location(of: range.lowerBound)))
     body.itemPositions.append(LinesBody.ItemPosition(range: range, isComment: true))
-    texts.append(comment)
-    previous.append(active)
-    active = texts.count - 1
+    commentTexts.append(comment)
+    previousCommentIndices.append(activeCommentIndex)
+    activeCommentIndex = commentTexts.count - 1
   }
 
   /// Starts a new section, and ends the scope of the previous section's comments.
-  mutating func startSection() { active = -1 }
+  mutating func startSection() { activeCommentIndex = -1 }
 
   mutating func reportUnsupported(_ summary: String, because reason: String, at offset: Int) {
     guard unsupportedContent.count < TextLimit.maxReportedProblems else { return }
@@ -99,15 +100,17 @@ struct LineItems {
 
   private func checkMemoryLimit(_ offset: Int) throws(ParseError) {
     let memoryUsed =
-      items.count * TextLimit.line
-      + (body.metadata.count + body.sections.count) * TextLimit.section
-    guard memoryUsed <= limit else { throw ParseError(TextLimit.tooMany, at: offset) }
+      items.count * TextLimit.bytesPerLine
+      + (body.metadata.count + body.sections.count) * TextLimit.bytesPerSection
+    guard memoryUsed <= memoryLimit else {
+      throw ParseError(TextLimit.tooManyValuesMessage, at: offset)
+    }
   }
 
   /// Returns the items with the comment table attached.
   func itemsWithComments() -> [SOPSItem] {
     var result = items
-    SOPSItem.bind(&result, to: CommentTable(texts: texts, previous: previous))
+    SOPSItem.bind(&result, to: CommentTable(texts: commentTexts, previous: previousCommentIndices))
     return result
   }
 }
@@ -123,7 +126,7 @@ extension SOPSText {
     body = .lines(lines.body)
     let entries = lines.body.metadata
     metadata =
-      try entries.isEmpty && lines.body.section == nil
+      try entries.isEmpty && lines.body.metadataSectionRange == nil
       ? nil : FlatMetadata.unflatten(entries.map { ($0.name, $0.text, $0.line.lowerBound) })
   }
 }

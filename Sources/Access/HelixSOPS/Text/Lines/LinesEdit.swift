@@ -64,8 +64,8 @@ struct LinesEdit {
       return insert(line, at: section.end)
     }
     let header = Array("[\(names[0])]".utf8) + lineBreak + line
-    let place = body.section?.lowerBound ?? layout.bytes.count
-    insert(body.section == nil ? header : header + lineBreak, at: place)
+    let place = body.metadataSectionRange?.lowerBound ?? layout.bytes.count
+    insert(body.metadataSectionRange == nil ? header : header + lineBreak, at: place)
   }
 
   /// Inserts a line before the line that starts at `offset`.
@@ -82,7 +82,7 @@ struct LinesEdit {
     let text = FlatText.text(of: value)
     guard value != current, .text(text) != current else { return }
     let itemPosition = body.itemPositions[index]
-    guard UTF8Step.isValid(text) else {
+    guard UTF8ScalarDecoder.isValid(text) else {
       throw source.makeError(
         "the value is not valid UTF-8", because: "this file format does not support binary data",
         at: index)
@@ -123,7 +123,7 @@ struct LinesEdit {
 
   private mutating func setMetadata(_ metadata: MetadataValue?) {
     let fields = metadata.map(FlatMetadata.flatten) ?? []
-    if source.metadata != nil, metadata != nil, hasNames(fields.map(\.name)) {
+    if source.metadata != nil, metadata != nil, hasSameMetadataFields(fields.map(\.name)) {
       let texts = Dictionary(fields.map { ($0.name, $0.text) }) { first, _ in first }
       for entry in body.metadata where texts[entry.name] != entry.text {
         splices.replace(
@@ -133,13 +133,13 @@ struct LinesEdit {
     }
     let lines = metadata == nil ? [] : metadataLines(fields)
     if source.format == .dotenv {
-      setLines(lines)
+      setDotenvMetadata(lines)
     } else {
-      setSection(lines)
+      setINIMetadata(lines)
     }
   }
 
-  private func hasNames(_ names: [String]) -> Bool {
+  private func hasSameMetadataFields(_ names: [String]) -> Bool {
     names.count == body.metadata.count && Set(names) == Set(body.metadata.map(\.name))
   }
 
@@ -154,7 +154,7 @@ struct LinesEdit {
     var lines: [[UInt8]]
     if source.format == .dotenv {
       lines = fields.map { field in
-        DotenvParser.prefix + Array(field.name.utf8) + [UInt8(ascii: "=")]
+        DotenvParser.metadataPrefix + Array(field.name.utf8) + [UInt8(ascii: "=")]
           + encoded(field.text, .none)
       }
     } else {
@@ -172,7 +172,7 @@ struct LinesEdit {
   /// The line ending to write; always LF for dotenv, where a CR would become part of the value.
   private var lineBreak: [UInt8] { source.format == .dotenv ? [0x0A] : layout.lineBreak }
 
-  private mutating func setLines(_ lines: [UInt8]) {
+  private mutating func setDotenvMetadata(_ lines: [UInt8]) {
     guard let first = body.metadata.first else { return append(lines, gap: []) }
     let reachesEnd =
       layout.bytes.last != 0x0A
@@ -191,7 +191,7 @@ struct LinesEdit {
       // If the file has no trailing newline, also remove the line break before the metadata. That line break was
       // inserted when the metadata was added.
       if reachesEnd, range.lowerBound == tail, text.isEmpty {
-        range = layout.beforeBreak(range.lowerBound)..<range.upperBound
+        range = layout.offsetBeforeLineBreak(range.lowerBound)..<range.upperBound
       }
       splices.replace(range, with: text)
     }
@@ -205,19 +205,21 @@ struct LinesEdit {
       (lacksBreak ? lineBreak : []) + gap + lines + (lacksBreak ? [] : lineBreak), at: end)
   }
 
-  private mutating func setSection(_ lines: [UInt8]) {
-    guard let section = body.section else { return append(lines, gap: lineBreak) }
+  private mutating func setINIMetadata(_ lines: [UInt8]) {
+    guard let section = body.metadataSectionRange else { return append(lines, gap: lineBreak) }
     guard lines.isEmpty else {
       let end = body.metadata.map(\.line.upperBound).max() ?? layout.nextLine(section.lowerBound)
-      let last = layout.beforeBreak(end)
+      let last = layout.offsetBeforeLineBreak(end)
       return splices.replace(section.lowerBound..<max(last, section.lowerBound), with: lines)
     }
     // Also remove the blank line that was added before the section.
     var start = section.lowerBound
-    let before = layout.beforeBreak(start)
-    if before < start, before == 0 || layout.beforeBreak(before) < before { start = before }
+    let before = layout.offsetBeforeLineBreak(start)
+    if before < start, before == 0 || layout.offsetBeforeLineBreak(before) < before {
+      start = before
+    }
     if section.upperBound == layout.bytes.count, layout.bytes.last != 0x0A {
-      start = layout.beforeBreak(start)
+      start = layout.offsetBeforeLineBreak(start)
     }
     splices.replace(start..<section.upperBound, with: [])
   }
@@ -252,7 +254,7 @@ enum INIScalarEncoder {
     let isTrimmed =
       text.first.map { $0 > 0x20 && !quotes.contains($0) } ?? true
       && text.last.map { $0 > 0x20 } ?? true
-    if quote != .back, quote != .triple, isSafe, isTrimmed { return text }
+    if quote != .backtick, quote != .triple, isSafe, isTrimmed { return text }
     if !text.contains(UInt8(ascii: "`")), !text.contains(0x0A) { return wrapped(text, "`") }
     return text.firstRange(of: Array("\"\"\"".utf8)) == nil ? wrapped(text, "\"\"\"") : nil
   }

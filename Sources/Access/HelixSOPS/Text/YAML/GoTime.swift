@@ -11,9 +11,9 @@ enum GoTime {
     var time = Time(year: year, month: month, day: day)
     if reader.rest.isEmpty { return time.text }
     let hasZone = reader.take("T") || reader.take("t")
-    guard hasZone || reader.takeBlanks(), reader.clock(into: &time) else { return nil }
+    guard hasZone || reader.takeBlanks(), reader.readTimeOfDay(into: &time) else { return nil }
     if hasZone {
-      guard let offset = reader.zone() else { return nil }
+      guard let offset = reader.readUTCOffset() else { return nil }
       time.offset = offset
     }
     return reader.rest.isEmpty ? time.text : nil
@@ -86,7 +86,7 @@ enum GoTime {
       return range.contains(value) ? value : nil
     }
 
-    mutating func clock(into time: inout Time) -> Bool {
+    mutating func readTimeOfDay(into time: inout Time) -> Bool {
       guard let hour = number(0...23), take(":"), let minute = number(0...59), take(":"),
         let second = number(0...59)
       else { return false }
@@ -104,7 +104,7 @@ enum GoTime {
     }
 
     /// Parses `Z` or `±hh:mm`; Go accepts up to 24 hours and 60 minutes.
-    mutating func zone() -> Int? {
+    mutating func readUTCOffset() -> Int? {
       if take("Z") { return 0 }
       let isWest = rest.first == UInt8(ascii: "-")
       guard take("-") || take("+"), rest.count >= 5,

@@ -2,7 +2,7 @@
 struct YAMLBlockWriter {
   let lineBreak: [UInt8]
   /// The column of the outermost keys or dashes.
-  let base: Int
+  let baseColumn: Int
   /// The indentation per level; nil selects the metadata layout of SOPS 3.13.
   var step: Int?
 
@@ -14,7 +14,7 @@ struct YAMLBlockWriter {
   }
 
   /// Serializes a value without leading indentation or a trailing line break.
-  func inPlace(_ tree: SOPSTree) -> [UInt8] {
+  func serializeInPlace(_ tree: SOPSTree) -> [UInt8] {
     var result: [UInt8] = []
     switch tree {
     case .map(let fields): write(fields, column: 0, to: &result, isIndented: true)
@@ -28,7 +28,7 @@ struct YAMLBlockWriter {
   ///
   /// The result has no leading indentation or trailing line break.
   func entry(_ name: String?, _ value: SOPSTree) -> [UInt8] {
-    inPlace(name.map { .map([SOPSTree.Field($0, value)]) } ?? .list([value]))
+    serializeInPlace(name.map { .map([SOPSTree.Field($0, value)]) } ?? .list([value]))
   }
 
   /// Returns the column of the next nesting level.
@@ -37,7 +37,7 @@ struct YAMLBlockWriter {
   private func nextColumn(_ column: Int) -> Int { step.map { column + $0 } ?? (column / 4 + 1) * 4 }
 
   private func indent(_ column: Int) -> [UInt8] {
-    Array(repeating: UInt8(ascii: " "), count: base + column)
+    Array(repeating: UInt8(ascii: " "), count: baseColumn + column)
   }
 
   private func write(
@@ -88,8 +88,8 @@ struct YAMLBlockWriter {
     case .map: result += Array("{}".utf8)
     case .leaf(let value):
       let position = YAMLScalarEncoder.Position(
-        style: .plain, isInFlow: false, contentIndent: base + nextColumn(column),
-        parentIndent: base + column)
+        style: .plain, isInFlow: false, contentIndent: baseColumn + nextColumn(column),
+        parentIndent: baseColumn + column)
       switch YAMLScalarEncoder.encode(value, at: position) {
       case .inline(let text): result += text
       case .block(let header, let lines):

@@ -12,16 +12,16 @@ enum YAMLResolver {
       return number(bytes, first)
     case UInt8(ascii: "."):
       let text = String(decoding: bytes, as: UTF8.self)
-      return words[text] ?? GoNumber.float(text).map { .number($0) } ?? .text(bytes)
+      return keywordValues[text] ?? GoNumber.float(text).map { .number($0) } ?? .text(bytes)
     case UInt8(ascii: "t"), UInt8(ascii: "T"), UInt8(ascii: "f"), UInt8(ascii: "F"),
       UInt8(ascii: "n"), UInt8(ascii: "N"), UInt8(ascii: "~"):
       guard bytes.count <= 5 else { return .text(bytes) }
-      return words[String(decoding: bytes, as: UTF8.self)] ?? .text(bytes)
+      return keywordValues[String(decoding: bytes, as: UTF8.self)] ?? .text(bytes)
     default: return .text(bytes)
     }
   }
 
-  private static let words: [String: SOPSValue] = {
+  private static let keywordValues: [String: SOPSValue] = {
     var table: [String: SOPSValue] = ["~": .null]
     for word in ["true", "True", "TRUE"] { table[word] = .boolean(true) }
     for word in ["false", "False", "FALSE"] { table[word] = .boolean(false) }
@@ -37,7 +37,7 @@ enum YAMLResolver {
 
   private static func number(_ bytes: [UInt8], _ first: UInt8) -> SOPSValue? {
     let text = String(decoding: bytes, as: UTF8.self)
-    if let word = words[text] { return word }
+    if let word = keywordValues[text] { return word }
     if let time = GoTime.parse(bytes) { return .time(time) }
     let plain = text.replacing("_", with: "")
     if let integer = GoNumber.integer(plain) { return .integer(integer) }

@@ -47,7 +47,7 @@ struct DecryptCommand: AsyncParsableCommand {
   func run() async throws {
     try await Console.forSecrets(common).withSecretsContext(inventory) { console, context in
       let file = try AtomicFile.readArgument(file)
-      let document = try context.opener.open(file, format: format.format(of: file.path))
+      let document = try context.decryptor.open(file, format: format.format(of: file.path))
       if let path = extract.flatMap({ [PathStep](sopsPath: $0) }) {
         console.writeOutput(bytes: try document.extracted(path))
       } else if inPlace {

@@ -41,7 +41,7 @@ struct DoctorCommand: AsyncParsableCommand {
       let scan = context.scan(files, config: search.config)
       let (cluster, queryWarnings) = try await clusterKeys(context, Progress(console))
       let reading = DoctorInput(
-        findings: context.findings, configuredIdentity: context.configuredIdentity,
+        findings: context.identityFindings, configuredIdentity: context.configuredIdentity,
         config: search.config,
         scan: scan, cluster: cluster)
       console.writeOutput(DoctorText(explained: files).render(reading))
@@ -84,7 +84,7 @@ struct DoctorCommand: AsyncParsableCommand {
     _ fingerprints: KeyedFingerprinter
   ) throws -> ClusterKeys {
     var known: [String: [String]] = [:]
-    for identity in context.findings.flatMap(\.identities) {
+    for identity in context.identityFindings.flatMap(\.identities) {
       guard let text = identity.keyText else { continue }
       known[fingerprints.fingerprint(ofValue: text.reveal())] = identity.recipients
     }

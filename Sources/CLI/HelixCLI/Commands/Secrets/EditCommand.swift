@@ -29,29 +29,29 @@ struct EditCommand: AsyncParsableCommand {
   func run() async throws {
     try await Console.forSecrets(common).withSecretsContext(inventory) { console, context in
       if try AtomicFile.exists(file) {
-        try change(context, console)
+        try editExistingFile(context, console)
       } else {
-        try create(context, console)
+        try editNewFile(context, console)
       }
     }
   }
 
-  private func change(_ context: SecretsContext, _ console: Console) throws {
+  private func editExistingFile(_ context: SecretsContext, _ console: Console) throws {
     let file = try AtomicFile(reading: file)
-    let document = try context.opener.open(file, format: format.format(of: file.path))
+    let document = try context.decryptor.open(file, format: format.format(of: file.path))
     var random = SystemRandomNumberGenerator()
     try edit(try document.decrypted(), context, console) { text in
       let encrypted = try document.reencrypted(text, tools: context.tools, random: &random)
-      guard let encrypted else { throw unchanged(console) }
+      guard let encrypted else { throw reportUnchanged(console) }
       try file.replace(with: encrypted)
     }
   }
 
-  private func create(_ context: SecretsContext, _ console: Console) throws {
+  private func editNewFile(_ context: SecretsContext, _ console: Console) throws {
     let options = try context.options(for: file, recipients: [])
     var random = SystemRandomNumberGenerator()
     try edit([], context, console) { text in
-      guard !text.isEmpty else { throw unchanged(console) }
+      guard !text.isEmpty else { throw reportUnchanged(console) }
       let encrypted = try SOPSDocument.encrypt(
         text, format: format.format(of: file), file: file, options: options, tools: context.tools,
         random: &random)
@@ -72,7 +72,7 @@ struct EditCommand: AsyncParsableCommand {
       do {
         return try save(try scratch.text())
       } catch let problem as SOPSProblem {
-        try promptToRetry(problem, context.opener.diagnostics(for: problem), console)
+        try promptToRetry(problem, context.decryptor.diagnostics(for: problem), console)
       } catch let problem as Diagnostic {
         try promptToRetry(problem, [problem], console)
       }
@@ -88,7 +88,7 @@ struct EditCommand: AsyncParsableCommand {
     guard readLine() != nil else { throw Failure(.failed) }
   }
 
-  private func unchanged(_ console: Console) -> ExitCode {
+  private func reportUnchanged(_ console: Console) -> ExitCode {
     console.note("\(file) was not changed\n")
     return ExitCode(200)
   }

@@ -50,7 +50,7 @@ struct GenerateCommand: AsyncParsableCommand {
   private func rejectDuplicate(outside path: String, _ context: SecretsContext) throws {
     let others = (context.spec?.files.map(\.value) ?? []).filter { $0 != path }
     for other in others where try AtomicFile.exists(other) {
-      let document = try context.opener.open(try AtomicFile(reading: other))
+      let document = try context.decryptor.open(try AtomicFile(reading: other))
       if document.values.contains(where: { $0.place.steps.first == .key(name) }) {
         throw alreadyExists(other)
       }
@@ -64,7 +64,7 @@ struct GenerateCommand: AsyncParsableCommand {
 
   private func add(to path: String, _ context: SecretsContext) throws {
     let file = try AtomicFile(reading: path)
-    let document = try context.opener.open(file)
+    let document = try context.decryptor.open(file)
     guard !document.values.contains(where: { $0.place.steps.first == .key(name) }) else {
       throw alreadyExists(path)
     }

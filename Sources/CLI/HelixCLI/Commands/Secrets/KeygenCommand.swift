@@ -52,10 +52,10 @@ struct KeygenCommand: AsyncParsableCommand {
       try NewFile.write(pair.keyFile(created: created).reveal(), to: path)
       console.note("wrote \(path)\n")
       if GitWorkingTree().wouldCommit(path) {
-        console.report([notIgnored(path)])
+        console.report([keyNotIgnoredWarning(path)])
       }
       console.writeOutput(pair.recipient + "\n")
-      guard hasRules else { return }
+      guard hasSOPSRules else { return }
       // If the key was written to the project's key path, advise creating a personal key instead. A project with SOPS
       // rules usually has a project key already.
       let step =
@@ -72,7 +72,7 @@ struct KeygenCommand: AsyncParsableCommand {
       == URL(fileURLWithPath: path).standardizedFileURL.path
   }
 
-  private var hasRules: Bool {
+  private var hasSOPSRules: Bool {
     let search = try? SOPSConfig.find(
       named: nil, environment: ProcessInfo.processInfo.environment, from: LocalFile.workingFolder,
       reader: DiskSourceReader())
@@ -99,7 +99,7 @@ struct KeygenCommand: AsyncParsableCommand {
       folder: InventorySelection(inventory).source, reader: DiskSourceReader())?.identity?.value
   }
 
-  private func notIgnored(_ path: String) -> Diagnostic {
+  private func keyNotIgnoredWarning(_ path: String) -> Diagnostic {
     Diagnostic(
       "git would commit \(path)",
       reason:

@@ -59,7 +59,7 @@ struct RotateCommand: AsyncParsableCommand {
   private struct RotatedFile {
     let file: AtomicFile
     let document: SOPSDocument
-    let rotation: Rotation
+    let rotation: DataKeyRotation
 
     func hadRecipient(_ key: MasterKey) -> Bool { document.encrypted.isWrapped(for: key) }
   }
@@ -68,7 +68,7 @@ struct RotateCommand: AsyncParsableCommand {
     _ file: AtomicFile, adding added: [MasterKey], removing removed: [MasterKey],
     _ context: SecretsContext
   ) throws -> RotatedFile {
-    let document = try context.opener.open(file)
+    let document = try context.decryptor.open(file)
     let groups = document.encrypted.recipients(adding: added, removing: removed)
     guard groups.allSatisfy({ !$0.keys.isEmpty }) else { throw noRecipientsError(file.path) }
     var random = SystemRandomNumberGenerator()

@@ -72,7 +72,7 @@ extension Console {
       do {
         try await body(self, context)
       } catch let problem as SOPSProblem {
-        report(context.opener.diagnostics(for: problem))
+        report(context.decryptor.diagnostics(for: problem))
         throw ExitCode(problem.exitCode)
       } catch let missing as MissingFile {
         report([missing.diagnostic])

@@ -47,7 +47,7 @@ struct SetCommand: AsyncParsableCommand {
         return console.note("created \(file)\n")
       }
       let file = try AtomicFile.readArgument(file)
-      let document = try context.opener.open(file, format: format.format(of: file.path))
+      let document = try context.decryptor.open(file, format: format.format(of: file.path))
       let value = try value(of: FileHandle.standardInput.readToEnd() ?? Data())
       var random = SystemRandomNumberGenerator()
       let changed = try document.setting(steps, to: value, tools: context.tools, random: &random)

@@ -48,7 +48,8 @@ struct UpdateKeysCommand: AsyncParsableCommand {
   func run() async throws {
     try await Console.forSecrets(common).withSecretsContext(inventory) { console, context in
       let updates =
-        try addAge.map { try granting(to: $0, context, console) } ?? matchingRules(context, console)
+        try addAge.map { try updatesGrantingAccess(to: $0, context, console) }
+        ?? updatesToMatchRules(context, console)
       guard !updates.isEmpty, !dryRun else { return }
       if !yes {
         try await console.awaitApproval(of: "Update the recipients?", otherwise: "use --yes")
@@ -61,7 +62,8 @@ struct UpdateKeysCommand: AsyncParsableCommand {
     }
   }
 
-  private func matchingRules(_ context: SecretsContext, _ console: Console) throws -> [Update] {
+  private func updatesToMatchRules(_ context: SecretsContext, _ console: Console) throws -> [Update]
+  {
     try files.compactMap { path in
       let file = try AtomicFile.readArgument(path)
       let rule = try context.rule(for: path)
@@ -69,15 +71,15 @@ struct UpdateKeysCommand: AsyncParsableCommand {
     }
   }
 
-  private func granting(
+  private func updatesGrantingAccess(
     to recipient: String, _ context: SecretsContext, _ console: Console
   ) throws -> [Update] {
     _ = try context.ageKey(recipient)
-    let grant = AccessGrant(to: recipient, like: context.findings.flatMap(\.recipients))
+    let grant = AccessGrant(to: recipient, like: context.identityFindings.flatMap(\.recipients))
     let config = try context.config().config
     let sealed = context.scan(config: config).encryptedFiles.filter { !$0.file.isStaged }
     let groups = sealed.flatMap(\.document.recipients) + (config?.rules ?? []).flatMap(\.keyGroups)
-    guard grant.applies(to: groups) else { throw Self.noAccess }
+    guard grant.applies(to: groups) else { throw Self.noAccessError }
     var updates: [Update?] = [try config.flatMap { try updateRules(in: $0.file, grant, console) }]
     for (file, document) in sealed {
       let extended = grant.extending(document.recipients)
@@ -110,7 +112,7 @@ struct UpdateKeysCommand: AsyncParsableCommand {
     _ file: AtomicFile, to groups: [KeyGroup], threshold: Int?, _ context: SecretsContext,
     _ console: Console
   ) throws -> Update? {
-    let document = try context.opener.open(file)
+    let document = try context.decryptor.open(file)
     let change = document.encrypted.keyChange(to: groups, threshold: threshold)
     console.writeOutput(KeyChangeText.render(change, of: file.path))
     var random = SystemRandomNumberGenerator()
@@ -119,7 +121,7 @@ struct UpdateKeysCommand: AsyncParsableCommand {
     ).map { (file, $0) }
   }
 
-  private static let noAccess: Diagnostic = Diagnostic(
+  private static let noAccessError: Diagnostic = Diagnostic(
     "no creation rule or encrypted file has an age key of this machine",
     reason: "--add-age can only share the access that you have",
     remedy: "ask an operator who has access to run the command in the project's directory")

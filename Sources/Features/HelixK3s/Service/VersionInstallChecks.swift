@@ -5,19 +5,19 @@ import HelixRollout
 import HelixSpec
 
 /// Checks whether the target k3s version can be installed on a node in this run.
-struct ReleaseObstacles {
+struct VersionInstallChecks {
   let node: K3sNode
 
   /// Returns an error if the target version must not be installed on the node.
   func refusal(_ installed: K3sVersion?, _ context: NodeContext) -> Diagnostic? {
     if let installed, context.membership.isMember, node.cluster.version.value < installed {
-      return downgrade(from: installed)
+      return downgradeError(from: installed)
     }
     if let refusal = context.round.refusal { return refusal }
     return node.role == .agent ? versionSkewRefusal(context) : nil
   }
 
-  private func downgrade(from installed: K3sVersion) -> Diagnostic {
+  private func downgradeError(from installed: K3sVersion) -> Diagnostic {
     let wanted = node.cluster.version.value
     return Diagnostic(
       "cannot downgrade k3s on \(node.host) from \(installed) to \(wanted)",
@@ -34,7 +34,7 @@ struct ReleaseObstacles {
   private func versionSkewRefusal(_ context: NodeContext) -> Diagnostic? {
     let clusterState = context.clusterState
     let behind = node.cluster.servers.first { server in
-      guard !node.cluster.managed.contains(server.host),
+      guard !node.cluster.managedHosts.contains(server.host),
         let version = clusterState.versions[server.host]
       else { return false }
       return version < context.round.target
@@ -50,7 +50,7 @@ struct ReleaseObstacles {
 
 // MARK: - Versions that this run does not install
 
-extension ReleaseObstacles {
+extension VersionInstallChecks {
   /// Compares the k3s version of a node whose upgrades are handled by system-upgrade-controller.
   ///
   /// Returns nil if the k3s role manages the binary itself.
@@ -71,7 +71,7 @@ extension ReleaseObstacles {
     if installed == wanted {
       return round.target == wanted ? nil : .unchanged(reason: "already \(wanted)")
     }
-    if wanted < installed { return .refused(downgrade(from: installed)) }
+    if wanted < installed { return .refused(downgradeError(from: installed)) }
     if let diagnostic = missingRoleDeferral(from: installed) { return .deferred(diagnostic) }
     return .unchanged(
       reason: "running \(installed); system-upgrade-controller upgrades it to \(wanted)")

@@ -4,7 +4,7 @@ import HelixModel
 /// Adds the current `--inventory` option to the commands suggested in `fix:` lines.
 ///
 /// Without the option, a pasted command would act on a different cluster.
-struct InventoryInFixes: Sendable {
+struct InventoryOptionInserter: Sendable {
   let path: String
   private let isFailover: Bool
 

@@ -4,7 +4,7 @@ import HelixPlan
 import HelixSpec
 
 /// Checks whether a running server's certificate is valid for its inventory address.
-struct CertificateName {
+struct CertificateNameCheck {
   private let node: K3sNode
   private let address: String
 
@@ -22,7 +22,7 @@ struct CertificateName {
   /// The value is false if verification fails (curl status 51 or 60) or no suitable curl is installed. The request goes
   /// to the loopback address, because a host behind NAT may not reach its public address. `helix_request` is not used,
   /// because it skips certificate verification for GET requests.
-  var validity: Fact<Bool> {
+  var validityFact: Fact<Bool> {
     Fact<Bool>(
       "k3s-certificate-name",
       command: """
@@ -41,7 +41,8 @@ struct CertificateName {
     let isListed = { [address] (corrections: Corrections) in
       settings.settings(corrections)["tls-san"]?.items.contains(address) == true
     }
-    guard isListed(.written), !isListed(.postponed), try !facts.read(validity, on: node.host) else {
+    guard isListed(.written), !isListed(.postponed), try !facts.read(validityFact, on: node.host)
+    else {
       return nil
     }
     return Diagnostic(

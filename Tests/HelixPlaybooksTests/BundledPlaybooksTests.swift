@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 @Suite("Bundled playbooks")
-struct OwnPlaybooksTests {
+struct BundledPlaybooksTests {
   @Test("the released playbooks produce the expected calls")
   func calls() throws {
     let reader = FolderReader(root: releasedExample)
@@ -18,7 +18,7 @@ struct OwnPlaybooksTests {
   }
 
   @Test("the released playbooks target all hosts of the released inventory")
-  func ownInventory() throws {
+  func targetsReleasedInventory() throws {
     let reader = FolderReader(root: releasedExample)
     let inventory = try InventoryReader.read(folder: "inventory", reader: reader)
     let plays = try PlaybookReader(
