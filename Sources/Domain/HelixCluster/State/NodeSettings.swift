@@ -190,6 +190,7 @@ extension K3sNode {
   }
 }
 
+/// Returns whether an address refers to the local machine.
 package func isLoopback(_ address: String) -> Bool {
   address.hasPrefix("127.") || address == "::1" || address == "localhost"
 }
