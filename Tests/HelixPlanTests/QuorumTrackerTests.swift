@@ -45,7 +45,7 @@ struct QuorumTrackerTests {
   private func isGranted(_ decision: QuorumTracker.Decision) -> Bool { decision == .granted }
 
   @Test(
-    "grants a restart only if a majority remains without the failed and claimed members",
+    "allows a restart only if a majority stays up, counting failed and restarting members as down",
     arguments: [(3, 1), (4, 1), (5, 2), (6, 2), (7, 3)])
   func majorityRequired(voters: Int, spare: Int) {
     for down in 0...spare {

@@ -17,7 +17,7 @@ struct ClusterSecret: Resource {
   /// The plan displays identities as their public keys.
   let holdsIdentities: Bool
   var existingSecretPolicy = ExistingSecretPolicy.replace
-  /// The jsonpath of the Secret's handover entry in the phase record.
+  /// The jsonpath of the `PhaseRecord` entry that marks this Secret as managed by another tool.
   ///
   /// If that entry exists, the apply step skips the Secret. An empty path disables the check.
   var handedOverPath: String = ""

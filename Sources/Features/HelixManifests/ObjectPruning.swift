@@ -113,7 +113,7 @@ struct ObjectRemoval: Resource {
       .delete, reason: "object was removed from the manifests",
       disruption: disruption(losses ?? PruningLosses()), dependencies: record.api.writeDependencies,
       steps: steps)
-    // Also wait for detached rollouts, because the object's replacement may still be rolling out.
+    // The object's replacement may still be rolling out, so wait for every rollout, even those marked `isDetached`.
     change.dependencies += Dependency.on(
       record.objects.map(ClusterObject.address), .succeededIfDetached)
     return .change(change)

@@ -66,6 +66,7 @@ struct LaunchState: Hashable {
   enum Phase: String {
     /// The current request has just started the step.
     case begun
+    /// The step was launched, but its script has not reported its start yet.
     case starting
     case running
     case finished

@@ -13,8 +13,10 @@ package struct FreeForm {
   private let text: String
   private let scalars: [Unicode.Scalar]
   private let sources: any SourceReader
-  /// Wording for error messages: the name of an entry, such as "argument", and an alternative syntax to suggest.
-  private let (noun, otherForm): (String, String)
+  /// The word for an entry in error messages, such as "argument".
+  private let noun: String
+  /// The alternative syntax that error messages suggest.
+  private let otherForm: String
 
   package init(
     _ text: String, in node: YAMLNode, sources: any SourceReader, noun: String = "argument",
