@@ -216,13 +216,14 @@ struct ManifestSecretTests {
     let applied = """
       \(Self.removedNamespaceRecord)
       content namespace____shop secret/db
-      volume namespace____shop shop/a pv-a Delete
-      volume namespace____shop shop/b pv-b Retain
+      \(ListedVolume("shop/a", backupAge: 7200).lines)
+      \(ListedVolume("shop/b", [.reclaimPolicy: "Retain"]).lines)
+      \(ListedVolume("blog/c").lines)
       """
     let expected = """
       also deletes everything in namespace shop, including secret/db; \
-      deletes the data of claim shop/a (volume pv-a, reclaim policy Delete); \
-      keeps the data of claim shop/b (volume pv-b, reclaim policy Retain)
+      deletes the data of claim shop/a (volume pv-a, reclaim policy Delete, newest backup 2 h ago); \
+      keeps the data of claim shop/b (volume pv-b, reclaim policy Retain, no known backup)
       """
     #expect(
       change(Self.namespace, in: try makePlan(cluster, applied: applied))?.disruption == expected)

@@ -60,7 +60,7 @@ extension RealObjectsTests {
     try api.kubectl("create -f -", input: Self.manifest("v1 PersistentVolume", name, spec))
     #expect(
       try project.plan(nil).plan.pendingChanges.compactMap(\.disruption) == [
-        "keeps the data of claim \(name)/data (volume \(name), reclaim policy Retain)"
+        "keeps the data of claim \(name)/data (volume \(name), reclaim policy Retain, no known backup)"
       ])
   }
 }

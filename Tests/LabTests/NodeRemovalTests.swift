@@ -19,11 +19,16 @@ extension EndToEndTests {
     @Test(
       "removes an agent and replaces the first server without losing an acknowledged write", .long)
     func replacesFirstServer() throws {
+      try createVolume(on: "worker-2")
+      try expectRefusalOfMount(on: "worker-2")
       let writer = try APIWriter(workingCopy)
       let removed = try workingCopy.helix(
         "node", "remove", "--auto-approve", "worker-2", "master-1")
       try #require(removed.status == 0, "\(removed.all)")
       #expect(removed.errors.contains("still in the inventory"), "\(removed.all)")
+      #expect(
+        removed.all.contains("claim default/photos: its data on worker-2 is deleted"),
+        "\(removed.all)")
       let nodes = try workingCopy.nodes()
       #expect(nodes.count == 3 && !nodes.contains { $0.hasPrefix("master-1 ") }, "\(nodes)")
       let remaining = try lab.shell(
@@ -85,6 +90,30 @@ extension EndToEndTests {
           host, "ls -d /var/lib/rancher/k3s /usr/local/bin/k3s 2>/dev/null; echo asked")
         #expect(remaining.output == "asked\n", "\(host): \(remaining.output)")
       }
+    }
+
+    private func createVolume(on node: String) throws {
+      let volume = """
+        {"apiVersion":"v1","kind":"PersistentVolume","metadata":{"name":"photos"},"spec":{
+        "capacity":{"storage":"1Gi"},"accessModes":["ReadWriteOnce"],"claimRef":{"namespace":"default","name":"photos"},
+        "local":{"path":"/var/lib/rancher/k3s/storage/photos"},"nodeAffinity":{"required":{"nodeSelectorTerms":[
+        {"matchExpressions":[{"key":"kubernetes.io/hostname","operator":"In","values":["\(node)"]}]}]}}}}
+        """
+      let created = try lab.shell("master-2", "echo '\(volume)' | k3s kubectl create -f -")
+      try #require(created.status == 0, "\(created.all)")
+    }
+
+    /// Checks that a mount below k3s's directory refuses the removal before the node is cordoned or stopped.
+    private func expectRefusalOfMount(on node: String) throws {
+      let path = "/var/lib/rancher/k3s/storage/share"
+      try #require(
+        try lab.shell(node, "mkdir -p \(path) && mount -t tmpfs share \(path)").status == 0)
+      let refused = try workingCopy.helix("node", "remove", "--auto-approve", node)
+      #expect(
+        refused.status == 4 && refused.all.contains("\(path) is a mount point"), "\(refused.all)")
+      try #require(
+        try lab.shell(node, "umount \(path) && systemctl is-active k3s-agent").status == 0)
+      try workingCopy.expectAllNodesReady()
     }
 
     /// Checks that status, drift and apply suggest `--lost` even for servers that were removed from the inventory.

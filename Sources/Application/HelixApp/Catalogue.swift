@@ -43,7 +43,8 @@ package struct Catalogue: Sendable {
   /// Resource types that can drift without any user change to a file or host.
   static let selfDriftingTypes: Set<String> = [
     AfterAllHook.address.kind, AfterHook.kind, AutoscalerService.kind, BeforeAllHook.address.kind,
-    BeforeHook.kind, ResourceAddress.kubeconfig.kind, LinodePool.kind, OSUpdate.kind,
+    BeforeHook.kind, ResourceAddress.kubeconfig.kind, LinodePool.kind, LinodePool.kindWithVolumes,
+    OSUpdate.kind,
     PackageLists.kind,
   ]
 

@@ -7,4 +7,8 @@ extension ScriptLibrary {
   package static let disruptionBudgets = ScriptLibrary(
     "disruption-budgets.sh", PackageResources.disruption_budgets_sh,
     ["helix_lifted_budget": DisruptionBudgets.longhornSelectorText], using: [.kubectl])
+  /// Defines `helix_list_volumes`, whose output `ClusterVolumes` parses.
+  package static let volumeList = ScriptLibrary(
+    "volume-list.sh", PackageResources.volume_list_sh,
+    ["helix_volume_template": ClusterVolumes.template], using: [.kubectl])
 }

@@ -1,4 +1,5 @@
 import HelixCluster
+import HelixKubernetes
 import HelixLinodeAPI
 package import HelixModel
 package import HelixPlan
@@ -42,7 +43,9 @@ struct StrandedMachines: Resource {
   private var machines: Fact<PoolMachines> {
     PoolMachines.fact(cluster: api.cluster.name, pools: pools)
   }
-  var requiredFacts: [FactQuery] { api.requiredFacts + [FactQuery(machines, on: .linode)] }
+  var requiredFacts: [FactQuery] {
+    api.requiredFacts + api.cluster.volumeQueries + [FactQuery(machines, on: .linode)]
+  }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     // Refuse instead of deferring, so that the caller reports that the machines are still billed.
@@ -65,10 +68,14 @@ struct StrandedMachines: Resource {
     if !nodes.isEmpty {
       fields.append(FieldChange(nodes.keys.sorted().joined(separator: ", "), before: "node"))
     }
+    let volumes = VolumeImpact(
+      ofRemoving: Set(clusterMachines.map(\.name)).union(nodes.keys).sorted(), disk: .deleted,
+      from: try clusterState.volumes(&facts))
     return .change(
       ResourceChange(
-        .delete, fields: fields, reason: "the cluster has moved to another site",
-        disruption: clusterMachines.isEmpty ? nil : "deletes \(names) without draining",
+        .delete, fields: fields + volumes.fields, reason: "the cluster has moved to another site",
+        disruption: volumes.disruption(
+          after: clusterMachines.isEmpty ? nil : "deletes \(names) without draining"),
         steps: steps(clusterMachines, nodes, clusterState, on: server.host)))
   }
 

@@ -1,8 +1,10 @@
 import HelixCluster
 import HelixK3s
+import HelixKubernetes
 import HelixLinodeAPI
 package import HelixModel
 package import HelixPlan
+import HelixRollout
 import HelixSpec
 
 /// A pool of Linode machines that join the cluster as agents.
@@ -10,6 +12,8 @@ import HelixSpec
 /// cluster-autoscaler decides the number of machines, so the plan accepts any size between the minimum and the maximum.
 package struct LinodePool: Resource {
   package static let kind = "pool"
+  /// The resource type of `PoolState.Part.machinesWithVolumes`.
+  package static let kindWithVolumes = "pool-with-volumes"
   static let joinToken = LearnedName("join token")
   /// The number of seconds for which node statuses may be stale after a server starts.
   private static let staleStatusPeriod = 300
@@ -22,13 +26,15 @@ package struct LinodePool: Resource {
   /// The size requested by `pool scale`, or nil to keep the current size.
   var size: Int?
   let firewall: LinodeFirewall
-  let after: [ResourceAddress]
+  var after: [ResourceAddress]
+  var part = PoolState.Part.main
 
   private var name: String { pool.name.value }
   private var cluster: K3sCluster { api.cluster }
 
   package var address: ResourceAddress {
-    ResourceAddress(.provider("linode"), kind: Self.kind, name: name)
+    ResourceAddress(
+      .provider("linode"), kind: part == .main ? Self.kind : Self.kindWithVolumes, name: name)
   }
   package var location: SourceLocation? { pool.name.location }
   package var dependencies: [Dependency] {
@@ -44,6 +50,7 @@ package struct LinodePool: Resource {
 
   package var requiredFacts: [FactQuery] {
     api.requiredFacts + cluster.servers.map { FactQuery(ClockReading.fact, on: $0.host) }
+      + cluster.volumeQueries
       + [
         FactQuery(machines, on: .linode), FactQuery(type, on: .linode),
         FactQuery(imageFact, on: .linode),
@@ -53,6 +60,16 @@ package struct LinodePool: Resource {
   package func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
     // Linode offers only x86_64 machines.
     JoinScript.artifacts(of: cluster, machine: "x86_64", &facts)
+  }
+
+  /// Returns the replacement of the machines with local volumes, which needs its own approval.
+  package func discoveredResources(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
+    guard part == .main else { return [] }
+    var replacement = self
+    replacement.part = .machinesWithVolumes
+    replacement.after.append(address)
+    guard case .change = try replacement.compare(&facts) else { return [] }
+    return [replacement]
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -90,6 +107,10 @@ package struct LinodePool: Resource {
     }
     let problem = imageProblem(try facts.read(imageFact, on: .linode), state)
     if let problem, problem.severity == .error { return .refused(problem) }
+    let volumes = state.removedNodes.isEmpty ? nil : try clusterState.volumes(&facts)
+    state.preferKeeping(volumes?.nodesWithData ?? [])
+    // One failed listing must not let an unattended run delete the machines that earlier runs have deferred.
+    state.select(part, withVolumes: volumes?.nodesWithData ?? Set(state.removedNodes))
     let warnings = [
       problem, others.isEmpty ? nil : otherClusterWarning(others),
       commaInLabelWarning(template, clusterMachines),
@@ -105,14 +126,15 @@ package struct LinodePool: Resource {
           ?? "\(learned: JoinPoint.Identity.name)",
         userData: template.script.userData(of: pool)), on: host)
     change.warnings = warnings
+    addVolumes(volumes, of: state, to: &change)
     return .change(change)
   }
 
   private func description(_ state: PoolState, _ type: LinodeType) -> String {
     let joining =
       state.joiningMachines.isEmpty ? "" : ", \(state.joiningMachines.count) still joining"
-    return "\(formatMachineCount(state.members.count))\(joining); minimum \(pool.minimum), maximum"
-      + " \(pool.maximum); \(formatDollars(state.members.count * type.price)) per hour"
+    return "\(formatMachineCount(state.memberCount))\(joining); minimum \(pool.minimum), maximum"
+      + " \(pool.maximum); \(formatDollars(state.memberCount * type.price)) per hour"
   }
 }
 

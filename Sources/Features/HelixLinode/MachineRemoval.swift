@@ -1,4 +1,5 @@
 import HelixCluster
+import HelixKubernetes
 import HelixLinodeAPI
 import HelixModel
 import HelixPlan
@@ -60,7 +61,9 @@ struct FormerPools: Resource {
     PoolMachines.fact(cluster: api.cluster.name, pools: pools)
   }
   var dependencies: [Dependency] { Dependency.on(after) }
-  var requiredFacts: [FactQuery] { api.requiredFacts + [FactQuery(machines, on: .linode)] }
+  var requiredFacts: [FactQuery] {
+    api.requiredFacts + api.cluster.volumeQueries + [FactQuery(machines, on: .linode)]
+  }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     if let failure = facts.observation.unreachableReason(of: .linode) { return .deferred(failure) }
@@ -76,10 +79,13 @@ struct FormerPools: Resource {
       return .deferred(LinodePool.nodeListUnavailable(of: api.cluster))
     }
     let names = former.map(\.name).joined(separator: ", ")
+    let volumes = VolumeImpact(
+      ofRemoving: former.map(\.name), disk: .deleted, from: try clusterState.volumes(&facts))
     return .change(
       ResourceChange(
-        .delete, fields: [FieldChange(names, before: "Linode instance")],
-        reason: "pool was removed from linode.yaml", disruption: "drains \(names)",
+        .delete, fields: [FieldChange(names, before: "Linode instance")] + volumes.fields,
+        reason: "pool was removed from linode.yaml",
+        disruption: volumes.disruption(after: "drains \(names)"), warnings: volumes.warnings,
         steps: former.map { machine in
           MachineRemoval(machine, in: clusterState).step(of: address, on: server, after: [])
         }))

@@ -22,14 +22,23 @@ struct PoolState: Sendable {
     case withoutNode
   }
 
+  /// A part of a pool's change that is approved separately.
+  enum Part: Sendable {
+    case main
+    /// The replacement of the outdated machines that have local volumes, after the main part.
+    case machinesWithVolumes
+  }
+
   struct Removal: Sendable, Hashable {
     var machine: LinodeMachine
     var reason: RemovalReason
   }
 
-  /// The machines that have joined or are still joining, which count towards the pool's size.
-  private(set) var members: [LinodeMachine] = []
+  /// The number of machines that have joined or are still joining, which count towards the pool's size.
+  private(set) var memberCount = 0
   private(set) var joiningMachines: [LinodeMachine] = []
+  /// The up-to-date machines, in the order in which a shrinking pool keeps them.
+  private var currentMachines: [LinodeMachine] = []
   /// The names of the machines to create.
   private(set) var namesToCreate: [String] = []
   private(set) var removals: [Removal] = []
@@ -53,6 +62,7 @@ struct PoolState: Sendable {
     taken: Set<String>, digest: String, size: Int?, now: Int
   ) {
     let name = pool.name.value
+    var members: [LinodeMachine] = []
     let nodeIDs = Set(nodes.values.compactMap(\.providerID))
     for machine in machines where machine.pool == name && !machine.isLeaving {
       if nodeIDs.contains(machine.providerID) {
@@ -64,6 +74,7 @@ struct PoolState: Sendable {
         removals.append(Removal(machine: machine, reason: .withoutNode))
       }
     }
+    memberCount = members.count
     let known = Set(machines.map(\.providerID))
     for (node, live) in nodes.sorted(by: { $0.key < $1.key }) where live.pool == name {
       // Check the provider ID, because an inventory host may also have the pool's label.
@@ -79,6 +90,7 @@ struct PoolState: Sendable {
       guard isReady(left.name) == isReady(right.name) else { return isReady(left.name) }
       return (left.name.utf8.count, left.name) < (right.name.utf8.count, right.name)
     }
+    currentMachines = current
     removals += current.dropFirst(wanted).map { Removal(machine: $0, reason: .surplus) }
     removals += members.filter { $0.template != digest }
       .map { Removal(machine: $0, reason: .outdated) }
@@ -96,8 +108,40 @@ struct PoolState: Sendable {
     unknownNodes = []
   }
 
+  /// Chooses the surplus machines among those that are not in `names`, as far as possible.
+  mutating func preferKeeping(_ names: Set<String>) {
+    let order =
+      currentMachines.filter { names.contains($0.name) }
+      + currentMachines.filter { !names.contains($0.name) }
+    let surplus = removals.indices.filter { removals[$0].reason == .surplus }
+    for (index, machine) in zip(surplus, order.suffix(surplus.count)) {
+      removals[index].machine = machine
+    }
+  }
+
+  /// Reduces the change to one part; `names` are the nodes with local volumes.
+  ///
+  /// A machine and its replacement are in the same part. Otherwise each run that defers the machine would grow the pool.
+  mutating func select(_ part: Part, withVolumes names: Set<String>) {
+    let later = removals.filter { $0.reason == .outdated && names.contains($0.machine.name) }
+    switch part {
+    case .main:
+      removals.removeAll(where: later.contains)
+      namesToCreate = Array(namesToCreate.dropLast(later.count))
+    case .machinesWithVolumes:
+      let finalSize = size
+      removals = later
+      namesToCreate = Array(namesToCreate.suffix(later.count))
+      memberCount = finalSize - namesToCreate.count + later.count
+      (lostNodes, unconfirmedNodes) = ([], [])
+    }
+  }
+
+  /// The nodes whose disks are deleted by the change, or are already gone.
+  var removedNodes: [String] { removals.map(\.machine.name) + lostNodes }
+
   /// The number of machines after the change.
   var size: Int {
-    members.count + namesToCreate.count - removals.count { $0.reason != .withoutNode }
+    memberCount + namesToCreate.count - removals.count { $0.reason != .withoutNode }
   }
 }

@@ -23,8 +23,25 @@ extension LinodePool {
     return change
   }
 
+  /// Adds the claims that lose data with the removed machines.
+  func addVolumes(_ volumes: ClusterVolumes?, of state: PoolState, to change: inout ResourceChange)
+  {
+    let nodes = state.removedNodes
+    guard !nodes.isEmpty else { return }
+    let impact = VolumeImpact(ofRemoving: nodes, disk: .deleted, from: volumes)
+    change.fields += impact.fields
+    change.disruption = impact.disruption(after: change.disruption)
+    change.warnings += impact.warnings
+    guard part == .machinesWithVolumes else { return }
+    change.confirmationReason = Diagnostic(
+      "replacing \(nodes.joined(separator: ", ")) \(volumes == nil ? "can delete" : "deletes") local volumes",
+      reason: impact.localClaims,
+      remedy: "copy or back up the data, then approve the plan in a terminal or apply a saved plan",
+      at: pool.name.location, severity: .warning)
+  }
+
   private func action(_ state: PoolState) -> Action {
-    if state.members.isEmpty, !state.namesToCreate.isEmpty { return .create }
+    if state.memberCount == 0, !state.namesToCreate.isEmpty { return .create }
     if state.size == 0 { return .delete }
     let isReplacement =
       state.removals.allSatisfy { $0.reason == .outdated } && !state.namesToCreate.isEmpty
@@ -32,7 +49,7 @@ extension LinodePool {
   }
 
   private func fields(_ state: PoolState, _ type: LinodeType) -> [FieldChange] {
-    let before = state.members.count + state.removals.count { $0.reason == .withoutNode }
+    let before = state.memberCount + state.removals.count { $0.reason == .withoutNode }
     let leaving = { (why: PoolState.RemovalReason) in
       state.removals.filter { $0.reason == why }.map(\.machine.name)
     }

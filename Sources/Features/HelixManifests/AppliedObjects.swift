@@ -80,7 +80,7 @@ extension AppliedObjects {
   private static func command(_ wanted: [String]) -> String {
     renderScript(
       PackageResources.read_applied_objects_sh, ["wanted": wanted.joined(separator: " ")],
-      using: [.kubectl, .objectOwnership])
+      using: [.kubectl, .objectOwnership, .volumeList])
   }
 
   @Sendable
@@ -100,10 +100,11 @@ extension AppliedObjects {
       }
       applied.stale[cells[0]] = ownership
     }
-    for cells in lines.all("volume").map({ words(of: $0) }) {
-      guard cells.count == 4 else { throw LiveObject.incompleteResponseError }
-      applied.losses[cells[0], default: PruningLosses()].volumes.append(
-        .init(claim: cells[1], name: cells[2], reclaimPolicy: cells[3]))
+    let volumes = try ClusterVolumes(answer.output)
+    for (key, ownership) in applied.stale where ownership == .ours {
+      applied.losses[key] = applied.entries[key].flatMap(object).map {
+        PruningLosses(of: $0, volumes)
+      }
     }
     for cells in lines.all("content").map({ words(of: $0) }) where cells.count == 2 {
       applied.losses[cells[0], default: PruningLosses()].contents.append(cells[1])
@@ -115,7 +116,7 @@ extension AppliedObjects {
     let stale = stale.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
     let names = entries.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
     let digest = shortDigest(names.joined(separator: "\n"))
-    let volumes = losses.values.flatMap(\.volumeEffects).sorted().uniqued()
+    let volumes = losses.values.flatMap(\.volumeSummaries).sorted().uniqued()
     return (["\(entries.count) tracked, \(digest)"] + stale + volumes).joined(separator: ", ")
   }
 }

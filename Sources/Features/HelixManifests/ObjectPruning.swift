@@ -130,13 +130,17 @@ struct ObjectRemoval: Resource {
   private var title: String { object.title }
 
   private func disruption(_ losses: PruningLosses) -> String? {
+    let effects = [effect(losses)].compactMap(\.self) + losses.volumeEffects
+    return effects.isEmpty ? nil : effects.joined(separator: "; ")
+  }
+
+  private func effect(_ losses: PruningLosses) -> String? {
     switch (object.group, object.kind) {
     case ("", "Namespace"): losses.description(ofNamespace: object.name)
     case ("apiextensions.k8s.io", "CustomResourceDefinition"):
       "also deletes all custom resources of type \(object.name)"
     case ("", "PersistentVolumeClaim"):
-      losses.volumes.isEmpty
-        ? "deletes \(title), which has no volume yet" : losses.volumeEffects.joined(separator: "; ")
+      losses.volumes.isEmpty ? "deletes \(title), which has no volume yet" : nil
     case ("apps", _), ("batch", _): "deletes the pods of \(title)"
     case ("helm.cattle.io", "HelmChart"): "uninstalls the chart \(object.name)"
     default: nil

@@ -109,6 +109,7 @@ spec:
               type: object
               properties:
                 phase: { type: string }
+                startTimestamp: { type: string, format: date-time, nullable: true }
                 progress: { type: object, properties: { totalBytes: { type: integer, format: int64 } } }
                 snapshotID: { type: string }
 ---

@@ -51,11 +51,15 @@ struct K3sCase: CustomTestStringConvertible, Sendable {
 }
 
 /// Plans a declared cluster against an observation, with placeholder checksums for artifacts.
-func planCluster(_ cluster: K3sCaseCluster, _ observation: Observation) throws -> Plan {
+func planCluster(_ cluster: K3sCaseCluster, _ observation: Observation, isUnattended: Bool = false)
+  throws -> Plan
+{
   let desired = try cluster.desired(hosts: cluster.limit ?? cluster.hosts.map(\.name))
   var observation = observation
   for artifact in desired.artifacts(observation, fingerprints: PlainFingerprints()) {
     observation.checksums[artifact] = "sha256-of-\(artifact.release)"
   }
-  return try Planner.plan(desired, observation: observation, fingerprints: PlainFingerprints())
+  return try Planner.plan(
+    desired, observation: observation, fingerprints: PlainFingerprints(), isUnattended: isUnattended
+  )
 }

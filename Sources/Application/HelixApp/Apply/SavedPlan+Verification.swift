@@ -1,3 +1,4 @@
+import HelixLinode
 import HelixModel
 import HelixPlan
 import HelixSecrets
@@ -40,8 +41,8 @@ extension SavedPlan {
   }
 
   func refuseIfAlreadyApplied(now plan: Plan) throws {
-    let remaining = Set(plan.changes.filter(\.isDifference).map(\.address))
-    let wanted = self.plan.pendingChanges.map(\.address)
+    let remaining = Set(plan.changes.filter(\.isDifference).map(\.address.wholePool))
+    let wanted = self.plan.pendingChanges.map(\.address.wholePool)
     guard !wanted.isEmpty, remaining.isDisjoint(with: wanted) else { return }
     throw Failure(
       .refused,
@@ -58,5 +59,13 @@ extension SavedPlan {
       throw Failure(
         .refused, [keyMismatchError(now: key)].compactMap(\.self) + changed.map(\.diagnostic))
     }
+  }
+}
+
+extension ResourceAddress {
+  /// The address of the pool for either part of its change, because a new claim moves a machine between the parts.
+  fileprivate var wholePool: ResourceAddress {
+    kind == LinodePool.kindWithVolumes
+      ? ResourceAddress(scope, kind: LinodePool.kind, name: name) : self
   }
 }

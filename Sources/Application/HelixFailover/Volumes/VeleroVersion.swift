@@ -1,3 +1,4 @@
+import HelixKubernetes
 import HelixModel
 
 /// An operation that requires a minimum Velero version.

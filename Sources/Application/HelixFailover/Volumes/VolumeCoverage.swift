@@ -1,3 +1,4 @@
+import HelixKubernetes
 import HelixModel
 import HelixSpec
 

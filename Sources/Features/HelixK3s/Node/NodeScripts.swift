@@ -119,7 +119,7 @@ package enum NodeScripts {
         "default_service": role.service,
       ],
       using: [
-        .killK3s, .ownData, .removeKeepalived,
+        .killK3s, .deletedMounts, .removeKeepalived,
         ScriptLibrary("k3s-uninstall.sh", Array(uninstall(role).utf8)),
         ScriptLibrary("k3s-uninstall-custom.sh", Array(uninstall(role, in: .shellVariable).utf8)),
       ])
@@ -135,6 +135,9 @@ package enum NodeScripts {
 
 extension ScriptLibrary {
   fileprivate static let ownData = ScriptLibrary("own-data.sh", PackageResources.own_data_sh)
+  /// Defines `helix_deleted_mounts`.
+  package static let deletedMounts = ScriptLibrary(
+    "deleted-mounts.sh", PackageResources.deleted_mounts_sh, using: [.ownData])
   /// Defines `helix_kill_k3s`, which stops k3s and its containers.
   package static let killK3s = ScriptLibrary(
     "kill-k3s.sh", PackageResources.kill_k3s_sh,

@@ -9,26 +9,12 @@ role=${role?}
 default_service=${default_service?}
 
 . kill-k3s.sh
-. own-data.sh
+. deleted-mounts.sh
 . remove-keepalived.sh
-
-# `mounts_below DIRECTORY…` prints the mount points that `rm -r` would enter. The stored scripts have a copy.
-#
-# A directory that is itself a mount does not count: that is a disk for k3s, or the kubelet's own bind mount.
-# `rm --one-file-system` is no substitute, since it enters a bind mount of the same file system.
-mounts_below() {
-  for top; do
-    parent=$(readlink -f "${top%/*}") || continue
-    top=$parent/${top##*/}
-    top=${top%/}/ awk '{ gsub(/\\040/, " ", $2) } index($2, ENVIRON["top"]) == 1 { print $2 }' /proc/self/mounts
-  done
-}
 
 helix_kill_k3s
 
-# These are the directories that an uninstall script deletes, and the one that a kill script deletes.
-mounted=$(mounts_below /etc/rancher/k3s /etc/rancher/node /run/k3s /run/flannel /var/lib/rancher/k3s /var/lib/kubelet \
-  /var/lib/cni/; [ -z "$helix_data_flag" ] || own_mounts "$helix_data")
+mounted=$(helix_deleted_mounts)
 if [ -n "$mounted" ]; then
   printf '%s\n' 'unmount these first, or their contents would be deleted:' "$mounted" >&2
   exit 78

@@ -1,4 +1,5 @@
 import HelixCluster
+import HelixKubernetes
 import HelixModel
 import HelixPlan
 import HelixRollout
@@ -75,7 +76,7 @@ extension NodeRemoval {
             + (live == nil ? " without a Node object" : ""))
         : nil,
       found.nodeToUninstall.map { _ in FieldChange("k3s", before: "installed") },
-    ].compactMap(\.self)
+    ].compactMap(\.self) + found.volumes.fields
   }
 
   func disruption(_ found: Findings, _ clusterState: ClusterState) -> String? {
@@ -91,7 +92,7 @@ extension NodeRemoval {
         "deletes \(data) and the local volumes on \(leavingNode.host)"
       },
     ].compactMap(\.self)
-    return parts.isEmpty ? nil : parts.joined(separator: ", ")
+    return found.volumes.disruption(after: parts.isEmpty ? nil : parts.joined(separator: ", "))
   }
 
   func warnings(_ state: K3sHostState?) -> [Diagnostic] {

@@ -18,7 +18,7 @@ extension NodeRemoval {
   }
 
   func saveSnapshot(_ found: Findings) -> [Step] {
-    guard found.nodeToUninstall != nil else { return [] }
+    guard found.nodeToStop != nil else { return [] }
     let save = BackgroundScript(
       "save an etcd snapshot",
       script: SnapshotList.saveScript("before-removal", of: cluster, on: found.server), timeout: 600
@@ -32,7 +32,7 @@ extension NodeRemoval {
   /// k3s exits when its etcd member is removed, and would rejoin if restarted. The drop-in in /run lasts only until the
   /// next boot, so the service is also disabled.
   func disableRestart(_ found: Findings) -> [Step] {
-    guard let node = found.nodeToUninstall else { return [] }
+    guard let node = found.nodeToStop else { return [] }
     let script = """
       mkdir -p "$(dirname \(K3sPaths.noRestartDropIn))"
       printf '[Service]\\nRestart=no\\n' >\(K3sPaths.noRestartDropIn)
@@ -48,7 +48,7 @@ extension NodeRemoval {
   ///
   /// If the server is still an etcd member, leadership is transferred first.
   func stopK3s(_ found: Findings) -> [Step] {
-    guard let node = found.nodeToUninstall else { return [] }
+    guard let node = found.nodeToStop else { return [] }
     let isStillMember = found.isEtcdMember && !found.isNeededForQuorum
     // Kill the containers too. They would otherwise keep running while the cluster starts their replacements.
     let script = """

@@ -25,13 +25,16 @@ struct NodeRemoval: Resource {
     let server: HostName
     /// The Node object, or nil if it has already been deleted.
     let liveNode: LiveNode?
-    /// The node, if k3s must be stopped and uninstalled on its machine.
+    /// The node, if k3s must be stopped on its machine.
+    let nodeToStop: K3sNode?
+    /// The node, if k3s is also uninstalled.
     let nodeToUninstall: K3sNode?
     /// The drain to perform, or nil if the node cannot be drained.
     let drain: NodeDrain?
     let isEtcdMember: Bool
     /// Whether etcd needs this member's vote to approve the removal.
     let isNeededForQuorum: Bool
+    let volumes: VolumeImpact
   }
 
   /// The phases of a removal, in order.
@@ -68,9 +71,14 @@ struct NodeRemoval: Resource {
   var requiredFacts: [FactQuery] {
     cluster.facts.clusterState
       + cluster.servers.map { FactQuery(DisruptionBudgets.fact, on: $0.host) }
+      + cluster.volumeQueries + mountQueries
       + possibleHosts.flatMap { host in
         [FactQuery(K3sHostState.fact, on: host), FactQuery(MachineFacts.fact, on: host)]
       }
+  }
+
+  private var mountQueries: [FactQuery] {
+    leavingNode.inventoryNode.map { [FactQuery(BlockingMounts.fact, on: $0.host)] } ?? []
   }
 
   /// The inventory hosts that may be running this node.
@@ -142,18 +150,29 @@ struct NodeRemoval: Resource {
     let isMember = live?.etcd != nil || clusterState.tracker.votes.members?.contains(name) == true
     // Skip the uninstall if only the etcd member remains, as happens after the machine is reinstalled.
     let isInstalled = state.map { live != nil || $0.hasK3s } ?? false
+    let installed = isInstalled ? leavingNode.inventoryNode : nil
+    let isNeededForQuorum = isMember && live != nil && isOneOfTwoVoters(clusterState) && !isLost
+    let mounts = try installed.flatMap { node throws(Diagnostic) in
+      try BlockingMounts(on: node, &facts)
+    }
+    // One of two servers cannot be stopped to free a mount, so it is removed first and uninstalled by the next run.
+    if let mounts, !(isNeededForQuorum && mounts.isUsedByK3s) { return .refused(mounts.refusal) }
+    let uninstalled = mounts == nil ? installed : nil
+    let volumes = VolumeImpact(
+      ofRemoving: [name], disk: uninstalled.map { .uninstalled($0.dataDirectory) } ?? .abandoned,
+      from: try clusterState.volumes(&facts))
     let found = Findings(
-      server: server.host, liveNode: live,
-      nodeToUninstall: isInstalled ? leavingNode.inventoryNode : nil,
-      drain: drain, isEtcdMember: isMember,
-      isNeededForQuorum: isMember && live != nil && isOneOfTwoVoters(clusterState) && !isLost)
+      server: server.host, liveNode: live, nodeToStop: installed, nodeToUninstall: uninstalled,
+      drain: drain, isEtcdMember: isMember, isNeededForQuorum: isNeededForQuorum, volumes: volumes)
     return .change(
       ResourceChange(
         .delete, fields: fields(found),
         reason: "node is being removed from cluster \(cluster.name)",
         disruption: disruption(found, clusterState),
         dependencies: Dependency.on(serverURLUpdates, .succeededIfChanged),
-        warnings: warnings(state) + (drain?.warnings ?? []), steps: steps(found)))
+        warnings: warnings(state) + [mounts?.warning].compactMap(\.self) + volumes.warnings
+          + (drain?.warnings ?? []), steps: steps(found))
+    )
   }
 
   private func refusal(

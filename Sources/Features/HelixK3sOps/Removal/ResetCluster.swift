@@ -23,14 +23,13 @@ package struct ResetCluster: ClusterOperation {
     }
     let saved = snapshot.map { [$0.address] } ?? []
     let poolCheck = pools.emptinessCheck(of: cluster)
+    let nodes = cluster.nodes(at: spec.name.location)
     // Agents are uninstalled first: without servers they would retry their connection forever.
-    let agents = cluster.agents.map {
-      Uninstallation(
-        cluster: cluster, host: $0.host, role: .agent, after: saved + [poolCheck.address])
+    let agents = nodes.filter { $0.role == .agent }.map {
+      Uninstallation(node: $0, after: saved + [poolCheck.address])
     }
-    let servers = cluster.servers.map {
-      Uninstallation(
-        cluster: cluster, host: $0.host, role: .server, after: saved + agents.map(\.address))
+    let servers = nodes.filter { $0.role == .server }.map {
+      Uninstallation(node: $0, after: saved + agents.map(\.address))
     }
     let autoscalers = pools.autoscalerRemovals(of: cluster, in: inventory)
     return (snapshot.map { [$0] } ?? []) + [poolCheck] + autoscalers + agents + servers

@@ -1,21 +1,25 @@
 import HelixCluster
 import HelixK3s
+import HelixKubernetes
 import HelixModel
 import HelixPlan
+import HelixRollout
 import HelixSpec
 
 /// Uninstalls k3s from one host.
 struct Uninstallation: Resource {
-  let cluster: K3sCluster
-  let host: HostName
-  let role: K3sNodeRole
+  let node: K3sNode
   let after: [ResourceAddress]
 
+  private var cluster: K3sCluster { node.cluster }
+  private var host: HostName { node.host }
+  private var role: K3sNodeRole { node.role }
   var address: ResourceAddress { ResourceAddress(host: host, kind: "k3s-removal") }
   var dependencies: [Dependency] { Dependency.on(after) }
   var requiredFacts: [FactQuery] {
     cluster.facts.clusterState
       + [FactQuery(K3sHostState.fact, on: host), FactQuery(InstalledBinary.fact, on: host)]
+      + [FactQuery(BlockingMounts.fact, on: host)] + cluster.volumeQueries
   }
 
   func outcome(
@@ -36,22 +40,47 @@ struct Uninstallation: Resource {
       return .unchanged(reason: "k3s is not installed")
     }
     let clusterState = try ClusterState.read(cluster, &facts)
-    let member = cluster.members(role).first { $0.host == host }
-    if let layout = member.flatMap({ clusterState.unsupportedLayout(for: $0, role, state) }) {
+    if let layout = clusterState.unsupportedLayout(for: node.member, role, state) {
       return .refused(layout)
     }
     if case .inconsistent(let diagnostic) = clusterState.status { return .refused(diagnostic) }
     if let foreign = clusterState.foreignClusterError(of: host, state) { return .refused(foreign) }
+    if let mounts = try BlockingMounts(on: node, &facts) { return .refused(mounts.refusal) }
+    let volumes = try volumeImpact(clusterState, &facts)
     let data = role == .server ? "the cluster's data, its snapshots" : "k3s"
     return .change(
       ResourceChange(
-        .delete, fields: [FieldChange("k3s", before: "installed")],
+        .delete, fields: [FieldChange("k3s", before: "installed")] + volumes.fields,
         reason: "cluster \(cluster.name) is being reset",
-        disruption: "deletes \(data) and the local volumes on \(host)",
+        disruption: volumes.disruption(after: "deletes \(data) and the local volumes on \(host)"),
         steps: [
           step(
             "uninstall", "uninstall k3s on \(host)", on: host,
             [NodeScripts.uninstallInstruction(role)])
         ]))
+  }
+
+  /// Returns the claims on this host; the first running server also lists those that no other host lists.
+  private func volumeImpact(
+    _ clusterState: ClusterState, _ facts: inout FactReader
+  ) throws(Diagnostic) -> VolumeImpact {
+    guard let volumes = try clusterState.volumes(&facts) else { return .unknown }
+    var losses = volumes.localLosses(on: [node.name], disk: .uninstalled(node.dataDirectory))
+    if clusterState.runningServers.first?.host == host {
+      let installed = cluster.members.filter {
+        facts.observation.value(of: K3sHostState.fact, on: $0.host)?.hasK3s == true
+      }
+      losses += volumes.lossesOfReset(outside: installed.map(\.nodeName))
+    }
+    return VolumeImpact(losses)
+  }
+}
+
+extension VolumeLoss.Disk {
+  /// The disk of a host from which k3s is uninstalled; see uninstall-node.sh.
+  static func uninstalled(_ data: K3sDataDirectory) -> Self {
+    let standard = K3sDataDirectory.standard.path
+    let own = data == .standard ? [standard] : ["\(data.path)/storage", "\(standard)/storage"]
+    return .cleaned(own + ["/var/lib/kubelet"])
   }
 }

@@ -1,4 +1,5 @@
 import HelixCluster
+import HelixKubernetes
 import HelixModel
 import HelixPlan
 
@@ -65,9 +66,10 @@ struct QuorumRecovery: Resource {
       .init(agents: cluster.agents.map(\.host).filter(facts.isReachable)))
     let names = lostNodeNames.joined(separator: ", ")
     change.action = .update
-    change.fields = [
-      FieldChange("etcd", before: "no quorum", after: "\(server.host) as the only member")
-    ]
+    change.fields =
+      [
+        FieldChange("etcd", before: "no quorum", after: "\(server.host) as the only member")
+      ] + VolumeImpact.unknown.fields
     change.reason = "etcd has no quorum without the permanently lost \(names)"
     change.disruption =
       "restarts etcd from the data on \(server.host); writes that reached only \(names) are lost"

@@ -1,29 +1,20 @@
 # Prints the record of applied objects as `entry KEY VALUE`, `stale KEY OWNERSHIP` for each object that is no
 # longer in the files, and `whole` at the end; or `unserved` if k3s does not run.
 #
-# `volume KEY NAMESPACE/CLAIM VOLUME POLICY` and `content KEY TYPE/NAME` list what a deletion would also affect.
+# `content KEY TYPE/NAME` and the output of `helix_list_volumes` show what a deletion would also affect.
 
 # The keys of the objects in the files, separated by spaces.
 wanted=${wanted?}
 
 . kubectl.sh
 . object-ownership.sh
+. volume-list.sh
 
-# `helix_losses KEY APIVERSION KIND NAMESPACE NAME` prints those lines for a namespace or a claim.
-helix_losses() {
-  case "$2 $3" in
-  "v1 Namespace")
-    helix_claims=$5/
-    helix_contents=$(helix_kubectl -n "$5" get statefulsets,deployments,daemonsets,cronjobs,secrets -o name) || return
-    printf '%s\n' "$helix_contents" | awk -v key="$1" 'NF { print "content", key, $1 }' ;;
-  "v1 PersistentVolumeClaim") helix_claims="$4/$5 " ;;
-  *) return 0 ;;
-  esac
-  helix_row='{.spec.claimRef.namespace}/{.spec.claimRef.name} {.metadata.name} {.spec.persistentVolumeReclaimPolicy}'
-  helix_volumes=$(helix_kubectl get persistentvolumes \
-    -o jsonpath="{range .items[*]}$helix_row {.status.phase}{\"\\n\"}{end}") || return
-  printf '%s\n' "$helix_volumes" | awk -v key="$1" -v claims="$helix_claims" '
-    index($0, claims) == 1 && $4 != "Released" { print "volume", key, $1, $2, $3 }'
+# `helix_contents KEY APIVERSION KIND NAMESPACE NAME` prints the `content` lines of a namespace.
+helix_contents() {
+  [ "$2 $3" = "v1 Namespace" ] || return 0
+  helix_names=$(helix_kubectl -n "$5" get statefulsets,deployments,daemonsets,cronjobs,secrets -o name) || return
+  printf '%s\n' "$helix_names" | awk -v key="$1" 'NF { print "content", key, $1 }'
 }
 
 if ! helix_served; then
@@ -39,7 +30,11 @@ then
       # shellcheck disable=SC2086  # The value is four words.
       set -- $helix_value
       helix_owner=$(helix_ownership "$@")
-      [ "$helix_owner" != ours ] || helix_losses "$helix_key" "$@" || helix_owner=unknown
+      if [ "$helix_owner" = ours ]; then
+        helix_contents "$helix_key" "$@" || helix_owner=unknown
+        [ -n "${helix_listed:-}" ] || helix_list_volumes || helix_owner=unknown
+        helix_listed=true
+      fi
       printf 'stale %s %s\n' "$helix_key" "$helix_owner"
     done
   echo whole

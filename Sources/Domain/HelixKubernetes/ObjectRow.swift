@@ -1,24 +1,28 @@
-import HelixKubernetes
-import HelixModel
+package import HelixModel
 
 /// The fields to read from Kubernetes objects of the given `kinds`.
 ///
 /// Each raw value is a JSONPath expression.
-protocol ObjectColumn: CaseIterable, Hashable, RawRepresentable where RawValue == String {
+package protocol ObjectColumn: CaseIterable, Hashable, RawRepresentable where RawValue == String {
   /// The name of this set of columns, which must be unique within one kubectl output.
   static var table: String { get }
   static var kinds: [String] { get }
 }
 
 /// The name of a namespaced Kubernetes object.
-struct ObjectName: Hashable, Sendable, Comparable, CustomStringConvertible {
-  var namespace: String
-  var name: String
+package struct ObjectName: Hashable, Sendable, Comparable, CustomStringConvertible {
+  package var namespace: String
+  package var name: String
 
-  /// The name in the `namespace/name` format used in aws.yaml.
-  var description: String { "\(namespace)/\(name)" }
+  package init(namespace: String, name: String) {
+    self.namespace = namespace
+    self.name = name
+  }
 
-  static func < (left: ObjectName, right: ObjectName) -> Bool {
+  /// The name in the `namespace/name` format.
+  package var description: String { "\(namespace)/\(name)" }
+
+  package static func < (left: ObjectName, right: ObjectName) -> Bool {
     (left.namespace, left.name) < (right.namespace, right.name)
   }
 }
@@ -26,24 +30,26 @@ struct ObjectName: Hashable, Sendable, Comparable, CustomStringConvertible {
 /// Selected fields of one object, parsed from a line of kubectl output.
 ///
 /// Whole objects would exceed the size limit of a fact.
-struct ObjectRow<Column: ObjectColumn> {
-  let kind: String
-  let name: ObjectName
+package struct ObjectRow<Column: ObjectColumn> {
+  package let kind: String
+  package let name: ObjectName
   private let cells: [Column: String]
 
   /// Returns a field, or an empty string if the object does not have it.
-  subscript(column: Column) -> String { cells[column] ?? "" }
+  package subscript(column: Column) -> String { cells[column] ?? "" }
 
   /// Returns the space-separated values of a column.
-  func words(_ column: Column) -> [String] { self[column].split(separator: " ").map(String.init) }
+  package func words(_ column: Column) -> [String] {
+    self[column].split(separator: " ").map(String.init)
+  }
 
   /// Parses a mapping or list field from kubectl's JSON output, or returns nil if the field is absent.
-  func json(_ column: Column) throws(Diagnostic) -> YAMLNode? {
+  package func json(_ column: Column) throws(Diagnostic) -> YAMLNode? {
     try JSONReader.readAll(self[column]).first
   }
 
   /// The JSONPath template that prints the rows of a list.
-  static var template: String {
+  package static var template: String {
     let paths =
       [".kind", ".metadata.namespace", ".metadata.name"] + Column.allCases.map(\.rawValue)
     let line = paths.map { "{\($0)}" }.joined(separator: #"{"\t"}"#)
@@ -55,7 +61,7 @@ struct ObjectRow<Column: ObjectColumn> {
   private static var tag: String { "\(Column.table):" }
 
   /// Parses the lines of this table, and ignores all others.
-  static func all(in output: String) throws(Diagnostic) -> [ObjectRow] {
+  package static func all(in output: String) throws(Diagnostic) -> [ObjectRow] {
     var rows: [ObjectRow] = []
     let tag = Array(tag.utf8)
     for line in output.utf8.split(separator: UInt8(ascii: "\n")) where line.starts(with: tag) {

@@ -1,0 +1,93 @@
+package import HelixModel
+
+/// A Kubernetes PersistentVolume.
+package struct PersistentVolume: Sendable, Hashable {
+  package let name: String
+  /// The claim that the volume is or was bound to.
+  package let claim: ObjectName
+  let claimUID: String
+  /// Whether the claim has been deleted.
+  package let isReleased: Bool
+  package let reclaimPolicy: String
+  /// The node that the volume is pinned to, or nil if several nodes can use the volume.
+  package let node: String?
+  /// Whether `node` is certain to be a node name, and not an ID that a CSI driver has assigned.
+  let isPinnedByName: Bool
+  /// The directory on the node; nil for a volume that a CSI driver manages.
+  package let path: String?
+  package let isNodeBound: Bool
+  package let isHostPath: Bool
+  /// Whether the volume was dynamically provisioned.
+  ///
+  /// If so, a replacement claim gets a new volume automatically.
+  package let isProvisioned: Bool
+  /// The manifest of the claim that a failover has replaced, from the annotation `helix.infra/claim`.
+  package let replacedClaim: String?
+  /// The CSI driver; nil for a volume type that is built into Kubernetes.
+  let driver: String?
+  /// The name or address of the server of an NFS volume.
+  let nfsServer: String?
+
+  package enum Column: String, ObjectColumn {
+    package static let table = "volume"
+    package static let kinds = ["PersistentVolume"]
+
+    case claimNamespace = ".spec.claimRef.namespace"
+    case claimName = ".spec.claimRef.name"
+    case claimUID = ".spec.claimRef.uid"
+    case phase = ".status.phase"
+    case reclaimPolicy = ".spec.persistentVolumeReclaimPolicy"
+    case localPath = ".spec.local.path"
+    case hostPath = ".spec.hostPath.path"
+    case driver = ".spec.csi.driver"
+    case nfsServer = ".spec.nfs.server"
+    case driverServer = ".spec.csi.volumeAttributes.server"
+    case nodeSelectors = ".spec.nodeAffinity.required.nodeSelectorTerms"
+    case provisioner = #".metadata.annotations.pv\.kubernetes\.io/provisioned-by"#
+    case replacedClaim = #".metadata.annotations.helix\.infra/claim"#
+  }
+
+  package init(_ row: ObjectRow<Column>) throws(Diagnostic) {
+    func firstValue(_ columns: Column...) -> String? {
+      columns.map { row[$0] }.first { !$0.isEmpty }
+    }
+    name = row.name.name
+    claim = ObjectName(namespace: row[.claimNamespace], name: row[.claimName])
+    claimUID = row[.claimUID]
+    isReleased = row[.phase] == "Released"
+    reclaimPolicy = row[.reclaimPolicy]
+    let pin = Self.onlyNode(try row.json(.nodeSelectors)?.list ?? [])
+    node = pin?.value
+    isPinnedByName = ["hostname", "metadata.name"].contains(pin?.key ?? "")
+    path = firstValue(.localPath, .hostPath)
+    // A hostPath volume without node affinity is not node-bound, because it may be on a shared file system
+    // (rancher/local-path-provisioner provisioner.go).
+    isNodeBound = node != nil || !row[.localPath].isEmpty
+    isHostPath = !row[.hostPath].isEmpty
+    isProvisioned = !row[.provisioner].isEmpty
+    replacedClaim = firstValue(.replacedClaim)
+    driver = firstValue(.driver)
+    nfsServer = firstValue(row[.driver] == "nfs.csi.k8s.io" ? .driverServer : .nfsServer)
+  }
+
+  /// The location of the data, such as `worker-1:/var/lib/rancher/k3s/storage/pvc-1_shop_db`.
+  package var dataLocation: String {
+    [node, path ?? name].compactMap(\.self).joined(separator: ":")
+  }
+
+  /// Returns the last part of the key, and the value, if the selector terms match exactly one node.
+  ///
+  /// CSI drivers for local disks use their own keys, such as `openebs.io/nodename`.
+  private static func onlyNode(_ terms: [YAMLNode]) -> (key: String, value: String)? {
+    guard terms.count == 1, let term = terms[0].mapping else { return nil }
+    let nodeKeys = ["hostname", "node", "nodename", "nodeid", "metadata.name"]
+    for requirement in ["matchExpressions", "matchFields"].flatMap({ term[$0]?.list ?? [] }) {
+      guard let fields = requirement.mapping, fields["operator"]?.text == "In",
+        let key = fields["key"]?.text?.split(separator: "/").last, nodeKeys.contains(String(key)),
+        let values = fields["values"]?.list, values.count == 1
+      else { continue }
+      return values[0].text.map { (String(key), $0) }
+    }
+    return nil
+  }
+}

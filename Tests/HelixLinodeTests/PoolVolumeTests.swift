@@ -1,0 +1,85 @@
+import HelixModel
+import HelixPlan
+@testable import ResourceTestSupport
+import Testing
+
+@Suite("local volumes on pool machines")
+struct PoolVolumeTests {
+  /// Plans a pool whose machine burst-1 has a claim; `machines` are the templates of burst-1, burst-2 and so on.
+  private func plan(
+    _ machines: [String], _ lines: String..., isUnattended: Bool = false,
+    volumes: String = ListedVolume.answer([ListedVolume("shop/db", on: "burst-1", backupAge: 600)])
+  ) throws -> Plan {
+    let nodes = zip(1..., machines).flatMap { number, template in
+      [
+        "machine \(number) burst-\(number) 600 \(template)",
+        "node burst-\(number) ready pool=burst provider=linode://\(number)",
+      ]
+    }
+    let base = ["endpoint 192.0.2.10", "server master-1 server"]
+    let cluster = try K3sCaseCluster((base + lines + nodes).joined(separator: "\n"))
+    let observation = try cluster.observation { $1 == "k3s-volumes" ? volumes : nil }
+    return try planCluster(cluster, observation, isUnattended: isUnattended)
+  }
+
+  private func machineSteps(_ plan: Plan) -> [String] {
+    plan.graph.steps.map(\.title).filter { $0.hasPrefix("create ") || $0.hasPrefix("remove ") }
+  }
+
+  private func claimNotes(_ plan: Plan) -> [String?] {
+    plan.pendingChanges.flatMap(\.fields).filter { $0.name == "claim shop/db" }.map(\.note)
+  }
+
+  private let deleted = "its data on burst-1 is deleted; newest backup 10 min ago"
+
+  @Test("an approved replacement includes the machines with claims, and names the claims")
+  func approvedReplacement() throws {
+    let plan = try plan(["old", "old"], "pool burst 1 5")
+    #expect(
+      machineSteps(plan) == [
+        "create burst-3", "remove burst-2", "create burst-4", "remove burst-1",
+      ])
+    #expect(claimNotes(plan) == [deleted])
+    #expect(
+      try plan.runs(
+        "linode/pool-with-volumes:burst#size", after: "linode/pool:burst#remove-burst-2"))
+  }
+
+  @Test("--auto-approve defers a machine with a claim, and does not create its replacement")
+  func unattendedReplacement() throws {
+    let first = try plan(["old", "old"], "pool burst 1 5", isUnattended: true)
+    #expect(machineSteps(first) == ["create burst-3", "remove burst-2"])
+    let second = try plan(["old", "current"], "pool burst 1 5", isUnattended: true)
+    #expect(machineSteps(second).isEmpty)
+    let change = try #require(second.changes.first { $0.address.kind == "pool-with-volumes" })
+    guard case .deferred(let reason) = change.status else { throw Diagnostic("not deferred") }
+    #expect(reason.reason == "claim shop/db (newest backup 10 min ago)")
+  }
+
+  @Test("if the volumes cannot be listed, only an approved plan replaces machines")
+  func unknownVolumes() throws {
+    #expect(
+      machineSteps(try plan(["old"], "pool burst 1 1", isUnattended: true, volumes: "")).isEmpty)
+    let plan = try plan(["old"], "pool burst 1 1", volumes: "")
+    #expect(machineSteps(plan) == ["create burst-2", "remove burst-1"])
+    #expect(
+      plan.pendingChanges.flatMap(\.fields).contains { $0.note?.hasPrefix("unknown") == true })
+  }
+
+  @Test("a shrinking pool keeps the machines with claims")
+  func shrinking() throws {
+    let volumes = ListedVolume.answer([ListedVolume("shop/db", on: "burst-2")])
+    let plan = try plan(["current", "current"], "pool burst 1 1", volumes: volumes)
+    #expect(machineSteps(plan) == ["remove burst-1"])
+  }
+
+  @Test(
+    "every other deletion of a machine names its claims",
+    arguments: [
+      "pool burst 0 1\nscale burst 0", "pool other 0 0", "pool burst 1 1\ndelete-pool-machines",
+    ])
+  func otherDeletions(lines: String) throws {
+    let plan = try plan(["current"], lines, isUnattended: true)
+    #expect(claimNotes(plan) == [deleted])
+  }
+}

@@ -1,0 +1,55 @@
+@testable import HelixKubernetes
+@testable import HelixManifests
+import HelixModel
+@testable import ResourceTestSupport
+import Testing
+
+@Suite("claims that are deleted with a pruned object")
+struct PruningLossesTests {
+  private static let volumes = ListedVolume.answer([
+    ListedVolume("shop/plain"),
+    ListedVolume(
+      "shop/replica", on: nil, [.driver: "driver.longhorn.io", .reclaimPolicy: "Retain"]),
+    ListedVolume(
+      "shop/pg-1",
+      owners: [.versions: "postgresql.cnpg.io/v1", .ownerKinds: "Cluster", .names: "pg"]),
+    ListedVolume(
+      "shop/chart",
+      owners: [.release: "wiki", .kustomizationNamespace: "flux", .kustomizationName: "apps"]),
+    ListedVolume("shop/kept", owners: [.release: "wiki", .helmPolicy: "keep"]),
+    ListedVolume(
+      "shop/set-0",
+      owners: [.versions: "apps/v1", .ownerKinds: "StatefulSet", .names: "set", .instance: "wiki"]),
+    ListedVolume("shop/unowned-0", owners: [.instance: "wiki"]),
+    ListedVolume("shop/flux", owners: [.helmReleaseNamespace: "flux", .helmReleaseName: "blog"]),
+  ])
+
+  @Test(
+    "finds a claim through its owner, its release, its Kustomization or its storage",
+    arguments: [
+      ("v1 PersistentVolumeClaim shop plain", ["deletes plain"]),
+      ("v1 PersistentVolumeClaim blog plain", []),
+      ("v1 PersistentVolume - pv-plain", ["can delete plain"]),
+      ("postgresql.cnpg.io/v1 Cluster shop pg", ["deletes pg-1"]),
+      ("postgresql.cnpg.io/v1 Cluster blog pg", []),
+      ("apps/v1 StatefulSet shop set", ["deletes set-0"]),
+      ("apps/v1 Deployment shop set", []),
+      ("v1 Namespace - longhorn-system", ["can delete replica"]),
+      ("v1 ConfigMap a longhorn", []),
+      (
+        "apiextensions.k8s.io/v1 CustomResourceDefinition - clusters.postgresql.cnpg.io",
+        ["can delete pg-1"]
+      ),
+      ("helm.cattle.io/v1 HelmChart kube-system wiki", ["can delete chart", "can delete set-0"]),
+      ("helm.toolkit.fluxcd.io/v2 HelmRelease flux blog", ["can delete flux"]),
+      ("kustomize.toolkit.fluxcd.io/v1 Kustomization flux apps", ["can delete chart"]),
+    ] as [(String, [String])])
+  func affectedClaims(object: String, expected: [String]) throws {
+    let losses = PruningLosses(
+      of: try #require(AppliedObjects.object(object)), try ClusterVolumes(Self.volumes))
+    let effects = losses.volumeEffects.map {
+      String($0.prefix { $0 != "(" }.dropLast()).replacing("the data of claim shop/", with: "")
+    }
+    #expect(effects == expected)
+  }
+}
