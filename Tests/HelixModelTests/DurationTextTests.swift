@@ -4,7 +4,7 @@ import Testing
 @Suite("duration formatting")
 struct DurationTextTests {
   @Test(
-    "switches units at the thresholds of each format",
+    "each format switches to a larger unit at its threshold",
     arguments: [
       (0, "0 s|0 s|0s"), (59, "59 s|59 s|59s"), (60, "60 s|1 min|1m"), (65, "65 s|1 min|1m05s"),
       (120, "2 min|2 min|2m"), (3659, "60 min|1 h 0 min|1h"), (7199, "119 min|1 h 59 min|1h59m"),

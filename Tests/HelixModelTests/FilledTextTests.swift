@@ -22,7 +22,7 @@ struct FilledTextTests {
     String(decoding: try Store().fill(text).value.reveal(), as: UTF8.self)
   }
 
-  @Test("applies single and nested codings to secrets")
+  @Test("applies single and nested encoding filters to secrets")
   func codings() throws {
     let name = SecretName("pw")
     #expect(try filled("x\(secret: name)y") == "xa/b cy")

@@ -13,7 +13,7 @@ struct PlannerTests {
       ])
   }
 
-  @Test("keeps tasks in order across an unchanged task")
+  @Test("keeps two tasks in order if the task between them is unchanged")
   func unchangedIsTransparent() throws {
     let result = try plan([[[.new("a/file:1")], [.unchanged("a/file:2")], [.new("a/file:3")]]])
     #expect(dependencyLines(result) == ["a/file:1#make", "a/file:3#make < a/file:1#make"])
@@ -82,7 +82,7 @@ struct PlannerTests {
     #expect(result.refusals.first?.place == .host("a", address: nil))
   }
 
-  @Test("records facts read through a shared view on every change")
+  @Test("records a shared view's facts on every change that uses the view")
   func usedFactsAreRecorded() throws {
     struct View: Sendable {}
     let fact = Fact<String>(

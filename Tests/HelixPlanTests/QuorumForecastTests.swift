@@ -21,7 +21,7 @@ struct QuorumForecastTests {
     return tracker
   }
 
-  /// Returns a resource of any type whose change has one step.
+  /// Returns a resource with the given address whose change has one step.
   private func change(
     _ text: String, quorumCost: QuorumCost? = nil, healthyVoterOnSuccess: HostName? = nil,
     after: [String] = [],

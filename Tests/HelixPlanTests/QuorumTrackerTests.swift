@@ -142,7 +142,7 @@ struct QuorumTrackerTests {
     #expect(tracker.isRefusedEvenIfHealthy(claim(1), held: [held(2, .outcomeUnknown)]))
   }
 
-  @Test("a plan can repair an unhealthy server, but not an unreachable one")
+  @Test("at plan time, allows restarting an unhealthy server but not an unreachable one")
   func planTimeRepair() {
     let tracker = tracker(5, statuses(5, down: [4, 5]))
     #expect(tracker.blockingReason(to: claim(1)) != nil)

@@ -101,7 +101,7 @@ struct SecretTests {
     }
   }
 
-  @Test("formats a single secret as template output, but not a list of secrets")
+  @Test("can format a single secret as template output, but not a list of secrets")
   func formatsAsOutput() throws {
     #expect(try render("{{ keys }}").templateOutput == nil)
     #expect(try render("{{ pw }}").templateOutput == "\(secret: SecretName("pw"))")

@@ -56,7 +56,7 @@ package final class FakeLinode {
     try Data(setting.utf8).write(to: state.appending(path: "interfaces"))
   }
 
-  /// One line per created machine, with its label, interface generation and firewall.
+  /// One line per created machine, with its label, Linode `interface_generation` and firewall.
   ///
   /// For example: `burst-1 linode helix-helix`.
   package var interfaces: [String] {

@@ -12,7 +12,7 @@ package final class Moto {
   ///
   /// - Parameters:
   ///   - address: The address and port to listen on; empty for any loopback port.
-  ///   - start: Starts the server process in a place that its clients can reach.
+  ///   - start: Starts the server process on a network that its clients can reach.
   /// - Throws: An error with the server's output if it does not start.
   package init(
     at address: [String] = [],
@@ -26,7 +26,7 @@ package final class Moto {
     let isUp = { FileManager.default.fileExists(atPath: file) }
     guard pollBlocking(until: { isUp() || !running.isRunning }), isUp() else {
       running.signal(SIGTERM)
-      throw NotStarted(program: program + running.finish().all, code: ETIMEDOUT)
+      throw ProcessStartError(program: program + running.finish().all, code: ETIMEDOUT)
     }
     endpoint = try String(contentsOfFile: file, encoding: .utf8)
   }

@@ -12,7 +12,7 @@ package struct ProcessResult: Sendable {
 }
 
 /// A program could not be started.
-package struct NotStarted: Error {
+package struct ProcessStartError: Error {
   package let program: String
   package let code: Int32
 }
@@ -101,7 +101,7 @@ package final class RunningProcess {
     defer { (argv + envp).forEach { free($0) } }
     var pid: pid_t = 0
     let code = posix_spawnp(&pid, arguments[0], &actions, &attributes, argv, envp)
-    guard code == 0 else { throw NotStarted(program: arguments[0], code: code) }
+    guard code == 0 else { throw ProcessStartError(program: arguments[0], code: code) }
     return pid
   }
 

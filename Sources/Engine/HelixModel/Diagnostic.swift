@@ -46,7 +46,7 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
   package var delegation = Delegation.never
   /// Whether host key verification, login or sudo failed.
   ///
-  /// Such a failure does not mean that the host is lost. This property is not encoded.
+  /// Such a failure does not mean that the host is down. This property is not encoded.
   package var isAccessDenied = false
   /// The list items to print below the summary (not encoded).
   package var items: [String] = []

@@ -5,12 +5,12 @@ package struct DurationSyntax: Sendable {
     units: ["s": 1, "m": 60, "h": 3600], numbersBelow: 1_000_000)
 
   private let units: [Unicode.Scalar: Int]
-  private let limit: Int
+  private let numberLimit: Int
 
   /// Creates a notation; `units` maps each unit to its length in seconds.
-  package init(units: [Unicode.Scalar: Int], numbersBelow limit: Int) {
+  package init(units: [Unicode.Scalar: Int], numbersBelow numberLimit: Int) {
     self.units = units
-    self.limit = limit
+    self.numberLimit = numberLimit
   }
 
   /// Returns the duration in seconds, or nil if the text is not in this notation.
@@ -22,7 +22,7 @@ package struct DurationSyntax: Sendable {
         digits.append(scalar)
         continue
       }
-      guard let number = Int(digits), number < limit, let unit = units[scalar] else { return nil }
+      guard let number = Int(digits), number < numberLimit, let unit = units[scalar] else { return nil }
       total += number * unit
       digits = ""
     }

@@ -71,6 +71,7 @@ package struct DurationText: Sendable {
     [seconds / 60, seconds % 60].map { String($0).zeroPadded(to: 2) }.joined(separator: ":")
   }
 
+  /// Returns the largest unit that fits into the duration at least `times` times.
   private func unit(fitting times: Int, upTo largest: Unit) -> Unit {
     Unit.allCases.last { $0.rawValue <= largest.rawValue && $0.rawValue * times <= seconds }
       ?? .seconds

@@ -1,4 +1,4 @@
-/// A `TemplateText` whose secrets and learned values are resolved, ready to be written.
+/// A `TemplateText` with its secrets and learned values (see `LearnedName`) resolved, ready to be written.
 package struct FilledText: Sendable {
   package var value: SecretValue
   /// The name of the first learned value that is still unknown.
@@ -12,7 +12,7 @@ extension SecretStore {
   ///
   /// All secrets are looked up even if a learned value is missing, so that an unknown secret is reported at plan time.
   ///
-  /// - Throws: a `Diagnostic` if a secret is unknown, or is not valid input for its coding.
+  /// - Throws: a `Diagnostic` if a secret is unknown, or is not valid input for a filter applied to it.
   package func fill(
     _ text: TemplateText, learned: [LearnedName: String] = [:]
   ) throws(Diagnostic) -> FilledText {
@@ -78,7 +78,7 @@ extension SecretStore {
 }
 
 extension SecretName.Coding {
-  /// Applies the coding to bytes; returns nil if they are not valid input.
+  /// Applies the filter to bytes; returns nil if they are not valid input.
   package func applied(to bytes: [UInt8]) -> [UInt8]? {
     if self == .encodedInBase64 { return Array(Base64.encode(bytes).utf8) }
     guard let text = String(validating: bytes, as: UTF8.self) else { return nil }
@@ -86,7 +86,7 @@ extension SecretName.Coding {
     return applied(to: text).map { Array($0.utf8) }
   }
 
-  /// Applies the coding to text; returns nil if it is not valid input.
+  /// Applies the filter to text; returns nil if it is not valid input.
   package func applied(to text: String) -> String? {
     switch self {
     case .encodedInBase64: Base64.encode(Array(text.utf8))

@@ -117,7 +117,7 @@ package struct BecomeMethod: Sendable, Hashable {
   package var method: Method
   /// `ansible_become_user`: the default target user for privilege escalation.
   package var user: Become
-  /// `ansible_become_password`; nil means that the program must not prompt for a password.
+  /// `ansible_become_password`; nil means that sudo or doas must not prompt for a password.
   package var password: SecretValue?
 
   package init(method: Method = .sudo, user: Become = .root, password: SecretValue? = nil) {

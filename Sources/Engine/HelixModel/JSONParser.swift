@@ -40,17 +40,17 @@ package struct JSONParser {
   /// The input, followed by zeros so that looking ahead needs no bounds checks.
   package let text: [UInt8]
   package private(set) var position = 0
-  private let size: Int
-  private let numbers: NumberSyntax
+  private let inputLength: Int
+  private let numberSyntax: NumberSyntax
   /// The closing brackets of the open maps and lists.
   private var expectedClosingBrackets: [UInt8] = []
   private var isFirstMember = false
   private var isAfterKey = false
 
   package init(_ bytes: [UInt8], numbers: NumberSyntax = .strict) {
-    size = bytes.count
+    inputLength = bytes.count
     text = bytes + [0, 0, 0, 0]
-    self.numbers = numbers
+    self.numberSyntax = numbers
   }
 
   /// Returns the next token, continuing into the next document if the current document is complete.
@@ -78,7 +78,7 @@ package struct JSONParser {
   /// Skips whitespace, and returns whether any input remains.
   package mutating func hasMoreInput() -> Bool {
     skipWhitespace()
-    return position < size
+    return position < inputLength
   }
 }
 
@@ -92,7 +92,7 @@ extension JSONParser {
     case UInt8(ascii: "{"): return start(.mapStart, closedBy: UInt8(ascii: "}"))
     case UInt8(ascii: "["): return start(.listStart, closedBy: UInt8(ascii: "]"))
     case UInt8(ascii: "\""): return try string()
-    case let byte where numbers == .lenient && Self.isNumberCharacter(byte):
+    case let byte where numberSyntax == .lenient && Self.isNumberCharacter(byte):
       return token(
         .number, endingAt: text[position...].prefix(while: Self.isNumberCharacter).endIndex)
     case UInt8(ascii: "-"), UInt8(ascii: "0")...UInt8(ascii: "9"): return try number()
@@ -119,7 +119,7 @@ extension JSONParser {
         }
         index += length
       } else {
-        guard index < size else { throw failure(.unterminatedString) }
+        guard index < inputLength else { throw failure(.unterminatedString) }
         guard text[index] >= 0x20 else { throw Failure(problem: .controlCharacter, offset: index) }
         index += 1
       }

@@ -26,7 +26,7 @@ package enum JSONString {
 
   /// Decodes the bytes between the quotes of a string.
   ///
-  /// An unpaired surrogate becomes the replacement character, and the result is then not lossless.
+  /// An unpaired surrogate becomes U+FFFD, in which case `isLossless` is false.
   package static func decode(_ text: [UInt8], _ range: Range<Int>) -> (
     value: [UInt8], isLossless: Bool
   ) {

@@ -16,7 +16,7 @@ package enum JSONText {
     case .bool(let flag): text += flag ? "true" : "false"
     case .integer(let number): text += String(number)
     case .number(let number): text += self.number(number)
-    // Separate a timestamp's date and time with "T", as Python does. Unquoted YAML timestamps have `written` set.
+    // Separate a timestamp's date and time with "T", as Python does. An unquoted YAML timestamp has `sourceText` set.
     case .text(let string) where node.sourceText != nil:
       quote(string.replacing(" ", with: "T", maxReplacements: 1), to: &text)
     case .text(let string): quote(string, to: &text)

@@ -34,7 +34,7 @@ package struct ResourceAddress: Hashable, Sendable {
   }
 
   package let scope: Scope
-  /// The resource type's name in the catalogue.
+  /// The resource type, such as `file`.
   package let kind: String
   /// The name that distinguishes resources of the same type and scope; empty for a singleton.
   package let name: String

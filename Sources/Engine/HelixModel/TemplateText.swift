@@ -41,7 +41,7 @@ package struct TemplateText: Hashable, Sendable {
     case literal(String)
     case secret(SecretName)
     case learned(LearnedName)
-    /// A nested template with a secret; the coding is applied to the whole template after it is resolved.
+    /// A nested template with a secret, and a filter that is applied to the whole template after it is resolved.
     case coded(TemplateText, SecretName.Coding)
   }
 
@@ -97,7 +97,7 @@ package struct TemplateText: Hashable, Sendable {
 
   package var containsSecret: Bool { !secrets.isEmpty }
 
-  /// The secrets that the template refers to, without their codings.
+  /// The names of the secrets that the template refers to, without appended filters.
   package var secrets: [SecretName] {
     parts.flatMap { part -> [SecretName] in
       switch part {
@@ -113,9 +113,9 @@ package struct TemplateText: Hashable, Sendable {
     TemplateText(parts: parts + other.parts)
   }
 
-  /// Returns the template with a coding applied.
+  /// Returns the template with a filter applied.
   ///
-  /// Returns nil if the template is literal text and the coding rejects that text.
+  /// Returns nil if the template is literal text and the filter rejects that text.
   package func coded(_ coding: SecretName.Coding) -> TemplateText? {
     if let plain { return coding.applied(to: plain).map { TemplateText($0) } }
     if parts.count == 1, case .secret(let name) = parts[0] {

@@ -17,11 +17,13 @@ package struct Dependency: Sendable, Hashable {
     case succeededIfDetached
     /// The target's steps have finished, successfully or not. Cleanup steps use this.
     case finished
-    /// The target must not be deferred or refused, because it runs later to complete the dependent's change.
+    /// The target must not be deferred or refused, because it runs later and completes the dependent's change.
+    ///
+    /// For example, a configuration file needs the service restart that applies it.
     case planned
     /// Selecting the dependent with `--target` also selects this target, without imposing an order.
     ///
-    /// Use this if the facts may later reveal a real dependency.
+    /// Use this if the gathered facts may add a dependency that does impose an order.
     case selected
   }
 

@@ -54,7 +54,7 @@ package struct Stage: Sendable {
 
   /// The resources of one task or role.
   ///
-  /// Each resource depends on the previous item on the same host.
+  /// Each resource depends on the resources of the previous task or role on the same host.
   package struct Item: Sendable {
     package var resources: [any Resource]
 

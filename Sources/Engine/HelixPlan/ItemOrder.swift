@@ -1,6 +1,6 @@
 import HelixModel
 
-/// Sorts an item's resources so that dependencies come first, otherwise keeping the declaration order.
+/// Sorts the resources of a task or role so that dependencies come first, otherwise keeping the declaration order.
 struct ItemOrder {
   private(set) var order: [Int] = []
   private let item: [ResourceComparison]

@@ -25,7 +25,7 @@ struct ResourceComparison {
   }
 }
 
-/// The comparison results of one play, grouped by item.
+/// The comparison results of one play, grouped by task or role.
 struct ComparedStage {
   let title: String
   let items: [[ResourceComparison]]
@@ -48,12 +48,12 @@ struct PlanBuilder {
   private var hookTriggerTypes: [ResourceAddress: String] = [:]
   /// The resources that will not reach their desired state in this plan, with the cause.
   private var blockers: [ResourceAddress: Blocker] = [:]
-  /// The reason for each blocked change in the current item, computed before the changes are added.
+  /// The reason for each blocked change of the task or role being added, computed before its changes are added.
   private var blockingReasons: [ResourceAddress: Diagnostic] = [:]
   /// Whether the plan is applied without interactive approval.
   private let isUnattended: Bool
-  /// The resources of the latest item on each host.
-  private var previousItem: [HostName: [ResourceAddress]] = [:]
+  /// The resources of the most recently added task or role on each host.
+  private var previousTaskResources: [HostName: [ResourceAddress]] = [:]
   /// The hosts whose changes may be deferred at run time.
   private var deferrableHosts: Set<HostName?> = []
 
@@ -101,7 +101,7 @@ extension PlanBuilder {
     for comparison in item where !comparison.isDiscovered {
       if let host = comparison.address.host { onHost[host, default: []].append(comparison.address) }
     }
-    previousItem.merge(onHost) { _, new in new }
+    previousTaskResources.merge(onHost) { _, new in new }
   }
 
   /// Adds a resource's steps and returns its change; nil if the resource is a duplicate.
@@ -248,9 +248,9 @@ extension PlanBuilder {
     addresses.flatMap { finalSteps[$0] ?? [] }.uniqued()
   }
 
-  /// Returns a resource's declared dependencies, and the resources of the previous item on its host.
+  /// Returns a resource's declared dependencies, and the resources of the previous task or role on its host.
   private mutating func prerequisites(of resource: any Resource) -> [ResourceAddress] {
-    let onHost = resource.address.host.flatMap { previousItem[$0] } ?? []
+    let onHost = resource.address.host.flatMap { previousTaskResources[$0] } ?? []
     return requireDeclared(resource.dependencies.targets(.succeeded), for: resource) + onHost
   }
 
@@ -266,7 +266,7 @@ extension PlanBuilder {
     return after
   }
 
-  /// Returns the reason for each blocked change in an item, including changes blocked by a dependency.
+  /// Returns the reason for each blocked change of a task or role, including changes blocked by a dependency.
   private func blockingReasons(in item: [ResourceComparison]) -> [ResourceAddress: Diagnostic] {
     var found: [ResourceAddress: Diagnostic] = [:]
     for comparison in item { found[comparison.address] = blockingReason(to: comparison) }

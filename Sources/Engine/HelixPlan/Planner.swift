@@ -36,7 +36,7 @@ package struct Planner {
       }
       var plan = Plan(
         changes: builder.changes, graph: graph,
-        quorum: builder.steps.contains { $0.quorumCost != nil } ? planner.quorum?.counting : nil,
+        quorum: builder.steps.contains { $0.quorumCost != nil } ? planner.quorum?.check : nil,
         warnings: warnings + builder.warnings)
       plan.notes = planner.notes
       return plan
@@ -50,7 +50,7 @@ extension Planner {
     in graph: StepGraph, of changes: [Change]
   ) -> [ResourceAddress: Diagnostic] {
     guard let quorum else { return [:] }
-    let refused = QuorumForecast(graph, votes: quorum.seen).refusals
+    let refused = QuorumForecast(graph, votes: quorum.tracker).refusals
     guard !refused.isEmpty else { return [:] }
     var owners: [StepID: ResourceAddress] = [:]
     for change in changes { for step in change.steps { owners[step] = change.address } }
@@ -120,6 +120,7 @@ extension Planner {
     return .deferred(why)
   }
 
+  /// Returns the result of comparing a resource, before a refusal is converted to a deferral.
   private mutating func rawOutcome(_ resource: any Resource) -> ComparisonOutcome {
     do throws(Diagnostic) {
       if let host = resource.address.host,

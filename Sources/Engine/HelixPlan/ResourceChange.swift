@@ -2,7 +2,7 @@ package import HelixModel
 
 /// A proposed change to a resource, with the steps that apply it.
 package struct ResourceChange: Sendable {
-  /// The relation of a hook to its rollout.
+  /// The type of a rollout hook, which determines when the hook runs.
   package enum Hook: Sendable, Hashable {
     /// The hook is skipped unless the plan changes a resource of this type.
     case around(resourceType: String)
@@ -24,7 +24,7 @@ package struct ResourceChange: Sendable {
   package var canarySteps: [Step]?
   /// Additional fields to show if the host is the canary.
   package var canaryFields: [FieldChange] = []
-  /// The kind of rollout hook; nil if the change is not a hook.
+  /// The type of rollout hook; nil if the change is not a hook.
   package var hook: Hook?
   /// Whether dependents may start without waiting for this change's steps.
   ///

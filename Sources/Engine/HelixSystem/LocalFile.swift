@@ -80,7 +80,7 @@ package enum LocalFile {
       unlink(path)
       throw error
     }
-    flushFolder(of: path)
+    flushParentDirectory(of: path)
   }
 
   /// Appends to an existing file.
@@ -123,7 +123,7 @@ package enum LocalFile {
   /// Renames a file, replacing any existing destination, and flushes the directory.
   package static func move(_ path: String, to other: String) throws(SystemError) {
     guard rename(path, other) == 0 else { throw .current }
-    flushFolder(of: other)
+    flushParentDirectory(of: other)
   }
 
   /// Returns a random temporary path in the same directory as `path`.
@@ -184,7 +184,7 @@ package enum LocalFile {
   }
 
   /// Flushes a file's parent directory, which makes a creation or rename durable.
-  package static func flushFolder(of path: String) {
+  package static func flushParentDirectory(of path: String) {
     let descriptor = open(splitPath(of: path).folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     guard descriptor >= 0 else { return }
     fsync(descriptor)

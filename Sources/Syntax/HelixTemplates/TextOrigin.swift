@@ -93,7 +93,7 @@ struct ScalarAlignment {
     var first: Int?
     for index in decoded.indices where index < max(wanted.end, wanted.start + 1) {
       guard !decoded[index].properties.isWhitespace else { continue }
-      position = afterBlanks(position)
+      position = indexAfterWhitespace(position)
       guard let end = sourceCharacterEnd(at: position, for: decoded[index]) else { return nil }
       if index >= wanted.start, first == nil { first = position }
       position = end
@@ -102,7 +102,7 @@ struct ScalarAlignment {
     return Span(start: first, end: position)
   }
 
-  private func afterBlanks(_ start: Int) -> Int {
+  private func indexAfterWhitespace(_ start: Int) -> Int {
     var position = start
     while position < raw.count {
       if raw[position].properties.isWhitespace {

@@ -9,14 +9,14 @@ struct NodeConverter {
   }
 
   private let tree: TextTree
-  private let scalar: YAMLScalar
+  private let scalarDecoder: YAMLScalar
   private let dialect: Dialect
   private let locations: [SourceLocation]
   /// The limit on expanded values, since nested aliases can expand a small file to billions.
   ///
   /// A file without aliases has fewer values than characters, so it never reaches the limit.
   private let maxNodes: Int
-  private var count = 0
+  private var nodeCount = 0
   /// The nesting depth of the current node, including levels added by aliases.
   private var depth = 0
   private var exceedsLimit = false
@@ -31,7 +31,7 @@ struct NodeConverter {
   ) {
     self.tree = tree
     self.dialect = dialect
-    scalar = YAMLScalar(text: text, isJSON: isJSON)
+    scalarDecoder = YAMLScalar(text: text, isJSON: isJSON)
     maxNodes = 100_000 + 10 * bytes.count
     var cursor = LocationCursor(file: file, bytes: bytes)
     locations = tree.nodes.indices.map { index in
@@ -65,12 +65,12 @@ struct NodeConverter {
   /// Converts the syntax node at an index.
   mutating func convert(_ index: Int) -> YAMLNode {
     let place = locations[index]
-    count += 1
+    nodeCount += 1
     let kind = tree.nodes[index].kind
     let levels = kind == .list || kind == .map ? 1 : 0
     depth += levels
     defer { depth -= levels }
-    if !exceedsLimit, count > maxNodes { reportExpansionLimit(at: place) }
+    if !exceedsLimit, nodeCount > maxNodes { reportExpansionLimit(at: place) }
     if !exceedsLimit, depth > TextLimit.maxDepth { reportDepthLimit(at: place) }
     guard !exceedsLimit else { return YAMLNode(.null, at: place) }
     let tag = tree.extras[index]?.expandedTag ?? ""
@@ -176,12 +176,12 @@ extension NodeConverter {
 
   private func text(of index: Int) -> String {
     String(
-      decoding: scalar.value(of: tree.nodes[index], extras: tree.extras[index]), as: UTF8.self)
+      decoding: scalarDecoder.value(of: tree.nodes[index], extras: tree.extras[index]), as: UTF8.self)
   }
 
   /// Returns the error for a non-scalar key, which is usually an unquoted template.
   private func keyProblem(_ node: TextNode, at place: SourceLocation) -> Diagnostic {
-    if node.start > 0, scalar.text[(node.start - 1)...].starts(with: "{{".utf8) {
+    if node.start > 0, scalarDecoder.text[(node.start - 1)...].starts(with: "{{".utf8) {
       return Diagnostic(
         "a value that starts with {{ must be quoted",
         reason: "YAML reads an unquoted { as the beginning of a mapping",
@@ -247,7 +247,7 @@ extension NodeConverter {
   private func plain(_ text: String, at place: SourceLocation) -> YAMLNode {
     let value = PlainScalar.value(of: text)
     guard case .text = value else { return YAMLNode(value, at: place, written: text) }
-    if scalar.isJSON, let number = Double(text) {
+    if scalarDecoder.isJSON, let number = Double(text) {
       return YAMLNode(.number(number), at: place, written: text)
     }
     guard dialect == .ansible, let time = PlainScalar.formattedTimestamp(text) else {
@@ -296,7 +296,7 @@ extension NodeConverter {
     var value = manifestValue(index, text)
     if let warning = KubectlScalar.warning(about: value, at: place) { warnings.append(warning) }
     if case .text = value { return YAMLNode(value, at: place) }
-    // Convert 1e3 to 1000, as kubectl does. kubectl also converts 1.0, but doing so here would change stored digests.
+    // Convert 1e3 to 1000, as kubectl does. kubectl also converts 1.0 to 1, but that would change stored digests.
     if case .number(let number) = value, !text.contains("."), number.magnitude < 1e15,
       let integer = Int(exactly: number)
     {

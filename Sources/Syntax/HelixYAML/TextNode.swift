@@ -75,7 +75,7 @@ package enum TextLimit {
   /// Returns the memory budget in bytes for an input of `size` bytes.
   package static func memory(for size: Int) -> Int { 64 << 20 + 9 * size }
 
-  /// The approximate measured size in bytes of each element type, including spare array capacity.
+  /// The approximate measured memory use of each parsed element, in bytes, including spare array capacity.
   package static let bytesPerNode = 100
   package static let bytesPerExtras = 480
   package static let bytesPerComment = 130

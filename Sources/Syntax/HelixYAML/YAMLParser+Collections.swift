@@ -2,21 +2,21 @@
 extension YAMLParser {
   /// Parses a node, then resumes in `state`.
   mutating func node(
-    then state: State, isBlock: Bool, takesPlainList: Bool = false
+    then state: State, isBlock: Bool, allowsIndentlessList: Bool = false
   ) throws(ParseError) {
     states.append(state)
-    try node(isBlock: isBlock, takesPlainList: takesPlainList)
+    try node(isBlock: isBlock, allowsIndentlessList: allowsIndentlessList)
   }
 
   /// Consumes an indicator and parses the following node, which is empty if the next token is in `ends`.
   private mutating func node(
     after mark: YAMLToken, orEmptyBefore ends: [YAMLToken.Kind], then state: State, isBlock: Bool,
-    takesPlainList: Bool = false
+    allowsIndentlessList: Bool = false
   ) throws(ParseError) {
     scanner.skip()
     let next = try scanner.peek().kind
     guard ends.contains(next) else {
-      return try node(then: state, isBlock: isBlock, takesPlainList: takesPlainList)
+      return try node(then: state, isBlock: isBlock, allowsIndentlessList: allowsIndentlessList)
     }
     self.state = state
     addEmpty(at: mark.end)
@@ -49,14 +49,14 @@ extension YAMLParser {
       after: token, orEmptyBefore: [.blockEntry, .blockEnd], then: .blockList, isBlock: true)
   }
 
-  mutating func plainListItem() throws(ParseError) {
+  mutating func indentlessListItem() throws(ParseError) {
     let token = try scanner.peek()
     guard token.kind == .blockEntry else {
       closeBlock()
       return pop()
     }
     try node(
-      after: token, orEmptyBefore: [.blockEntry, .key, .value, .blockEnd], then: .plainList,
+      after: token, orEmptyBefore: [.blockEntry, .key, .value, .blockEnd], then: .indentlessList,
       isBlock: true)
   }
 
@@ -66,7 +66,7 @@ extension YAMLParser {
     case .key:
       try node(
         after: token, orEmptyBefore: [.key, .value, .blockEnd], then: .blockMapValue,
-        isBlock: true, takesPlainList: true)
+        isBlock: true, allowsIndentlessList: true)
     case .blockEnd:
       closeBlock()
       pop()
@@ -83,7 +83,7 @@ extension YAMLParser {
     }
     try node(
       after: token, orEmptyBefore: [.key, .value, .blockEnd], then: .blockMapKey, isBlock: true,
-      takesPlainList: true)
+      allowsIndentlessList: true)
   }
 
   mutating func flowListItem(isFirst: Bool) throws(ParseError) {

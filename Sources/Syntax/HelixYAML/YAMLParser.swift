@@ -9,12 +9,12 @@ package struct YAMLParser {
   var lastEnd = 0
   private var anchors: [String: Int] = [:]
   private var tagHandles: [String: String] = [:]
-  private let limit: Int
+  private let memoryLimit: Int
 
   enum State {
     case implicitDocument, document, documentContent, documentEnd
     case blockNode
-    case blockListFirst, blockList, plainList
+    case blockListFirst, blockList, indentlessList
     case blockMapFirst, blockMapKey, blockMapValue
     case flowListFirst, flowList, pairKey, pairValue, pairEnd
     case flowMapFirst, flowMapKey, flowMapValue, flowMapEmptyValue
@@ -29,7 +29,7 @@ package struct YAMLParser {
 
   private init(_ bytes: [UInt8], memory: Int) throws(ParseError) {
     scanner = try YAMLScanner(bytes, memory: memory)
-    limit = memory
+    memoryLimit = memory
   }
 
   /// Returns the syntax tree and the zero-padded input; `memory` is the memory budget in bytes.
@@ -43,7 +43,7 @@ package struct YAMLParser {
   }
 
   private mutating func step(_ state: State) throws(ParseError) {
-    guard tree.memory + scanner.comments.count * TextLimit.bytesPerComment <= limit else {
+    guard tree.memory + scanner.comments.count * TextLimit.bytesPerComment <= memoryLimit else {
       throw ParseError(TextLimit.tooManyValuesMessage, at: scanner.position)
     }
     switch state {
@@ -56,7 +56,7 @@ package struct YAMLParser {
       scanner.skip()
       try blockListItem()
     case .blockList: try blockListItem()
-    case .plainList: try plainListItem()
+    case .indentlessList: try indentlessListItem()
     case .blockMapFirst:
       scanner.skip()
       try blockMapKey()
@@ -211,7 +211,7 @@ package struct YAMLParser {
 
   // MARK: Nodes
 
-  mutating func node(isBlock: Bool, takesPlainList: Bool = false) throws(ParseError) {
+  mutating func node(isBlock: Bool, allowsIndentlessList: Bool = false) throws(ParseError) {
     var token = try scanner.peek()
     if token.kind == .alias { return try alias(token) }
     var properties = Properties(start: token.start)
@@ -220,8 +220,8 @@ package struct YAMLParser {
       scanner.skip()
       token = try scanner.peek()
     }
-    if takesPlainList, token.kind == .blockEntry {
-      state = .plainList
+    if allowsIndentlessList, token.kind == .blockEntry {
+      state = .indentlessList
       return try openNode(.list, .block, token, properties)
     }
     switch token.kind {

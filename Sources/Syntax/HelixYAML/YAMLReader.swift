@@ -21,7 +21,9 @@ package enum YAMLReader {
   /// Whether a manifest comes from a plain or an encrypted file.
   package enum ManifestSource: Sendable {
     case plain
-    /// The manifest is decrypted by `sops decrypt`, which quotes ambiguous keys, so kubectl does not convert them.
+    /// The manifest comes from `sops decrypt`, which quotes ambiguous keys such as `on`.
+    ///
+    /// kubectl therefore reads these keys as strings, not as Booleans or numbers.
     case encrypted
   }
 

@@ -33,7 +33,7 @@ extension YAMLScanner {
   /// Whether the current line starts with `---` or `...`.
   ///
   /// The scanner must be at the start of the line.
-  var isDocumentMark: Bool {
+  var isAtDocumentMarker: Bool {
     let byte = text[position]
     return (byte == UInt8(ascii: "-") || byte == UInt8(ascii: "."))
       && text[position + 1] == byte && text[position + 2] == byte && isBlankOrEnd(position + 3)
@@ -134,7 +134,7 @@ extension YAMLScanner {
 
   private mutating func skipBreakInQuotes(_ start: Int) throws(ParseError) {
     skipBreak()
-    if isDocumentMark {
+    if isAtDocumentMarker {
       throw ParseError(
         "this quotation mark is not closed before the end of the document", at: start)
     }
@@ -160,7 +160,7 @@ extension YAMLScanner {
     let least = indent + 1
     var isOnNewLine = false
     while true {
-      if column == 0 && isDocumentMark { break }
+      if column == 0 && isAtDocumentMarker { break }
       if text[position] == UInt8(ascii: "#") { break }
       let runStart = position
       while try isPlain() { position += 1 }

@@ -3,18 +3,18 @@ extension YAMLScanner {
   mutating func fetchEnd() throws(ParseError) {
     popIndents(to: -1)
     try removeKey()
-    // Advance the line to expire possible keys in unclosed flow collections.
+    // Increment the line number, so that possible keys in unclosed flow collections become stale.
     line += 1
     try dropStaleKeys()
     isKeyAllowed = false
     tokens.append(YAMLToken(.streamEnd, start: size, end: size, column: column))
   }
 
-  mutating func fetchDocumentMark(_ kind: YAMLToken.Kind) throws(ParseError) {
+  mutating func fetchDocumentMarker(_ kind: YAMLToken.Kind) throws(ParseError) {
     popIndents(to: -1)
     try removeKey()
     isKeyAllowed = false
-    appendMark(kind, length: 3)
+    appendIndicator(kind, length: 3)
   }
 
   mutating func fetchDirective() throws(ParseError) {
@@ -36,7 +36,7 @@ extension YAMLScanner {
     flowLevel += 1
     possibleKeys.append(PossibleKey())
     isKeyAllowed = true
-    appendMark(kind, length: 1)
+    appendIndicator(kind, length: 1)
   }
 
   mutating func fetchFlowEnd(_ kind: YAMLToken.Kind) throws(ParseError) {
@@ -46,13 +46,13 @@ extension YAMLScanner {
       possibleKeys.removeLast()
     }
     isKeyAllowed = false
-    appendMark(kind, length: 1)
+    appendIndicator(kind, length: 1)
   }
 
   mutating func fetchFlowEntry() throws(ParseError) {
     try removeKey()
     isKeyAllowed = true
-    appendMark(.flowEntry, length: 1)
+    appendIndicator(.flowEntry, length: 1)
   }
 
   mutating func fetchBlockEntry() throws(ParseError) {
@@ -64,7 +64,7 @@ extension YAMLScanner {
     }
     try removeKey()
     isKeyAllowed = true
-    appendMark(.blockEntry, length: 1)
+    appendIndicator(.blockEntry, length: 1)
   }
 
   mutating func fetchKey() throws(ParseError) {
@@ -74,14 +74,14 @@ extension YAMLScanner {
     }
     try removeKey()
     isKeyAllowed = flowLevel == 0
-    appendMark(.key, length: 1)
+    appendIndicator(.key, length: 1)
   }
 
   mutating func fetchValue() throws(ParseError) {
     let key = possibleKeys[possibleKeys.count - 1]
     if key.isPossible {
       let mark = YAMLToken(.key, start: key.offset, end: key.offset, column: key.column)
-      tokens.insert(mark, at: head + key.token - consumedTokenCount)
+      tokens.insert(mark, at: nextTokenIndex + key.token - consumedTokenCount)
       try pushIndent(to: key.column, before: key.token, .blockMapStart, at: key.offset)
       possibleKeys[possibleKeys.count - 1].isPossible = false
       isKeyAllowed = false
@@ -92,7 +92,7 @@ extension YAMLScanner {
       }
       isKeyAllowed = flowLevel == 0
     }
-    appendMark(.value, length: 1)
+    appendIndicator(.value, length: 1)
   }
 
   mutating func fetchAnchor(_ kind: YAMLToken.Kind) throws(ParseError) {

@@ -13,7 +13,7 @@ struct YAMLScanner {
   var lineHasContent = false
 
   var tokens: [YAMLToken] = []
-  var head = 0
+  var nextTokenIndex = 0
   var consumedTokenCount = 0
   var comments: [YAMLComment] = []
 
@@ -33,10 +33,10 @@ struct YAMLScanner {
     var column = 0
   }
 
-  private let memory: Int
+  private let memoryLimit: Int
 
   init(_ bytes: [UInt8], memory: Int) throws(ParseError) {
-    self.memory = memory
+    self.memoryLimit = memory
     try YAMLCharacters.check(bytes)
     size = bytes.count
     var padded = bytes
@@ -54,20 +54,20 @@ struct YAMLScanner {
 
   /// Returns the next token without consuming it.
   mutating func peek() throws(ParseError) -> YAMLToken {
-    if head == tokens.count || mayBecomeKey { try fetchMore() }
-    return tokens[head]
+    if nextTokenIndex == tokens.count || mayBecomeKey { try fetchMore() }
+    return tokens[nextTokenIndex]
   }
 
   /// Consumes the token that `peek` returned.
   mutating func skip() {
-    head += 1
+    nextTokenIndex += 1
     consumedTokenCount += 1
-    if head == tokens.count {
+    if nextTokenIndex == tokens.count {
       tokens.removeAll(keepingCapacity: true)
-      head = 0
-    } else if head > 512 {
-      tokens.removeFirst(head)
-      head = 0
+      nextTokenIndex = 0
+    } else if nextTokenIndex > 512 {
+      tokens.removeFirst(nextTokenIndex)
+      nextTokenIndex = 0
     }
   }
 
@@ -78,7 +78,7 @@ struct YAMLScanner {
 
   private mutating func fetchMore() throws(ParseError) {
     while true {
-      if head < tokens.count {
+      if nextTokenIndex < tokens.count {
         try dropStaleKeys()
         guard mayBecomeKey else { return }
       }
@@ -91,7 +91,7 @@ struct YAMLScanner {
     lineHasContent = true
   }
 
-  mutating func appendMark(_ kind: YAMLToken.Kind, length: Int) {
+  mutating func appendIndicator(_ kind: YAMLToken.Kind, length: Int) {
     append(YAMLToken(kind, start: position, end: position + length, column: column))
     position += length
   }
@@ -104,8 +104,8 @@ struct YAMLScanner {
     if position >= size { return try fetchEnd() }
     if column == 0 {
       if byte == UInt8(ascii: "%") { return try fetchDirective() }
-      if isDocumentMark {
-        return try fetchDocumentMark(byte == UInt8(ascii: "-") ? .documentStart : .documentEnd)
+      if isAtDocumentMarker {
+        return try fetchDocumentMarker(byte == UInt8(ascii: "-") ? .documentStart : .documentEnd)
       }
     }
     switch byte {
@@ -154,7 +154,7 @@ struct YAMLScanner {
 
   /// Records the comment at the current position and advances to the end of the line.
   mutating func scanComment() throws(ParseError) {
-    guard comments.count * TextLimit.bytesPerComment <= memory else {
+    guard comments.count * TextLimit.bytesPerComment <= memoryLimit else {
       throw ParseError(TextLimit.tooManyValuesMessage, at: position)
     }
     let start = position
@@ -187,7 +187,7 @@ struct YAMLScanner {
     try removeKey()
     possibleKeys[possibleKeys.count - 1] = PossibleKey(
       isPossible: true, isRequired: flowLevel == 0 && indent == column,
-      token: consumedTokenCount + tokens.count - head, offset: position, line: line, column: column)
+      token: consumedTokenCount + tokens.count - nextTokenIndex, offset: position, line: line, column: column)
   }
 
   mutating func removeKey() throws(ParseError) {
@@ -212,7 +212,7 @@ struct YAMLScanner {
     indent = column
     let mark = YAMLToken(kind, start: offset, end: offset, column: column)
     if let token {
-      tokens.insert(mark, at: head + token - consumedTokenCount)
+      tokens.insert(mark, at: nextTokenIndex + token - consumedTokenCount)
     } else {
       tokens.append(mark)
     }

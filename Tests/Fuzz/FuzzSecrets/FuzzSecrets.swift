@@ -58,15 +58,15 @@ struct FuzzSecrets {
     FileHandle.standardOutput.write(Data(try FuzzRun(target, seed: seed).input(number)))
   }
 
-  private static func fail(_ words: String) -> Never {
-    FileHandle.standardError.write(Data("found: \(words)\n".utf8))
+  private static func fail(_ message: String) -> Never {
+    FileHandle.standardError.write(Data("found: \(message)\n".utf8))
     exit(1)
   }
 
   private static func usage() -> Never {
     let names = FuzzTarget.all.map(\.name).joined(separator: "|")
-    let words = "usage: fuzz-secrets COUNT [SEED [\(names)]...] | --input TARGET SEED NUMBER\n"
-    FileHandle.standardError.write(Data(words.utf8))
+    let message = "usage: fuzz-secrets COUNT [SEED [\(names)]...] | --input TARGET SEED NUMBER\n"
+    FileHandle.standardError.write(Data(message.utf8))
     exit(64)
   }
 }
@@ -77,8 +77,8 @@ private enum CrashReporter {
   // Set once per target, before fuzzing starts. The signal handler only reads it.
   nonisolated(unsafe) private static var name: [UInt8] = []
 
-  static func installHandlers(_ words: String) {
-    name = Array("crash: fuzz-secrets --input \(words) ".utf8)
+  static func installHandlers(_ arguments: String) {
+    name = Array("crash: fuzz-secrets --input \(arguments) ".utf8)
     for signal in [SIGILL, SIGTRAP, SIGSEGV, SIGBUS, SIGFPE, SIGABRT] {
       Foundation.signal(signal) { _ in
         CrashReporter.report()

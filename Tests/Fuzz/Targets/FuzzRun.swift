@@ -19,7 +19,7 @@ package struct FuzzRun: Sendable {
 
   package init(_ target: FuzzTarget, seed: UInt64) throws {
     self.target = target
-    mutator = Mutator(corpus: try target.corpus(), words: target.words, seed: seed)
+    mutator = Mutator(corpus: try target.corpus(), dictionary: target.dictionary, seed: seed)
   }
 
   /// Parses inputs without measuring memory, for tests that run in parallel.

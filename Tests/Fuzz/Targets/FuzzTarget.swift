@@ -5,17 +5,17 @@ package struct FuzzTarget: Sendable {
   package let name: String
   /// Format-specific tokens that the mutator inserts.
   ///
-  /// These tokens are more effective than random bytes.
-  package let words: [String]
+  /// These tokens reach more parser states than random bytes do.
+  package let dictionary: [String]
   /// Parses one input.
   ///
   /// The closure must not crash on invalid input.
   package let read: @Sendable ([UInt8]) -> Void
 
   package init(
-    _ name: String, words: [String], read: @escaping @Sendable ([UInt8]) -> Void
+    _ name: String, dictionary: [String], read: @escaping @Sendable ([UInt8]) -> Void
   ) {
-    (self.name, self.words, self.read) = (name, words, read)
+    (self.name, self.dictionary, self.read) = (name, dictionary, read)
   }
 
   /// Returns the seed inputs, sorted by file name.

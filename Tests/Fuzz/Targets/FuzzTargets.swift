@@ -8,7 +8,7 @@ extension FuzzTarget {
   package static let age = [
     FuzzTarget(
       "age-header",
-      words: [
+      dictionary: [
         "age-encryption.org/v1\n", "-> ", "\n-> X25519 ", "-> mlkem768x25519 ", "-> ssh-rsa ",
         "-> ssh-ed25519 ", "-> scrypt ", "\n--- ", "---", " ", "=", "\r\n",
         "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA\n",
@@ -18,7 +18,7 @@ extension FuzzTarget {
     },
     FuzzTarget(
       "age-armor",
-      words: [
+      dictionary: [
         "-----BEGIN AGE ENCRYPTED FILE-----\n", "-----END AGE ENCRYPTED FILE-----\n", "-----", "\n",
         "\r\n", " ", "=", "==", "YWdlLWVuY3J5cHRpb24ub3JnL3Yx",
       ]
@@ -32,7 +32,7 @@ extension FuzzTarget {
   package static let sops = [
     FuzzTarget(
       "sops-yaml",
-      words: [
+      dictionary: [
         "- ", "? ", ": ", "  ", "\n", "\t", "{", "[", "]", "}", ",", "'", "\"", "|", ">-", "|+9",
         "#",
         " #c\n", "&a ", "*a", "!!binary ", "!<", "---\n", "...\n", "<<: ", "%YAML 1.2\n", "\r\n",
@@ -41,16 +41,16 @@ extension FuzzTarget {
     ) { read($0, .yaml) },
     FuzzTarget(
       "sops-json",
-      words: [
+      dictionary: [
         "{", "}", "[", "]", ":", ",", "\"", "\\u", "\\ud83d", "\\", "1e", "-", "true", "null", "\n",
         "\"sops\":{", "ENC[AES256_GCM,data:", "{\"a\":", "0", ".",
       ]
     ) { read($0, .json) },
-    FuzzTarget("sops-dotenv", words: ["=", "#", "\n", "\\n", "sops_", "__list_", "__map_", "\r"]) {
+    FuzzTarget("sops-dotenv", dictionary: ["=", "#", "\n", "\\n", "sops_", "__list_", "__map_", "\r"]) {
       read($0, .dotenv)
     },
     FuzzTarget(
-      "sops-ini", words: ["[", "]", "=", ";", "#", "\"", "\"\"\"", "\\", "\n", "[sops]\n"]
+      "sops-ini", dictionary: ["[", "]", "=", ";", "#", "\"", "\"\"\"", "\\", "\n", "[sops]\n"]
     ) {
       read($0, .ini)
     },

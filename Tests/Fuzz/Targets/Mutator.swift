@@ -7,12 +7,12 @@ package struct Mutator: Sendable {
   private static let maxBytes = 1 << 16
 
   private let corpus: [[UInt8]]
-  private let words: [[UInt8]]
+  private let dictionary: [[UInt8]]
   private let seed: UInt64
 
-  package init(corpus: [[UInt8]], words: [String], seed: UInt64) {
+  package init(corpus: [[UInt8]], dictionary: [String], seed: UInt64) {
     self.corpus = corpus.isEmpty ? [[]] : corpus
-    self.words = words.map { Array($0.utf8) }
+    self.dictionary = dictionary.map { Array($0.utf8) }
     self.seed = seed
   }
 
@@ -37,10 +37,10 @@ package struct Mutator: Sendable {
     case 3: input.removeSubrange(range)
     case 4: input.insert(contentsOf: input[range], at: index)
     case 5: input.removeSubrange(index...)
-    case 6: insert(words.randomElement(using: &generator) ?? [], into: &input, at: index)
+    case 6: insert(dictionary.randomElement(using: &generator) ?? [], into: &input, at: index)
     case 7:
       // Long repetitions expose superlinear run time and excessive recursion.
-      let word = words.randomElement(using: &generator) ?? [0x20]
+      let word = dictionary.randomElement(using: &generator) ?? [0x20]
       let count = 1 << Int.random(in: 1...10, using: &generator)
       insert([[UInt8]](repeating: word, count: count).flatMap { $0 }, into: &input, at: index)
     case 8:

@@ -63,7 +63,7 @@ struct EarlierLaunchTests {
       ])
   }
 
-  @Test("sets a flag for the new script after waiting for an earlier launch")
+  @Test("sets helix_waited_for_earlier_launch after waiting for an earlier launch")
   func reportsWait() async throws {
     let scratch = try ScratchFolder()
     let machine = try await hostWithReleasedStep(in: scratch)

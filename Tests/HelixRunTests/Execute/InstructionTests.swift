@@ -256,7 +256,7 @@ struct ArtifactInstallTests {
     #expect(try scratch.textIfPresent(of: "bin/k3s") == "new program\n")
   }
 
-  @Test("reports progress every 1% and records it every 10%")
+  @Test("reports upload progress every 1%, but stores it in the run record only every 10%")
   func progress() async throws {
     let scratch = try ScratchFolder()
     let shell = ProgressReportingShell(steps: (0...400).map { $0 * 5 })

@@ -33,7 +33,7 @@ struct LaunchTests {
     return "state/steps/\(names.first ?? "none")"
   }
 
-  @Test("runs to completion, with a root-only record and no script in argv")
+  @Test("runs a script without exposing it in argv, and only root can read its record")
   func runsToCompletion() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -265,7 +265,7 @@ struct LaunchTests {
     #expect(parts.map(\.utf8.count).reduce(0, +) >= 65_536)
   }
 
-  @Test("keeps running after cancellation, and reports the command to check its status")
+  @Test("on cancellation, leaves the step running and reports how to check its status")
   func continuesAfterCancellation() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)

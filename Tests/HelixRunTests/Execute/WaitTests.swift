@@ -61,7 +61,7 @@ struct WaitTests {
     #expect(clock.now == .seconds(4))
   }
 
-  @Test("with backoff, polls more often at first but does not diagnose earlier")
+  @Test("with backoff, polls more often at first but does not run the diagnosis earlier")
   func backsOff() async throws {
     var wait = Wait("ready", script: "is-ready;", timeout: 600, interval: 2, diagnosis: "joining")
     wait.backsOff = true
@@ -79,7 +79,7 @@ struct WaitTests {
     #expect((Duration.seconds(18)...Duration.seconds(22)).contains(clock.now))
   }
 
-  @Test("checks and diagnoses change nothing on the host")
+  @Test("runs the condition and diagnosis scripts as read-only queries")
   func readOnly() async throws {
     let shell = ScriptedShell(
       "web-1",

@@ -144,7 +144,7 @@ struct LocalShellTests {
     await #expect(throws: Diagnostic.self) { try await shells.shell(to: "other") }
   }
 
-  @Test("passes the prompted sudo password only to Ansible")
+  @Test("passes an interactively entered sudo password only to Ansible")
   func becomePassword() async throws {
     let shells = HostShells(
       hosts: [], remote: ScriptedProvider([]),

@@ -71,7 +71,7 @@ struct ClusterLockTests {
     #expect(servers.holders() == ["second", "second", "second"])
   }
 
-  @Test("the lock fact reports the state without changing it")
+  @Test("the lock query reports the lock's state without changing it")
   func fact() async throws {
     let servers = try LockServers(1)
     let machine = servers.machines[0]
@@ -99,7 +99,7 @@ struct ClusterLockTests {
     #expect(try await ask().state == .free)
   }
 
-  @Test("rejects an incomplete lock fact")
+  @Test("rejects incomplete output of the lock query")
   func incompleteFact() {
     for answer in [
       FactAnswer(status: 1, output: "helix-lock seen free\n"), FactAnswer(status: 0, output: ""),
@@ -226,7 +226,7 @@ struct ClusterLockTests {
     // Expect two requests: the initial state query and a renewal.
     #expect(await eventually { servers.machines[2].commands.count == 2 })
     servers.machines[2].isHanging = false
-    // The renewal that hangs times out, and the next one succeeds.
+    // The hanging renewal times out, and the next renewal succeeds.
     for _ in 1...2 {
       // One timer for each server, and one for the expiry of the lock.
       await clock.waitForSleepers(4)

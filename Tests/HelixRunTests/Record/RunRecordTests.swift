@@ -185,7 +185,7 @@ struct RunLockTests {
     #expect(answer == 42)
   }
 
-  @Test("distinguishes the record of an active run from incomplete records")
+  @Test("distinguishes the record of an active run from the records of killed runs")
   func activeRun() async throws {
     let scratch = try ScratchFolder()
     let folder = scratch.file("state")

@@ -17,13 +17,13 @@ enum RandomSetup {
     let voting = random.once(in: 8) ? 0 : random.number((count + 1) / 2...count)
     var steps: [Step] = []
     var additions: Set<StepID> = []
-    var gone: Set<HostName> = []
+    var downHosts: Set<HostName> = []
     if voting > 2, random.once(in: 5) {
       replace(servers[voting - 1], &steps, &additions)
-      gone.insert(servers[voting - 1])
+      downHosts.insert(servers[voting - 1])
     }
     for server in servers.dropFirst(voting) { join(server, &steps, &additions) }
-    if random.once(in: 2) { takeDown(servers.prefix(voting), &gone, &steps, &random) }
+    if random.once(in: 2) { takeDown(servers.prefix(voting), &downHosts, &steps, &random) }
     for _ in 0..<random.number(0...min(6, voting * 2)) {
       let server = servers[random.number(0...max(0, voting - 1))]
       add(.voter(server), on: server, to: &steps, &random)
@@ -35,7 +35,7 @@ enum RandomSetup {
       servers: servers.map { .init(host: $0, node: $0.rawValue) }, script: "",
       timeoutSeconds: timeoutSeconds ?? random.number(0...90))
     let graph = (try? StepGraph(steps)) ?? .empty
-    return SimulationSetup(graph, quorum: quorum, additions: additions, gone: gone)
+    return SimulationSetup(graph, quorum: quorum, additions: additions, downHosts: downHosts)
   }
 
   private static func add(
@@ -54,11 +54,11 @@ enum RandomSetup {
 
   /// Marks random members as down before the run, and adds steps that start some of them.
   private static func takeDown(
-    _ servers: ArraySlice<HostName>, _ gone: inout Set<HostName>, _ steps: inout [Step],
+    _ servers: ArraySlice<HostName>, _ downHosts: inout Set<HostName>, _ steps: inout [Step],
     _ random: inout SplitMix64
   ) {
     for server in servers where random.once(in: 3) {
-      guard gone.insert(server).inserted, random.once(in: 2) else { continue }
+      guard downHosts.insert(server).inserted, random.once(in: 2) else { continue }
       add(nil, on: server, to: &steps, &random)
       steps[steps.count - 1].healthyVoterOnSuccess = server
     }

@@ -46,9 +46,9 @@ final class ManualClock: RunClock {
 
   private struct State {
     var now = Duration.zero
-    var next = 0
+    var lastSleeperID = 0
     var sleepers: [Sleeper] = []
-    var cancelled: Set<Int> = []
+    var cancelledIDs: Set<Int> = []
   }
 
   private let state = Mutex(State())
@@ -58,13 +58,13 @@ final class ManualClock: RunClock {
 
   func sleep(for duration: Duration) async throws {
     let id = state.withLock { state in
-      state.next += 1
-      return state.next
+      state.lastSleeperID += 1
+      return state.lastSleeperID
     }
     try await withTaskCancellationHandler {
       try await withCheckedThrowingContinuation { continuation in
         let isOver = state.withLock { state in
-          guard !state.cancelled.contains(id) else { return true }
+          guard !state.cancelledIDs.contains(id) else { return true }
           let end = state.now + duration
           state.sleepers.append(Sleeper(id: id, end: end, continuation: continuation))
           return false
@@ -73,7 +73,7 @@ final class ManualClock: RunClock {
       }
     } onCancel: {
       let sleeper = state.withLock { state in
-        state.cancelled.insert(id)
+        state.cancelledIDs.insert(id)
         return state.sleepers.removeFirst { $0.id == id }
       }
       sleeper?.continuation.resume(throwing: CancellationError())

@@ -65,7 +65,7 @@ package struct IdentityCheck: Hashable, Sendable, Codable {
   package var recipients: [String]
   /// The number of age-encrypted files in the repository that the identities can decrypt.
   package var files = 0
-  /// The files that were fully decrypted as a test, one per rule.
+  /// The files that were fully decrypted as a test, one per SOPS creation rule.
   package var decrypted: [String] = []
   /// The keyed fingerprints of the identities, used to detect which identities are installed in a cluster.
   package var fingerprints: Set<String> = []
@@ -138,15 +138,15 @@ extension SecretName {
   /// Returns the name of the element at `position` in this list.
   package func element(_ position: Int) -> SecretName { SecretName("\(rawValue)[\(position)]") }
 
-  /// Returns the name with a coding appended, such as `token|b64encode`.
+  /// Returns the name with a filter appended, such as `token|b64encode`.
   package func coded(_ coding: Coding) -> SecretName {
     SecretName("\(rawValue)|\(coding.rawValue)")
   }
 
-  /// The name without any coding.
+  /// The name without its appended filters.
   package var withoutCodings: SecretName { splitAtLastCoding?.name.withoutCodings ?? self }
 
-  /// The name split into its last coding and the rest; nil if it has no coding.
+  /// The name split into its last filter and the rest; nil if it has no filter.
   package var splitAtLastCoding: (name: SecretName, coding: Coding)? {
     guard let mark = rawValue.utf8.lastIndex(of: UInt8(ascii: "|")),
       let coding = Coding(rawValue: String(rawValue[rawValue.index(after: mark)...]))

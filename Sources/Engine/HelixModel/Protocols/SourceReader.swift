@@ -136,7 +136,7 @@ package struct VaultSettings: Sendable, Hashable {
 
   /// The vault IDs, as `LABEL@SOURCE` or `SOURCE`, in the order in which Ansible tries them.
   package var identities: [String] = []
-  /// `vault_password_file`, which Ansible's commands read from their own configuration.
+  /// `vault_password_file`; Ansible's commands read this setting from their own configuration.
   package var passwordFile: String?
   /// The label used for a vault ID without an explicit label.
   package var defaultLabel = "default"

@@ -102,7 +102,7 @@ package struct Change: Hashable, Sendable, Codable {
   package var usedFacts: [UsedFact]
   /// The steps that apply the change.
   package var steps: [StepID]
-  /// The side that changed since the last apply (project files or host); nil if unknown.
+  /// Whether the project files or the host changed since the last apply; nil if unknown.
   package var origin: Origin?
 
   /// Whether the resource has a planned, deferred or refused change.

@@ -57,12 +57,10 @@ package struct FactRequest: Hashable, Sendable, Codable {
   /// The script reads one line per request: a number, a tab and the `command`. It prints each answer between
   /// `helix_begin NUMBER` and `helix_end NUMBER STATUS`.
   package let batchScript: String?
-  /// Shell snippets, such as libraries, whose definitions are shared between commands.
+  /// Shell snippets, such as libraries, whose definitions are shared between commands; each snippet runs only once.
   ///
-  /// Each snippet runs only once.
-  ///
-  /// This is only an optimization: the command returns the same answer without them. Copies of a snippet are removed
-  /// from the command and from later snippets before they are sent.
+  /// This is only an optimization: the command returns the same answer without the snippets. Copies of a snippet are
+  /// removed from the command and from later snippets before they are sent.
   package let setup: [String]
   package private(set) var user = Become.root
   /// Whether the host still counts as reachable if the command cannot run, for example without sudo.
@@ -149,9 +147,10 @@ extension UsedFact: Comparable {
 package enum FactPrelude {
   /// The shell variable that holds the fingerprint key; never exported.
   package static let keyVariable = "HELIX_KEY"
-  /// The shell variable with the query's send time on the local clock, in Unix seconds; empty if unknown.
+  /// The shell variable that holds the time at which the controller sent the query, in Unix seconds; empty if unknown.
   ///
-  /// If a fact uses this variable, the local receive time is appended to its answer as an extra line.
+  /// The controller is the machine that runs helix-infra. If a fact uses this variable, the time at which the
+  /// controller received the answer is appended to that answer as an extra line.
   package static let nowVariable = "HELIX_NOW"
 
   /// Defines `helix_fingerprint`, which prints the keyed fingerprint of its stdin; see `Fingerprinter`.

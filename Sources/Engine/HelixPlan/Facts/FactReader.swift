@@ -15,7 +15,7 @@ package struct FactReader: Sendable {
   private var parsedFacts: [FactID: ParsedFact] = [:]
   private var parsedFactsHost: HostName?
   /// The changes planned before the current resource, by host and resource type.
-  private var changing: [HostName: [String: [PlannedChange]]] = [:]
+  private var plannedChanges: [HostName: [String: [PlannedChange]]] = [:]
   private var changedResourcesByAddress: [ResourceAddress: any Resource] = [:]
 
   /// A resource with its planned change.
@@ -52,7 +52,7 @@ package struct FactReader: Sendable {
   ///
   /// They run before the current resource's steps, so they may invalidate the observed facts.
   package func changing(_ kind: String, on host: HostName) -> [PlannedChange] {
-    changing[host]?[kind] ?? []
+    plannedChanges[host]?[kind] ?? []
   }
 
   /// Returns the resource at an address if a change is already planned for it.
@@ -63,7 +63,7 @@ package struct FactReader: Sendable {
   mutating func recordPlannedChange(_ change: ResourceChange, of resource: any Resource) {
     let address = resource.address
     guard let host = address.host else { return }
-    changing[host, default: [:]][address.kind, default: []].append(
+    plannedChanges[host, default: [:]][address.kind, default: []].append(
       PlannedChange(resource: resource, change: change))
     changedResourcesByAddress[address] = resource
   }

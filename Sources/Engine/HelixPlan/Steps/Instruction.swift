@@ -99,7 +99,7 @@ package struct BackgroundScript: Hashable, Sendable, Codable {
   package var script: String
   /// The seconds after which the host terminates the script.
   package var timeout: Int
-  /// Whether to reuse a recent, successful, uncollected result instead of running the script again.
+  /// Whether to skip the script if it recently succeeded and no run has acknowledged that result.
   ///
   /// Leave this false if the effect can be undone in the meantime, as when pods return to a drained node.
   package var keepsResult: Bool
@@ -117,7 +117,7 @@ package struct BackgroundScript: Hashable, Sendable, Codable {
   package static let quotePrefix = "> "
   /// The diagnostics for script-specific exit statuses.
   package var failures: [Int: Diagnostic]?
-  /// The name of the catalogue diagnosis used to find the cause of a failure in the output.
+  /// The name of the `TimeoutDiagnosis` that finds the cause of a failure in the output.
   package var diagnosis: String?
 
   package init(
@@ -161,7 +161,8 @@ package struct FileWrite: Hashable, Sendable, Codable {
   package var content: TemplateText
   /// The file mode as four octal digits.
   ///
-  /// If the existing mode may be kept, the digits can be followed by a space and a symbolic chmod(1) mode.
+  /// If the file may already exist, the digits can be followed by a space and a symbolic chmod(1) mode, which is
+  /// relative to the existing mode.
   package var mode: String
   package var owner: String
   package var group: String
@@ -270,7 +271,7 @@ package struct Wait: Hashable, Sendable, Codable {
   package var timeout: Int
   /// The polling interval, in seconds.
   package var interval: Int
-  /// The name of the catalogue diagnosis used to explain a timeout or detect a fatal error.
+  /// The name of the `TimeoutDiagnosis` that explains a timeout or detects a fatal error.
   package var diagnosis: String?
   /// The positional parameters of the diagnosis script; nil if it needs none.
   package var subject: [String]?
@@ -355,7 +356,7 @@ package struct TimeoutDiagnosis: Hashable, Sendable {
   ///
   /// The newest matching line is reported. If several errors match that line, the first error wins.
   package var knownErrors: [KnownError]
-  /// The prefix of lines that are reported immediately, because they never occur during a normal start.
+  /// The prefix of output lines to report immediately, because they never occur during a normal service start.
   package var urgentPrefix: String?
 
   package init(

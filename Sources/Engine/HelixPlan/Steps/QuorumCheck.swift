@@ -41,7 +41,7 @@ package struct EtcdStatus: Hashable, Sendable {
   /// The health of the server's local etcd member.
   package enum Health: String, Hashable, Sendable {
     case healthy, unhealthy
-    /// The server has no etcd.
+    /// The server does not run etcd.
     case absent
   }
 
@@ -54,7 +54,7 @@ package struct EtcdStatus: Hashable, Sendable {
   package var member: String?
   /// The etcd member list, which maps each name to whether the member votes; nil if unavailable.
   package var members: [String: Bool]?
-  /// The voting members known to the local etcd member; empty unless it has no leader.
+  /// The voting members known to the server's etcd member; empty unless that member has no leader.
   package var peers: Set<String> = []
   /// Whether the server's Kubernetes API is ready.
   package var isReady: Bool
@@ -153,12 +153,12 @@ extension QuorumCost: StringCodable {
 /// A cluster's etcd quorum at plan time, and the check that reads it again during apply.
 package struct Quorum: Sendable {
   /// The check that runs before each step that affects quorum.
-  package let counting: QuorumCheck
+  package let check: QuorumCheck
   /// The state of the members at plan time.
-  package let seen: QuorumTracker
+  package let tracker: QuorumTracker
 
   package init(counting: QuorumCheck, seen: QuorumTracker) {
-    self.counting = counting
-    self.seen = seen
+    self.check = counting
+    self.tracker = seen
   }
 }

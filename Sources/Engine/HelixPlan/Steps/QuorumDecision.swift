@@ -158,7 +158,7 @@ extension ClaimCheck {
     return .granted
   }
 
-  /// The decision when etcd is unused or has no voting members yet, which allows one step at a time.
+  /// The decision if etcd is unused or has no voting members yet: only one step may run at a time.
   private var decisionWithoutVoters: QuorumTracker.Decision {
     held.isEmpty
       ? .granted

@@ -11,8 +11,8 @@ package struct StepGraph: Hashable, Sendable {
   package init(_ steps: [Step]) throws(Diagnostics) {
     let problems = Self.duplicates(in: steps) + Self.missingDependencies(in: steps)
     guard problems.isEmpty else { throw Diagnostics(problems) }
-    let (ordered, stuck) = Self.sort(steps)
-    guard stuck.isEmpty else { throw Diagnostics(Self.cycles(in: stuck)) }
+    let (ordered, blocked) = Self.sort(steps)
+    guard blocked.isEmpty else { throw Diagnostics(Self.cycles(in: blocked)) }
     self.steps = ordered
   }
 
@@ -50,26 +50,26 @@ extension StepGraph {
   }
 
   /// Sorts topologically with Kahn's algorithm; steps that become ready together keep their input order.
-  private static func sort(_ steps: [Step]) -> (ordered: [Step], stuck: [Step]) {
+  private static func sort(_ steps: [Step]) -> (ordered: [Step], blocked: [Step]) {
     var links = steps.dependencyLinks()
-    var ready = steps.indices.filter { links.waiting[$0] == 0 }
+    var ready = steps.indices.filter { links.dependencyCounts[$0] == 0 }
     var next = 0
     while next < ready.count {
       for dependent in links.dependents[ready[next]] {
-        links.waiting[dependent] -= 1
-        if links.waiting[dependent] == 0 { ready.append(dependent) }
+        links.dependencyCounts[dependent] -= 1
+        if links.dependencyCounts[dependent] == 0 { ready.append(dependent) }
       }
       next += 1
     }
-    let stuck = steps.indices.filter { links.waiting[$0] > 0 }
-    return (ready.map { steps[$0] }, stuck.map { steps[$0] })
+    let blocked = steps.indices.filter { links.dependencyCounts[$0] > 0 }
+    return (ready.map { steps[$0] }, blocked.map { steps[$0] })
   }
 
   /// Returns one diagnostic per cycle.
   ///
   /// Each cycle is listed starting at its smallest step ID, so that the message is deterministic.
-  private static func cycles(in stuck: [Step]) -> [Diagnostic] {
-    let byID = Dictionary(stuck.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
+  private static func cycles(in blocked: [Step]) -> [Diagnostic] {
+    let byID = Dictionary(blocked.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
     var visited: Set<StepID> = []
     var problems: [Diagnostic] = []
     for start in byID.keys.sorted() where !visited.contains(start) {
@@ -100,19 +100,19 @@ extension StepGraph {
 
 extension [Step] {
   /// Returns, for each step, the indices of its dependents and the number of its dependencies.
-  func dependencyLinks() -> (dependents: [[Int]], waiting: [Int]) {
+  func dependencyLinks() -> (dependents: [[Int]], dependencyCounts: [Int]) {
     var positions: [StepID: Int] = [:]
     positions.reserveCapacity(count)
     for (position, step) in enumerated() { positions[step.id] = position }
     var dependents = [[Int]](repeating: [], count: count)
-    var waiting = [Int](repeating: 0, count: count)
+    var dependencyCounts = [Int](repeating: 0, count: count)
     for (position, step) in enumerated() {
       for dependency in (step.after + step.follows).compactMap({ positions[$0] }) {
         dependents[dependency].append(position)
-        waiting[position] += 1
+        dependencyCounts[position] += 1
       }
     }
-    return (dependents, waiting)
+    return (dependents, dependencyCounts)
   }
 }
 

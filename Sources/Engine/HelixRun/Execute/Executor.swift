@@ -5,7 +5,7 @@ package import HelixPlan
 package struct Executor: Sendable {
   private let context: RunContext
   private let parallelism: Int
-  private let confidential: [SecretName]
+  private let extraSecrets: [SecretName]
   private let events: any EventSink
 
   /// Creates an executor.
@@ -16,7 +16,7 @@ package struct Executor: Sendable {
   ) {
     self.context = context
     self.parallelism = max(1, parallelism)
-    self.confidential = confidential
+    self.extraSecrets = confidential
     self.events = events
   }
 
@@ -38,7 +38,7 @@ package struct Executor: Sendable {
     var state = LoopState(voterCounter: VoterCounter(servers: plan.quorum?.servers ?? []))
     let runner = StepRunner(
       context: context, learnedValues: LearnedValues(),
-      valuesToRedact: confidential.map { "\(secret: $0)" } + plan.graph.confidential,
+      valuesToRedact: extraSecrets.map { "\(secret: $0)" } + plan.graph.valuesToRedact,
       events: events)
     await withTaskGroup(of: LoopEvent.self) { group in
       group.addTask {
@@ -222,16 +222,16 @@ extension Executor {
 
 extension StepGraph {
   /// The secrets that the steps write, both plain and encoded, without duplicates.
-  fileprivate var confidential: [TemplateText] {
+  fileprivate var valuesToRedact: [TemplateText] {
     var seen: Set<TemplateText> = []
-    return steps.flatMap { $0.instructions + $0.undo }.compactMap(\.content).flatMap(\.confidential)
+    return steps.flatMap { $0.instructions + $0.undo }.compactMap(\.content).flatMap(\.valuesToRedact)
       .filter { seen.insert($0).inserted }
   }
 }
 
 extension TemplateText {
   /// The values to redact: all non-literal parts, and the secrets nested in them.
-  fileprivate var confidential: [TemplateText] {
+  fileprivate var valuesToRedact: [TemplateText] {
     parts.filter { if case .literal = $0 { false } else { true } }.map { TemplateText(parts: [$0]) }
       + secrets.map { "\(secret: $0)" }
   }

@@ -52,7 +52,7 @@ struct LaunchScripts {
     renderScript(PackageResources.step_attach_sh, ["seconds": seconds], using: [record])
   }
 
-  /// A script that marks the step's result as collected.
+  /// A script that marks the step's result as acknowledged, so that later runs do not reuse it.
   var acknowledge: String { ": >\(shellQuoted("\(directory)/acknowledged"))" }
 
   private var record: ScriptLibrary {

@@ -166,7 +166,7 @@ extension InstructionRunner {
       remedy: "check it with: " + FixCommand.asRoot("systemctl status \(scripts.unit)", on: host))
   }
 
-  /// Marks a successful result as collected, so that the next run does not reuse it and skip the step.
+  /// Acknowledges a successful result, so that the next run executes the step instead of reusing the result.
   private func acknowledge(_ scripts: LaunchScripts) async throws {
     let command = Command.script(
       ShellScript(scripts.acknowledge, .stopsOnFailure), .change, become: become,
@@ -196,7 +196,7 @@ extension InstructionRunner {
     if var failure = scripts.launch.failures?[status] {
       // If the rollback also failed, diagnose only the rollback's output, and keep the recovery advice as the remedy.
       let heading = state.lines.lastIndex(of: BackgroundScript.failedRollbackHeading)
-      // Ignore notes, which may name a cause that has since been resolved.
+      // Ignore progress notes, which may name a cause that has since been resolved.
       let lines = state.lines.dropFirst(heading ?? 0).filter {
         !$0.isNote && !$0.hasPrefix(BackgroundScript.quotePrefix)
       }

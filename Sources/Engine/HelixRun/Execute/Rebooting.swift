@@ -2,8 +2,8 @@ import HelixModel
 import HelixPlan
 
 extension InstructionRunner {
-  private static let attempts = 5
-  private static let interval: Duration = .seconds(2)
+  private static let maxRebootAttempts = 5
+  private static let rebootPollInterval: Duration = .seconds(2)
   /// The timeout for one query, including the login.
   ///
   /// A host that is shutting down may never respond.
@@ -33,7 +33,7 @@ extension InstructionRunner {
         if context.shells.isPermanentFailure(error) { throw error }
         last = (error as? Diagnostic)?.summary ?? "the host is unreachable"
       }
-      try await context.clock.sleep(for: max(.zero, min(Self.interval, end - context.clock.now)))
+      try await context.clock.sleep(for: max(.zero, min(Self.rebootPollInterval, end - context.clock.now)))
     }
     throw Diagnostic(
       "timed out after \(reboot.timeout) s waiting for the host to reboot", reason: last,
@@ -51,7 +51,7 @@ extension InstructionRunner {
     let command = Command.script(
       ShellScript(script, .stopsOnFailure, fence: fence), .change, become: become,
       timeout: max(.seconds(1), min(.seconds(30), remainingTime)))
-    var left = Self.attempts
+    var left = Self.maxRebootAttempts
     while true {
       do {
         return try parseRebootRequest(try await execute(command))
@@ -59,8 +59,8 @@ extension InstructionRunner {
         // The reboot may have cut off the output. A retry reports whether the host has already rebooted.
         try Task.checkCancellation()
         left -= 1
-        guard !isNonRetryable(error), left > 0, remainingTime > Self.interval else { throw error }
-        try await context.clock.sleep(for: Self.interval)
+        guard !isNonRetryable(error), left > 0, remainingTime > Self.rebootPollInterval else { throw error }
+        try await context.clock.sleep(for: Self.rebootPollInterval)
       }
     }
   }

@@ -99,7 +99,7 @@ package struct Question: Sendable, Decodable {
     case isHidden = "hidden"
   }
 
-  /// The prefix of a note that contains a JSON-encoded question.
+  /// The prefix of a progress note that contains a JSON-encoded question.
   private static let notePrefix = "\u{5}"
 
   package let message: String
@@ -108,7 +108,7 @@ package struct Question: Sendable, Decodable {
   /// The file from which the child process reads the answer.
   private let file: String
 
-  /// Parses a note; nil unless it is a question from a child process of this run.
+  /// Parses a progress note; nil unless it is a question from a child process of this run.
   init?(note: String) {
     guard note.hasPrefix(Self.notePrefix),
       let question = try? JSONDecoder().decode(

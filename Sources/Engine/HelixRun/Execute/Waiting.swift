@@ -163,7 +163,7 @@ struct WaitPolicy {
   /// The delay before the next check, with exponential backoff after connection failures.
   var pause: Duration {
     guard connectionFailures > 0 else {
-      // Backoff adds at most 10% to the duration of the wait.
+      // Pause for a tenth of the time paused so far, so that polling detects success at most 10% late.
       return backsOff ? min(interval, max(Self.shortestPause, totalPause / 10)) : interval
     }
     return min(

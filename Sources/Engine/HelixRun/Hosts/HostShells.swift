@@ -60,9 +60,9 @@ package struct HostShells: Sendable {
 
   /// Returns the user to run scripts as on a host.
   ///
-  /// Scripts on the controller never switch users, because the operator has not requested root there.
+  /// Scripts on local pseudo-hosts never switch users, because the operator has not requested root on this machine.
   package func become(on name: HostName, as user: Become = .root) -> Become {
-    isController(name) ? .never : user
+    isLocalPseudoHost(name) ? .never : user
   }
 
   /// Returns whether a connection error is permanent, so that a retry would fail too.
@@ -91,10 +91,10 @@ package struct HostShells: Sendable {
   }
 
   /// Whether a host's commands run on the machine that helix-infra runs on.
-  func runsLocally(_ name: HostName) -> Bool { hosts[name]?.isLocal ?? isController(name) }
+  func runsLocally(_ name: HostName) -> Bool { hosts[name]?.isLocal ?? isLocalPseudoHost(name) }
 
   /// Returns whether the name is a local pseudo-host; an inventory host named `localhost` is an ordinary host.
-  private func isController(_ name: HostName) -> Bool {
+  private func isLocalPseudoHost(_ name: HostName) -> Bool {
     ([.ansible, .controller].contains(name) || localHosts.contains(name)) && hosts[name] == nil
   }
 

@@ -27,7 +27,7 @@ package struct AppliedState: Sendable {
   package private(set) var recordedDigests: [HostName: [String: String]] = [:]
   /// The hosts on which the login user cannot become root, and so cannot store the state.
   private var hostsWithoutRoot: Set<HostName> = []
-  /// The script for each host that writes its missing feature records.
+  /// A script for each host that writes state missing from that host, such as the checksums of k3s's files.
   ///
   /// These scripts are not part of the plan.
   package var missingRecordScripts: [HostName: String] = [:]
@@ -100,13 +100,13 @@ extension AppliedState {
     }
   }
 
-  /// Returns the records after a run.
+  /// Returns the applied state to store on each host after a run.
   ///
   /// - Parameters:
   ///   - plan: The plan of the run.
   ///   - done: The steps that succeeded.
-  ///   - sources: The digest of all files, if nothing is left to do.
-  ///   - type: The resource type that repairs a host after `intentionalDriftRecords`.
+  ///   - sources: The digest of all source files; nil if changes are still pending.
+  ///   - type: The resource type whose change clears a host's `intentionalDriftKey`.
   /// - Returns: The complete record of each host.
   package func records(
     after plan: Plan, done: Set<StepID>, sources: String?, settledBy type: String

@@ -141,7 +141,7 @@ extension ObservationScript {
 extension FactRequest {
   /// Whether the request computes checksums of files that a plan may write.
   ///
-  /// This is false for `helix-infra facts`, so that command also works without sha256sum.
+  /// This is false for the requests of `helix-infra facts`, which therefore works on hosts without sha256sum.
   package var comparesFiles: Bool {
     command.contains("sha256sum <\"") || command.contains("helix_fingerprint <")
   }

@@ -6,7 +6,7 @@ package import HelixPlan
 /// The SSH layer limits the number of concurrent logins.
 package struct Observer: Sendable {
   /// The timeout for Ansible's check mode, which runs all tasks on all hosts.
-  private static let checkTimeout: Duration = .seconds(6 * 3600)
+  private static let ansibleCheckTimeout: Duration = .seconds(6 * 3600)
 
   private let shells: HostShells
   private let key: SecretValue
@@ -89,17 +89,17 @@ extension Observer {
   ) async throws -> [FactID: FactAnswer] {
     let script = ObservationScript(requests, nonce: nonce())
     // Send the key to a non-root user only if a fact needs it, because that user's processes can read stdin.
-    let needsKey = user == .root || requests.contains(where: \.takesFingerprint)
+    let needsKey = user == .root || requests.contains(where: \.computesFingerprint)
     let key = needsKey ? self.key : SecretValue("")
     let output = try await shell.run(
       Command(
         "sh -s", input: .secret(script.text(key: key, now: clock.wallTime / 1000)),
         become: shells.become(on: host, as: user), effect: .query,
-        timeout: host == .ansible ? Self.checkTimeout : timeout))
+        timeout: host == .ansible ? Self.ansibleCheckTimeout : timeout))
     let received = clock.wallTime / 1000
     do throws(Diagnostic) {
       var answers = try script.answers(in: output.output)
-      for request in requests where request.readsLocalTime {
+      for request in requests where request.readsControllerTime {
         answers[request.id]?.output += "\(received)\n"
       }
       return answers
@@ -120,6 +120,6 @@ extension Observer {
 }
 
 extension FactRequest {
-  fileprivate var takesFingerprint: Bool { command.contains("helix_fingerprint") }
-  fileprivate var readsLocalTime: Bool { command.contains("${\(FactPrelude.nowVariable)") }
+  fileprivate var computesFingerprint: Bool { command.contains("helix_fingerprint") }
+  fileprivate var readsControllerTime: Bool { command.contains("${\(FactPrelude.nowVariable)") }
 }

@@ -111,8 +111,9 @@ extension Event {
     package var host: HostName?
     /// The steps that this step depends on or runs after; nil in older records.
     package var after: [StepID]?
+    /// The effect of the step on etcd quorum; nil if it has none.
     package var spends: QuorumCost?
-    /// The duration of the step's canary watch in seconds.
+    /// The seconds for which the step monitors a canary; nil for other steps.
     package var watch: Int?
     /// The etcd member counts; nil before the run's first quorum check.
     package var voters: Voters?

@@ -82,8 +82,8 @@ extension Diagnostic.Evidence {
     }
     let fatal = last(containing: "level=fatal", "Shutdown request received: ", "panic: ", "Error: ")
     if let fatal { return fatal }
-    // After a rollback, use the failed check, which is the last line before any SQLite status. Other output may end
-    // with advice, so search it for error words instead.
+    // After a rollback, use the failed health check: the last line, ignoring any report on the SQLite datastore. Other
+    // output may end with advice, so search it for error words instead.
     if status == BackgroundScript.rolledBackStatus {
       return lines.prefix { !$0.contains("the SQLite datastore") }.last
     }

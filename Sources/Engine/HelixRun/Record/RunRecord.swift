@@ -58,7 +58,7 @@ package actor RunRecord: EventSink {
     // Lock the file to mark the run as active. `RunLock` cannot show this, because a failover releases it between
     // phases.
     _ = flock(descriptor, LOCK_EX)
-    LocalFile.flushFolder(of: path)
+    LocalFile.flushParentDirectory(of: path)
     self.path = path
     self.hasPhases = hasPhases
     excerpt = RunExcerpt(started: started)
@@ -82,7 +82,7 @@ package actor RunRecord: EventSink {
     append(.runEnded(phase))
   }
 
-  /// Records that an inventory's servers have an interim summary, which the final result must replace.
+  /// Records that an inventory's servers store an interim run summary, which the final result must replace.
   package func markShared(with inventory: String) { sharedInventories.insert(inventory) }
 
   private func append(_ event: Event) {

@@ -42,7 +42,7 @@ struct EventQueue {
   @discardableResult
   mutating func add(_ event: Event, at time: Int) -> Int {
     count += 1
-    count(event, 1)
+    updatePendingStops(event, by: 1)
     events.append((time, count, event))
     return count
   }
@@ -56,13 +56,13 @@ struct EventQueue {
     }
     events.swapAt(best, events.count - 1)
     guard let (time, _, event) = events.popLast() else { return nil }
-    count(event, -1)
+    updatePendingStops(event, by: -1)
     return (time, event)
   }
 
-  private mutating func count(_ event: Event, _ step: Int) {
+  private mutating func updatePendingStops(_ event: Event, by delta: Int) {
     switch event {
-    case .host(.stops(let server, byRun: true)): pendingStops[server, default: 0] += step
+    case .host(.stops(let server, byRun: true)): pendingStops[server, default: 0] += delta
     default: break
     }
   }

@@ -29,10 +29,10 @@ struct SimulatedCluster {
   private(set) var fewestVoters: (up: Int, of: Int)?
 
   init(_ setup: SimulationSetup) {
-    servers = (setup.quorum?.servers ?? []).enumerated().map { number, seat in
+    servers = (setup.quorum?.servers ?? []).enumerated().map { number, identity in
       let isVoter = setup.voters.contains(number)
       return Server(
-        identity: seat, isVoter: isVoter, isUp: isVoter && !setup.initiallyDown.contains(number))
+        identity: identity, isVoter: isVoter, isUp: isVoter && !setup.initiallyDown.contains(number))
     }
     leader = servers.firstIndex { $0.isUp && $0.isVoter }
     updateFewestVoters()

@@ -47,7 +47,7 @@ extension Simulation {
     }
   }
 
-  /// Schedules the effects of a failing step; with `hasRoutedToStoppedServices`, its server stays down.
+  /// Schedules the effects of a failing step; if `isBroken` is true, the step's server stays down.
   private mutating func fail(
     _ position: Int, _ effect: SimulationSetup.Effect, _ duration: Int, isBroken: Bool
   ) {

@@ -153,7 +153,7 @@ extension Simulation {
   private mutating func begin(_ step: Step, checkedAt checkTime: Int) {
     guard let position = setup.positions[step.id] else { return }
     trace("\(step.title) starts")
-    checkBegin(position, checkedAt: checkTime)
+    checkStepStart(position, checkedAt: checkTime)
     states[position] = .running
     simulateStep(position)
     for fault in concurrentFaults.removeValue(forKey: position) ?? [] {
@@ -164,7 +164,7 @@ extension Simulation {
   private mutating func undo(_ step: Step, checkedAt checkTime: Int) {
     guard let position = setup.positions[step.id] else { return }
     trace("\(step.title) is being rolled back")
-    checkUndo(position, checkedAt: checkTime)
+    checkRollbackStart(position, checkedAt: checkTime)
     simulateRollback(position)
   }
 

@@ -17,7 +17,7 @@ struct SimulationChecks {
 
 extension Simulation {
   /// Checks that a step starts only once, after its dependencies, within the parallelism limit, and preserves quorum.
-  mutating func checkBegin(_ position: Int, checkedAt checkTime: Int) {
+  mutating func checkStepStart(_ position: Int, checkedAt checkTime: Int) {
     let step = setup.graph.steps[position]
     guard case .waiting = states[position] else {
       return checks.recordViolation("\(step.id) started twice")
@@ -46,7 +46,7 @@ extension Simulation {
   }
 
   /// Checks that a rollback starts only once and preserves quorum.
-  mutating func checkUndo(_ position: Int, checkedAt checkTime: Int) {
+  mutating func checkRollbackStart(_ position: Int, checkedAt checkTime: Int) {
     let step = setup.graph.steps[position]
     guard failures[position] != nil, runningSteps[position] == nil else {
       return checks.recordViolation("\(step.id) was rolled back although no rollback was pending")

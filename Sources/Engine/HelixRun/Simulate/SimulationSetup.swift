@@ -27,36 +27,36 @@ package struct SimulationSetup: Sendable {
 
   /// Creates a setup in which all servers start as voting members, except servers that join during the run.
   ///
-  /// `additions` lists the steps that add a member. All other membership changes remove a member. Servers in `gone` are
-  /// voting members that stay down until a step starts them.
+  /// `additions` lists the steps that add a member. All other membership changes remove a member. Servers in
+  /// `downHosts` are voting members that stay down until a step starts them.
   package init(
-    _ graph: StepGraph, quorum: QuorumCheck?, additions: Set<StepID>, gone: Set<HostName> = []
+    _ graph: StepGraph, quorum: QuorumCheck?, additions: Set<StepID>, downHosts: Set<HostName> = []
   ) {
     self.graph = graph
     self.quorum = quorum
-    var seats: [HostName: Int] = [:]
-    for (number, seat) in (quorum?.servers ?? []).enumerated() { seats[seat.host] = number }
+    var serverIndices: [HostName: Int] = [:]
+    for (number, server) in (quorum?.servers ?? []).enumerated() { serverIndices[server.host] = number }
     var positions: [StepID: Int] = [:]
     positions.reserveCapacity(graph.steps.count)
     for (position, step) in graph.steps.enumerated() { positions[step.id] = position }
-    var voters = Set(0..<seats.count)
+    var voters = Set(0..<serverIndices.count)
     var settled: Set<Int> = []
     effects = graph.steps.map { step in
       guard let claim = QuorumTracker.Claim(step) else {
-        return step.healthyVoterOnSuccess.flatMap { seats[$0] }.map(Effect.starts) ?? .none
+        return step.healthyVoterOnSuccess.flatMap { serverIndices[$0] }.map(Effect.starts) ?? .none
       }
-      guard let seat = claim.subject.flatMap({ seats[$0] }) else { return .none }
-      guard claim.cost.changesMembers else { return .stops(seat) }
+      guard let server = claim.subject.flatMap({ serverIndices[$0] }) else { return .none }
+      guard claim.cost.changesMembers else { return .stops(server) }
       let isAddition = additions.contains(step.id)
       // If a server's first membership change is an addition, it was not a member before the run.
-      if settled.insert(seat).inserted, isAddition { voters.remove(seat) }
-      return isAddition ? .adds(seat) : .removes(seat)
+      if settled.insert(server).inserted, isAddition { voters.remove(server) }
+      return isAddition ? .adds(server) : .removes(server)
     }
     after = graph.steps.map { $0.after.compactMap { positions[$0] } }
     follows = graph.steps.map { $0.follows.compactMap { positions[$0] } }
     self.positions = positions
     self.voters = voters
-    initiallyDown = Set(gone.compactMap { seats[$0] })
+    initiallyDown = Set(downHosts.compactMap { serverIndices[$0] })
   }
 }
 
@@ -66,19 +66,19 @@ extension SimulationSetup {
   /// Each server starts as a healthy member, unless the plan adds or replaces it.
   package init(_ plan: Plan) {
     var additions: Set<StepID> = []
-    var gone: Set<HostName> = []
+    var downHosts: Set<HostName> = []
     let steps = Dictionary(
       plan.graph.steps.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
     for change in plan.pendingChanges {
       for step in change.steps where steps[step]?.quorumCost?.changesMembers == true {
         switch change.action {
         case .create, .update, .none: additions.insert(step)
-        case .replace: if let host = step.address.host { gone.insert(host) }
+        case .replace: if let host = step.address.host { downHosts.insert(host) }
         case .delete: break
         }
       }
     }
-    self.init(plan.graph, quorum: plan.quorum, additions: additions, gone: gone)
+    self.init(plan.graph, quorum: plan.quorum, additions: additions, downHosts: downHosts)
   }
 
   /// All servers and all hosts that run a step, sorted.

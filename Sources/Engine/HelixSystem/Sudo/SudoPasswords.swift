@@ -33,7 +33,7 @@ package actor SudoPasswords {
     attempt: @Sendable (PrivilegeEscalation) async throws -> Result<Value, BecomeProblem>
   ) async throws -> Result<Value, BecomeProblem> {
     guard let password = escalation.password else {
-      // Use the faster `sudo -n` until it fails on this host. Each failure may count toward an account lockout.
+      // Use the faster `sudo -n` only until it fails on this host, because each failure may count toward a lockout.
       var guarded = escalation
       guarded.withholdsPassword = await isPrompting(host)
       let result = try await attempt(guarded)

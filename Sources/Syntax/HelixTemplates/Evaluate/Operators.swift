@@ -79,9 +79,9 @@ enum Operators {
       guard !overflow else { throw overflowError() }
       let rest = left - quotient * right
       // Python rounds toward negative infinity.
-      let isShort = rest != 0 && (rest < 0) != (right < 0)
-      if operation == .remainder { return .integer(isShort ? rest + right : rest) }
-      return .integer(isShort ? quotient - 1 : quotient)
+      let needsFlooring = rest != 0 && (rest < 0) != (right < 0)
+      if operation == .remainder { return .integer(needsFlooring ? rest + right : rest) }
+      return .integer(needsFlooring ? quotient - 1 : quotient)
     case .power: return .integer(try power(left, right))
     }
     guard !result.overflow else { throw overflowError() }

@@ -32,7 +32,7 @@ package final class Renderer {
   /// The warnings of all templates rendered so far, without duplicates.
   package private(set) var warnings: [Diagnostic] = []
 
-  /// - Parameter sources: Lets diagnostics point inside YAML scalars; see `TextOrigin`.
+  /// - Parameter sources: Reads source files, so that diagnostics can point inside YAML scalars; see `TextOrigin`.
   package init(sources: (any SourceReader)? = nil) { self.sources = sources }
 
   /// Renders a template.

@@ -30,19 +30,19 @@ struct Scanner {
   mutating func scan() -> [Piece] {
     while position < scalars.count {
       let start = position
-      position = nextOpening()
+      position = nextOpeningDelimiter()
       var end = position
-      if position < scalars.count, trimsBefore { end = withoutBlanks(before: end, from: start) }
+      if position < scalars.count, trimsPrecedingWhitespace { end = whitespaceStart(before: end, from: start) }
       if stripsIndent, position + 2 < scalars.count, scalars[position + 1] == "#",
         scalars[position + 2] != "+"
       {
-        end = min(end, withoutIndent(before: position, from: start))
+        end = min(end, indentStart(before: position, from: start))
       }
       append(start, end)
       guard position < scalars.count else { break }
       switch scalars[position + 1] {
       case "#": skipComment()
-      case "%": refuseStatement()
+      case "%": rejectStatement()
       default: readExpression()
       }
     }
@@ -75,13 +75,13 @@ struct Scanner {
   }
 
   /// Returns the index at which a comment's indentation starts, so that `lstrip_blocks` can strip it.
-  private func withoutIndent(before end: Int, from start: Int) -> Int {
+  private func indentStart(before end: Int, from start: Int) -> Int {
     var first = end
     while first > start, [" ", "\t"].contains(scalars[first - 1]) { first -= 1 }
     return first == 0 || scalars[first - 1] == "\n" ? first : end
   }
 
-  private func nextOpening() -> Int {
+  private func nextOpeningDelimiter() -> Int {
     var index = position
     while index + 1 < scalars.count {
       if scalars[index] == "{", ["{", "%", "#"].contains(scalars[index + 1]) { return index }
@@ -91,11 +91,11 @@ struct Scanner {
   }
 
   /// Whether the current tag strips the preceding whitespace, as `{{-` and `{#-` do.
-  private var trimsBefore: Bool {
+  private var trimsPrecedingWhitespace: Bool {
     position + 2 < scalars.count && scalars[position + 2] == "-"
   }
 
-  private func withoutBlanks(before end: Int, from start: Int) -> Int {
+  private func whitespaceStart(before end: Int, from start: Int) -> Int {
     var end = end
     while end > start, scalars[end - 1].properties.isWhitespace { end -= 1 }
     return end
@@ -160,7 +160,7 @@ struct Scanner {
     if position < scalars.count, scalars[position] == "\n" { position += 1 }
   }
 
-  private mutating func refuseStatement() {
+  private mutating func rejectStatement() {
     let start = position
     enterTag()
     skipBlanks()
