@@ -18,7 +18,7 @@ struct FormatTests {
     }
   }
 
-  @Test("bech32 finds every mistyped character")
+  @Test("bech32 detects every mistyped character")
   func bech32() throws {
     let text = Bech32.encode(prefix: "age", pseudorandomBytes(32))
     #expect(try Bech32.decode(text).bytes == pseudorandomBytes(32))

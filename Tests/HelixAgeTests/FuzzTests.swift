@@ -22,7 +22,7 @@ struct FuzzTests {
     #expect((0..<50).map(one.input) != (50..<100).map(one.input))
   }
 
-  @Test("mutations reach every stage of decryption")
+  @Test("mutated files reach every stage of decryption")
   func stageCoverage() throws {
     let run = try FuzzRun(target("age-header"), seed: 3)
     let identities = try keys.identities("classic.txt")

@@ -55,12 +55,12 @@ struct HeaderTests {
     let sealed = try sealed(pseudorandomBytes(2 * size))
     let head = sealed.count - 2 * Payload.encryptedChunkSize
     let first = Array(pseudorandomBytes(2 * size)[..<size])
-    try expect(sealed, cutTo: head + Payload.encryptedChunkSize, releases: first)
-    try expect(sealed, cutTo: head + Payload.encryptedChunkSize + 16, releases: first)
-    try expect(sealed, cutTo: head + Payload.encryptedChunkSize - 1, releases: [])
-    try expect(sealed, cutTo: head, releases: [])
-    try expect(sealed + [0], cutTo: sealed.count + 1, releases: pseudorandomBytes(2 * size))
-    try expect(
+    try expectPayloadError(sealed, cutTo: head + Payload.encryptedChunkSize, releases: first)
+    try expectPayloadError(sealed, cutTo: head + Payload.encryptedChunkSize + 16, releases: first)
+    try expectPayloadError(sealed, cutTo: head + Payload.encryptedChunkSize - 1, releases: [])
+    try expectPayloadError(sealed, cutTo: head, releases: [])
+    try expectPayloadError(sealed + [0], cutTo: sealed.count + 1, releases: pseudorandomBytes(2 * size))
+    try expectPayloadError(
       sealed + sealed[head...], cutTo: sealed.count + 2 * Payload.encryptedChunkSize,
       releases: pseudorandomBytes(2 * size))
     let problem = try #require(throws: AgeProblem.self) { try open(Array(sealed[..<(head - 1)])) }
@@ -81,10 +81,10 @@ struct HeaderTests {
     }
     file += try payload.seal(UnsafeRawBufferPointer(start: nil, count: 0), number: 1, isLast: true)
       .dropFirst(Payload.noncePrefixSize)
-    try expect(file, cutTo: file.count, releases: chunk)
+    try expectPayloadError(file, cutTo: file.count, releases: chunk)
   }
 
-  private func expect(_ file: [UInt8], cutTo count: Int, releases wanted: [UInt8]) throws {
+  private func expectPayloadError(_ file: [UInt8], cutTo count: Int, releases wanted: [UInt8]) throws {
     var (released, rest): ([UInt8], ArraySlice<UInt8>) = ([], file[..<count])
     let problem = try #require(throws: AgeProblem.self) {
       try AgeFile.decrypt(

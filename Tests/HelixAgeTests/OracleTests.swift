@@ -74,7 +74,7 @@ struct OracleTests {
     #expect(try AgeFile.decrypt(folder.read("theirs"), with: identities) == plain)
   }
 
-  /// Decrypts the file `ours`, and encrypts `plain` to `theirs`.
+  /// A Python script that uses pyrage to decrypt the file `ours`, and to encrypt the file `plain` to the file `theirs`.
   private static let script = """
     import sys, pyrage
     path, recipient, folder = sys.argv[1:]

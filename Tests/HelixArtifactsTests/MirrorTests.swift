@@ -25,7 +25,7 @@ struct MirrorTests {
     let file = try ReleaseMirror("https://me:canary@mirror.example/k3s").address(
       of: "k3s", in: "v1")
     #expect(file.url.absoluteString == "https://me:canary@mirror.example/k3s/v1/k3s")
-    #expect(file.shown == "https://mirror.example/k3s/v1/k3s")
+    #expect(file.displayURL == "https://mirror.example/k3s/v1/k3s")
     for failure in [
       TransferFailure.status(401), .status(404), .connectionFailed(URLError(.timedOut)),
     ] {

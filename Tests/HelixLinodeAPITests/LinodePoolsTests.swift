@@ -147,9 +147,7 @@ struct LinodePoolsTests {
     #expect(deletedNodes == ["burst-7"])
   }
 
-  /// Regression test: a token for another account caused five machines to be created twice.
-  ///
-  /// See cluster-autoscaler's `token-of-another-account.log`.
+  /// Regression test: with cluster-autoscaler, a token for another account caused five machines to be created twice.
   @Test("creates no machines while a node's machine is missing from Linode's list")
   func tokenForAnotherAccount() async throws {
     let first = try makePools()
@@ -225,7 +223,7 @@ struct LinodePoolsTests {
     #expect(saved == "1:\n  - ^burst$\n")
   }
 
-  /// Regression test: a 900 MiB pod did not fit in any pool (`memory-of-template.log`).
+  /// Regression test: a 900 MiB pod did not fit in any pool's node template.
   ///
   /// All memory is allocatable, because the k3s kubelet does not reserve any.
   @Test("reports all memory of a template node as allocatable")

@@ -33,7 +33,7 @@ struct SelectionTests {
     #expect(try !selects(.encryptedSuffix("_secret"), ["secret"]))
   }
 
-  @Test("rejects lookahead and explains how SOPS would behave")
+  @Test("rejects a regex with lookahead and explains how SOPS would treat it")
   func explainsInvalidPattern() throws {
     let rule = SelectionRule.encryptedRegex("^(?!metadata)")
     do {
@@ -66,7 +66,7 @@ struct SelectionTests {
   func markerCommentsStayUnencrypted() throws {
     let place = SourceLocation(file: "a.yaml", line: 1, column: 1)
     let item = SOPSItem(
-      document: 0, holders: [nil], comment: Array(" mark".utf8), activeComment: -1,
+      document: 0, candidateParents: [nil], comment: Array(" mark".utf8), activeCommentIndex: -1,
       location: place)
     #expect(try !ValueSelection(.unencryptedCommentRegex("mark")).selects(item))
     #expect(try !ValueSelection(.encryptedCommentRegex("mark")).selects(item))

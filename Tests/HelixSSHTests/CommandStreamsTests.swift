@@ -39,7 +39,7 @@ struct CommandStreamsTests {
     #expect(!streams.isPromptUnanswered)
   }
 
-  @Test("a second prompt means that the password was wrong")
+  @Test("does not answer a second sudo prompt, which follows a wrong password")
   func wrongPassword() {
     var streams = streams(password: "secret")
     feed("password-x:") { streams.errors.take($0) }

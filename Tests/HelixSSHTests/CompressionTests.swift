@@ -68,7 +68,7 @@ struct TransferStateTests {
     #expect(retryPolicy.nextDelay() == .milliseconds(1000))
   }
 
-  @Test("ignores unknown program names in the host's response")
+  @Test("ignores unknown checksum and decompression programs reported by the host")
   func readState() {
     let state = UploadState(
       "checksummer openssl\nunpacker zstd\nblock aa\nblock bb\nunpacker reboot\n")

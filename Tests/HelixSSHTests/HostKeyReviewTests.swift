@@ -105,7 +105,7 @@ struct HostKeyReviewTests {
     }
   }
 
-  @Test("a host with a known key is not contacted")
+  @Test("the review does not contact a host whose key is already known")
   func knownHostNotContacted() async throws {
     let events = EventLog()
     let provider = SSHShellProvider(local: server.local, report: events.add)

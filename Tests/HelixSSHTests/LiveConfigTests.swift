@@ -79,7 +79,7 @@ struct LiveConfigTests {
       return
     }
     #expect(mismatch.clientAlgorithms == ["aes256-ctr", "aes192-ctr"])
-    #expect(mismatch.offered == ["aes128-ctr"])
+    #expect(mismatch.serverAlgorithms == ["aes128-ctr"])
     try configure(server, ["IdentityFile \(server.userKey)", "Ciphers ^aes128-*"])
     #expect(try await runEchoCommand(server, host("there")) == "reached\n")
   }

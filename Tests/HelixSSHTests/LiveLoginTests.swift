@@ -212,7 +212,7 @@ struct LiveLoginTests {
     #expect(logins == 2)
   }
 
-  @Test("retries only once when a login times out at a prompt")
+  @Test("retries only once when LoginGraceTime expires during a prompt")
   func graceTimeExpiresTwice() async throws {
     let prompter = ScriptedPrompter(["secret", "secret"], delay: .seconds(4))
     let (error, logins) = try await logInPastGraceTime(

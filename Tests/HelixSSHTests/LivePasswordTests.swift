@@ -156,13 +156,13 @@ struct LivePasswordTests {
   @Test("sends the password only for the first password prompt")
   func answersOnlyFirstPrompt() {
     let keyboardInteractive = KeyboardInteractive(password: SecretValue("x"))
-    #expect(keyboardInteractive.answer("Verification code: ", isShown: false) == nil)
-    #expect(keyboardInteractive.answer("Password: ", isShown: true) == nil)
+    #expect(keyboardInteractive.answer("Verification code: ", isEchoed: false) == nil)
+    #expect(keyboardInteractive.answer("Password: ", isEchoed: true) == nil)
     #expect(keyboardInteractive.refusal == "unsupported prompt \"Verification code: \"")
-    #expect(keyboardInteractive.answer("(a@b) Password: ", isShown: false) == SecretValue("x"))
-    #expect(keyboardInteractive.answer("Password: ", isShown: false) == nil)
+    #expect(keyboardInteractive.answer("(a@b) Password: ", isEchoed: false) == SecretValue("x"))
+    #expect(keyboardInteractive.answer("Password: ", isEchoed: false) == nil)
     #expect(!keyboardInteractive.isExpired)
-    #expect(keyboardInteractive.answer("New password: ", isShown: false) == nil)
+    #expect(keyboardInteractive.answer("New password: ", isEchoed: false) == nil)
     #expect(keyboardInteractive.isExpired)
   }
 }

@@ -39,7 +39,7 @@ struct LoginShellTests {
       try await shell.send(fixture.transfer(become: become))
       #expect(fixture.destinationContents == fixture.bytes)
     }
-    // Test the longest command that would fit in 30 KiB with plain quoting. Every payload character needs encoding.
+    // A command of almost 30 KiB must fit in one packet, even if `loginShellLine` encodes every character of its text.
     let long = String(repeating: "\\!\n", count: 10_150)
     let output = try await shell.run(Command("printf %s '\(long)'", become: .user("other")))
     #expect(output.output == long)

@@ -56,7 +56,7 @@ struct PersistentCommandTests {
     #expect(await eventually { FileManager.default.fileExists(atPath: mark) })
   }
 
-  @Test("input, output, exit statuses and uploads are unchanged")
+  @Test("passes input, output, exit statuses and uploads through the master unchanged")
   func streams() async throws {
     let run = runs.start(server)
     let shell = try await run.shell(to: server.host())
@@ -104,7 +104,7 @@ struct PersistentCommandTests {
     try await finish(run)
   }
 
-  @Test("a command waits while another run uses all sessions")
+  @Test("a command waits while another run uses all of the master's sessions")
   func sharedSessions() async throws {
     let server = try SSHServer(config: ["MaxSessions 1"])
     let host = try server.host()

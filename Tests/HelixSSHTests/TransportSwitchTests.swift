@@ -32,7 +32,7 @@ struct TransportSwitchTests {
   @Test("the auto transport falls back to OpenSSH only for libssh2 limitations")
   func fallbackReason() throws {
     let mismatch = SSHError.noCommonAlgorithm(
-      AlgorithmMismatch(purpose: "cipher", offered: ["a"], clientAlgorithms: ["b"]))
+      AlgorithmMismatch(purpose: "cipher", serverAlgorithms: ["a"], clientAlgorithms: ["b"]))
     #expect(
       try TransportSwitch.reason(for: mismatch, settings { _ in })
         == "libssh2 has no cipher algorithm in common with the host")

@@ -44,7 +44,7 @@ struct GitTests {
     _ = try store.value(of: SecretName("token"))
   }
 
-  @Test("uses the worktree's own index")
+  @Test("detects a tracked file in a linked git worktree from that worktree's index")
   func worktree() throws {
     try scratch.write("x", to: "project/other")
     try runGit("add", "project/other")

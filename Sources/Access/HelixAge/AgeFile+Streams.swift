@@ -46,11 +46,11 @@ extension AgeFile {
     -> Pipeline.Outcome
   {
     var outcome = Pipeline.Outcome()
-    if case .failed(let error) = batch.ending {
+    if case .failed(let error) = batch.inputState {
       outcome.problem = error
       return outcome
     }
-    let isEnd = if case .endOfInput = batch.ending { true } else { false }
+    let isEnd = if case .endOfInput = batch.inputState { true } else { false }
     var (rest, number) = (UnsafeRawBufferPointer(batch.bytes)[...], batch.number)
     do {
       repeat {
@@ -133,7 +133,7 @@ extension AgeFile {
       let chunk = EncryptedChunk(
         memory: UnsafeMutableRawBufferPointer(
           rebasing: batch.memory[start..<start + Payload.noncePrefixSize + count]),
-        number: number, ending: start + count < batch.count ? .more : batch.ending)
+        number: number, inputState: start + count < batch.count ? .more : batch.inputState)
       let (piece, problem) = chunk.open(payload)
       if let piece { outcome.outputChunks.append(piece) }
       outcome.problem = problem
@@ -147,7 +147,7 @@ extension AgeFile {
   private struct EncryptedChunk {
     let memory: UnsafeMutableRawBufferPointer
     let number: UInt64
-    let ending: Pipeline.InputState
+    let inputState: Pipeline.InputState
 
     private var isFull: Bool {
       memory.count == Payload.noncePrefixSize + Payload.encryptedChunkSize
@@ -158,7 +158,7 @@ extension AgeFile {
     /// Also returns any error found in the chunk or directly after it.
     func open(_ payload: Payload) -> (Data?, (any Error)?) {
       let damaged = AgeProblem.payload("the payload failed authentication")
-      switch ending {
+      switch inputState {
       case .endOfInput:
         if let piece = payload.open(memory, number: number, isLast: true) {
           guard !piece.isEmpty || number == 0 else { return (nil, damaged) }
@@ -169,7 +169,7 @@ extension AgeFile {
       case .failed(let error) where !isFull: return (nil, error)
       case .more, .failed:
         var after: (any Error)?
-        if case .failed(let error) = ending { after = error }
+        if case .failed(let error) = inputState { after = error }
         if let piece = payload.open(memory, number: number, isLast: false) { return (piece, after) }
         let piece = payload.open(memory, number: number, isLast: true)
         let trailing = after ?? AgeProblem.payload("unexpected data after the end of the payload")

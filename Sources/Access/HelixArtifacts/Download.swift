@@ -20,8 +20,8 @@ struct Download: Sendable {
   private static let maximumSize = 8 << 30
   /// The number of bytes per range request.
   private static let rangeSize = 32 << 20
-  /// The maximum number of times that one run resumes an interrupted download.
-  private static let maximumRestarts = 5
+  /// The maximum number of times that one run resumes or restarts a download.
+  private static let maximumRetries = 5
 
   /// The lock timeout, long enough for another run to finish a slow download.
   private static let lockTimeout = Duration.seconds(3600)
@@ -66,23 +66,23 @@ struct Download: Sendable {
   /// Downloads the remaining ranges, and returns whether an interrupted download was resumed.
   private func downloadRanges(_ part: String) async throws -> Bool {
     var wasResumed = size(of: part) > 0
-    var restarts = 0
+    var retries = 0
     while true {
       let before = size(of: part)
       do {
         let isComplete = try await Transfer.fetch(
-          source.url, into: part, piece: Self.rangeSize, caFile: caFile, idleTimeout: idleTimeout,
+          source.url, into: part, rangeSize: Self.rangeSize, caFile: caFile, idleTimeout: idleTimeout,
           limit: Self.maximumSize)
         if isComplete { return wasResumed }
         guard size(of: part) > before else { throw TransferFailure.staleRange }
-      } catch TransferFailure.staleRange where restarts < Self.maximumRestarts {
+      } catch TransferFailure.staleRange where retries < Self.maximumRetries {
         unlink(part)
-        restarts += 1
+        retries += 1
       } catch TransferFailure.connectionFailed
-        where size(of: part) > before && restarts < Self.maximumRestarts
+        where size(of: part) > before && retries < Self.maximumRetries
       {
         wasResumed = true
-        restarts += 1
+        retries += 1
       } catch let failure as TransferFailure {
         throw Problem.transferFailed(failure, of: artifact.file, from: source, into: part)
       }

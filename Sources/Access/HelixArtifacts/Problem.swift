@@ -27,7 +27,7 @@ enum Problem {
     Diagnostic(
       "checksum mismatch for \(artifact.file) of release \(artifact.release)",
       reason:
-        "expected sha256 \(expected), got \(got ?? "an unreadable file") from \(source.shown)",
+        "expected sha256 \(expected), got \(got ?? "an unreadable file") from \(source.displayURL)",
       remedy: "use another mirror; if this one was rebuilt on purpose, delete the cached"
         + " checksum list \(shellQuoted(list)) and run the command again")
   }
@@ -83,18 +83,18 @@ extension Problem {
     case .status(let code): httpError(code, file, source)
     case .staleRange:
       Diagnostic(
-        "\(source.shown) returned a different range than requested",
+        "\(source.displayURL) returned a different range than requested",
         remedy: "use another mirror, or \(airgapRemedy)")
     case .connectionFailed(let error): connectionError(error, file, source)
     case .badCAFile(let file):
       Diagnostic(
         "cannot read CA certificates from \(file.path)",
-        reason: "\(file.variable) names that file, and \(source.shown) must be verified",
+        reason: "\(file.variable) names that file, and \(source.displayURL) must be verified",
         remedy: "set \(file.variable) to a readable PEM file, or unset it")
     case .cannotWrite(let code): cannotWrite(path, code: code)
     case .tooLarge(let limit):
       Diagnostic(
-        "\(source.shown) is larger than \(limit) bytes",
+        "\(source.displayURL) is larger than \(limit) bytes",
         reason: "that is too large for \(file)", remedy: "check the mirror URL")
     }
   }
@@ -103,11 +103,11 @@ extension Problem {
     "download the file elsewhere and set artifacts: { folder: DIR } in cluster.yaml"
 
   private static func httpError(_ code: Int, _ file: String, _ source: RemoteFile) -> Diagnostic {
-    let summary = "cannot download \(source.shown): the server returned HTTP \(code)"
+    let summary = "cannot download \(source.displayURL): the server returned HTTP \(code)"
     return switch code {
     case 404, 410:
       Diagnostic(
-        "\(source.shown) does not exist", reason: "the server returned HTTP \(code)",
+        "\(source.displayURL) does not exist", reason: "the server returned HTTP \(code)",
         remedy: "check the version and the mirror URL; or \(airgapRemedy)")
     case 401, 403, 407:
       Diagnostic(
@@ -151,6 +151,6 @@ extension Problem {
         )
       }
     return Diagnostic(
-      "cannot download \(source.shown)", reason: reason, remedy: "\(remedy); or \(airgapRemedy)")
+      "cannot download \(source.displayURL)", reason: reason, remedy: "\(remedy); or \(airgapRemedy)")
   }
 }

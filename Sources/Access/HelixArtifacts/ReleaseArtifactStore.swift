@@ -128,9 +128,9 @@ extension ReleaseArtifactStore {
     } catch let failure as TransferFailure {
       throw Problem.transferFailed(failure, of: artifact.checksums, from: source, into: draft)
     }
-    let list = try readList(draft, shown: source.shown)
+    let list = try readList(draft, shown: source.displayURL)
     try await cache.publish(draft, as: path)
-    return try sum(of: artifact, in: list, shown: source.shown)
+    return try sum(of: artifact, in: list, shown: source.displayURL)
   }
 
   private func readList(_ path: String, shown: String) throws(Diagnostic) -> ChecksumList {

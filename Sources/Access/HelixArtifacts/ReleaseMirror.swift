@@ -5,7 +5,7 @@ internal import HelixModel
 struct RemoteFile: Sendable {
   let url: URL
   /// The URL without credentials, for display.
-  let shown: String
+  let displayURL: String
 }
 
 /// The validated base URL of a mirror.
@@ -31,7 +31,7 @@ struct ReleaseMirror: Sendable {
   func address(of file: String, in release: String) throws(Diagnostic) -> RemoteFile {
     let path = "/\(percentEncoded(release))/\(percentEncoded(file))"
     guard let url = URL(string: base + path) else { throw Self.invalidURL(displayURL) }
-    return RemoteFile(url: url, shown: displayURL + path)
+    return RemoteFile(url: url, displayURL: displayURL + path)
   }
 
   private static func invalidURL(_ text: String) -> Diagnostic {

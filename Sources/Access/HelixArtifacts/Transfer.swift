@@ -20,27 +20,27 @@ enum TransferFailure: Error {
 struct Transfer {
   private let descriptor: Int32
   private let start: Int
-  private let piece: Int?
+  private let rangeSize: Int?
   private let limit: Int
   private var size: Int
   /// The size of the whole file, if the server has reported it.
   private var totalSize: Int?
   private var hasAcceptedResponse = false
 
-  private init(descriptor: Int32, start: Int, piece: Int?, limit: Int) {
+  private init(descriptor: Int32, start: Int, rangeSize: Int?, limit: Int) {
     self.descriptor = descriptor
     self.start = start
-    self.piece = piece
+    self.rangeSize = rangeSize
     self.limit = limit
     size = start
   }
 
-  /// Downloads a file, or only its next `piece` bytes.
+  /// Downloads a file, or only its next `rangeSize` bytes.
   ///
   /// - Returns: whether the file is now complete.
   /// - Throws: a `TransferFailure` or `CancellationError`; the bytes received so far stay in the file.
   static func fetch(
-    _ url: URL, into path: String, piece: Int? = nil, caFile: CAFile? = nil, idleTimeout: Int,
+    _ url: URL, into path: String, rangeSize: Int? = nil, caFile: CAFile? = nil, idleTimeout: Int,
     limit: Int
   ) async throws -> Bool {
     let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o644)
@@ -51,13 +51,13 @@ struct Transfer {
     // Disable compression, because checksums and ranges refer to the uncompressed bytes.
     let headers =
       ["Accept-Encoding: identity", "User-Agent: helix-infra"]
-      + (piece.map { ["Range: bytes=\(start)-\(start + $0 - 1)"] } ?? [])
+      + (rangeSize.map { ["Range: bytes=\(start)-\(start + $0 - 1)"] } ?? [])
     let request = HTTPGet(url: url, headers: headers, caFile: caFile, idleTimeout: idleTimeout)
     let isCancelled = Atomic(false)
     return try await withTaskCancellationHandler {
       try await blocking {
         Result {
-          var transfer = Transfer(descriptor: descriptor, start: start, piece: piece, limit: limit)
+          var transfer = Transfer(descriptor: descriptor, start: start, rangeSize: rangeSize, limit: limit)
           try request.run(
             isCancelled: { isCancelled.load(ordering: .relaxed) },
             receive: { try transfer.store($1, of: $0) })
@@ -74,7 +74,7 @@ struct Transfer {
   /// If the total size is unknown, the file is complete once the server returns fewer bytes than requested.
   private var isComplete: Bool {
     if let totalSize { return size >= totalSize }
-    return piece.map { size - start < $0 } ?? true
+    return rangeSize.map { size - start < $0 } ?? true
   }
 
   private mutating func store(_ bytes: [UInt8], of head: HTTPGet.ResponseHead)
@@ -96,7 +96,7 @@ struct Transfer {
     switch head.status {
     case 206:
       // The range has the form `bytes 0-99/1234`; the total may be `*`.
-      guard piece != nil, head.range.hasPrefix("bytes \(start)-") else { throw .staleRange }
+      guard rangeSize != nil, head.range.hasPrefix("bytes \(start)-") else { throw .staleRange }
       totalSize = head.range.split(separator: "/").last.flatMap { Int($0) }
     case 200:
       // A server without range support sends the whole file, so discard the partial download.

@@ -5,11 +5,11 @@ internal import HelixModel
 /// It also reflects the changes that this process has made since the last read.
 struct KnownMachines: Sendable {
   private(set) var machines: [LinodeMachine]
-  /// Names that are already in use.
+  /// The names of other Linode instances and of nodes, which a new machine cannot use.
   private let takenNames: Set<String>
   /// The desired pool sizes that are stored in the cluster.
   var sizes: [String: Int]
-  /// Machines that are being deleted, though Linode may still list them.
+  /// The IDs of machines that are being deleted, though Linode may still list them.
   private(set) var leavingIDs: Set<Int>
   /// The nodes of all pools.
   private let nodes: [PoolNode]
@@ -20,7 +20,7 @@ struct KnownMachines: Sendable {
 
   struct PoolNode: Sendable {
     let name: String
-    /// The provider id.
+    /// The node's provider ID.
     let id: String
     let pool: String
   }
@@ -52,7 +52,7 @@ struct KnownMachines: Sendable {
     machines.filter { $0.pool == pool && !isLeaving($0) }
   }
 
-  /// Returns the name of the pool that contains a provider ID.
+  /// Returns the name of the pool that contains the machine or node with this provider ID.
   ///
   /// A node stays in its pool even if its machine no longer exists.
   func pool(of id: String) -> String? {
@@ -80,7 +80,7 @@ struct KnownMachines: Sendable {
       taken: takenNames.union(machines.map(\.name)))
   }
 
-  mutating func remove(lost id: String) { orphanedNodes.removeAll { $0.id == id } }
+  mutating func remove(orphanedNode id: String) { orphanedNodes.removeAll { $0.id == id } }
 
   mutating func add(_ machine: LinodeMachine) {
     machines.removeAll { $0.id == machine.id }
@@ -95,17 +95,17 @@ struct KnownMachines: Sendable {
 /// Tracks how long items have been missing.
 struct AbsenceTracker<ID: Hashable> {
   /// The grace period after which a missing item is overdue.
-  let limit: Duration
+  let gracePeriod: Duration
   private var missingSince: [ID: ContinuousClock.Instant] = [:]
   private var lastUpdateTime = ContinuousClock.now
 
-  init(limit: Duration) {
-    self.limit = limit
+  init(gracePeriod: Duration) {
+    self.gracePeriod = gracePeriod
   }
 
   /// Records the currently missing items and returns the overdue items.
   ///
-  /// An item is overdue once it has been missing for `limit` and in at least two consecutive calls.
+  /// An item is overdue once it has been missing for `gracePeriod` and in at least two consecutive calls.
   mutating func overdueItems(_ missing: [ID]) -> [ID] {
     let now = ContinuousClock.now
     // Restart the timers if the previous call was long ago. The items may have been present in the meantime.
@@ -113,7 +113,7 @@ struct AbsenceTracker<ID: Hashable> {
     lastUpdateTime = now
     let before = missingSince
     missingSince = Dictionary(missing.map { ($0, before[$0] ?? now) }) { first, _ in first }
-    return missing.filter { id in before[id].map { now - $0 >= limit } ?? false }
+    return missing.filter { id in before[id].map { now - $0 >= gracePeriod } ?? false }
   }
 }
 

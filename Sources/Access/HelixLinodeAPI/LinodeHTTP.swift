@@ -165,7 +165,6 @@ struct LinodeRequest: Sendable {
   /// Whether the request is sent without the token.
   var isAnonymous = false
 
-  /// Whether the request is idempotent.
   var isIdempotent: Bool { method != "POST" }
 }
 

@@ -45,13 +45,13 @@ extension LinodePools {
       }
     }
     let machines = leaving.compactMap(\.machine)
-    let lost = leaving.compactMap(\.lost)
+    let lost = leaving.compactMap(\.orphanedProviderID)
     let counted = machines.count { !known.isLeaving($0) } + lost.count
     let size = max(0, known.targetSize(pool) - counted - cancelled.count)
     // Save the size before marking the machines. Otherwise they would count as missing and be recreated.
     try await saveSize(size, of: pool)
     for machine in machines { setLeaving(machine, true) }
-    for id in lost { self.knownMachines?.remove(lost: id) }
+    for id in lost { self.knownMachines?.remove(orphanedNode: id) }
     // Clear the failures of cancelled machines, so that a later request can retry their creation.
     for machine in cancelled { failures[machine] = nil }
     return leaving
@@ -77,7 +77,7 @@ extension LinodePools {
     }
     let isLost = machine == nil && known.orphanedNodes.contains { $0.id == reference.providerID }
     return Member(
-      machine: machine, node: node?.name, lost: isLost ? reference.providerID : nil)
+      machine: machine, node: node?.name, orphanedProviderID: isLost ? reference.providerID : nil)
   }
 
   private func delete(_ member: Member) async throws(NodeGroupError) {
@@ -104,10 +104,10 @@ extension LinodePools {
 // MARK: - Garbage collection
 
 extension LinodePools {
-  /// Whether the server's last site check found this site to be active.
+  /// Whether this is the active site, according to this server's last site check.
   ///
   /// True if the check's result is missing or unreadable. After a failover, the machines join the cluster at another
-  /// site, so they must not be replaced here.
+  /// site, so an inactive site must not replace them.
   private static var isActiveSite: Bool {
     let answer = try? LocalFile.read("/var/lib/helix-infra/place")
     return (answer ?? nil).map { String(decoding: $0, as: UTF8.self).hasPrefix("here") } ?? true
@@ -163,5 +163,5 @@ private struct Member: Sendable {
   /// The node's name.
   let node: String?
   /// The node's provider ID, set only if its machine is missing from Linode's list.
-  var lost: String?
+  var orphanedProviderID: String?
 }

@@ -98,7 +98,7 @@ extension LinodePools {
   public func template(of group: String) async throws(NodeGroupError) -> NodeTemplate {
     let pool = try pool(group)
     do {
-      return pool.nodeTemplate(try await types.type(of: pool.template))
+      return pool.nodeTemplate(try await typeCache.type(of: pool.template))
     } catch {
       throw unavailableError(error)
     }
@@ -110,9 +110,9 @@ extension LinodePools {
   /// certificate exists.
   func savePriorities() async throws(NodeGroupError) {
     try await cluster.savePriorities(
-      await types.priorities(of: configuration.pools.map(\.template)))
+      await typeCache.priorities(of: configuration.pools.map(\.template)))
   }
 
-  /// Returns the metrics, in output order.
+  /// Returns the Prometheus metrics of all pools, in the order in which they are exported.
   public func metrics() -> [Metric] { counts.metrics(of: configuration.pools, knownMachines) }
 }

@@ -3,12 +3,12 @@ internal import HelixModel
 
 /// Manages the Linode pools of a cluster for cluster-autoscaler.
 ///
-/// This actor runs on every server, but receives requests only on the server with the cluster-autoscaler leader.
+/// This actor runs on every k3s server, but receives requests only on the one that runs the cluster-autoscaler leader.
 ///
 /// A leader change or a restart never creates a machine twice. Desired sizes are saved in the cluster before any
 /// machine is created. Machine names use the lowest free numbers, and Linode rejects duplicate names.
 ///
-/// This file reads the state. The extensions create machines, delete them, and serve cluster-autoscaler's requests.
+/// This file loads machines and nodes. The extensions create and delete machines, and serve cluster-autoscaler.
 public actor LinodePools {
   /// The delay before a failed creation is retried.
   static let retryDelay: Duration = .seconds(600)
@@ -26,7 +26,7 @@ public actor LinodePools {
   let configuration: PoolConfiguration
   let caHash: String
   let client: LinodeClient
-  let types: MachineTypeCache
+  let typeCache: MachineTypeCache
   let cluster: PoolCluster
   let log: @Sendable (String) -> Void
 
@@ -74,8 +74,8 @@ public actor LinodePools {
   ) throws(NodeGroupError) {
     self.directory = directory
     self.movedMarkerPath = movedMarker
-    nodesWithoutMachine = AbsenceTracker(limit: grace)
-    machinesWithoutNode = AbsenceTracker(limit: joinLimit)
+    nodesWithoutMachine = AbsenceTracker(gracePeriod: grace)
+    machinesWithoutNode = AbsenceTracker(gracePeriod: joinLimit)
     self.log = log
     cluster = PoolCluster(environment: environment)
     configuration = try PoolConfiguration.read(from: directory)
@@ -87,7 +87,7 @@ public actor LinodePools {
     } catch {
       throw NodeGroupError(.unavailable, error.summary)
     }
-    types = MachineTypeCache(client)
+    typeCache = MachineTypeCache(client)
   }
 }
 
@@ -99,7 +99,7 @@ extension LinodePools {
     throw NodeGroupError(.unknownGroup, "unknown pool \"\(name)\"")
   }
 
-  /// Waits until the machines have been loaded once.
+  /// Waits until the machine list has been loaded for the first time.
   ///
   /// This is needed at startup, because cluster-autoscaler 1.29 exits if a node has no group.
   func waitForFirstRead() async throws(NodeGroupError) {

@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// A query that a plan sends to Linode's API.
+/// A read-only query that helix-infra sends to Linode's API during planning.
 package enum LinodeQuery: Hashable, Sendable {
   /// Lists the machines in a cluster's pools, and the names taken by other machines.
   case machines(cluster: String, pools: [String])

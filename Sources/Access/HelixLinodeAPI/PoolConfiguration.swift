@@ -52,7 +52,7 @@ extension PoolConfiguration.Pool {
     NodeGroup(id: template.pool, minimum: minimum, maximum: maximum)
   }
 
-  /// Returns the node that the kubelet would report on an instance of this type.
+  /// Returns the node template for an instance of this type, with the capacity that its kubelet would report.
   ///
   /// The memory estimate subtracts only the kernel's share, because the k3s kubelet reserves no memory (k3s
   /// pkg/daemons/agent, `eviction-hard`).

@@ -272,7 +272,7 @@ extension AlgorithmMismatch {
       }
     return SSHError.Message(
       summary: "no \(purpose) algorithm in common with the server",
-      reason: "the server offers \(offered.joined(separator: ", ")); \(clientSupport)",
+      reason: "the server offers \(serverAlgorithms.joined(separator: ", ")); \(clientSupport)",
       remedy: purpose == Algorithms.Purpose.hostKey.rawValue
         ? "generate an ed25519 host key as root on the server, then restart sshd: ssh-keygen -A"
         : "enable a supported algorithm in the host's sshd_config, or \(clientRemedy)")

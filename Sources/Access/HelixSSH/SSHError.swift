@@ -67,10 +67,13 @@ enum HostKeyProblem: Error, Hashable, Sendable {
   case unknown(HostKey, name: String, file: String?)
   case changed(HostKey, name: String, known: [KnownHosts.KnownKey])
   case revoked(HostKey, at: KnownHosts.Place)
+  /// The host has only a `@cert-authority` entry, which libssh2 cannot verify.
   case onlyAuthority(name: String, at: KnownHosts.Place)
+  /// All known keys of the host use unsupported algorithms.
   case onlyUnsupported(name: String, known: [KnownHosts.KnownKey])
   /// The key does not match the key pinned in the inventory.
   case notPinned(HostKey, name: String, pinned: HostKey)
+  /// The key pinned in the inventory uses an unsupported algorithm.
   case pinUnsupported(HostKey, name: String)
   case unreadable(path: String, reason: String)
   case unwritable(path: String, reason: String)

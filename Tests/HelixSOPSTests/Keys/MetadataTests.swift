@@ -109,7 +109,7 @@ struct MetadataTests {
     #expect(metadata.fields["lastmodified"] == .text("1970-01-01T00:00:00Z"))
   }
 
-  @Test("moves keys into groups and back")
+  @Test("moves keys into key_groups for several groups, and back to the top level for one")
   func convertsKeyGroups() throws {
     var metadata = try SOPSMetadata(.block([]))
     let one = metadata.groups[0]

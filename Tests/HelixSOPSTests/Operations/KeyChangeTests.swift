@@ -67,7 +67,7 @@ struct KeyChangeTests {
     }
   }
 
-  @Test("rotation replaces every ciphertext and lists the secrets to change")
+  @Test("data key rotation replaces every ciphertext and lists the secrets exposed to the old key")
   func rotation() throws {
     let keys = try (1..<3).map { try TestKey(seed: $0) }
     let document = try keys[0].open(try keys[0].encrypt(text, .yaml), .yaml)

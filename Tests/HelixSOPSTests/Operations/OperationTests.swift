@@ -142,7 +142,7 @@ struct OperationTests {
     for diagnostic in problem?.diagnostics ?? [] { #expect(diagnostic.location?.file == "test") }
   }
 
-  @Test("refuses to encrypt with an invalid pattern")
+  @Test("refuses to encrypt if the selection rule has an invalid pattern")
   func badRule() throws {
     let problem = #expect(throws: SOPSProblem.self) {
       try TestKey(seed: 1).encrypt("a: 1\n", .yaml, rule: .encryptedRegex("^(?!metadata)"))
@@ -153,7 +153,7 @@ struct OperationTests {
     }
   }
 
-  @Test("treats a file with an invalid pattern as read-only")
+  @Test("refuses to modify a file whose selection rule has an invalid pattern")
   func badRuleInFile() throws {
     let key = try TestKey(seed: 1)
     let bytes = try key.encrypt("a: 1\nb_unencrypted: 2\n", .yaml)

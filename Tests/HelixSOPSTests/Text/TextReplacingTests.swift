@@ -68,9 +68,9 @@ struct TextReplacingTests {
       encrypted.metadata == block.sorted,
       "\(name)\n\(text)\n\(String(decoding: bytes, as: UTF8.self))")
     #expect(
-      plain.textOutsideEdits(but: edits)
+      plain.textOutsideEdits(of: edits)
         == (try SOPSText.parse(plain.replacing(edits, metadata: nil), format: .yaml, file: name))
-        .textOutsideEdits(but: edits), "\(name)\n\(text)")
+        .textOutsideEdits(of: edits), "\(name)\n\(text)")
     guard encrypted.items.count == plain.items.count else {
       Issue.record(
         "\(name): \(plain.items.count) became \(encrypted.items.count)\n\(text)\n\(String(decoding: bytes, as: UTF8.self))"
@@ -101,7 +101,7 @@ struct TextReplacingTests {
 
 extension SOPSText {
   /// Returns the text with the edited items removed.
-  func textOutsideEdits(but edits: [Int: Replacement]) -> String {
+  func textOutsideEdits(of edits: [Int: Replacement]) -> String {
     guard case .tree(let body) = body else { return "" }
     let layout = TextLayout(bytes)
     var ranges: [Range<Int>] = []

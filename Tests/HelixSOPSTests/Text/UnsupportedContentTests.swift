@@ -53,7 +53,7 @@ struct UnsupportedContentTests {
   }
 
   @Test(
-    "reports nothing for common syntax",
+    "reports no unsupported content for common syntax",
     arguments: [
       ("a: &x 1\nb: *x\nc: !!str 2\nd: !!map {}\n---\na: 1\n", SOPSFormat.yaml),
       (#"{"a": [1, 2.5, null, "é\ud83d\ude42"]}"#, .json), ("# c\nA=1\nB=\n", .dotenv),

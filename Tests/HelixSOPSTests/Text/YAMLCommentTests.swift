@@ -52,7 +52,7 @@ struct YAMLCommentTests {
       ])
   }
 
-  @Test("a comment applies to the next node and its descendants")
+  @Test("a comment is in scope for the next node and its descendants")
   func appliesToNextNode() throws {
     let text = """
       # one

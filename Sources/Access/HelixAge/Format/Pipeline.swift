@@ -18,9 +18,10 @@ final class Pipeline: @unchecked Sendable {
   struct Batch: @unchecked Sendable {
     let memory: UnsafeMutableRawBufferPointer
     let count: Int
-    /// The number of the first chunk.
+    /// The index of the batch's first chunk in the payload.
     let number: UInt64
-    let ending: InputState
+    let inputState: InputState
+    /// The batch's sequence number, which determines the order of writes.
     fileprivate let ticket: Int
 
     var bytes: UnsafeMutableRawBufferPointer {
@@ -72,7 +73,7 @@ final class Pipeline: @unchecked Sendable {
   func run() throws {
     withBatchBuffer { memory in
       guard let first = read(memory) else { return }
-      guard case .more = first.ending else { return handle(first) }
+      guard case .more = first.inputState else { return handle(first) }
       Self.raiseMmapThreshold()
       // A worker may never get a thread. In that case, the remaining workers process all batches.
       DispatchQueue.concurrentPerform(iterations: Self.workerCount) { worker in
@@ -117,22 +118,22 @@ final class Pipeline: @unchecked Sendable {
       target[0] = lookahead
       count = 1
     }
-    var ending = InputState.endOfInput
+    var inputState = InputState.endOfInput
     do {
       count += try reader.fill(UnsafeMutableRawBufferPointer(rebasing: target[count...]))
       if count == target.count {
         count -= 1
         lookahead = target[count]
-        ending = .more
+        inputState = .more
       }
     } catch {
-      ending = .failed(error)
+      inputState = .failed(error)
     }
-    if case .more = ending {} else { isAtEnd = true }
+    if case .more = inputState {} else { isAtEnd = true }
     defer { nextTicket += 1 }
     return Batch(
       memory: memory, count: count, number: UInt64(nextTicket * Self.chunksPerBatch),
-      ending: ending,
+      inputState: inputState,
       ticket: nextTicket)
   }
 

@@ -9,7 +9,7 @@ struct DataKeyRecovery {
   private let groups: [[SOPSMetadata.Entry]]
   private let requiredGroupCount: Int
   private var outcomes: [[MasterKeyAttempt.Outcome?]]
-  private var parts: [[UInt8]?]
+  private var shares: [[UInt8]?]
   /// The number of groups whose share has been decrypted.
   private var decryptedGroupCount = 0
 
@@ -29,7 +29,7 @@ struct DataKeyRecovery {
     groups = metadata.groups
     requiredGroupCount = metadata.groups.count > 1 ? max(2, metadata.requiredGroupCount) : 1
     outcomes = metadata.groups.map { $0.map { _ in nil } }
-    parts = metadata.groups.map { _ in nil }
+    shares = metadata.groups.map { _ in nil }
   }
 
   private mutating func run() throws(DataKeyProblem) -> DataKey {
@@ -67,22 +67,22 @@ struct DataKeyRecovery {
       for (index, entry) in groups[group].enumerated() where isCandidate(entry.key) {
         let previous = outcomes[group][index]
         let shouldTry = previous == nil || previous == .noIdentity && !identities.isEmpty
-        guard decryptedGroupCount < requiredGroupCount, parts[group] == nil, shouldTry else {
+        guard decryptedGroupCount < requiredGroupCount, shares[group] == nil, shouldTry else {
           continue
         }
         let length = groups.count > 1 ? DataKey.length + 1 : DataKey.length
-        let (part, outcome) = keyring.unwrap(
+        let (share, outcome) = keyring.unwrap(
           entry, length: length, identities: identities)
         outcomes[group][index] = outcome
-        parts[group] = part
-        if part != nil { decryptedGroupCount += 1 }
+        shares[group] = share
+        if share != nil { decryptedGroupCount += 1 }
       }
     }
   }
 
   private func combinedShares() -> [UInt8]? {
-    let parts = parts.compactMap { $0 }
-    return groups.count > 1 ? Shamir.combine(parts) : parts.first
+    let shares = shares.compactMap { $0 }
+    return groups.count > 1 ? Shamir.combine(shares) : shares.first
   }
 
   private var attempts: [[MasterKeyAttempt]] {
@@ -92,7 +92,7 @@ struct DataKeyRecovery {
   }
 
   private mutating func wipe() {
-    for index in parts.indices { parts[index]?.wipe() }
+    for index in shares.indices { shares[index]?.wipe() }
   }
 }
 

@@ -27,6 +27,7 @@ package struct SOPSMetadata: Sendable {
 
 /// An error in a `sops` block.
 package enum MetadataProblem: Error, Hashable, Sendable {
+  /// The `sops` value is not a mapping.
   case notFields
   /// A field is missing or has the wrong type.
   case field(String)

@@ -53,7 +53,7 @@ struct DocumentEncryptor {
     }
   }
 
-  /// Writes the ciphertexts of these items without quotes, to match the original file.
+  /// Marks the items whose ciphertexts are written without quotes, to match the original file.
   mutating func write(unquoted items: Set<Int>) {
     for index in items {
       if case .ciphertext(let text)? = replacements[index] {
@@ -62,7 +62,7 @@ struct DocumentEncryptor {
     }
   }
 
-  /// Limits the rewrite to the given items.
+  /// Restricts the replacements to the given items, including any of them that stay unencrypted.
   mutating func replaceOnly(_ items: Set<Int>) {
     for item in items where replacements[item] == nil { replacements[item] = .value(values[item]) }
     replacements = replacements.filter { items.contains($0.key) }

@@ -8,7 +8,7 @@ extension SOPSDocument {
     _ edited: [UInt8], tools: EncryptionTools, random: inout some RandomNumberGenerator
   ) throws(SOPSProblem) -> [UInt8]? {
     guard edited != (try decrypted()) else { return nil }
-    let plain = try Self.plainText(edited, format: encrypted.text.format, file: file)
+    let plain = try Self.parsePlaintext(edited, format: encrypted.text.format, file: file)
     let text = encrypted.addingMetadata(to: plain) ?? plain
     let former = ReusableCiphertexts(leaves, of: encrypted.text, for: text)
     var encryptor = DocumentEncryptor(text, dataKey, encrypted.metadata)
@@ -99,12 +99,12 @@ private struct ReusableCiphertexts {
 
   /// The properties that must match for a ciphertext to be reused.
   private struct Content: Hashable {
-    let binding: [UInt8]
+    let additionalData: [UInt8]
     let type: String?
     let bytes: [UInt8]?
 
-    init(_ binding: [UInt8], _ value: SOPSValue) {
-      self.binding = binding
+    init(_ additionalData: [UInt8], _ value: SOPSValue) {
+      self.additionalData = additionalData
       // Treat floats and integers as the same type. `sops set` stores every number as a float, but after decryption a
       // whole number parses as an integer.
       type = value.typeName == "float" ? "int" : value.typeName

@@ -45,7 +45,7 @@ extension SOPSDocument {
     _ bytes: [UInt8], format: SOPSFormat, file: String, options: EncryptionOptions,
     tools: EncryptionTools, random: inout some RandomNumberGenerator
   ) throws(SOPSProblem) -> [UInt8] {
-    let text = try plainText(bytes, format: format, file: file)
+    let text = try parsePlaintext(bytes, format: format, file: file)
     var metadata = SOPSMetadata(
       // A binary file is a single value, so selection rules do not apply.
       rule: format == .binary ? nil : options.rule ?? .standard,
@@ -56,7 +56,7 @@ extension SOPSDocument {
     guard encryptor.encryptedValueCount > 0 else {
       throw .nothingSelected(metadata.rule, file: file)
     }
-    let groups = try mappingWrapErrors(file) { () throws(WrapProblem) in
+    let groups = try convertingWrapProblems(file) { () throws(WrapProblem) in
       try tools.entries(
         dataKey, for: options.groups, threshold: options.threshold, random: &random)
     }
@@ -65,7 +65,7 @@ extension SOPSDocument {
   }
 
   /// Parses a plaintext file, rejecting content that would not survive a round trip through SOPS.
-  static func plainText(
+  static func parsePlaintext(
     _ bytes: [UInt8], format: SOPSFormat, file: String
   ) throws(SOPSProblem) -> SOPSText {
     if format != .binary, bytes.allSatisfy({ [9, 10, 13, 32].contains($0) }) {
@@ -79,7 +79,7 @@ extension SOPSDocument {
     return text
   }
 
-  static func mappingWrapErrors<Result>(
+  static func convertingWrapProblems<Result>(
     _ file: String, _ body: () throws(WrapProblem) -> Result
   ) throws(SOPSProblem) -> Result {
     do throws(WrapProblem) {

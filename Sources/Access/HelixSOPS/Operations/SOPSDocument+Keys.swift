@@ -53,7 +53,7 @@ extension SOPSDocument {
   ) throws(SOPSProblem) -> [UInt8]? {
     guard !encrypted.keyChange(to: groups, threshold: threshold).isEmpty else { return nil }
     var metadata = encrypted.metadata
-    let entries = try Self.mappingWrapErrors(file) { () throws(WrapProblem) in
+    let entries = try Self.convertingWrapProblems(file) { () throws(WrapProblem) in
       guard groups.count == 1, metadata.groups.count == 1 else {
         // Regenerate all Shamir shares, because new shares cannot be combined with existing shares.
         return try tools.entries(
@@ -100,7 +100,7 @@ extension SOPSDocument {
     let threshold = groups == nil ? metadata.threshold : threshold
     let change = encrypted.keyChange(to: target, threshold: threshold)
     let newKey = DataKey(random: &random)
-    let entries = try Self.mappingWrapErrors(file) { () throws(WrapProblem) in
+    let entries = try Self.convertingWrapProblems(file) { () throws(WrapProblem) in
       try tools.entries(newKey, for: target, threshold: threshold, random: &random)
     }
     metadata.setGroups(entries, threshold: threshold)

@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// A decrypted file: its values are in plain text and verified by its MAC.
+/// A decrypted SOPS file whose MAC has been verified.
 package struct SOPSDocument: Sendable {
   /// A value or comment of the file.
   struct Leaf: Sendable {
@@ -11,7 +11,7 @@ package struct SOPSDocument: Sendable {
     /// Whether the leaf is stored as a ciphertext; always false for an empty value.
     let isEncrypted: Bool
     let value: SOPSValue
-    /// The index of the additional data candidate that decrypted this leaf.
+    /// The index of the entry in `item.additionalDataCandidates` that decrypted this leaf.
     ///
     /// Only comments have several candidates. An index saves memory: storing the bytes would copy a long parent key
     /// once for each child value.

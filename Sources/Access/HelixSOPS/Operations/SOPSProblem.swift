@@ -29,7 +29,7 @@ package enum SOPSProblem: Error, Hashable, Sendable {
   case macMismatch(file: String)
   /// The plaintext has content that would not survive a round trip through SOPS.
   case obstacles([Diagnostic])
-  /// The rule finds nothing to encrypt, so everything would stay in plain text.
+  /// The selection rule matches no value, so the whole file would stay in plaintext.
   case nothingSelected(SelectionRule, file: String)
   case wrap(WrapProblem, file: String)
   /// The requested path does not exist.

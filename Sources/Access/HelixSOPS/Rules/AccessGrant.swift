@@ -37,8 +37,8 @@ package struct AccessGrant: Sendable {
       return rules.map { $0.keyGroups.map(\.canonicalKeys) } == intended
     }
     var edited = text
-    for holder in existingRecipients where !isComplete(edited) {
-      edited = adding(beside: holder, in: edited)
+    for existing in existingRecipients where !isComplete(edited) {
+      edited = adding(beside: existing, in: edited)
     }
     guard isComplete(edited) else {
       throw Diagnostics(
@@ -51,25 +51,25 @@ package struct AccessGrant: Sendable {
     return edited
   }
 
-  private func adding(beside holder: String, in text: String) -> String {
-    var names = [holder]
+  private func adding(beside existing: String, in text: String) -> String {
+    var names = [existing]
     var lines: [String] = []
     for line in text.split(separator: "\n", omittingEmptySubsequences: false).map({ String($0) }) {
       let code = line.prefix { $0 != "#" }
       let words = code.split(whereSeparator: \.isWhitespace).map { String($0) }
       let isListItem = words.first == "-" && !code.contains(":")
-      if isListItem, code.contains(holder) || words.contains(where: names.contains) {
+      if isListItem, code.contains(existing) || words.contains(where: names.contains) {
         // If the key has a YAML anchor, also add a list item after each alias. The anchor itself must keep referring to
         // only one person's key.
         names += words.filter { $0.hasPrefix("&") }.map { "*\($0.dropFirst())" }
         let indent = line.prefix { $0 == " " }
         lines += [line, "\(indent)- \(recipient)" + (line.hasSuffix("\r") ? "\r" : "")]
-      } else if code.contains(holder), !code.contains(recipient) {
+      } else if code.contains(existing), !code.contains(recipient) {
         // Insert the new recipient before an SSH key, because a comment may follow the SSH key. Inside braces, quote
         // the value, because a comma would end an unquoted value.
-        let both = holder.hasPrefix("ssh-") ? "\(recipient),\(holder)" : "\(holder),\(recipient)"
-        let needsQuotes = code.contains("{") && code.contains(": \(holder)")
-        lines.append(line.replacing(holder, with: needsQuotes ? "\"\(both)\"" : both))
+        let both = existing.hasPrefix("ssh-") ? "\(recipient),\(existing)" : "\(existing),\(recipient)"
+        let needsQuotes = code.contains("{") && code.contains(": \(existing)")
+        lines.append(line.replacing(existing, with: needsQuotes ? "\"\(both)\"" : both))
       } else {
         lines.append(line)
       }

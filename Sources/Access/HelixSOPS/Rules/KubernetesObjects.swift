@@ -41,7 +41,7 @@ struct KubernetesObjects {
     ["ClusterPolicy", "Policy"].contains(kind(of: item))
   }
 
-  /// Returns the keys, out of `data` and `stringData`, that are not sensitive in an object of this kind.
+  /// Returns which of the keys `data` and `stringData` hold no secrets in an object of this kind.
   static func nonSensitiveKeys(of kind: String) -> [String] {
     switch kind {
     case "CustomResourceDefinition": ["data", "stringData"]

@@ -3,7 +3,7 @@ import HelixRE2
 
 /// The rule that selects which values of a file to encrypt.
 ///
-/// Each file has exactly one rule. Every path component is tested, so if a key matches, its entire subtree matches.
+/// Each file has exactly one rule. The rule is tested against every key in a path, so a match covers the key's subtree.
 package struct SelectionRule: Hashable, Sendable {
   /// The rule types, with their field names in metadata and `.sops.yaml`.
   enum Kind: String, CaseIterable, Sendable {
@@ -128,7 +128,8 @@ extension SOPSText {
   package func valuesToEncrypt(by rule: SelectionRule) -> [ValueLocation] {
     let selection = ValueSelection(lenient: format == .binary ? .standard : rule)
     let objects = KubernetesObjects(rule.encryptsMatches ? items : [])
-    // If the file name contains `.sops.`, apply the full rule to every object kind except ConfigMap.
+    // Ignore the non-sensitive `data` keys of objects other than Secrets. If the file name contains `.sops.`, ignore
+    // them only in ConfigMaps.
     let isMarked = file.contains(".sops.")
     return items.filter { item in
       guard item.isUnencrypted, selection.selects(item) else { return false }

@@ -24,7 +24,7 @@ struct CommentGroups {
     /// The index of the group's first comment.
     var start: Int
     var isFootComment: Bool
-    /// The comment index from which the group can be attached to a token.
+    /// The earliest position, as a comment index, of a YAML token to which go-yaml can attach the group.
     ///
     /// A value of -1 means that the group can be attached to the value before the comments.
     var attachmentIndex: Int

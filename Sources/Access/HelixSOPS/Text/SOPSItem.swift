@@ -17,15 +17,16 @@ package struct SOPSItem: Sendable {
   /// The path of the item's parent.
   ///
   /// Items share their paths and comments to avoid quadratic memory use in deeply nested files.
-  private var holder: PathChain?
+  private var parentPath: PathChain?
   private var step: PathStep?
-  private var holders: [PathChain?]
-  var activeComment: Int
+  private var candidateParents: [PathChain?]
+  /// The index in `commentTable` of the last comment that applies to the item, or -1 if there is none.
+  var activeCommentIndex: Int
   private var commentTable: CommentTable
 
   /// The item's path, including list indices; a comment has the path of its nearest container.
   package var path: [PathStep] {
-    (holder?.steps ?? []) + (step.map { [$0] } ?? [])
+    (parentPath?.steps ?? []) + (step.map { [$0] } ?? [])
   }
 
   /// The path without list indices, as used by selection rules and the cipher.
@@ -37,40 +38,40 @@ package struct SOPSItem: Sendable {
   /// The comments preceding the item or any of its ancestors.
   ///
   /// Comment-based selection rules are matched against these comments.
-  package var comments: [[UInt8]] { commentTable.comments(from: activeComment) }
+  package var comments: [[UInt8]] { commentTable.comments(from: activeCommentIndex) }
 
   /// The paths of a comment's possible parents, nearest first.
   ///
   /// There can be several, because parsers assign comments to different parents.
-  package var candidateParentPaths: [[PathStep]] { holders.map { $0?.steps ?? [] } }
+  package var candidateParentPaths: [[PathStep]] { candidateParents.map { $0?.steps ?? [] } }
 
   /// Creates an item for a value in a map or list.
   init(
-    document: Int, holder: PathChain?, step: PathStep, value: SOPSValue, activeComment: Int,
+    document: Int, parentPath: PathChain?, step: PathStep, value: SOPSValue, activeCommentIndex: Int,
     location: SourceLocation
   ) {
     self.document = document
     self.value = value
     self.location = location
-    self.holder = holder
+    self.parentPath = parentPath
     self.step = step
-    holders = []
-    self.activeComment = activeComment
+    candidateParents = []
+    self.activeCommentIndex = activeCommentIndex
     commentTable = .empty
   }
 
   /// Creates an item for a comment, given its possible parents.
   init(
-    document: Int, holders: [PathChain?], comment: [UInt8], activeComment: Int,
+    document: Int, candidateParents: [PathChain?], comment: [UInt8], activeCommentIndex: Int,
     location: SourceLocation
   ) {
     self.document = document
     value = .comment(comment)
     self.location = location
-    holder = holders.first ?? nil
+    parentPath = candidateParents.first ?? nil
     step = nil
-    self.holders = holders
-    self.activeComment = activeComment
+    self.candidateParents = candidateParents
+    self.activeCommentIndex = activeCommentIndex
     commentTable = .empty
   }
 
@@ -127,7 +128,7 @@ final class CommentTable: Sendable {
   }
 }
 
-/// The new content of a leaf.
+/// The new content of a value or comment.
 package enum Replacement: Hashable, Sendable {
   /// A ciphertext that keeps the quotes of the value it replaces.
   case ciphertext(String)

@@ -176,10 +176,10 @@ extension TreeEdit {
     guard let lineBreak = inner.lastIndex(of: 0x0A) else {
       let isEmpty = root.next == document.root + 1
       return JSONWriter(
-        unit: isEmpty ? [0x09] : nil, lineBreak: layout.lineBreak)
+        indentUnit: isEmpty ? [0x09] : nil, lineBreak: layout.lineBreak)
     }
-    let unit = Array(inner[(lineBreak + 1)...].prefix { $0 == 0x20 || $0 == 0x09 })
-    return JSONWriter(unit: unit, lineBreak: layout.lineBreak)
+    let indentUnit = Array(inner[(lineBreak + 1)...].prefix { $0 == 0x20 || $0 == 0x09 })
+    return JSONWriter(indentUnit: indentUnit, lineBreak: layout.lineBreak)
   }
 
   private mutating func insertIntoFlowMapping(
@@ -194,7 +194,7 @@ extension TreeEdit {
     }
     var last = document.root + 1
     while tree.nodes[last].next < root.next { last = tree.nodes[last].next }
-    splices.insert(Array((writer.unit == nil ? ", " : ",").utf8) + member, at: tree.nodes[last].end)
+    splices.insert(Array((writer.indentUnit == nil ? ", " : ",").utf8) + member, at: tree.nodes[last].end)
   }
 
   private mutating func removeFromFlowMapping(_ key: Int, _ document: TextTree.Document) {

@@ -47,10 +47,10 @@ extension TreeEdit {
     }
     guard source.format == .yaml, !node.isInFlow, node.style != .flow || isScalar else {
       let start = tree.extras[index]?.tag?.lowerBound ?? node.start
-      let unit = flowWriter(index).unit
+      let indentUnit = flowWriter(index).indentUnit
       let level = source.format == .json ? depth(of: index) : 0
       let writer = JSONWriter(
-        unit: source.format == .json ? unit : nil, lineBreak: layout.lineBreak)
+        indentUnit: source.format == .json ? indentUnit : nil, lineBreak: layout.lineBreak)
       return splices.replace(start..<node.end, with: writer.text(value, level: level))
     }
     guard tree.extras[index]?.tag == nil else {
@@ -72,7 +72,7 @@ extension TreeEdit {
       throw source.makeError(
         "cannot set a value at this path", because: "the document is not a mapping")
     }
-    let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, baseColumn: 0, step: indentation)
+    let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, baseColumn: 0, indentWidth: indentation)
     let lacksBreak = document.end == layout.bytes.count && layout.lacksTrailingNewline
     splices.insert((lacksBreak ? layout.lineBreak : []) + writer.lines(fields), at: document.end)
   }
@@ -84,18 +84,18 @@ extension TreeEdit {
     let node = tree.nodes[index]
     let isBlock = node.style == .literal || node.style == .folded
     guard value.isContainer else {
-      let empty = JSONWriter(unit: nil, lineBreak: layout.lineBreak).text(value, level: 0)
+      let empty = JSONWriter(indentUnit: nil, lineBreak: layout.lineBreak).text(value, level: 0)
       return replace(node: index, from: node.start, inline: empty)
     }
     let parent = parents[index]
     let start = layout.lineStart(node.start)
     if tree.nodes[parent].kind == .list, tree.extras[index] == nil, node.start < node.end {
       let writer = YAMLBlockWriter(
-        lineBreak: layout.lineBreak, baseColumn: node.start - start, step: indentation)
+        lineBreak: layout.lineBreak, baseColumn: node.start - start, indentWidth: indentation)
       return splices.replace(node.start..<node.end, with: writer.serializeInPlace(value))
     }
     let column = max(node.parentIndent, 0) + indentation
-    let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, baseColumn: column, step: indentation)
+    let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, baseColumn: column, indentWidth: indentation)
     let text =
       layout.lineBreak + Array(repeating: 0x20, count: column) + writer.serializeInPlace(value)
     let head = isBlock ? headerEnd(node.start) : node.end
@@ -110,12 +110,12 @@ extension TreeEdit {
     // If the old node is aligned with its key, indent the replacement. YAML allows that alignment only for lists.
     let extra = node.column <= node.parentIndent ? indentation : 0
     let column = node.column + extra
-    let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, baseColumn: column, step: indentation)
+    let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, baseColumn: column, indentWidth: indentation)
     let text =
       value.isContainer
       ? writer.serializeInPlace(value)
       : JSONWriter(
-        unit: nil, lineBreak: layout.lineBreak
+        indentUnit: nil, lineBreak: layout.lineBreak
       ).text(value, level: 0)
     splices.replace(node.start..<node.end, with: Array(repeating: 0x20, count: extra) + text)
   }
@@ -136,7 +136,7 @@ extension TreeEdit {
       return appendToFlowCollection(value, name, to: container, after: children.last)
     }
     let writer = YAMLBlockWriter(
-      lineBreak: layout.lineBreak, baseColumn: node.column, step: indentation)
+      lineBreak: layout.lineBreak, baseColumn: node.column, indentWidth: indentation)
     let indent = Array(repeating: UInt8(ascii: " "), count: node.column)
     let text = indent + writer.entry(name, value)
     guard let last = children.last else {
@@ -146,7 +146,7 @@ extension TreeEdit {
     let leaf = tree.nodes[last].next - 1
     let leafEnd = max(tree.nodes[leaf].end, tree.nodes[last].end)
     var line = layout.nextLine(leafEnd)
-    if keepsEmptyLines(leaf) {
+    if hasKeepIndicator(leaf) {
       while line < layout.bytes.count, layout.lineEnd(line) == line { line = layout.nextLine(line) }
     }
     guard line < layout.bytes.count || !layout.lacksTrailingNewline else {
@@ -156,7 +156,7 @@ extension TreeEdit {
     splices.insert(text + layout.lineBreak, at: line)
   }
 
-  private func keepsEmptyLines(_ leaf: Int) -> Bool {
+  private func hasKeepIndicator(_ leaf: Int) -> Bool {
     let style = tree.nodes[leaf].style
     return (style == .literal || style == .folded)
       && YAMLScalar(text: body.text).chomping(tree.nodes[leaf].start) == UInt8(ascii: "+")
@@ -172,7 +172,7 @@ extension TreeEdit {
       name.map { writer.member(SOPSTree.Field($0, value), level: level) }
       ?? writer.text(value, level: level)
     if let last {
-      let comma = Array((writer.unit == nil ? ", " : ",").utf8)
+      let comma = Array((writer.indentUnit == nil ? ", " : ",").utf8)
       return splices.insert(
         comma + writer.lineBreakAndIndent(level) + text, at: tree.nodes[last].end)
     }
@@ -201,7 +201,7 @@ extension TreeEdit {
   /// Returns a flow-style writer that matches the file's indentation.
   private func flowWriter(_ node: Int) -> JSONWriter {
     guard source.format == .json, let document = tree.documents.first else {
-      return JSONWriter(unit: nil, lineBreak: layout.lineBreak)
+      return JSONWriter(indentUnit: nil, lineBreak: layout.lineBreak)
     }
     return writer(document)
   }

@@ -240,7 +240,7 @@ struct TreeEdit {
     return node.start
   }
 
-  /// Whether a node is given a new value.
+  /// Whether an edit replaces the node's value.
   func isEdited(_ node: Int) -> Bool {
     edits.keys.contains { body.itemPositions[$0] == .node(node) }
   }
@@ -278,7 +278,7 @@ struct TreeEdit {
     return index
   }
 
-  /// Whether every item of a list turns into a comment.
+  /// Whether every item of a list is an encrypted comment that is being restored, which leaves the list empty.
   private mutating func becomesEmpty(_ list: Int) -> Bool {
     let comments = commentNodes
     return tree.children(of: list).allSatisfy(comments.contains)

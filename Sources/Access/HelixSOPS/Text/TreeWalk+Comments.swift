@@ -18,11 +18,11 @@ extension TreeWalk {
     nextComment = end
     let isFullLine = found.map { !tree.comments[$0].isInline && flowFrame(around: $0) == nil }
     let fullLineComments = zip(found, isFullLine).filter(\.1).map(\.0)
-    var holders = holders(of: fullLineComments, next: next)[...]
+    var remainingParents = parentFrames(of: fullLineComments, next: next)[...]
     for (index, isFullLine) in zip(found, isFullLine) {
-      let holder =
-        isFullLine ? holders.removeFirst() : flowFrame(around: index) ?? frames.indices.last
-      add(comment: index, to: holder)
+      let parentFrame =
+        isFullLine ? remainingParents.removeFirst() : flowFrame(around: index) ?? frames.indices.last
+      add(comment: index, to: parentFrame)
     }
   }
 
@@ -60,24 +60,24 @@ extension TreeWalk {
   }
 
   /// Adds a comment to a frame, or to the document root if there are no frames.
-  mutating func add(comment index: Int, to holder: Int?) {
+  mutating func add(comment index: Int, to parentFrame: Int?) {
     let comment = tree.comments[index]
-    var holders: [PathChain?] = []
-    for frame in [holder].compactMap({ $0 }) + frames.indices.reversed() {
+    var candidateParents: [PathChain?] = []
+    for frame in [parentFrame].compactMap({ $0 }) + frames.indices.reversed() {
       let path = frames[frame].path
-      if !holders.contains(where: { $0 === path }) { holders.append(path) }
+      if !candidateParents.contains(where: { $0 === path }) { candidateParents.append(path) }
     }
-    if holders.isEmpty { holders = [nil] }
+    if candidateParents.isEmpty { candidateParents = [nil] }
     let bytes = Array(text[(comment.start + 1)..<comment.end])
-    let active = holder.map { frames[$0].activeComment } ?? -1
+    let active = parentFrame.map { frames[$0].activeCommentIndex } ?? -1
     items.append(
       SOPSItem(
-        document: document, holders: holders, comment: bytes, activeComment: active,
+        document: document, candidateParents: candidateParents, comment: bytes, activeCommentIndex: active,
         location: location(comment.start)))
     itemPositions.append(.comment(index))
-    previousComments.append(active)
+    previousCommentIndices.append(active)
     commentTexts.append(bytes)
-    if let holder { frames[holder].activeComment = commentTexts.count - 1 }
+    if let parentFrame { frames[parentFrame].activeCommentIndex = commentTexts.count - 1 }
   }
 
   /// Returns the frame of the flow collection that contains a comment.
@@ -90,7 +90,7 @@ extension TreeWalk {
   }
 
   /// Returns the parent frame for each of several consecutive full-line comments.
-  private func holders(of comments: [Int], next: Int?) -> [Int?] {
+  private func parentFrames(of comments: [Int], next: Int?) -> [Int?] {
     guard let first = comments.first, let last = frames.last else {
       return comments.map { _ in nil }
     }

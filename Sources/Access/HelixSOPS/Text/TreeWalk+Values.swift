@@ -98,7 +98,7 @@ struct ScalarResolver {
     return typedValue(bytes, node) ?? .text(bytes)
   }
 
-  /// Whether an item of a list is a comment that SOPS has encrypted.
+  /// Whether a list item is a comment that SOPS has encrypted.
   ///
   /// SOPS stores such comments as items and restores them on decryption, so they do not affect list indices.
   func isEncryptedComment(_ node: Int) -> Bool {

@@ -23,9 +23,9 @@ struct TreeWalk {
     var count = 0
     /// The index of the last comment in scope for the next child.
     ///
-    /// The index is reset to `outerComment` after each child.
-    var activeComment: Int
-    var outerComment: Int
+    /// The index is reset to `outerCommentIndex` after each child.
+    var activeCommentIndex: Int
+    var outerCommentIndex: Int
     /// The alias through which the container was reached.
     var alias: Int?
   }
@@ -53,7 +53,7 @@ struct TreeWalk {
   /// Such a comment is visited before the contents of the collection.
   var visitedTrailingComment = -1
   var commentTexts: [[UInt8]] = []
-  var previousComments: [Int] = []
+  var previousCommentIndices: [Int] = []
   private var cursor: LocationCursor
   private var stepCount = 0
   private let memoryLimit: Int
@@ -93,7 +93,7 @@ struct TreeWalk {
       }
     }
     SOPSItem.bind(
-      &items, to: CommentTable(texts: commentTexts, previous: previousComments))
+      &items, to: CommentTable(texts: commentTexts, previous: previousCommentIndices))
   }
 
   mutating func location(_ offset: Int) -> SourceLocation { cursor.location(of: offset) }
@@ -101,12 +101,12 @@ struct TreeWalk {
   // MARK: Frames
 
   mutating func openFrame(_ node: Int, path: PathChain?, alias: Int?) {
-    let active = frames.last?.activeComment ?? -1
+    let active = frames.last?.activeCommentIndex ?? -1
     seenKeysByFrame.append([])
     frames.append(
       Frame(
         node: node, cursor: node + 1, end: tree.nodes[node].next, path: path,
-        isMap: tree.nodes[node].kind == .map, activeComment: active, outerComment: active,
+        isMap: tree.nodes[node].kind == .map, activeCommentIndex: active, outerCommentIndex: active,
         alias: alias))
   }
 
@@ -153,7 +153,7 @@ struct TreeWalk {
   /// Ends the scope of the comments that preceded the child.
   private mutating func finishChild() {
     guard let last = frames.indices.last else { return }
-    frames[last].activeComment = frames[last].outerComment
+    frames[last].activeCommentIndex = frames[last].outerCommentIndex
   }
 
   private mutating func visitEntry(_ frame: Frame) throws(ParseError) {
@@ -240,8 +240,8 @@ struct TreeWalk {
     let frame = frames[frames.count - 1]
     items.append(
       SOPSItem(
-        document: document, holder: frame.path, step: step, value: values.value(of: source),
-        activeComment: frame.activeComment, location: location))
+        document: document, parentPath: frame.path, step: step, value: values.value(of: source),
+        activeCommentIndex: frame.activeCommentIndex, location: location))
     itemPositions.append(itemPosition)
   }
 

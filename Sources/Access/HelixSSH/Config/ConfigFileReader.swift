@@ -7,7 +7,7 @@ struct ConfigFileReader {
   /// The scope of a config file, which determines the base directory of relative `Include` paths.
   enum Owner: Hashable, Sendable { case user, system }
 
-  /// The check that a config file must pass.
+  /// The precondition for reading a config file.
   enum Requirement: Sendable {
     /// The file must exist, because the user specified it.
     case mustExist
@@ -242,7 +242,7 @@ final class ConfigFileCache: Sendable {
   private struct Key: Hashable {
     let local: LocalUser
     /// The file passed with `-F`, which replaces the default files.
-    let only: String?
+    let overrideFile: String?
   }
 
   private let cache = Lock<[Key: Result<[SSHConfigFile], Diagnostics>]>([:])
@@ -253,9 +253,9 @@ final class ConfigFileCache: Sendable {
   ///
   /// - Throws: all errors in the files, including errors in the sections for other hosts.
   func read(
-    for local: LocalUser, only file: Located<String>?
+    for local: LocalUser, overrideFile file: Located<String>?
   ) throws(Diagnostics) -> [SSHConfigFile] {
-    let key = Key(local: local, only: file?.value)
+    let key = Key(local: local, overrideFile: file?.value)
     if let known = cache.withLock({ $0[key] }) { return try known.get() }
     let result = Self.parse(local, file)
     cache.withLock { $0[key] = result }
@@ -263,14 +263,14 @@ final class ConfigFileCache: Sendable {
   }
 
   private static func parse(
-    _ local: LocalUser, _ only: Located<String>?
+    _ local: LocalUser, _ overrideFile: Located<String>?
   ) -> Result<[SSHConfigFile], Diagnostics> {
     var user = ConfigFileReader(local: local, owner: .user)
     var system = ConfigFileReader(local: local, owner: .system)
     var files: [SSHConfigFile?] = []
-    if let only {
-      if only.value.lowercased() != "none" {
-        files = [user.read(only.value, .mustExist, requestedAt: only.location)]
+    if let overrideFile {
+      if overrideFile.value.lowercased() != "none" {
+        files = [user.read(overrideFile.value, .mustExist, requestedAt: overrideFile.location)]
       }
     } else {
       files = [user.read(local.userConfig, .mustBeSafe)]

@@ -32,7 +32,7 @@ struct MatchRule: Sendable {
     let isFinal: Bool
   }
 
-  /// Returns whether all criteria match, or nil if only the system's `ssh` can decide.
+  /// Returns whether all criteria match, or nil if the result depends on one that only the system's `ssh` supports.
   func matches(in context: Context) -> Bool? {
     var isUnknown = false
     for criterion in criteria {

@@ -49,13 +49,13 @@ struct SettingsResolver {
 
   /// Returns a host's options from arguments and config files, and its address after applying `HostName`.
   func resolve(_ call: SSHCommandLine) throws(Diagnostics) -> (SSHOptions, address: String) {
-    let configs = try files.read(for: local, only: call.options.configFile)
+    let configs = try files.read(for: local, overrideFile: call.options.configFile)
     var evaluator = ConfigEvaluator(call.options, host: call.destination, local: local)
     try evaluator.read(configs)
     var address = call.destination
     if let hostName = evaluator.options.hostName {
       address = try asDiagnostics { () throws(Diagnostic) in
-        try Tokens.expand(hostName: hostName, original: call.destination)
+        try Tokens.expand(hostName: hostName, originalHost: call.destination)
       }
     }
     address = Self.canonicalAddress(address)
@@ -141,7 +141,7 @@ extension SettingsResolver {
     _ settings: inout SSHSettings, _ options: SSHOptions, _ call: SSHCommandLine
   ) throws(Diagnostic) {
     let tokens = Tokens(
-      local: local, original: call.destination, host: settings.address, port: settings.port,
+      local: local, originalHost: call.destination, host: settings.address, port: settings.port,
       user: settings.user, alias: options.hostKeyAlias)
     func file(_ path: Located<String>) throws(Diagnostic) -> String {
       try tokens.expand(Located(local.expand(path.value), at: path.location), .files)

@@ -6,7 +6,7 @@ import HelixModel
 struct Tokens {
   let local: LocalUser
   /// The destination as given on the command line.
-  let original: String
+  let originalHost: String
   /// The hostname after applying `HostName`.
   let host: String
   let port: Int
@@ -34,9 +34,9 @@ struct Tokens {
   }
 
   /// Expands the tokens in `HostName`, which is resolved before all other options.
-  static func expand(hostName text: Located<String>, original: String) throws(Diagnostic) -> String
+  static func expand(hostName text: Located<String>, originalHost: String) throws(Diagnostic) -> String
   {
-    try expand(text, .hostName) { _ in original }
+    try expand(text, .hostName) { _ in originalHost }
   }
 
   private static func expand(
@@ -100,10 +100,10 @@ struct Tokens {
     case "d": local.home
     case "h": host
     case "i": String(getuid())
-    case "k": alias ?? original
+    case "k": alias ?? originalHost
     case "L": String(Self.localHostname.prefix { $0 != "." })
     case "l": Self.localHostname
-    case "n": original
+    case "n": originalHost
     case "p": String(port)
     case "r": user
     default: local.name

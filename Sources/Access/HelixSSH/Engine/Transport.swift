@@ -10,7 +10,7 @@ final class Transport {
   ///
   /// Above this size, callers should stop writing channel data.
   static let sendBufferLimit = 256 * 1024
-  /// The maximum number of bytes to receive in one step before yielding to other work on the loop.
+  /// The maximum number of bytes to receive between calls to `beginStep`, so that other work on the loop can run.
   private static let readBudget = 1024 * 1024
   private static let readAheadSize = 4096
 
@@ -21,9 +21,9 @@ final class Transport {
   private(set) var lastReceiveTime = ContinuousClock.now
   /// The `errno` of the socket failure, or 0.
   private(set) var failure: Int32 = 0
-  /// Whether data was received in the current step.
+  /// Whether data was received in the current step (see `beginStep`).
   private(set) var hasReceivedData = false
-  /// The number of bytes received since an operation last made progress.
+  /// The number of bytes received since the last call to `markConsumed`.
   private(set) var unconsumedBytes = 0
 
   private var isReadable = true

@@ -9,6 +9,7 @@ struct AskPass: Sendable {
 
   private let configuredProgram: String?
   private let hasDisplay: Bool
+  /// The lowercased value of `SSH_ASKPASS_REQUIRE`; empty if it is unset.
   private let requirement: String
 
   /// - Parameter variable: Returns an environment variable, or nil if it is unset or empty.

@@ -16,7 +16,7 @@ package struct EncryptionKeys: SSHKeys {
     }
     guard let memory else { throw .malformed }
     do {
-      return EncryptionKeyText(text: try KeyText(memory, path: ""))
+      return ParsedEncryptionKey(text: try KeyText(memory, path: ""))
     } catch {
       throw error.keyError
     }
@@ -40,7 +40,7 @@ package struct EncryptionKeys: SSHKeys {
   }
 }
 
-private struct EncryptionKeyText: ParsedSSHKey {
+private struct ParsedEncryptionKey: ParsedSSHKey {
   let text: KeyText
 
   var publicBlob: [UInt8]? { text.publicKey?.blob }

@@ -155,7 +155,7 @@ extension KeyText {
     private let kdf: String
     private let salt: [UInt8]
     private let rounds: Int
-    private let secret: Range<Int>
+    private let privateSectionRange: Range<Int>
 
     init?(_ bytes: UnsafeRawBufferPointer) {
       var reader = SecretReader(bytes)
@@ -169,7 +169,7 @@ extension KeyText {
       rounds = option.number() ?? 0
       (self.cipher, self.kdf, publicKey) = (cipher, kdf, HostKey(blob: Array(blob)))
       let start = bytes.count - reader.remaining.count
-      secret = start..<start + count
+      privateSectionRange = start..<start + count
     }
 
     var hasSupportedKDF: Bool { kdf == "none" || kdf == "bcrypt" && rounds > 0 && !salt.isEmpty }
@@ -178,14 +178,14 @@ extension KeyText {
     func decrypt(
       _ bytes: UnsafeRawBufferPointer, with cipher: Cipher, passphrase: [UInt8]
     ) -> SecretBuffer? {
-      let locked = UnsafeRawBufferPointer(rebasing: bytes[secret])
+      let locked = UnsafeRawBufferPointer(rebasing: bytes[privateSectionRange])
       guard cipher.keyLength > 0 else {
         return SecretBuffer(capacity: locked.count) { memory in
           memory.copyMemory(from: locked)
           return locked.count
         }
       }
-      let tag = bytes[secret.upperBound...].prefix(cipher.tagLength)
+      let tag = bytes[privateSectionRange.upperBound...].prefix(cipher.tagLength)
       guard tag.count == cipher.tagLength,
         let key = SecretBuffer(
           capacity: cipher.keyLength + cipher.ivLength,

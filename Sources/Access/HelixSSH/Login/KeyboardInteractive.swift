@@ -25,9 +25,9 @@ final class KeyboardInteractive: Sendable {
   /// Returns the password in response to the first password prompt.
   ///
   /// Any other prompt is recorded as unanswered.
-  func answer(_ question: String, isShown: Bool) -> SecretValue? {
+  func answer(_ question: String, isEchoed: Bool) -> SecretValue? {
     state.withLock { state in
-      let isPassword = !isShown && Self.asksForPassword(question)
+      let isPassword = !isEchoed && Self.asksForPassword(question)
       if isPassword, !state.hasAnswered {
         state.hasAnswered = true
         return password
@@ -86,7 +86,7 @@ extension KeyboardInteractive {
       for number in 0..<Int(count) {
         let prompt = prompts[number]
         let text = UnsafeRawBufferPointer(start: prompt.text, count: Int(prompt.length))
-        guard let answer = keyboardInteractive.answer(printable(text), isShown: prompt.echo != 0)
+        guard let answer = keyboardInteractive.answer(printable(text), isEchoed: prompt.echo != 0)
         else {
           continue
         }

@@ -10,7 +10,7 @@ struct Login {
   ///
   /// The server's next list of allowed methods shows whether it accepted the credential.
   var pendingCredential: String?
-  /// The first key file error, counting only keys that the server might have accepted.
+  /// The first error from reading or decrypting a key that the server might have accepted.
   var problem: KeyFileProblem?
 
   private var triedMethods: Set<LoginMethod> = []

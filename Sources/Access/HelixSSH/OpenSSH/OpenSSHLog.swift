@@ -115,7 +115,7 @@ extension OpenSSHLog {
   }
 
   private func directError(_ settings: SSHSettings) -> SSHError {
-    trustError ?? negotiationError ?? loginError ?? connectionError(settings)
+    hostKeyError ?? negotiationError ?? loginError ?? connectionError(settings)
       ?? .openSSH(.other(messages.filter { !Self.isAuthenticatedLine($0) }))
   }
 
@@ -133,7 +133,7 @@ extension OpenSSHLog {
 
   private func find(_ words: String) -> String? { messages.first { $0.contains(words) } }
 
-  private var trustError: SSHError? {
+  private var hostKeyError: SSHError? {
     if find("is marked as revoked") != nil || find("revoked by file") != nil {
       return .openSSH(.revokedKey(hostKey, place: nil))
     }
@@ -158,10 +158,10 @@ extension OpenSSHLog {
       "cipher": .cipher, "MAC": .mac,
     ]
     let purpose = String(line[start..<end.lowerBound])
-    let offered = line[end.upperBound...].split(separator: ",").map(String.init)
+    let serverAlgorithms = line[end.upperBound...].split(separator: ",").map(String.init)
     return .noCommonAlgorithm(
       AlgorithmMismatch(
-        purpose: purposes[purpose]?.rawValue ?? purpose, offered: offered, clientAlgorithms: nil))
+        purpose: purposes[purpose]?.rawValue ?? purpose, serverAlgorithms: serverAlgorithms, clientAlgorithms: nil))
   }
 
   /// The error parsed from `user@host: Permission denied (publickey,password).`.

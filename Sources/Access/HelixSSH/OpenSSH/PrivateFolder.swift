@@ -7,7 +7,7 @@ struct PrivateFolder: Sendable {
   /// The length limit for the parent directory's path.
   ///
   /// A socket path must fit in 108 bytes, including the temporary suffix that ssh appends.
-  private static let lengthLimit = 80
+  private static let parentPathLengthLimit = 80
 
   let path: String
 
@@ -24,7 +24,7 @@ struct PrivateFolder: Sendable {
   /// This method and the methods below perform blocking I/O.
   static func make(runtimeFolder: String?) -> Result<PrivateFolder, SystemError> {
     let places = [runtimeFolder, "/tmp"].compactMap { $0 }
-      .filter { $0.hasPrefix("/") && $0.utf8.count < lengthLimit }
+      .filter { $0.hasPrefix("/") && $0.utf8.count < parentPathLengthLimit }
     var failure = SystemError(code: ENOENT)
     for place in places {
       var template = Array("\(place)/helix-ssh-XXXXXX".utf8CString)

@@ -70,7 +70,7 @@ extension SSHSettings {
   fileprivate var loginIdentity: [String] {
     let arguments = OpenSSHArguments(
       settings: self, program: "ssh", folder: PrivateFolder(path: ""))
-    // Include file stamps, so that replacing a key file starts a new master.
+    // Include each file's `FileStamp`, so that replacing a key file starts a new master.
     let keys = (identityFiles + defaultIdentityFiles).flatMap { [$0, "\($0)-cert.pub"] }
     let stamps = (keys + certificateFiles).map { "\($0) \(FileStamp($0)?.text ?? "")" }
     // These settings are not in the arguments, because ssh reads them from files.

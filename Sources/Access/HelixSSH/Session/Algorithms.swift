@@ -82,7 +82,7 @@ extension Algorithms.Purpose {
 /// A failed negotiation: the algorithm category and each side's list.
 struct AlgorithmMismatch: Hashable, Sendable {
   let purpose: String
-  let offered: [String]
+  let serverAlgorithms: [String]
   /// The algorithms that libssh2 offered.
   ///
   /// Nil for the system's `ssh`, which logs only the server's algorithms.
@@ -99,7 +99,7 @@ extension AlgorithmMismatch {
     }
     guard let purpose else { return nil }
     self.init(
-      purpose: purpose.rawValue, offered: offer[purpose] ?? [],
+      purpose: purpose.rawValue, serverAlgorithms: offer[purpose] ?? [],
       clientAlgorithms: ours[purpose] ?? [])
   }
 }

@@ -55,7 +55,7 @@ extension SSHSession {
       // Fail if the list is empty, because libssh2 would fall back to its own defaults.
       guard !usable.isEmpty else {
         throw .noCommonAlgorithm(
-          .init(purpose: purpose.rawValue, offered: [], clientAlgorithms: []))
+          .init(purpose: purpose.rawValue, serverAlgorithms: [], clientAlgorithms: []))
       }
       clientAlgorithms[purpose] = usable
     }

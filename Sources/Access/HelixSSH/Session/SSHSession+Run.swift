@@ -1,6 +1,6 @@
 import Glibc
 
-/// The state of one call to `run`.
+/// The state of one call to `SSHSession.run`.
 ///
 /// Confined to the session's actor.
 final class RunTask {

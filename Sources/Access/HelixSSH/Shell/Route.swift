@@ -1,6 +1,6 @@
 import HelixModel
 
-/// An open route to a host.
+/// An established transport connection to a host's sshd, before the SSH handshake.
 struct OpenRoute: Sendable {
   /// The connected, non-blocking socket.
   let descriptor: Int32

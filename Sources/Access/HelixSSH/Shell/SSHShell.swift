@@ -70,13 +70,13 @@ struct SSHShell: Shell {
   /// The timeout for checking a sudo password.
   ///
   /// It allows for PAM's delay after a wrong password.
-  private static let checkTimeout = Duration.seconds(120)
+  private static let passwordCheckTimeout = Duration.seconds(120)
 
   private func perform(_ request: RemoteRequest) async throws -> CommandOutput {
     guard let escalation = request.escalation else {
       return try output(of: try await link.run(request))
     }
-    let check = RemoteRequest(command: ":", escalation: escalation, limit: Self.checkTimeout)
+    let check = RemoteRequest(command: ":", escalation: escalation, limit: Self.passwordCheckTimeout)
     let result: Result<CommandOutput, BecomeProblem> = try await sudoPasswords.run(
       escalation, on: host,
       check: {

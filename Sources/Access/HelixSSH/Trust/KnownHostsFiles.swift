@@ -6,7 +6,7 @@ import HelixSystem
 final class KnownHostsFiles: Sendable {
   private struct Snapshot {
     let known: KnownHosts
-    /// The file stamps taken before reading, to detect changes.
+    /// The metadata of each file before it was read, used to detect changes.
     let stamps: [FileStamp?]
   }
 

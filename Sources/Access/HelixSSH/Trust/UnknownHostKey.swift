@@ -19,7 +19,7 @@ package struct UnknownHostKey: Hashable, Sendable {
   /// The known_hosts file that an accepted key is added to.
   package var file: String? { settings.userKnownHostsFiles.first }
 
-  /// The remedy for unknown keys.
+  /// The suggested fix in errors about unknown host keys.
   package static let remedy: String =
     "verify each fingerprint with ssh-keygen -lf on the host, then run once with"
     + " --accept-new-host-keys; with StrictHostKeyChecking=yes, add the keys to known_hosts instead"

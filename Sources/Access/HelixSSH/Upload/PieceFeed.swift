@@ -3,6 +3,8 @@ import HelixModel
 
 /// Streams a file to a remote command, starting at a given block.
 ///
+/// A block is the unit at which an upload resumes; a piece is the smaller unit that is read, compressed and sent.
+///
 /// The feed ends at EOF, or earlier if switching to compression would be faster.
 actor PieceFeed: InputFeed {
   private let file: SharedFile

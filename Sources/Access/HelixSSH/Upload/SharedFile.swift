@@ -31,6 +31,7 @@ actor SharedFiles {
 actor SharedFile {
   /// The granularity at which an interrupted transfer resumes.
   static let blockSize = 4 * 1024 * 1024
+  /// The number of bytes that are read, compressed and cached as a unit.
   static let pieceSize = 256 * 1024
   static let piecesPerBlock = blockSize / pieceSize
   /// The maximum number of cached pieces.

@@ -65,7 +65,7 @@ package struct AtomicFile: Sendable {
     defer { for staged in stagedFiles { staged.discard() } }
     for (file, bytes) in files {
       stagedFiles.append(
-        try StagedFile(of: file.target, bytes, mode: file.mode, keepingOld: files.count > 1))
+        try StagedFile(of: file.target, bytes, mode: file.mode, keepingBackup: files.count > 1))
     }
     for (file, _) in files { try file.checkUnmodified() }
     beforeRenaming()
@@ -113,16 +113,16 @@ private struct StagedFile {
   private let target: String
   private let path: String
   /// The path of the backup used for rollback; nil if only one file is replaced.
-  private let old: String?
+  private let backupPath: String?
 
   init(
-    of target: String, _ bytes: [UInt8], mode: mode_t, keepingOld: Bool
+    of target: String, _ bytes: [UInt8], mode: mode_t, keepingBackup: Bool
   ) throws(Diagnostic) {
     self.target = target
     path = LocalFile.temporaryPath(of: target, "new")
-    old = keepingOld ? LocalFile.temporaryPath(of: target, "old") : nil
+    backupPath = keepingBackup ? LocalFile.temporaryPath(of: target, "old") : nil
     try NewFile.write(bytes, to: path, mode: mode)
-    if let old, link(target, old) != 0 {
+    if let backupPath, link(target, backupPath) != 0 {
       let code = errno
       unlink(path)
       throw Self.writeError(target, code: code)
@@ -138,12 +138,12 @@ private struct StagedFile {
   }
 
   func rollBack() {
-    if let old { rename(old, target) }
+    if let backupPath { rename(backupPath, target) }
   }
 
   func discard() {
     unlink(path)
-    if let old { unlink(old) }
+    if let backupPath { unlink(backupPath) }
   }
 
   private static func writeError(_ path: String, code: Int32) -> Diagnostic {

@@ -42,7 +42,7 @@ package struct EditorTempFile: Sendable {
     return descriptor
   }
 
-  /// The candidate in-memory directories, with the per-user directory first.
+  /// The candidate directories on an in-memory file system, with the per-user directory first.
   private static var candidateFolders: [String] {
     let runtimeFolder = ProcessInfo.processInfo.environment["XDG_RUNTIME_DIR"] ?? ""
     return (runtimeFolder.hasPrefix("/") ? [runtimeFolder] : []) + ["/dev/shm"]

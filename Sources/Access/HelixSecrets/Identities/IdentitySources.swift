@@ -3,7 +3,7 @@ package import HelixAge
 package import HelixModel
 internal import HelixSystem
 
-/// The result of loading identities from one source.
+/// The result of loading age identities from one source, such as a key file or an environment variable.
 package struct IdentityFinding: Sendable {
   /// The display name, such as `SOPS_AGE_KEY_FILE (/home/ops/key.txt)`.
   package var source: String

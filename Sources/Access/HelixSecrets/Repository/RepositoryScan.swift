@@ -139,13 +139,13 @@ private struct FileScanner: Sendable {
       throw AtomicFile.readError(path, code: errno)
     }
     guard status.st_mode & S_IFMT == S_IFREG,
-      status.st_size <= Self.maxSize || isSecret(path, by: decision(for: path)?.rule)
+      status.st_size <= Self.maxSize || requiresEncryption(path, by: decision(for: path)?.rule)
     else { return nil }
     return try AtomicFile(reading: path).bytes
   }
 
   /// Whether the rule requires encrypting the file, based on its path.
-  private func isSecret(_ path: String, by rule: CreationRule?) -> Bool {
+  private func requiresEncryption(_ path: String, by rule: CreationRule?) -> Bool {
     guard let rule, rule.pathPattern != nil || path.contains(".sops.") else { return false }
     let name = (path as NSString).lastPathComponent
     return !Self.exemptNames.contains(name) && !name.hasSuffix(".md") && !name.hasSuffix(".j2")
@@ -167,7 +167,7 @@ private struct FileScanner: Sendable {
     }
     let secret: RepositoryScan.Content? =
       unencrypted?.isSecret(path, bytes) == true ? .secret : secretManifest(bytes, path)
-    guard let rule, isSecret(path, by: rule) else { return secret }
+    guard let rule, requiresEncryption(path, by: rule) else { return secret }
     do throws(Diagnostic) {
       let places = try parse(bytes, as: format, path).valuesToEncrypt(by: rule.selectionRule)
       // A binary file has no keys for the rule to select, but may still be a plaintext secret.

@@ -138,7 +138,7 @@ package struct SOPSFileDecryptor: Sendable {
 }
 
 extension SOPSValue {
-  /// The value as text for other programs; nil for null and comments.
+  /// The value as text, for use as a secret; nil for null and comments.
   fileprivate var plaintextBytes: [UInt8]? {
     switch self {
     case .boolean(let flag): Array((flag ? "true" : "false").utf8)

@@ -10,14 +10,14 @@ struct VaultSource: CustomStringConvertible {
   /// Whether the user specified the label explicitly.
   ///
   /// Only an explicit label is passed to a client script.
-  private let isLabelled: Bool
+  private let hasExplicitLabel: Bool
 
   /// Parses `LABEL@SOURCE` or `SOURCE`.
   init(_ identity: String, defaultLabel: String) {
     let parts = identity.split(separator: "@", maxSplits: 1, omittingEmptySubsequences: false)
       .map(String.init)
-    isLabelled = parts.count == 2
-    label = isLabelled && !parts[0].isEmpty ? parts[0] : defaultLabel
+    hasExplicitLabel = parts.count == 2
+    label = hasExplicitLabel && !parts[0].isEmpty ? parts[0] : defaultLabel
     source = parts[parts.count - 1]
   }
 
@@ -55,7 +55,7 @@ struct VaultSource: CustomStringConvertible {
   /// Runs the script; as in Ansible, a script named `*-client` receives the vault ID.
   private func runPasswordScript() throws(Diagnostic) -> [UInt8] {
     let name = (path as NSString).deletingPathExtension
-    let arguments = name.hasSuffix("-client") && isLabelled ? ["--vault-id", label] : []
+    let arguments = name.hasSuffix("-client") && hasExplicitLabel ? ["--vault-id", label] : []
     let environment = ProcessInfo.processInfo.environment.map { "\($0.key)=\($0.value)" }
     let program = path.contains("/") ? path : "./\(path)"
     guard

@@ -22,7 +22,7 @@ extension SOPSText {
     body = .rawBinary
     items = [
       SOPSItem(
-        document: 0, holder: nil, step: .key("data"), value: .text(bytes), activeComment: -1,
+        document: 0, parentPath: nil, step: .key("data"), value: .text(bytes), activeCommentIndex: -1,
         location: .start(of: file))
     ]
   }
@@ -53,7 +53,7 @@ extension SOPSText {
       throw Diagnostic(
         "cannot store unencrypted binary data in JSON", at: items[index].location)
     }
-    let writer = JSONWriter(unit: [0x09], lineBreak: [0x0A])
+    let writer = JSONWriter(indentUnit: [0x09], lineBreak: [0x0A])
     let fields = Array("{\n\t\"data\": ".utf8) + data + Array(",\n\t".utf8)
     return fields + writer.member(SOPSTree.Field("sops", metadata.sorted.tree), level: 1)
       + Array("\n}\n".utf8)

@@ -4,7 +4,7 @@ import HelixYAML
 /// Writes values as JSON, which is also valid YAML flow style.
 struct JSONWriter {
   /// The indentation per level; nil for single-line output.
-  var unit: [UInt8]?
+  var indentUnit: [UInt8]?
   var lineBreak: [UInt8]
 
   /// Serializes a value at the given nesting level.
@@ -26,8 +26,8 @@ struct JSONWriter {
 
   /// Returns a line break and the indentation for a nesting level.
   func lineBreakAndIndent(_ level: Int) -> [UInt8] {
-    guard let unit else { return [] }
-    return lineBreak + Array(repeating: unit, count: level).flatMap { $0 }
+    guard let indentUnit else { return [] }
+    return lineBreak + Array(repeating: indentUnit, count: level).flatMap { $0 }
   }
 
   private func joinInBrackets(
@@ -36,7 +36,7 @@ struct JSONWriter {
     guard !parts.isEmpty else { return Array((first + last).utf8) }
     var result = Array(first.utf8)
     for (index, part) in parts.enumerated() {
-      if index > 0 { result += Array((unit == nil ? ", " : ",").utf8) }
+      if index > 0 { result += Array((indentUnit == nil ? ", " : ",").utf8) }
       result += lineBreakAndIndent(level + 1) + part
     }
     return result + lineBreakAndIndent(level) + Array(last.utf8)

@@ -12,7 +12,7 @@ enum DotenvParser {
     guard UTF8ScalarDecoder.isValid(bytes) else {
       throw ParseError("the file is not valid UTF-8", at: 0)
     }
-    var lines = LineItems(bytes, file: file)
+    var lines = LineItemCollector(bytes, file: file)
     if bytes.starts(with: byteOrderMark) {
       lines.reportUnsupported(byteOrderMarkSummary, because: byteOrderMarkReason, at: 0)
     }
@@ -26,7 +26,7 @@ enum DotenvParser {
   }
 
   private static func read(
-    _ bytes: [UInt8], _ line: Range<Int>, _ lines: inout LineItems
+    _ bytes: [UInt8], _ line: Range<Int>, _ lines: inout LineItemCollector
   ) throws(ParseError) {
     if bytes[line.lowerBound] == UInt8(ascii: "#") {
       let text = (line.lowerBound + 1)..<line.upperBound

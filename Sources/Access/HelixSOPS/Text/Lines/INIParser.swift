@@ -5,7 +5,7 @@ import HelixYAML
 /// Quotes are removed, and `;` or `#` starts a comment anywhere in a value.
 struct INIParser {
   private let bytes: [UInt8]
-  private var lines: LineItems
+  private var lines: LineItemCollector
   private var position = 0
   private var section: PathChain = PathChain(nil, .key("DEFAULT"))
   private var isInMetadataSection = false
@@ -26,7 +26,7 @@ struct INIParser {
 
   private init(bytes: [UInt8], file: String) {
     self.bytes = bytes
-    lines = LineItems(bytes, file: file)
+    lines = LineItemCollector(bytes, file: file)
     if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { position = 3 }
   }
 

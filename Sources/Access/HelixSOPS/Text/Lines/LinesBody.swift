@@ -36,7 +36,7 @@ struct LinesBody: Sendable {
 }
 
 /// Collects the items of a dotenv or INI file during parsing.
-struct LineItems {
+struct LineItemCollector {
   private(set) var items: [SOPSItem] = []
   private(set) var unsupportedContent: [Diagnostic] = []
   var body = LinesBody()
@@ -57,8 +57,8 @@ struct LineItems {
     try checkMemoryLimit(itemPosition.range.lowerBound)
     items.append(
       SOPSItem(
-        document: 0, holder: section, step: .key(key), value: .text(value),
-        activeComment: activeCommentIndex,
+        document: 0, parentPath: section, step: .key(key), value: .text(value),
+        activeCommentIndex: activeCommentIndex,
         location: cursor.location(of: itemPosition.range.lowerBound)))
     body.itemPositions.append(itemPosition)
     activeCommentIndex = -1
@@ -70,7 +70,7 @@ struct LineItems {
     try checkMemoryLimit(range.lowerBound)
     items.append(
       SOPSItem(
-        document: 0, holders: sections, comment: comment, activeComment: activeCommentIndex,
+        document: 0, candidateParents: sections, comment: comment, activeCommentIndex: activeCommentIndex,
         location: cursor.location(of: range.lowerBound)))
     body.itemPositions.append(LinesBody.ItemPosition(range: range, isComment: true))
     commentTexts.append(comment)
@@ -116,7 +116,7 @@ struct LineItems {
 }
 
 extension SOPSText {
-  init(_ lines: LineItems, bytes: [UInt8], format: SOPSFormat, file: String) throws(ParseError) {
+  init(_ lines: LineItemCollector, bytes: [UInt8], format: SOPSFormat, file: String) throws(ParseError) {
     self.format = format
     self.file = file
     self.bytes = bytes

@@ -4,7 +4,7 @@ struct YAMLBlockWriter {
   /// The column of the outermost keys or dashes.
   let baseColumn: Int
   /// The indentation per level; nil selects the metadata layout of SOPS 3.13.
-  var step: Int?
+  var indentWidth: Int?
 
   /// Serializes map fields at the base column, with a trailing line break.
   func lines(_ fields: [SOPSTree.Field]) -> [UInt8] {
@@ -34,7 +34,7 @@ struct YAMLBlockWriter {
   /// Returns the column of the next nesting level.
   ///
   /// SOPS indents to multiples of four, measured from the left margin even inside a list item.
-  private func nextColumn(_ column: Int) -> Int { step.map { column + $0 } ?? (column / 4 + 1) * 4 }
+  private func nextColumn(_ column: Int) -> Int { indentWidth.map { column + $0 } ?? (column / 4 + 1) * 4 }
 
   private func indent(_ column: Int) -> [UInt8] {
     Array(repeating: UInt8(ascii: " "), count: baseColumn + column)
