@@ -124,7 +124,7 @@ struct DriftOriginTests {
   }
 
   @Test(
-    "attributes an unrecorded resource to the host only if the current build made the last apply")
+    "attributes drift in an unrecorded resource to the host only if this build ran the last apply")
   func noRecord() throws {
     let added = try filePlan("one", over: "", asDiff: true)
     let earlier: Records = [Self.host: ["sources": "files"]]

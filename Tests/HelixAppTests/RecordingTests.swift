@@ -65,7 +65,7 @@ struct Recording: Sendable, CustomTestStringConvertible {
       } else if cells.count == 6 {
         condition(cells[0], cells[1], cells[4])
       } else if cells[0] == "Warning" {
-        // Derive the condition from the event, because a failed Job uses the same reason in both.
+        // Derive the Job's Failed condition from its event, because both have the same reason.
         condition("Failed", "True", cells[1])
       } else if label.count == 2 {
         labels.append(#""\#(label[0])":"\#(label[1])""#)

@@ -79,7 +79,7 @@ struct AWSEscapingTests {
   }
 
   @Test(
-    "counts a named machine as stopped unless it is running",
+    "counts a machine with a node name tag as stopped unless it is running",
     arguments: ["stopping", "stopped", "pending"])
   func countsStoppedMachines(state: String) throws {
     let found = try machines(tags: #"{"Key": "helix-node", "Value": "s-1"}"#, state: state)

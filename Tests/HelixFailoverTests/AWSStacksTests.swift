@@ -226,7 +226,7 @@ struct AWSStacksTests {
   }
 
   @Test(
-    "keeps a removed target's stack on ECS errors, except a denied ListClusters request",
+    "keeps a removed target's stack after any ECS error other than a denied ListClusters",
     arguments: [
       ("list-clusters", "ThrottlingException", false),
       ("describe-clusters", "ThrottlingException", false),

@@ -104,7 +104,7 @@ struct ClusterMoveTests {
   }
 
   @Test(
-    "terminates a leftover drill before a move without affecting other targets"
+    "terminates a leftover drill's machines before a move without affecting other targets"
   )
   func leftoverDrill() async throws {
     let simulation = MoveSimulation(seed: 1, restoresVolumes: true)

@@ -133,7 +133,7 @@ struct DeniedRequestTests: AWSShell {
   func suggestsPolicyOnDeniedDeployment() throws {
     try deny("--no-fail-on-empty-changeset", "Deploy", code: "Failed")
     let stack = CloudStack(
-      template: target.template.template, machines: nil, region: Self.region, account: nil,
+      template: target.template.template, ec2Template: nil, region: Self.region, account: nil,
       cluster: "home", location: nil)
     guard case .feed(let feed)? = try instructions(of: stack).first else {
       throw Diagnostic("the stack is not deployed")

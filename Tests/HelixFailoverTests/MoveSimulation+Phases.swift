@@ -109,7 +109,7 @@ extension MoveSimulation {
     func hasEtcd(_ site: SiteName) -> Bool { site != simulation.eks }
 
     func markVolumeRestorePending(at site: SiteName) async throws {
-      try await simulation.step(held, "mark \(site)") { try $0.markOwnData(at: site) }
+      try await simulation.step(held, "mark \(site)") { try $0.markVolumeRestorePending(at: site) }
     }
 
     func switchTraffic(to site: SiteName) async throws {

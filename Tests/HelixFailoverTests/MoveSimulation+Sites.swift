@@ -7,12 +7,12 @@ extension MoveSimulation {
   func prepare(_ name: SiteName) throws {
     guard name != eks else { return try startEKS(name) }
     guard name != .home else {
-      guard let home = sites[name], home.isOn, home.isReachable else { throw Refusal() }
+      guard let home = sites[name], home.isPoweredOn, home.isReachable else { throw Refusal() }
       return
     }
     sites[name]?.hasMachines = true
-    guard sites[name]?.isPaused == true else { return }
-    sites[name]?.isPaused = false
+    guard sites[name]?.areMachinesStopped == true else { return }
+    sites[name]?.areMachinesStopped = false
     // Restarted servers read the record before k3s starts.
     guard var site = sites[name] else { return }
     readRecord(&site, at: name)
@@ -46,8 +46,8 @@ extension MoveSimulation {
       sites[name]?.isFenced = true
       sites[name]?.generation = generation
     }
-    let isPaused = name != .home && sites[name]?.hasMachines == true
-    sites[name]?.isPaused = isPaused
+    let areMachinesStopped = name != .home && sites[name]?.hasMachines == true
+    sites[name]?.areMachinesStopped = areMachinesStopped
   }
 
   func restore(_ snapshot: ClusterRecord.Snapshot, at name: SiteName, isCopy: Bool) throws {

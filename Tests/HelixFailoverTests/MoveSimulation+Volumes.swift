@@ -39,7 +39,7 @@ extension MoveSimulation {
 
   /// Returns whether a restore is pending; false for an unreachable site, as in the real check.
   func awaitsRestore(at name: SiteName) -> Bool {
-    sites[name].map { $0.isOn && $0.isReachable && $0.volumes.mark != nil } ?? false
+    sites[name].map { $0.isPoweredOn && $0.isReachable && $0.volumes.mark != nil } ?? false
   }
 
   func backUp(at name: SiteName) throws -> String {
@@ -56,11 +56,11 @@ extension MoveSimulation {
     let isOwn = [history.last?.place, history.last?.restore?.source].contains(name)
     guard isOwn || site.volumes.data == nil else { throw Refusal() }
     if !site.hasMachines { site.volumes = Volumes(isPaused: true, mark: .paused) }
-    (site.hasMachines, site.isPaused, site.isRunning) = (true, false, site.volumes.data != nil)
+    (site.hasMachines, site.areMachinesStopped, site.isRunning) = (true, false, site.volumes.data != nil)
     sites[name] = site
   }
 
-  func markOwnData(at name: SiteName) throws {
+  func markVolumeRestorePending(at name: SiteName) throws {
     try prepare(name)
     if sites[name]?.volumes.mark != .unpaused { sites[name]?.volumes.mark = .stopped }
   }

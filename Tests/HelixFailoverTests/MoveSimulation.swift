@@ -16,9 +16,9 @@ extension RunIdentity {
 actor MoveSimulation: ClusterRecordStore {
   struct SimulatedSite {
     var hasMachines = false
-    /// Whether the machines are stopped; they keep their data.
-    var isPaused = false
-    var isOn = true
+    /// Stopped machines keep their data.
+    var areMachinesStopped = false
+    var isPoweredOn = true
     /// Whether operators can reach the site; this is independent of the site's access to S3.
     var isReachable = true
     var canReadRecord = true
@@ -31,9 +31,8 @@ actor MoveSimulation: ClusterRecordStore {
     var data: Int?
     /// The highest generation of the record that the site's servers have seen.
     var generation: Int?
-    /// Whether the servers are marked as moved.
+    /// Whether the servers refuse to start k3s because another site is active.
     var isFenced = false
-    /// Whether k3s is installed.
     var hasK3s = false
     var verifiedSnapshots: Set<String> = []
     var volumes = Volumes()
@@ -153,7 +152,7 @@ actor MoveSimulation: ClusterRecordStore {
   }
 
   private var generationsOfServers: [Int?] {
-    sites.values.filter { $0.isOn && $0.isReachable && !$0.isPaused }.map(\.generation)
+    sites.values.filter { $0.isPoweredOn && $0.isReachable && !$0.areMachinesStopped }.map(\.generation)
   }
 
   var evidence: RecordEvidence {
@@ -177,7 +176,7 @@ actor MoveSimulation: ClusterRecordStore {
     time += 1
     let home = SiteName.home
     for (name, var site) in sites
-    where name == home ? site.isOn : site.isRunning && !site.isDrillCopy && name != eks {
+    where name == home ? site.isPoweredOn : site.isRunning && !site.isDrillCopy && name != eks {
       readRecord(&site, at: name)
       sites[name] = site
     }
@@ -190,11 +189,11 @@ actor MoveSimulation: ClusterRecordStore {
     let all = servingSites.filter {
       $0 != home || sites[home]?.canReadRecord == true && !isRecordDamaged
     }
-    // Allow two running sites while a failed failback is aborted, because the EKS nodes start before the primary site
-    // is stopped.
-    let isReturning =
+    // Allow two serving sites while a failback from EKS is being aborted, because the EKS nodes start before the
+    // primary site is stopped.
+    let isFailingBackFromEKS =
       eks != nil && history.last?.restore?.source == eks && history.last?.place == home
-    if all.count > 1, !isReturning { recordViolation("several sites are serving: \(all)") }
+    if all.count > 1, !isFailingBackFromEKS { recordViolation("several sites are serving: \(all)") }
   }
 
   var servingSites: [SiteName] {
@@ -208,20 +207,20 @@ actor MoveSimulation: ClusterRecordStore {
     guard var site = sites[home], !isRecordDamaged || !markers.isEmpty else { return }
     site.isReachable = Bool.random(using: &random)
     site.canReadRecord = Bool.random(using: &random)
-    if site.isOn {
-      site.isOn = chance(percent: 50)
-      site.isRunning = site.isRunning && site.isOn
+    if site.isPoweredOn {
+      site.isPoweredOn = chance(percent: 50)
+      site.isRunning = site.isRunning && site.isPoweredOn
     } else {
       boot(&site)
     }
     sites[home] = site
-    log("home is \(site.isOn ? "on" : "off"), \(site.isRunning ? "running" : "stopped")")
+    log("home is \(site.isPoweredOn ? "on" : "off"), \(site.isRunning ? "running" : "stopped")")
     tick()
   }
 
   /// Boots the primary site, and starts k3s unless the servers are fenced.
   private func boot(_ site: inout SimulatedSite) {
-    site.isOn = true
+    site.isPoweredOn = true
     readRecord(&site, at: .home)
     site.isRunning = !site.isFenced
   }
@@ -233,7 +232,7 @@ actor MoveSimulation: ClusterRecordStore {
     guard var home = sites[.home] else { return }
     home.isReachable = true
     home.canReadRecord = true
-    if !home.isOn { boot(&home) }
+    if !home.isPoweredOn { boot(&home) }
     sites[.home] = home
     log("faults are disabled")
     tick()

@@ -44,13 +44,13 @@ struct ServiceMoveTests {
         isNested = false
       }
       if chance(percent: 10) { throw Crash() }
-      guard title == "claim" ? !(claim.hasPrefix("drill") && state.mayServe) : state.use == claim
+      guard title == "claim" ? !(claim.hasPrefix("drill") && state.mayServe) : state.usage == claim
       else { throw Crash() }
       trace.append("\(claim): \(title)")
       switch title {
-      case "claim": state.use = claim
+      case "claim": state.usage = claim
       case "start": state.desiredTaskCounts = ["page": 1]
-      case "stop": (state.desiredTaskCounts, state.use) = ([:], nil)
+      case "stop": (state.desiredTaskCounts, state.usage) = ([:], nil)
       case "to services", "to cluster": hasTraffic = title == "to services"
       default: break
       }

@@ -10,7 +10,7 @@ import Testing
 /// Tests the active-site check script with a stub curl that returns S3 responses.
 ///
 /// Servers run this script before k3s starts, and once a minute.
-@Suite("the site check")
+@Suite("the active-site check on a server")
 struct SiteCheckTests {
   private let folder: ScratchFolder
 
@@ -123,7 +123,7 @@ struct SiteCheckTests {
     #expect(try fact.parse(answer).generation == 8)
   }
 
-  @Test("reports the installed script as outdated if it does not compare generations")
+  @Test("reports the installed script as outdated if it does not compare record generations")
   func outdatedScript() throws {
     let command = InstalledSiteCheck.fact.request.command
       .replacing(SiteCheckFiles.timer, with: try folder.write("", to: "timer"))

@@ -42,7 +42,7 @@ struct TargetMachinesTests: AWSShell {
   private func stack(servers: Int = 2) -> CloudStack {
     let target = template(servers: servers)
     return CloudStack(
-      template: target.template, machines: target, region: Self.region, account: nil,
+      template: target.template, ec2Template: target, region: Self.region, account: nil,
       cluster: "home", location: nil)
   }
 
@@ -149,7 +149,7 @@ struct TargetMachinesTests: AWSShell {
     let aws = "STRICT_AWS_POLICY= aws --region \(Self.region)"
     try runSuccessfully("\(aws) ec2 terminate-instances --instance-ids \(lost)")
     var servers = group(.run(2))
-    servers.hasServers = true
+    servers.isServerGroup = true
     guard case .refused(let why) = try compare(servers) else {
       Issue.record("a new server cannot join without quorum")
       return

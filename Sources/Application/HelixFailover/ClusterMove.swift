@@ -79,7 +79,7 @@ package struct ClusterMove<Sites: ClusterSites> {
   ///    record the new active site. A destination that still has its own data restores nothing.
   /// 4. Start one server, pause workloads if volumes are to be restored, and join the other nodes.
   /// 5. Restore the volumes, resume the workloads, and move autoscaling to the destination.
-  /// 6. Settle: switch traffic, terminate the machines of other targets, and release the record.
+  /// 6. Switch traffic, terminate the machines of other targets, and release the record.
   ///
   /// `backup` names an existing volume backup approved by the operator. If it is nil, the move uses the backup in the
   /// cluster record, or else the newest backup.
@@ -98,7 +98,7 @@ package struct ClusterMove<Sites: ClusterSites> {
     }
     switch origin {
     case .neverLeft:
-      // This case changes no hosts, so it works even if a server is down.
+      // Aborting a move before the cluster was stopped changes no hosts, so it works even if a server is down.
       try await requireRestoredVolumes(after: record)
       try await sites.resumeWorkloads(at: destination)
       return try await finishMove(at: destination)
@@ -140,7 +140,7 @@ package struct ClusterMove<Sites: ClusterSites> {
       try await heldRecord.change { $0.stage = .moving }
       try await sites.stop(record.place, movedTo: destination)
     }
-    // Keep the earlier site as the fallback, because the cluster may never have started at the active site.
+    // Keep the previous active site as the fallback, because the cluster may never have started at the current one.
     let earlier = record.former == destination ? nil : record.former
     try await recordActiveSite(destination, from: earlier) { restore in
       if restore?.source == destination { restore = nil }

@@ -139,7 +139,7 @@ package struct Failover: TargetFailover {
     try snapshots.requireUsable(snapshot)
     try requireManifests()
     // Fail if any target's machines could not be listed, because a drill deletes the machines of every target.
-    if let unlisted = situation.survey.unlistedTargets.first { throw unlisted.reason }
+    if let unlisted = situation.survey.machineListingFailures.first { throw unlisted.reason }
     // A drill also reports the problems that would only appear at the end of a failover.
     let status = try await TargetStatus.read(
       target, at: home, situation.record, now: Int(Date().timeIntervalSince1970))

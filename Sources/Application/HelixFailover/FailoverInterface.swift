@@ -37,7 +37,7 @@ package enum FailoverNotice {
   /// The plan that starts the target's machines.
   case machinesPlan(Plan)
   case moveOutline(MoveOutline)
-  /// The node-bound volumes; nil if they cannot be listed.
+  /// The backup coverage of the node-bound volumes; nil if the volumes cannot be listed.
   case volumes(VolumeCoverage?)
   /// The location of each replaced claim's old data.
   case keptVolumes([(claim: String, place: String)])
@@ -57,7 +57,7 @@ package enum FailoverNotice {
 
 /// The options of a move other than its destination.
 package struct FailoverChoices: Sendable {
-  /// The snapshot to restore instead of the newest.
+  /// The name of the snapshot to restore instead of the newest snapshot.
   let snapshot: String?
   /// The volume backup to restore instead of the newest backup.
   let backup: String?

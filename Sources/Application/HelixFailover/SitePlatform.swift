@@ -12,7 +12,7 @@ protocol SitePlatform {
   /// Whether the site restores an etcd snapshot, instead of only some namespaces from a backup.
   var hasEtcd: Bool { get }
 
-  /// Returns the inventory used to run the site's phases.
+  /// Returns the `Site` whose inventory is used to run the phases.
   func hosts() throws -> Site
   func objects() async throws -> ClusterObjects
   func awaitsRestore() async throws -> Bool

@@ -14,7 +14,7 @@ package enum SupportFacts {
       PackageResources.node_credentials_fact_sh, using: [.dataDir, .redact]),
     parse: parseCredentials, summary: { _ in "read" })
 
-  /// The member list of a server's own etcd in JSON; nil if the server has no etcd.
+  /// The member list in JSON, as reported by the server's local etcd; nil if the server has no etcd.
   ///
   /// The request needs no quorum, because it does not set `linearizable` (etcd api/etcdserverpb/rpc.proto).
   package static let etcdMembers = Fact<String?>(

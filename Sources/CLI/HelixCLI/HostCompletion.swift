@@ -16,7 +16,7 @@ enum HostCompletion {
     .custom { words, _, prefix in
       let path = InventoryOptionInserter(arguments: Array(words.dropFirst()))?.path
       let options = try? InventoryOptions.parse(path.map { ["--inventory", $0] } ?? [])
-      guard let inventory = try? options?.read(isLocked: true) else { return [] }
+      guard let inventory = try? options?.read(skipsDecryption: true) else { return [] }
       // Omit names with special characters, because Bash expands completion candidates.
       return Set(names(inventory)).filter { $0.hasPrefix(prefix) && isPlain($0, and: "._-") }
         .sorted()

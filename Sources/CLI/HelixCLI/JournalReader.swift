@@ -54,7 +54,7 @@ struct JournalReader {
     merge = JournalMerge(hosts: hosts)
   }
 
-  /// The exit status for the current failures, by the same rules as `exec`.
+  /// The exit status for the hosts that are currently failing, computed as in `helix-infra exec`.
   var status: Int32 {
     var tally = ExecTally(hosts: failures.count)
     for answer in failures.values { tally.count(answer) }

@@ -89,7 +89,7 @@ actor Progress: RunProgress {
     switch event {
     case .note(let note): return note.isStatus == true ? [] : lines
     case .stepEnded(let end): return end.outcome == .done ? [] : lines
-    case .runEnded: return screen?.nodeLines(now: now, most: .max) ?? []
+    case .runEnded: return screen?.nodeLines(now: now, limit: .max) ?? []
     default: return lines
     }
   }
@@ -123,7 +123,7 @@ actor Progress: RunProgress {
       if now - timeLeft.computedAt >= 1 { timeLeft = (screen.state.secondsLeft(now: now), now) }
       lines = screen.lines(now: now, secondsLeft: timeLeft.seconds)
     } else if !hostsBeingQueried.isEmpty {
-      let names = printable(nameRanges(hostsBeingQueried.map(\.rawValue), most: 4))
+      let names = printable(nameRanges(hostsBeingQueried.map(\.rawValue), limit: 4))
       let line = "querying \(counted(hostsBeingQueried.count, "host")): \(names)"
       lines = [line.columns < size.width ? line : line.fitted(to: size.width - 1)]
     }

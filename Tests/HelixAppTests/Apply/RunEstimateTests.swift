@@ -38,7 +38,7 @@ struct RunEstimateTests {
     try store(record.replacing("\"seconds\":20", with: "\"seconds\":500"))
     try store(record, second: 1)
     try store("not a record\n", second: 2)
-    // 1 s for a file, 5 × 20 s for restarts (three servers, the canary agent, the rest), 2 × 60 s for watches.
+    // 1 s for a file, 5 × 20 s for restarts (three servers, the canary, other agents), 2 × 60 s for canary watches.
     #expect(estimate(rollout.plan).seconds == 221)
     #expect(estimate(rollout.plan).basis == .earlierRuns)
     #expect(estimate(rollout.plan, parallelism: 1).seconds == 267)

@@ -108,7 +108,7 @@ struct NewProjectTests {
     #expect(errors.contains(#"did you mean "k3s-token"?"#), "\(errors)")
   }
 
-  @Test("suggests and completes the names of hosts and groups")
+  @Test("error suggestions and shell completion offer the generated host and group names")
   func suggestsAndCompletesNames() throws {
     try initialize()
     for (given, meant) in [("worker", "agent"), ("worker-1", "agent-1"), ("master", "server")] {

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("reading a project's files from disk")
 struct DiskSourceReaderTests {
-  @Test("skips an unwanted directory that cannot be listed")
+  @Test("ignores an unreadable directory if the filter excludes it")
   func skipsUnlistableDirectory() throws {
     let folder = try ScratchFolder()
     let wanted = try folder.write("", to: "all.yaml")

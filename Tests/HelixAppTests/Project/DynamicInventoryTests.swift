@@ -100,7 +100,7 @@ struct DynamicInventoryTests {
     #expect(host.output.contains("\"who\": \"group_vars\""), "\(host.all)")
   }
 
-  @Test("plugins can use earlier inventory files without revealing their secrets")
+  @Test("inventory plugins can use variables of earlier sources without revealing secrets")
   func constructedPlugin() throws {
     try writeInventoryScript(Self.hostsJSON, "inventory/10-cloud.sh")
     try folder.write("horse", to: "password")

@@ -34,7 +34,7 @@ struct HistoryTests {
     #expect(try output(helixInfra, "history").contains(/221 s .*\n.* 1000000000 s\b/))
   }
 
-  @Test("a row wraps between words in a terminal")
+  @Test("wraps rows at word boundaries in a narrow terminal")
   func wrapping() throws {
     try store(record)
     let command = "stty cols 60 rows 20; \(shellQuoted(helixInfra)) history"

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 @Suite(
-  "hosts with built-in names", .timeLimit(.minutes(3)),
+  "inventory hosts named like a pseudo-host or built-in scope", .timeLimit(.minutes(3)),
   .enabled(if: PersistentConnectionsFixture.isAvailable, "sshd is not installed"))
 struct HostNameConflictTests {
   /// Runs `body` in a project that has the given files and one host.
@@ -23,7 +23,7 @@ struct HostNameConflictTests {
   }
 
   @Test(
-    "accepts a saved plan for a host with a built-in name",
+    "accepts a saved plan for a host named like a built-in scope",
     arguments: ["aws", "linode", "cluster", "ansible-playbook"])
   func savedPlan(name: String) throws {
     let play = "- { hosts: all, tasks: [{ copy: { content: a, dest: /tmp/helix-\(UUID()) } }] }"

@@ -76,7 +76,7 @@ final class PersistentConnectionsFixture {
   }
 
   /// Starts helix-infra in the project with an extra open file descriptor, as if it ran under `flock`.
-  func start(_ arguments: [String], keepingByDefault time: String = "") throws -> RunningProcess {
+  func start(_ arguments: [String], keepConnectionsVariable time: String = "") throws -> RunningProcess {
     try RunningProcess(
       "/bin/sh", ["-c", #"exec "$@" 9>inherited.lock"#, "sh", helixInfra] + arguments, in: folder,
       environment: [
@@ -87,8 +87,8 @@ final class PersistentConnectionsFixture {
   }
 
   /// Runs helix-infra in the project and waits for it to exit.
-  func helix(_ arguments: String..., keepingByDefault time: String = "") throws -> ProcessResult {
-    try start(arguments, keepingByDefault: time).finish()
+  func helix(_ arguments: String..., keepConnectionsVariable time: String = "") throws -> ProcessResult {
+    try start(arguments, keepConnectionsVariable: time).finish()
   }
 
   /// Runs plan with a persistent connection, and retries while sshd is starting.
@@ -143,7 +143,7 @@ struct PersistentConnectionsTests {
     #expect(!ran.errors.contains("helix.ssh"), "\(ran.all)")
   }
 
-  @Test("the fallback to the system's ssh is logged only at level debug")
+  @Test("logs the fallback to the system's ssh only at debug level")
   func fallback() throws {
     let fixture = try PersistentConnectionsFixture()
     defer { try? fixture.tearDown() }
@@ -170,7 +170,7 @@ struct PersistentConnectionsTests {
     #expect(second.output == first.output)
     #expect(!second.errors.contains("connected"), "\(second.all)")
     #expect(second.errors.contains("command sent"), "\(second.all)")
-    let byDefault = try fixture.helix("plan", "--log-level", "debug", keepingByDefault: "60s")
+    let byDefault = try fixture.helix("plan", "--log-level", "debug", keepConnectionsVariable: "60s")
     #expect(!byDefault.errors.contains("connected"), "\(byDefault.all)")
     let plain = try fixture.helix("plan", "--log-level", "debug")
     #expect(plain.errors.contains("connected"), "\(plain.all)")

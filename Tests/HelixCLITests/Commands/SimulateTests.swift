@@ -6,7 +6,7 @@ import Testing
 @testable import HelixApp
 @testable import HelixCLI
 
-@Suite("simulate: a plan with faults")
+@Suite("simulating a plan with injected faults")
 struct SimulateTests {
   private func setup() throws -> SimulationSetup {
     let steps = (1...3).map { number in
@@ -67,7 +67,7 @@ struct SimulateTests {
         """)
   }
 
-  @Test("recovers the etcd member by rolling back a bad change")
+  @Test("an etcd member recovers after a change that fails its health check is rolled back")
   func badChange() throws {
     let setup = try setup()
     let faults = try FaultRequest.resolve(

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("template warnings")
 struct TemplateWarningTests {
-  @Test("validate warns about unmatched tags in hosts, cluster.yaml and plays")
+  @Test("validate warns about unmatched Jinja tags in the hosts file, cluster.yaml and plays")
   func unmatchedTags() throws {
     let fixture = try SecretsFixture()
     let files: [String: String] = [

@@ -5,7 +5,7 @@ import Testing
 /// Checks compatibility with the interfaces and file formats of earlier releases.
 ///
 /// Those releases generated the files in Fixtures/released.
-@Suite("released versions")
+@Suite("compatibility with released versions")
 struct ReleasedTests {
   private static let releasedFixtures = repository.appending(
     path: "Tests/HelixCLITests/Fixtures/released")

@@ -51,7 +51,7 @@ struct DriftTextTests {
     }
   }
 
-  @Test("names the holder of a live lock", arguments: ["live", "expired", "free"])
+  @Test("warns about a live lock, and names its holder", arguments: ["live", "expired", "free"])
   func lockHolder(state: String) {
     let lock =
       "helix-lock seen \(state)\nuser alice\nhost laptop\npid 7\ncommand apply\nstarted noon\n"

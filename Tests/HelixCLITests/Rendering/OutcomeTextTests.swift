@@ -44,13 +44,13 @@ struct OutcomeTextTests {
     OutcomeText(outcome: outcome, command: command).text
   }
 
-  @Test("prints no outcome line after a successful apply without a goal")
+  @Test("prints no outcome line after an ordinary apply succeeds")
   func noGoal() throws {
     #expect(text(try run([.done])) == "")
     #expect(try run([.done]).status() == .success)
   }
 
-  @Test("exits as partly applied if the goal is reached but changes are deferred")
+  @Test("exits as partly applied if an operation reaches its goal but defers changes")
   func reachedGoal() throws {
     let goal = Goal(resources: [Self.service], reached: "Upgraded.", next: "Again.", incomplete: "")
     let outcome = try run([.done], goal: goal, deferring: true)
@@ -139,7 +139,7 @@ struct OutcomeTextTests {
         "\nIncomplete. Run the same command again when the remaining nodes can be changed.\n"))
   }
 
-  @Test("exits with a nonzero status if the goal is marked as failed")
+  @Test("exits with a nonzero status if an operation marks its goal as failed")
   func nothingRotated() throws {
     var goal = Goal.alreadyReached("Not rotated.")
     #expect(try run([], goal: goal).status() == .success)
@@ -149,7 +149,7 @@ struct OutcomeTextTests {
     #expect(try run([.done], goal: goal).status() == .partlyApplied)
   }
 
-  @Test("goals are not part of a saved plan")
+  @Test("a saved plan omits the goals of an operation")
   func goalsAreNotSaved() throws {
     let json = try JSONEncoder().encode(try run([.done], goal: rotation).plan)
     #expect(!String(decoding: json, as: UTF8.self).contains("notes"))

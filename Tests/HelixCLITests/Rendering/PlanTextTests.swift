@@ -116,7 +116,7 @@ struct PlanTextTests {
   }
 }
 
-@Suite("changes that hosts share")
+@Suite("grouping of equivalent changes on several hosts")
 struct SharedChangesTests {
   private func sections(_ texts: [(host: String, text: String)]) -> [String] {
     SharedChanges.sections(
@@ -129,7 +129,7 @@ struct SharedChangesTests {
     ).map { "\($0.title): \($0.changes[0].text.details[0].text)" }
   }
 
-  @Test("merges differing values only if each host has a unique value")
+  @Test("merges changes with different values only if no two hosts share a value")
   func values() {
     #expect(
       sections([("a1", "1 of a1"), ("a2", "2 of a2"), ("a3", "3 of a3")]) == [
@@ -171,7 +171,7 @@ struct NameRangesTests {
       (["n08", "n09", "n10"], "n08 … n10"), (["n8", "n9", "n10.de"], "n8, n9, n10.de"),
       (["a1", "a3", "a5", "a7", "a9", "a11", "a13", "a14"], "a1, a3, a5, a7, a9, a11, 2 more"),
     ])
-  func ranges(names: [String], text: String) { #expect(nameRanges(names, most: 6) == text) }
+  func ranges(names: [String], text: String) { #expect(nameRanges(names, limit: 6) == text) }
 
   @Test(
     "factors out the common prefix and suffix without splitting words",

@@ -208,7 +208,7 @@ struct RenderingTests {
       ])
   }
 
-  @Test("summarizes newly tracked objects as a count unless -v is set")
+  @Test("shows only the number of objects that helix-infra starts tracking, unless -v is set")
   func trackedObjects() {
     let change = Change(
       address: ResourceAddress(host: "a", kind: "k"), action: .update,
@@ -232,7 +232,7 @@ struct RenderingTests {
       ])
   }
 
-  @Test("refers to a separately printed error instead of repeating it in the plan")
+  @Test("the plan refers to an error printed above or below it instead of repeating it")
   func printedErrors() {
     let why = Diagnostic("cannot connect", remedy: "check the cable")
     var change = Change(address: ResourceAddress(host: "a", kind: "k"), action: .none, reason: "")

@@ -25,7 +25,7 @@ struct RunScreenTests {
   private func lines(_ state: RunState, at time: Double, width: Int, height: Int = 24) -> [String] {
     let screen = RunScreen(state: state, width: width, height: height)
     return state.phase == .ended
-      ? screen.nodeLines(now: time, most: .max)
+      ? screen.nodeLines(now: time, limit: .max)
       : screen.lines(now: time, secondsLeft: state.secondsLeft(now: time))
   }
 

@@ -68,7 +68,7 @@ struct StepDiagramTests {
     }
   }
 
-  @Test("hides the steps that track hooks")
+  @Test("hides the bookkeeping steps that track pending hooks")
   func bookkeeping() throws {
     let hook = ResourceAddress(host: "a", kind: "before", name: "restart")
     let ids = [HookStep.markerStepID(of: hook), HookStep.commandStepID(1, of: hook)]

@@ -65,6 +65,7 @@ struct ReportTests {
     "eval:[...document.querySelectorAll('\(selector)')].filter((e) => e.checkVisibility()).map((e) => e.textContent).join('|')"
   }
 
+  /// Returns a browser action that counts the elements matching `selector`.
   private func count(_ selector: String) -> String {
     "eval:document.querySelectorAll('\(selector)').length"
   }

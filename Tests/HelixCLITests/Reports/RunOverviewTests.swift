@@ -94,7 +94,7 @@ struct RunOverviewTests {
     ]
     let plan = Plan(changes: changes, graph: try StepGraph([]))
     #expect(
-      RunOverview(plan, arguments: [], git: nil).changeLines(most: 3) == [
+      RunOverview(plan, arguments: [], git: nil).changeLines(limit: 3) == [
         "delete c", "update b (v1.29.4+k3s1 -> v1.30.3+k3s1)", "update a (content, env)",
         "1 more change",
       ])

@@ -51,6 +51,7 @@ struct DeclaredSecretsTests {
 
 /// A project with a unique secret in every configuration key and k3s flag that accepts secrets.
 private struct CanaryProject {
+  /// The stage of the test: creating, changing or removing the secrets.
   let phase: String
   private let directory: ScratchFolder
   private var secrets: [String: String] = [:]

@@ -53,7 +53,7 @@ extension SecretsCommandTests {
     #expect(left.output.hasSuffix("1 problem found.\n"), "\(left.all)")
   }
 
-  @Test("check reports only Secrets when using the creation rule from Flux's guide")
+  @Test("with the creation rule from Flux's guide, check reports Secrets but not ConfigMaps")
   func checkWithEncryptedRegex() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()

@@ -165,7 +165,7 @@ struct SecretsCommandTests {
     #expect(try fixture.text("secrets/a.yaml").split(separator: "\n") == after)
   }
 
-  @Test("rotate revokes a removed recipient and lists the values to replace")
+  @Test("rotate revokes a removed recipient's access, and lists the values it could read")
   func rotate() throws {
     let fixture = try SecretsFixture()
     let first = try fixture.prepare()
@@ -323,7 +323,7 @@ struct SecretsCommandTests {
     }
   }
 
-  @Test("reads the public key of an encrypted PEM key from its .pub file")
+  @Test("reads the public key of a passphrase-protected PEM key from its .pub file")
   func encryptedPEMKey() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()

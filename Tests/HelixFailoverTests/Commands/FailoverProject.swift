@@ -103,6 +103,7 @@ struct FailoverProject {
     return name
   }
 
+  /// Uploads a new cluster record, after applying `edit` to it.
   func write(_ edit: (inout ClusterRecord) -> Void) throws {
     var record = ClusterRecord(cluster: "home")
     edit(&record)

@@ -27,13 +27,13 @@ struct FailoverRecordTests {
     #expect(
       planned.output.contains(
         "discard data written after snapshot \(saved), saved at frankfurt 2 h ago"))
-    // An older snapshot requires --snapshot, and the outline mentions the newer snapshot.
+    // If --snapshot selects an older snapshot, the output mentions the newer one.
     let old = try project.uploadSnapshot("home", hoursAgo: 30)
     let typed = try project.helix("failover", "plan", "dublin", "--snapshot", old)
     #expect(typed.output.contains("frankfurt has a newer snapshot, \(saved)"), "\(typed.all)")
   }
 
-  @Test("reports in the outline that all hosts of the active site are unreachable", .long)
+  @Test("failover plan reports that all hosts of the active site are unreachable", .long)
   func unreachableSite() throws {
     _ = try project.uploadSnapshot("home", hoursAgo: 1)
     try project.write { _ in }
@@ -54,7 +54,7 @@ struct FailoverRecordTests {
       drilled.status == 4 && drilled.errors.contains("is at site frankfurt"), "\(drilled.all)")
   }
 
-  @Test("refuses a plan during a pending restore, and shows the backup in the failback outline")
+  @Test("during a pending restore, plan is refused and failover back names the backup")
   func pendingRestore() throws {
     let name = try project.uploadSnapshot("home", hoursAgo: 1)
     try project.write {

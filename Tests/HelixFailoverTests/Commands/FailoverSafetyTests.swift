@@ -62,7 +62,7 @@ struct FailoverSafetyTests {
   /// Returns a PATH with an `aws` wrapper that strips the conditional write options.
   ///
   /// The wrapper runs the shell code in `lines` first.
-  private func storeWithoutConditions(_ lines: String) throws -> String {
+  private func pathWithUnconditionalAWS(_ lines: String) throws -> String {
     let path = project.environment["PATH"] ?? ""
     try project.folder.program(
       """
@@ -98,14 +98,14 @@ struct FailoverSafetyTests {
     try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
     let back = ["failover", "back", "dublin", "--auto-approve"]
     expect(
-      try project.helix(back, path: try storeWithoutConditions("")), 4,
+      try project.helix(back, path: try pathWithUnconditionalAWS("")), 4,
       "does not enforce conditional writes")
 
     // Simulate another operator completing the failover after this run has read the record.
     let moved = try project.folder.write(
       #"{"cluster": "home", "number": 9, "place": "dublin", "stage": "serving", "version": 1}"#,
       to: "moved.json")
-    let path = try storeWithoutConditions(
+    let path = try pathWithUnconditionalAWS(
       """
       case "$*" in *probe*--if-match*)
         \(FailoverProject.policyVariable)= aws s3 cp --quiet \(moved) \(FailoverProject.recordAddress) ;;
@@ -123,7 +123,7 @@ struct FailoverSafetyTests {
   func rollbackDuringApproval() throws {
     try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
     let marker = FailoverProject.recordAddress.replacing("record.json", with: "generations/1000")
-    let path = try storeWithoutConditions(
+    let path = try pathWithUnconditionalAWS(
       """
       case "$*" in *probe*--if-match*)
         \(FailoverProject.policyVariable)= aws s3 cp --quiet inventory/aws.yaml \(marker) ;;
@@ -139,7 +139,7 @@ struct FailoverSafetyTests {
     .long)
   func rejectedConditions() throws {
     try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
-    let path = try storeWithoutConditions(
+    let path = try pathWithUnconditionalAWS(
       """
       case "$*" in *--if-*)
         echo 'An error occurred (NotImplemented) when calling the PutObject operation' >&2

@@ -129,8 +129,8 @@ package struct ApplyRun: Sendable {
 
   /// Acquires the cluster lock, if the project involves a cluster.
   ///
-  /// Locking requires root access on the servers. If the project might not otherwise need root, this method returns
-  /// access errors instead of throwing them.
+  /// Locking requires root access on the servers. If no operation or task needs root, a failure to access the servers
+  /// is returned in `errors` instead of being thrown.
   private func acquire(
     _ lock: ClusterLock?, for project: Project
   ) async throws -> (held: HeldLock?, errors: [Diagnostic]) {
@@ -244,8 +244,8 @@ package struct ApplyRun: Sendable {
       events: MultiplexEventSink(sinks), permit: parent?.permit, ask: progress.ask)
     await progress.finish()
     if let applied { await session.storeAppliedState(plan, applied, summary, fence: held?.fence) }
-    // Store the summary only if the run holds the lock. Otherwise the run lacks root access to the servers or never
-    // connects to them.
+    // Store the summary on the servers only if the run holds the lock. A run without the lock has no root access to the
+    // servers, or does not connect to them.
     if held != nil { await session.storeSummary(of: record) }
     await held?.recheck(after: summary.failures.map(\.diagnostic))
     // Release the lock before the summary is printed.

@@ -24,6 +24,7 @@ package struct SavedPlan: Codable, Sendable {
     var update: Int
     var replace: Int
     var delete: Int
+    /// The number of deferred changes.
     var heldBack: Int
     var refused: Int
   }

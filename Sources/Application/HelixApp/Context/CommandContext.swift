@@ -94,7 +94,7 @@ package struct CommandContext {
 
   /// Removes the contents of secret-bearing files from the observation.
   ///
-  /// To detect such files, secrets are decrypted only if a task removes a line.
+  /// Detection decrypts the project's secrets only if a task removes a line from a file.
   private func withholdSecretFiles(from observation: inout Observation) {
     var records = AppliedState(observation).recordedDigests
     var cached: Redactor?
@@ -197,7 +197,7 @@ package struct CommandContext {
 
   /// Returns a warning if the cluster's endpoint does not respond after the k3s role was applied.
   ///
-  /// If `decryptsModifiedFiles` is true, the check is retried for 30 seconds, because a program such as kube-vip may still be
+  /// If `afterChanges` is true, the check is retried for 30 seconds, because a program such as kube-vip may still be
   /// starting.
   func endpointWarning(afterChanges: Bool) async throws -> Diagnostic? {
     guard project.plays.contains(where: { $0.roles.contains(RoleSpec.k3s.name) }),

@@ -10,11 +10,12 @@ package struct HostSelection {
 
   /// Selects the hosts that match a pattern and checks their connection settings.
   ///
-  /// If `onlyToNodes` is true, the settings of the cluster's nodes are checked instead.
+  /// If `checksClusterNodes` is true, the settings of all cluster nodes are checked instead of those of the selected
+  /// hosts.
   ///
   /// - Throws: the errors in the pattern or in the hosts' connection settings.
   package static func read(
-    _ pattern: String, in inventory: Inventory, onlyToNodes: Bool = false
+    _ pattern: String, in inventory: Inventory, checksClusterNodes: Bool = false
   ) throws(Diagnostics) -> HostSelection {
     var inventory = inventory
     let selected: [HostName]
@@ -28,7 +29,7 @@ package struct HostSelection {
       throw Diagnostics(unlocated)
     }
     inventory.warnings += try Project.checkConnections(
-      of: inventory, about: onlyToNodes ? nil : selected)
+      of: inventory, about: checksClusterNodes ? nil : selected)
     guard selected.isEmpty else { return HostSelection(inventory: inventory, names: selected) }
     throw Diagnostics(
       Diagnostic(

@@ -189,10 +189,10 @@ package struct Project {
 
   /// Checks connection settings before any host is contacted.
   ///
-  /// Unsupported options and unresolved settings are reported for the hosts in `names`. Hosts in `changed` are reported
-  /// if they refer to the same machine. Both lists default to the cluster's hosts.
+  /// Unsupported options and unresolved settings are reported for the hosts in `names`. Two hosts in `changed` are
+  /// reported if they are the same machine. Both lists default to the cluster's hosts.
   ///
-  /// - Returns: Warnings.
+  /// - Returns: The warnings about the connection settings.
   @discardableResult package static func checkConnections(
     of inventory: Inventory, about names: [HostName]? = nil, changing changed: [HostName]? = nil
   ) throws(Diagnostics) -> [Diagnostic] {

@@ -91,8 +91,10 @@ package struct SimulationReport: Codable {
   package var steps: Int
   /// The number of runs with each verdict.
   package var outcomes: [String: Int] = [:]
+  /// The counts of etcd voting members when the most members were down, over all runs.
   package var fewestVoters: VoterCounts?
   package var violations: [Violation] = []
+  /// The trace of the worst run.
   package var story: RunTrace
 
   init(runs: Int, seed: UInt64, steps: Int) {

@@ -18,7 +18,7 @@ package enum AWSFailoverRole: BuiltInRole {
     let buckets = bucketStack(cluster, spec)
     let regions = Set(spec.targets.map(\.region.value) + [spec.region?.value].compactMap(\.self))
     let former = regions.sorted().map { region in
-      FormerStacks(
+      RemovedTargetStacks(
         region: region, account: spec.account, cluster: cluster,
         declared: targets.map(\.template.name) + [BucketTemplate.stackName(cluster)])
     }
@@ -30,12 +30,12 @@ package enum AWSFailoverRole: BuiltInRole {
   ) throws(Diagnostics) -> CloudStack {
     let template = TargetTemplate(target: target, spec: spec, cluster: cluster)
     var stack = CloudStack(
-      template: template.template, machines: nil, region: target.region.value,
+      template: template.template, ec2Template: nil, region: target.region.value,
       account: spec.account, cluster: cluster, location: target.name.location)
     switch target.platform {
     case .ec2:
       try requireSSHAccess(target, spec)
-      stack.machines = template
+      stack.ec2Template = template
     case .eks: stack.isScaledUp = fact(EKSState.fact(template)) { $0.nodes > 0 }
     case .ecs: stack.isScaledUp = fact(ECSState.fact(template)) { $0.totalTaskCount > 0 }
     }
@@ -59,7 +59,7 @@ package enum AWSFailoverRole: BuiltInRole {
     return [
       CloudStack(
         template: BucketTemplate(buckets: spec.buckets.map(\.value), cluster: cluster).template,
-        machines: nil, region: region.value, account: spec.account, cluster: cluster,
+        ec2Template: nil, region: region.value, account: spec.account, cluster: cluster,
         location: first.location)
     ]
   }

@@ -7,13 +7,13 @@ struct CloudStack: Resource {
 
   let template: StackTemplate
   /// The template of the EC2 target that owns the stack, or nil for any other stack.
-  var machines: TargetTemplate?
+  var ec2Template: TargetTemplate?
   let region: String
   let account: Located<String>?
   /// The cluster that owns the stack, as recorded in its tag.
   let cluster: String
   let location: SourceLocation?
-  /// Whether the stack's ECS services or EKS node groups are running; nil if the stack has none.
+  /// The fact that reads whether the stack's ECS services or EKS node groups are running; nil if the stack has none.
   var isScaledUp: Fact<Bool>?
 
   var address: ResourceAddress {
@@ -23,7 +23,7 @@ struct CloudStack: Resource {
   private var accountFact: Fact<String> { AWSAccount.fact(region: region) }
   var requiredFacts: [FactQuery] {
     [FactQuery(accountFact, on: .aws), FactQuery(state, on: .aws)]
-      + (machines.map { [FactQuery(TargetMachines.fact($0), on: .aws)] } ?? [])
+      + (ec2Template.map { [FactQuery(TargetMachines.fact($0), on: .aws)] } ?? [])
       + (isScaledUp.map { [FactQuery($0, on: .aws)] } ?? [])
   }
 
@@ -31,11 +31,11 @@ struct CloudStack: Resource {
     if let why = AWSAccount.mismatchError(try facts.read(accountFact, on: .aws), wanted: account) {
       return .refused(why)
     }
-    if let machines, case .changed(let changes) = try facts.read(state, on: .aws) {
+    if let ec2Template, case .changed(let changes) = try facts.read(state, on: .aws) {
       // Defer an update that would shrink a group. Shrinking also terminates stopped machines, whose disks may hold the
       // cluster's data.
-      let sizes = try facts.read(TargetMachines.fact(machines), on: .aws).countsByRole
-      let (servers, agents) = (machines.target.servers, machines.target.agents)
+      let sizes = try facts.read(TargetMachines.fact(ec2Template), on: .aws).countsByRole
+      let (servers, agents) = (ec2Template.target.servers, ec2Template.target.agents)
       if sizes[.server, default: 0] > servers || sizes[.agent, default: 0] > agents {
         return .deferred(
           Diagnostic(
@@ -133,7 +133,7 @@ struct CloudStack: Resource {
 }
 
 /// The stacks of targets that were removed from aws.yaml.
-struct FormerStacks: Resource {
+struct RemovedTargetStacks: Resource {
   let region: String
   let account: Located<String>?
   let cluster: String

@@ -16,10 +16,10 @@ struct MachineGroup: Resource {
   let region: String
   let account: Located<String>?
   let purpose: Purpose
-  /// The stack that contains the group.
+  /// The resources that must be applied first, such as the stack that contains the group.
   let after: [ResourceAddress]
   let location: SourceLocation?
-  var hasServers = false
+  var isServerGroup = false
 
   var address: ResourceAddress { ResourceAddress(.provider("aws"), kind: "group", name: name) }
   private var accountFact: Fact<String> { AWSAccount.fact(region: region) }
@@ -36,7 +36,7 @@ struct MachineGroup: Resource {
       + " Name=instance-state-name,Values=\(states) --query '\(query)'"
   }
 
-  /// The group's desired capacity and the states of its machines; nil if the group does not exist.
+  /// The fact that reads the group's desired capacity and machine states; its value is nil if the group does not exist.
   private var groupStateFact: Fact<Machines?> {
     Fact<Machines?>(
       "aws-group:\(name)",
@@ -95,7 +95,7 @@ struct MachineGroup: Resource {
       }
       let lost = now?.terminatedIDs ?? []
       // Refuse if only some servers are lost. If all are lost, the failover restores a snapshot on new servers.
-      if hasServers, let first = lost.first, lost.count < size {
+      if isServerGroup, let first = lost.first, lost.count < size {
         return .refused(terminatedServerError(first))
       }
       return .change(

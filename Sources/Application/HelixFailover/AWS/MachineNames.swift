@@ -27,7 +27,7 @@ struct ConsoleHostKeys: Resource {
   }
 }
 
-/// The node names of a target's machines, stored in tags together with their SSH host keys.
+/// A resource that tags a target's machines with their node names and SSH host keys.
 struct MachineNames: Resource {
   let target: FailoverTarget
 

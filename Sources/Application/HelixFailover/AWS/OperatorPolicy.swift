@@ -13,7 +13,8 @@ package struct OperatorPolicy: Sendable {
   enum Scope: String, CaseIterable, Sendable {
     /// The scope of actions that IAM cannot limit to named resources.
     case anyResource = "AnyResource"
-    /// The scope of EC2 resources, whose ARNs contain generated IDs instead of names.
+    /// The scope of EC2 actions that only CloudFormation may call, because EC2 ARNs contain generated IDs instead of
+    /// names.
     case viaCloudFormation = "ViaCloudFormation"
     case stacks = "Stacks"
     case groups = "Groups"

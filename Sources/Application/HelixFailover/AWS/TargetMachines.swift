@@ -40,7 +40,7 @@ package struct TargetMachine: Sendable, Hashable {
   /// The DNS name, which resolves to the private address inside AWS and to the public address elsewhere.
   package var publicName: String
   package var publicAddress: String
-  /// The node name; nil until the machine is set up.
+  /// The node name; nil until the machine is tagged with it.
   package var node: String?
   /// The SSH host key (`ssh-ed25519 AAAA…`), or nil until the machine has printed it on its console.
   package var hostKey: String?
@@ -55,7 +55,7 @@ package struct TargetMachine: Sendable, Hashable {
 package struct TargetMachines: Sendable, Hashable {
   package var stage: TargetStage?
   package var all: [TargetMachine]
-  /// The number of machines that were set up but are stopping, stopped or restarting.
+  /// The number of machines that have a node name but are stopping, stopped or restarting.
   package var stoppedCount = 0
   /// The number of machines of each role, whether or not they run.
   var countsByRole: [TargetMachine.Role: Int] = [:]

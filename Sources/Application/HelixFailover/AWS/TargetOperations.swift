@@ -68,7 +68,7 @@ struct TerminateMachines: TargetOperation {
   }
 }
 
-/// Waits until the checks of a target pass.
+/// Waits until the target's checks in aws.yaml pass.
 struct CheckTarget: TargetOperation {
   let target: FailoverTarget
   let addresses: [String]
@@ -84,7 +84,7 @@ struct CheckTarget: TargetOperation {
 struct SwitchTraffic: TargetOperation {
   let target: FailoverTarget
   let addresses: [String]
-  /// The site that has these addresses.
+  /// The site that `addresses` belong to.
   let site: SiteName
 
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
@@ -132,6 +132,6 @@ extension FailoverTarget {
   ) -> MachineGroup {
     MachineGroup(
       name: template.group(role), region: target.region.value, account: template.spec.account,
-      purpose: purpose, after: after, location: target.name.location, hasServers: role == "servers")
+      purpose: purpose, after: after, location: target.name.location, isServerGroup: role == "servers")
   }
 }

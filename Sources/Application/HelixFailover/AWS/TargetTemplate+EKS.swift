@@ -13,7 +13,7 @@ extension TargetTemplate {
   var fixedNodeCount: Int { max(target.agents, 1) }
 
   var eksResources: [StackTemplate.Resource] {
-    // This mode enables access entries, which grant access to additional operators.
+    // The API_AND_CONFIG_MAP mode enables EKS access entries, which grant access to additional operators.
     let access = target.isSite ? "\nAccessConfig: { AuthenticationMode: API_AND_CONFIG_MAP }" : ""
     let cluster = StackTemplate.Resource(
       "Cluster", "AWS::EKS::Cluster",

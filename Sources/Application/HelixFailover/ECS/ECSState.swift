@@ -16,7 +16,8 @@ struct ECSState: Sendable {
 
   /// The cluster's ARN; nil if the cluster does not exist.
   var arn: String?
-  var use: String?
+  /// The value of `usageTag`; nil if no run is using the services.
+  var usage: String?
   var lastDrill: Int?
   /// The desired number of tasks of each service.
   var desiredTaskCounts: [String: Int] = [:]
@@ -26,7 +27,7 @@ struct ECSState: Sendable {
   var totalTaskCount: Int { desiredTaskCounts.values.reduce(0, +) }
 
   /// Whether the services may be receiving traffic, because they were started by a failover or manually.
-  var mayServe: Bool { use.map { !$0.hasPrefix("drill ") } ?? (totalTaskCount > 0) }
+  var mayServe: Bool { usage.map { !$0.hasPrefix("drill ") } ?? (totalTaskCount > 0) }
 
   static func fact(_ template: TargetTemplate) -> Fact<ECSState> {
     Fact<ECSState>(
@@ -39,7 +40,7 @@ struct ECSState: Sendable {
         let tags = (answers[0].mapping?["tags"]?.list ?? []).compactMap(\.mapping)
         func tag(_ key: String) -> String? { tags.first { $0["key"]?.text == key }?["value"]?.text }
         var state = ECSState(
-          arn: answers[0].mapping?["arn"]?.text, use: tag(usageTag),
+          arn: answers[0].mapping?["arn"]?.text, usage: tag(usageTag),
           lastDrill: tag(drillTag).flatMap { Int($0) })
         for service in (answers[1].list ?? []).compactMap(\.mapping) {
           state.desiredTaskCounts[service["name"]?.text ?? ""] = service["size"]?.scalarText.flatMap
@@ -47,7 +48,7 @@ struct ECSState: Sendable {
         }
         state.addresses = words(of: answers[2].text ?? "").map { String($0) }
         return state
-      }, summary: { "\($0.use ?? "unused"), \($0.totalTaskCount) tasks" })
+      }, summary: { "\($0.usage ?? "unused"), \($0.totalTaskCount) tasks" })
   }
 }
 
@@ -56,7 +57,7 @@ extension FailoverTarget {
 
   /// Returns a diagnostic if a drill has started the services and has not stopped them.
   func unfinishedDrill(_ state: ECSState, _ severity: Diagnostic.Severity) -> Diagnostic? {
-    guard state.use != nil, !state.mayServe else { return nil }
+    guard state.usage != nil, !state.mayServe else { return nil }
     return Diagnostic(
       "a drill at \(target.name.value) is running or was interrupted",
       reason: "its tasks are billed until it ends",

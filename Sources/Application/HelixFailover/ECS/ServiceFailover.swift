@@ -203,7 +203,7 @@ private struct ECSServices: TargetServices {
       change("claim \(name) for this \(command.rawValue)", [tag(ECSState.usageTag, use, state)]),
       at: home)
     runner.checkOwnership = { [home, target, name] in
-      guard try await home.read(target.ecsState, of: target).use != use else { return }
+      guard try await home.read(target.ecsState, of: target).usage != use else { return }
       throw Diagnostic(
         "another failover command has taken over target \(name)",
         remedy: "check the target: helix-infra failover status")

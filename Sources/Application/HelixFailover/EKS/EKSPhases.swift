@@ -40,13 +40,13 @@ struct EKSPhases {
       throw Failure(.refused, existingNamespacesError(leftovers))
     }
     let state = try await site.state()
-    // If nodes are already running, wait for at most their current number. The stack update was skipped, so a changed
-    // `agents` setting has not taken effect.
+    // If nodes are already running, wait for no more nodes than currently exist. The stack update was skipped, so a
+    // change to `agents` in aws.yaml has not taken effect.
     let count = target.template.fixedNodeCount
     let size = state.nodes == 0 ? count : max(1, min(count, state.fixedNodes))
     // Pause backups before Velero starts on the nodes. An overdue schedule would back up the empty cluster.
     var instructions = resuming ? [] : WorkloadPause(objects: objects).backupPauseInstructions
-    if state.use == nil { instructions.append(commands.setUsageTag(.restoring, state)) }
+    if state.usage == nil { instructions.append(commands.setUsageTag(.restoring, state)) }
     try await apply(
       "start the nodes of \(name)", reason: "nodes are needed to run the workloads",
       instructions + commands.startNodes(awaiting: size) + commands.addons)
@@ -120,7 +120,7 @@ struct EKSPhases {
     let deletion = api.run(
       ["delete", "namespaces", "--ignore-not-found", "--wait=false"] + namespaces,
       titled: "delete \(namespaces.joined(separator: ", "))")
-    // Reset the tag first, so that the emptied cluster does not count as restored after a record repair.
+    // Reset the usage tag first, so that the emptied cluster does not count as restored after a record repair.
     var instructions = [commands.setUsageTag(.restoring, try await site.state())]
     instructions += WorkloadPause(objects: objects).backupPauseInstructions + [deletion]
     instructions += commands.startNodes(awaiting: 1) + [.wait(deleted)]
@@ -154,7 +154,7 @@ struct EKSPhases {
   /// Deletes the namespaces restored by a failover or drill, and terminates the nodes.
   func cleanUp() async throws {
     let state = try await site.state()
-    guard state.use != nil else { return }
+    guard state.usage != nil else { return }
     do {
       try await deleteRestoredNamespaces(site.objects())
     } catch {

@@ -24,7 +24,7 @@ struct EKSSite: SitePlatform {
 
   func cloudState() async throws -> (machines: TargetMachines, cluster: ManagedClusterState?) {
     let state = try await state()
-    let isServing = state.use == .restored && state.nodes > 0
+    let isServing = state.usage == .restored && state.nodes > 0
     return (state.machines, ManagedClusterState(siteState: state.siteState, isServing: isServing))
   }
 
@@ -38,7 +38,7 @@ struct EKSSite: SitePlatform {
 
   func addresses() async throws -> [String] { try await state().addresses }
 
-  func awaitsRestore() async throws -> Bool { try await state().use != .restored }
+  func awaitsRestore() async throws -> Bool { try await state().usage != .restored }
 
   /// Writes the target's kubeconfig, and lists the cluster's Kubernetes objects.
   func objects() async throws -> ClusterObjects {

@@ -15,7 +15,7 @@ struct EKSState: Sendable {
 
   /// The cluster's ARN; nil if the cluster does not exist.
   var arn: String?
-  var use: UsageState?
+  var usage: UsageState?
   /// The number of pending and running instances in all node groups.
   var nodes = 0
   /// The number of pending and running instances in the fixed group.
@@ -24,13 +24,13 @@ struct EKSState: Sendable {
   var addresses: [String] = []
 
   var siteState: ClusterRecord.SiteState {
-    use == nil ? .gone : addresses.isEmpty ? .down : .running
+    usage == nil ? .gone : addresses.isEmpty ? .down : .running
   }
 
   /// The state expressed as `TargetMachines`, for validating the cluster record.
   ///
   /// An EKS cluster that is in use counts as one stopped machine.
-  var machines: TargetMachines { TargetMachines(stage: nil, all: [], stopped: use == nil ? 0 : 1) }
+  var machines: TargetMachines { TargetMachines(stage: nil, all: [], stopped: usage == nil ? 0 : 1) }
 
   static func fact(_ template: TargetTemplate) -> Fact<EKSState> {
     Fact<EKSState>(
@@ -50,10 +50,10 @@ struct EKSState: Sendable {
           UsageState(rawValue: $0) ?? .restoring
         }
         return EKSState(
-          arn: cluster?["arn"]?.text, use: use, nodes: instances.count,
+          arn: cluster?["arn"]?.text, usage: use, nodes: instances.count,
           fixedNodes: fixed.count,
           addresses: running.compactMap { $0.mapping?["address"]?.text }.sorted())
-      }, summary: { "\($0.use?.rawValue ?? "unused"), \($0.nodes) nodes" })
+      }, summary: { "\($0.usage?.rawValue ?? "unused"), \($0.nodes) nodes" })
   }
 }
 

@@ -19,7 +19,8 @@ extension FailoverSites {
 
   func markVolumeRestorePending(at name: SiteName) async throws {
     let site = try loadSite(name)
-    // Keep an `unpaused` mark, because an interrupted run may already have restored a snapshot at this site.
+    // Do not overwrite an `unpaused` restore mark, because an interrupted run may already have restored a snapshot
+    // here.
     guard let server = site.firstServer, try await site.restoreMark() != .unpaused else { return }
     try await runner.apply(RestoreMark.change(to: .stopped, on: server), at: site)
   }

@@ -61,7 +61,7 @@ extension Failover {
     return try survey.machines(of: site).stoppedCount > 0
   }
 
-  /// Returns the repair that `--place` asks for.
+  /// Returns the record repair requested with `--place`; nil if none is requested or needed.
   func repair(_ survey: SiteSurvey) throws -> RecordRepair? {
     guard let site = choices.activeSite else { return nil }
     let request = RecordRepair.Request(

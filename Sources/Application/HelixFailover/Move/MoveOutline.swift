@@ -6,7 +6,7 @@ import HelixSpec
 package struct MoveOutline {
   /// The handling of the data in node-bound volumes.
   package enum Volumes {
-    /// The destination has its own data.
+    /// The destination keeps its existing volume data.
     case kept
     /// The data is left behind, because the target has no `restore` setting.
     case leftBehind
@@ -21,7 +21,7 @@ package struct MoveOutline {
   package let situation: FailoverSituation
   package let origin: ClusterRecord.Origin
   package let volumes: Volumes
-  /// The volumes at the active site; nil if they cannot be listed, or do not move.
+  /// The backup coverage of the active site's volumes; nil if the volumes cannot be listed, or do not move.
   package let coverage: VolumeCoverage?
   /// The names of the Linode pools.
   package let pools: [String]

@@ -80,7 +80,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
 
   /// Whether the active site's volumes still need to be restored.
   ///
-  /// The site's data must not be used until they are.
+  /// The site's data must not be used until the restore has finished.
   package var isRestorePending: Bool { restore.map { $0.source != place } ?? false }
 
   /// The inactive site where the cluster can resume without a restore, provided that the site still has its data.
@@ -109,7 +109,8 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
 
   /// The source of the data at the destination of a move.
   package enum Origin: Hashable, Sendable {
-    /// No transfer: the cluster runs at the destination, and no other site has been active.
+    /// No transfer, because the cluster is still running at the destination; a move away from that site is being
+    /// aborted.
     case neverLeft
     /// The data that the destination already has.
     case ownData
@@ -147,7 +148,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   ) -> Origin? {
     let canFallBack = destination == fallbackSite && fallbackHasData
     if isRestorePending {
-      // The active site has not served traffic, so its snapshots have nothing new.
+      // The active site has not served traffic, so its snapshots contain no new data.
       if canFallBack || destination == place && state != .gone { return .ownData }
       return (snapshot ?? newest).map(Origin.snapshot)
     }

@@ -39,7 +39,8 @@ package actor HeldRecord {
 
   /// The time to wait after taking over the lock.
   ///
-  /// Older versions of helix-infra can still start steps up to 10 s after reading the record.
+  /// The previous holder may be an older helix-infra version, which can start steps up to 10 s after reading the
+  /// record.
   private static let takeoverDelay: Duration = .seconds(20)
 
   /// Locks the version of the record that the operator has reviewed.

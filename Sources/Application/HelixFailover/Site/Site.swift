@@ -78,7 +78,7 @@ struct Site {
     await connections.close()
   }
 
-  /// Returns the mark of a pending restore; nil if there is none.
+  /// Returns the `RestoreMark` of a pending volume restore; nil if there is none.
   ///
   /// - Throws: a `Diagnostic` when the first server is unreachable.
   func restoreMark() async throws -> RestoreMark? {
@@ -92,7 +92,7 @@ struct Site {
     firstReadyServer(in: try await observe(apiReadinessRequests)) != nil
   }
 
-  /// Lists the objects through the first server whose API is ready.
+  /// Lists the Kubernetes objects through the first server whose API is ready.
   func objects() async throws -> ClusterObjects {
     let observation = try await observe(apiReadinessRequests) { observation in
       guard let server = firstReadyServer(in: observation) else { return [:] }
@@ -133,7 +133,7 @@ struct Site {
     return try Site(file.path, settings, text: file.text(machines, for: .failover))
   }
 
-  /// Reads a fact about a target, after checking the account.
+  /// Reads a fact about a target, after verifying that the credentials belong to the configured AWS account.
   func read<Value>(_ fact: Fact<Value>, of target: FailoverTarget) async throws -> Value {
     try target.value(of: fact, in: await queryAWS([target.account.request, fact.request]))
   }
@@ -147,8 +147,8 @@ extension Inventory {
 extension StatusReport {
   /// The state of the site.
   ///
-  /// It uses `hasNoData` because a failover also fences empty hosts, which then report an unclear status instead of a
-  /// new cluster.
+  /// An empty site is detected with `hasNoData`. A failover also fences empty hosts, whose status is then unclear
+  /// rather than that of a new cluster.
   var siteState: ClusterRecord.SiteState { mayServe ? .running : hasNoData ? .gone : .down }
 
   /// Whether k3s runs on a server, with or without quorum.

@@ -12,7 +12,7 @@ struct SiteCheck: Resource {
   /// The bucket that contains the cluster record.
   let bucket: SnapshotBucket
   let cluster: String
-  /// The server's site: home, or a failover target.
+  /// The server's site: the primary site or a failover target.
   let site: SiteName
   /// The address of the k3s unit, which this resource extends with a drop-in.
   let after: [ResourceAddress]

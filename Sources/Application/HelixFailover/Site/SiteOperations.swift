@@ -91,7 +91,7 @@ struct FenceSite: ClusterOperation {
 
 /// Stops the workloads in a drill cluster that could affect production.
 struct IsolateDrillCluster: ClusterOperation {
-  /// Further workloads to stop, as `namespace/name`.
+  /// Additional workloads to stop, as `namespace/name`.
   let additionalWorkloads: [String]
   let keepsVelero: Bool
 

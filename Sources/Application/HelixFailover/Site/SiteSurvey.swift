@@ -75,8 +75,8 @@ package struct SiteSurvey {
     }
   }
 
-  /// The targets whose machines could not be listed, with the reasons.
-  package var unlistedTargets: [(name: SiteName, reason: Diagnostic)] {
+  /// The targets whose machines could not be listed, each with its error.
+  package var machineListingFailures: [(name: SiteName, reason: Diagnostic)] {
     machines.sorted { $0.key < $1.key }.compactMap { name, result in
       if case .failure(let reason) = result { (name, reason) } else { nil }
     }

@@ -40,8 +40,8 @@ extension ModifierRules {
 
   /// The patches that prevent a pod from running and its volumes from being restored.
   ///
-  /// All skipped pods get the same name. Velero creates the first pod in each namespace, and skips the rest because the
-  /// name already exists.
+  /// The patches give all skipped pods the same name. Velero creates the first such pod in each namespace, and skips
+  /// the rest because the name already exists.
   var skipPodPatches: [ManifestValue] {
     [
       set("/metadata/name", "helix-restore-skipped"), set("/metadata/annotations", [:]),

@@ -34,7 +34,7 @@ struct PausableObject: Sendable {
     case resumePatch = #".metadata.annotations.helix\.infra/paused"#
     case replicas = ".spec.replicas"
     case whenScaled = ".spec.persistentVolumeClaimRetentionPolicy.whenScaled"
-    case selectorMark = #".spec.template.spec.nodeSelector.helix\.infra/paused"#
+    case pauseNodeSelector = #".spec.template.spec.nodeSelector.helix\.infra/paused"#
     case suspend = ".spec.suspend"
     case paused = ".spec.paused"
     case accessMode = ".spec.accessMode"
@@ -58,7 +58,7 @@ struct PausableObject: Sendable {
   let toleratedKeys: [String]
   private let claims: [String]
   private let claimTemplates: [String]
-  /// The changes to `spec` that pause and resume the object; nil if the object is not active.
+  /// The changes to `spec` that pause and resume the object; nil if it is already paused or scaled to zero.
   private let specs: (paused: ManifestValue, resumed: ManifestValue)?
 
   init?(_ row: ObjectRow<Column>) {
@@ -96,7 +96,7 @@ struct PausableObject: Sendable {
       func spec(_ value: ManifestValue) -> ManifestValue {
         ["template": ["spec": ["nodeSelector": [annotation: value]]]]
       }
-      return row[.selectorMark].isEmpty ? (spec("true"), spec(.null)) : nil
+      return row[.pauseNodeSelector].isEmpty ? (spec("true"), spec(.null)) : nil
     case .cronJob, .job:
       return row[.suspend] == "true" ? nil : (["suspend": true], ["suspend": false])
     case .schedule:
@@ -120,7 +120,7 @@ struct PausableObject: Sendable {
       }
   }
 
-  /// The patch that pauses the object; nil if the object is not active.
+  /// The patch that pauses the object; nil if it is already paused or scaled to zero.
   ///
   /// The patch preserves the original state that an earlier pause has recorded.
   var pause: ObjectPatch? {

@@ -6,10 +6,11 @@ import HelixPlan
 /// The file exists from the etcd restore until the volumes are restored. The cluster record also tracks the pending
 /// restore, but a record repair discards that information.
 enum RestoreMark: String, Sendable {
-  /// The scheduler is disabled, and no other node has joined.
+  /// The workloads are not paused yet. The scheduler is disabled, and no other node has joined.
   case unpaused
-  /// The site has kept its own etcd, so all servers have data and the scheduler is enabled.
+  /// The workloads are not paused yet. The site has kept its etcd data on all servers, and the scheduler is enabled.
   case stopped
+  /// The workloads are paused until the volumes are restored.
   case paused
 
   private static let path = "/var/lib/helix-infra/restore-pending"

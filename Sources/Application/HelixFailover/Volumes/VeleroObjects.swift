@@ -32,7 +32,7 @@ struct VeleroObjects: Sendable {
     let pod: ObjectName
     /// The name of the volume in the pod.
     let volume: String
-    /// The claim; nil for other volume types.
+    /// The volume's claim; nil if the volume is not backed by a PersistentVolumeClaim.
     let claim: ObjectName?
     let isCompleted: Bool
     /// Whether the volume contained any files.

@@ -7,7 +7,7 @@ import HelixModel
 /// therefore strip each required pod down to Velero's container, and disable all other pods. Source paths refer to
 /// vmware-tanzu/velero v1.18.1. See docs/decisions/0022.
 struct VeleroRestore: ModifierRules {
-  /// The label of the pods and the ConfigMap that the restore leaves behind.
+  /// The label of the temporary pods and ConfigMap, which are deleted after the restore.
   static let label = "helix.infra/restore"
 
   /// The security context for Velero's container, with a numeric user ID.
@@ -56,8 +56,8 @@ struct VeleroRestore: ModifierRules {
   /// Returns the rules that keep Velero from creating claims and from running pods in a namespace.
   private func skippingRules(in namespace: String) -> [ManifestValue] {
     guard let volume = volumes.first(where: { $0.claim.namespace == namespace }) else { return [] }
-    // Make a claim the pod's controller, so that a paused workload cannot adopt and delete the pod. The pod must keep
-    // its labels for pod anti-affinity.
+    // Set a claim as the pod's controller in `ownerReferences`, so that a paused workload cannot adopt and delete the
+    // pod. The pod must keep its labels for pod anti-affinity.
     let owner: ManifestValue = [
       "apiVersion": "v1", "kind": "PersistentVolumeClaim", "name": .text(volume.claim.name),
       "uid": .text(volume.uid ?? ""), "controller": true,

@@ -43,7 +43,7 @@ struct ApplyCommand: AsyncParsableCommand {
 
   /// Rejects planning options, because a saved plan always uses the options it was created with.
   private func rejectPlanningOptions() throws {
-    guard options.project.request(playbooks: []) == ProjectOptions.standardRequest else {
+    guard options.project.request(playbooks: []) == ProjectOptions.defaultRequest else {
       throw Failure(
         .invalidInput,
         Diagnostic(

@@ -36,7 +36,7 @@ extension ApplyOptions {
     }
   }
 
-  /// Plans and applies an operation; `configure` adjusts the run first.
+  /// Plans and applies an operation; `configure` can change the run's settings before it starts.
   func apply(
     _ command: String, _ operation: (any ClusterOperation)?,
     configure: (inout ApplyRun) throws -> Void = { _ in }

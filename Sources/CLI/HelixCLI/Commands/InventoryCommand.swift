@@ -37,7 +37,7 @@ struct InventoryCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await Console(common).reportingErrors { console in
-      let inventory = try self.inventory.read(isLocked: true)
+      let inventory = try self.inventory.read(skipsDecryption: true)
       console.report(inventory.warnings)
       if let host {
         console.writeOutput(Data((try variables(of: host, in: inventory) + "\n").utf8))

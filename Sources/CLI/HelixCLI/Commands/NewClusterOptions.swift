@@ -66,10 +66,10 @@ struct NewClusterOptions: ParsableArguments {
     console.writeOutput(Self.nextSteps(name))
   }
 
-  /// Reports trailing addresses that were probably meant as the cluster name.
+  /// Reports trailing values of `--server` and `--agent` that were probably meant as the cluster name.
   ///
-  /// Nothing is reported if the user gave a cluster name. The diagnostic is an error if the address is the only
-  /// unqualified host name. Otherwise it is a warning.
+  /// Nothing is reported if the user gave a cluster name. The diagnostic is an error if the value is the only
+  /// unqualified host name, and a warning otherwise.
   private func misplacedNameDiagnostics(in arguments: [String], name: String) -> [Diagnostic] {
     let values = server + agent + [user ?? ""]
     guard arguments.count(where: { $0 == name }) <= values.count(where: { $0 == name }) else {

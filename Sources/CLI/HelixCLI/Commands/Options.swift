@@ -63,11 +63,11 @@ struct InventoryOptions: ParsableArguments {
 
   /// Reads the inventory.
   ///
-  /// Commands that do not connect to hosts set `isLocked` to skip decryption.
-  func read(isLocked: Bool = false) throws(Diagnostics) -> Inventory {
+  /// Commands that do not connect to hosts set `skipsDecryption`, so that they need no vault password.
+  func read(skipsDecryption: Bool = false) throws(Diagnostics) -> Inventory {
     let selection = selection
     var inventory = try Project.inventory(
-      selection.source, extraVariables: extraVars, vault: vault.vault(isLocked: isLocked))
+      selection.source, extraVariables: extraVars, vault: vault.vault(skipsDecryption: skipsDecryption))
     inventory.warnings = selection.warnings + inventory.warnings
     return inventory
   }
@@ -123,7 +123,7 @@ struct ProjectOptions: ParsableArguments {
     "default: playbook in cluster.yaml, or \(PlanRequest.defaultPlaybook)"
 
   /// The request that results from the default options.
-  static var standardRequest: PlanRequest {
+  static var defaultRequest: PlanRequest {
     let selection = InventorySelection(nil)
     return PlanRequest(
       inventory: selection.source, playbooks: [], inventoryWarnings: selection.warnings)
@@ -186,7 +186,8 @@ struct PlanDetailOptions: ParsableArguments {
 
   /// Renders a plan as text or Markdown.
   ///
-  /// `errors` are already printed to stderr, so the text repeats them only if stdout has a different destination.
+  /// `errors` are printed to stderr after the plan. If stdout has the same destination as stderr, the text refers to
+  /// them instead of repeating them.
   func text(
     of plan: Plan, hostCount: Int, style: Style, parallelism: Int = ParallelismOptions.standard,
     errors: [Diagnostic] = []

@@ -235,7 +235,7 @@ struct ValidateCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await Console(common).reportingErrors { console in
-      let vault = try self.project.vault.vault(isLocked: true)
+      let vault = try self.project.vault.vault(skipsDecryption: true)
       let project = try Project.load(
         self.project.request(playbooks: playbooks), catalogue: .all, vault: vault)
       console.report(project.warnings + project.unknownSecretWarnings())

@@ -48,7 +48,7 @@ struct ReportCommand: AsyncParsableCommand {
 
   /// Whether `source` is a saved plan.
   ///
-  /// Any existing file counts as a saved plan unless it is a run record. Run records start with an event.
+  /// Any existing file counts as a saved plan unless its first line is an event, which identifies a run record.
   private var isSavedPlan: Bool {
     struct Line: Decodable { let event: String }
     guard !source.hasSuffix(".jsonl"), let data = FileManager.default.contents(atPath: source)

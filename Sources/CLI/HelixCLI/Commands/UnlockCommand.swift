@@ -115,7 +115,7 @@ struct LockDocument: Encodable {
 
   struct Server: Encodable {
     let host: String
-    /// `free`, `live`, `gone`, `expired` or `silent`.
+    /// The lock state: `free`, `live`, `gone` (the holder has exited), `expired` or `silent` (unreachable).
     let state: String
     let holder: LockHolder?
     /// Whether the lock was removed from this server.

@@ -28,12 +28,12 @@ struct VaultOptions: ParsableArguments {
 
   /// Returns the configured vault.
   ///
-  /// If `isLocked` is true, values are decrypted only for redaction. Passwords are still forwarded to Ansible.
+  /// If `skipsDecryption` is true, values are decrypted only for redaction. Passwords are still forwarded to Ansible.
   ///
   /// - Throws: `Diagnostics` if ansible.cfg is invalid.
-  func vault(isLocked: Bool = false) throws(Diagnostics) -> AnsibleVault {
+  func vault(skipsDecryption: Bool = false) throws(Diagnostics) -> AnsibleVault {
     try AnsibleVault.configured { settings in
-      settings.skipsDecryption = isLocked
+      settings.skipsDecryption = skipsDecryption
       settings.identities += identities
       settings.identities += passwordFiles.map { "\(settings.defaultLabel)@\($0)" }
       settings.promptsForPassword = settings.promptsForPassword || asks

@@ -178,7 +178,7 @@ extension FailoverText {
           ? "delete the restored namespaces at \(other) with their volumes, and its nodes"
           : "delete the instances of \(other), including the volumes on their disks")
     }
-    for other in survey.unlistedTargets where other.name != move.destination {
+    for other in survey.machineListingFailures where other.name != move.destination {
       steps.append("delete any instances of \(other.name) (they could not be listed)")
     }
     guard isHome else { return steps }
@@ -210,7 +210,7 @@ extension FailoverText {
     }
     return "stop k3s on all hosts at the primary site"
       + (unreachable.isEmpty
-        ? "" : " except \(nameRanges(unreachable, most: 5)) (unreachable)")
+        ? "" : " except \(nameRanges(unreachable, limit: 5)) (unreachable)")
   }
 
   private func trafficStep(of spec: AWSSpec.Target, at site: SiteName) -> String {

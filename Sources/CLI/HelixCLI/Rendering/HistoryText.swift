@@ -26,7 +26,7 @@ struct HistoryText {
   /// The run's table row, followed by the run's inputs and all recorded changes.
   var heading: String {
     let row = cells.filter { !$0.isEmpty }.joined(separator: "  ")
-    return row + "\n" + indented(inputs + changes(most: .max))
+    return row + "\n" + indented(inputs + changes(limit: .max))
   }
 
   /// The heading and all recorded failures.
@@ -42,7 +42,7 @@ struct HistoryText {
   private var cells: [String] {
     let rest = RunText.unappliedSummary(
       leftOut: run.end?.leftOut ?? [], rolledBackHosts: run.end?.rolledBackHosts ?? [])
-    let hosts = [run.start?.hosts.map { nameRanges($0, most: 4) }, rest].compactMap(\.self)
+    let hosts = [run.start?.hosts.map { nameRanges($0, limit: 4) }, rest].compactMap(\.self)
     let cells: [String] = [
       run.started, result,
       run.end == nil ? "" : DurationText(clamping: run.seconds.rounded()).inSeconds,
@@ -53,7 +53,7 @@ struct HistoryText {
   }
 
   private var notes: [String] {
-    (inputs + changes(most: 3) + run.failures.prefix(1).flatMap(lines)).map(escaped)
+    (inputs + changes(limit: 3) + run.failures.prefix(1).flatMap(lines)).map(escaped)
   }
 
   private var inputs: [String] {
@@ -62,9 +62,9 @@ struct HistoryText {
     return parts.isEmpty ? [] : ["from: \(parts.joined(separator: ", "))"]
   }
 
-  private func changes(most: Int) -> [String] {
+  private func changes(limit: Int) -> [String] {
     let label = run.end?.verdict == .done ? "applied" : "planned"
-    return (overview?.changeLines(most: most) ?? []).map { "\(label): \($0)" }
+    return (overview?.changeLines(limit: limit) ?? []).map { "\(label): \($0)" }
   }
 
   private func lines(of failure: RunExcerpt.Failure) -> [String] {
@@ -87,9 +87,9 @@ struct HistoryText {
 }
 
 extension RunOverview {
-  /// Returns one line per change, up to the limit `most`, followed by the number of omitted changes.
-  func changeLines(most: Int) -> [String] {
-    let lines = changes.prefix(most).map { $0.text + $0.hostsSuffix }
+  /// Returns one line for each of the first `limit` changes, followed by the number of omitted changes.
+  func changeLines(limit: Int) -> [String] {
+    let lines = changes.prefix(limit).map { $0.text + $0.hostsSuffix }
     guard changeCount > lines.count else { return lines }
     return lines + [counted(changeCount - lines.count, "more change")]
   }

@@ -9,8 +9,8 @@ func counted(_ number: Int, _ noun: String) -> String {
 
 /// Joins names and collapses consecutive numbers into ranges: `worker-1 … worker-4, worker-7`.
 ///
-/// `most` limits the number of names and ranges shown. Any remaining names are only counted.
-func nameRanges(_ names: [String], most: Int = .max) -> String {
+/// `limit` is the maximum number of names and ranges shown. Any remaining names are only counted.
+func nameRanges(_ names: [String], limit: Int = .max) -> String {
   var runs: [[NumberedName]] = []
   for name in names.map(NumberedName.init) {
     if let last = runs.last?.last, name.follows(last) {
@@ -21,10 +21,10 @@ func nameRanges(_ names: [String], most: Int = .max) -> String {
   }
   // A range saves space only for three or more names.
   let parts = runs.flatMap { run in run.count < 3 ? run.map { [$0] } : [run] }
-  var shown = parts.prefix(most).map { part in
+  var shown = parts.prefix(limit).map { part in
     part.count == 1 ? part[0].fullName : "\(part[0].fullName) … \(part[part.count - 1].fullName)"
   }
-  let rest = parts.dropFirst(most).reduce(0) { $0 + $1.count }
+  let rest = parts.dropFirst(limit).reduce(0) { $0 + $1.count }
   if rest > 0 { shown.append("\(rest) more") }
   return shown.joined(separator: ", ")
 }
@@ -41,7 +41,7 @@ func variants(_ values: [String]) -> String {
   end = min(end, (all.map(\.count).min() ?? 0) - start)
   while end > 0, isAlphanumeric(scalars[scalars.count - end]) { end -= 1 }
   let middles = all.map { text($0.dropFirst(start).dropLast(end)) }
-  return text(scalars.prefix(start)) + "{\(nameRanges(middles, most: 6))}"
+  return text(scalars.prefix(start)) + "{\(nameRanges(middles, limit: 6))}"
     + text(scalars.suffix(end))
 }
 

@@ -16,18 +16,18 @@ struct PlanMarkdown {
     let heading = "**helix-infra** · \(PlanText().closingLine(plan, hostCount: hostCount))\n"
     let time = estimate.flatMap { EstimateText.line($0, of: plan) }.map { $0 + "\n" } ?? ""
     let warnings = plan.warnings.isEmpty ? "" : DiagnosticText().render(plan.warnings) + "\n"
-    let summary = block(warnings + body(plan, .summary), most: Self.maxCharacters / 3)
+    let summary = block(warnings + body(plan, .summary), limit: Self.maxCharacters / 3)
     let top = [heading, time, table(plan), summary].filter { !$0.isEmpty }.joined(separator: "\n")
     let all = body(plan, .changes)
     guard !all.isEmpty else { return top }
     let (before, after) = ("\n<details><summary>All changes</summary>\n\n", "\n</details>\n")
     let available = Self.maxCharacters - [top, before, after].reduce(0) { $0 + $1.utf16.count }
-    return top + before + block(all, most: available) + after
+    return top + before + block(all, limit: available) + after
   }
 
   private func body(_ plan: Plan, _ detail: PlanText.Detail) -> String {
     var text = PlanText(detail: detail)
-    text.isDiff = true
+    text.usesDiffSyntax = true
     return text.body(plan)
   }
 
@@ -56,7 +56,7 @@ struct PlanMarkdown {
     var lines = rows.prefix(Self.maxRows).map { row in
       let positions = row.names.compactMap { order[$0] }.map { String($0 + 1) }
       let cells = [
-        nameRanges(row.names, most: 6), row.changes, row.interruption, nameRanges(positions),
+        nameRanges(row.names, limit: 6), row.changes, row.interruption, nameRanges(positions),
       ]
       return "| \(cells.map(escaped).joined(separator: " | ")) |\n"
     }
@@ -73,17 +73,17 @@ struct PlanMarkdown {
       + (escaped.count > Self.maxCellWidth ? "…" : "")
   }
 
-  /// Returns a fenced code block, truncated to the limit `most` in UTF-16 code units.
+  /// Returns a fenced code block, truncated to `limit` UTF-16 code units.
   ///
   /// A truncated block ends with the number of omitted lines.
-  private func block(_ text: String, most: Int) -> String {
+  private func block(_ text: String, limit: Int) -> String {
     guard !text.isEmpty else { return "" }
     let ticks = text.split { $0 != "`" }.map(\.count).max() ?? 0
     let fence = String(repeating: "`", count: max(3, ticks + 1))
     // Drop the blank line that ends each plan section.
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast(2)
     var available =
-      most - 2 * fence.count - "diff\n\n… 1000000 more lines: see the saved plan\n".count
+      limit - 2 * fence.count - "diff\n\n… 1000000 more lines: see the saved plan\n".count
     let shown = lines.prefix { line in
       available -= line.utf16.count + 1
       return available >= 0

@@ -23,7 +23,7 @@ package struct PlanText {
   let style: Style
   let detail: Detail
   /// Whether to put `+` and `-` in the first column, as Markdown diff highlighting requires.
-  var isDiff = false
+  var usesDiffSyntax = false
   /// The errors printed before the plan.
   ///
   /// The plan refers to these errors instead of repeating them.
@@ -231,7 +231,8 @@ extension PlanText {
         let types = created.groups(by: \.change.address.kind).map { type, all in
           all.count == 1 ? type : "\(all.count) \(type)"
         }
-        // Outside host sections, list new objects by name. Names are more informative than types there.
+        // In the sections of the cluster and providers, list new objects by name, which is more informative than a
+        // count per type.
         let titles =
           section.isHostSection ? [types.joined(separator: ", ")] : created.map(\.text.title)
         lines += titles.map { entry(mark, $0) }.joined()
@@ -284,7 +285,7 @@ extension PlanText {
       let undo = step.undo.map { printable($0.summary) }.joined(separator: ", then ")
       notes.append("if it fails: \(undo)")
     }
-    // Omit dependencies within one host, because they are obvious.
+    // Omit dependencies on steps of the same host, because they are obvious.
     let others = { (ids: [StepID]) in
       ids.filter { $0.address.scope != change.address.scope }.compactMap { steps[$0] }
         .filter { $0.host != nil }.map(\.title)
@@ -308,14 +309,14 @@ extension PlanText {
   private func heading(_ title: String) -> String { indented(title, by: 0, .bold) }
 
   private func entry(_ mark: PlanLine, _ title: String) -> String {
-    (isDiff && ["+", "-"].contains(mark.text) ? "\(mark.text)   " : "  \(painted(mark)) ")
+    (usesDiffSyntax && ["+", "-"].contains(mark.text) ? "\(mark.text)   " : "  \(painted(mark)) ")
       + indented(title, by: 4).dropFirst(4)
   }
 
   private func render(_ lines: [PlanLine]) -> String {
     lines.map { line in
       switch line.role {
-      case .content where isDiff && [.green, .red].contains(line.colour):
+      case .content where usesDiffSyntax && [.green, .red].contains(line.colour):
         "\(line.text.prefix(1))        \(line.text.dropFirst())\n"
       case .content: "        \(painted(line))\n"
       case .command: "      \(painted(line))\n"

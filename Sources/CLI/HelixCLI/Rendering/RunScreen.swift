@@ -28,12 +28,12 @@ struct RunScreen {
   /// The terminal's last column and last row stay empty to prevent scrolling.
   func lines(now: Double, secondsLeft: Double) -> [String] {
     let footer = ([progress(now, secondsLeft)] + [quorum].compactMap(\.self)).map(truncated)
-    return Array((nodeLines(now: now, most: height - 1 - footer.count) + footer).suffix(height - 1))
+    return Array((nodeLines(now: now, limit: height - 1 - footer.count) + footer).suffix(height - 1))
   }
 
-  /// Returns the node rows, with `most` as the maximum number of lines.
-  func nodeLines(now: Double, most: Int) -> [String] {
-    let rows = rows(now, most: max(1, most))
+  /// Returns the node rows, in at most `limit` lines.
+  func nodeLines(now: Double, limit: Int) -> [String] {
+    let rows = rows(now, limit: max(1, limit))
     let nameWidth = min(rows.map(\.name.columns).max() ?? 0, width / 3)
     return rows.map { row in
       let time = row.time.isEmpty ? "" : "  \(row.time)"
@@ -50,9 +50,9 @@ struct RunScreen {
     String(line.fitted(to: width - 1).dropLast { $0 == " " })
   }
 
-  private func rows(_ now: Double, most: Int) -> [Row] {
+  private func rows(_ now: Double, limit: Int) -> [Row] {
     let all = state.nodes.map { (node: $0, row: row($0, now)) }
-    guard all.count > min(most, Self.maxNodeRows) else { return all.map(\.row) }
+    guard all.count > min(limit, Self.maxNodeRows) else { return all.map(\.row) }
     let failed = all.filter { $0.node.failure != nil }
     let active = all.filter { $0.node.failure == nil && !$0.node.activities.isEmpty }
     let idle = all.filter { $0.node.failure == nil && $0.node.activities.isEmpty }
@@ -60,14 +60,14 @@ struct RunScreen {
       guard members.count > 1 else { return members[0].row }
       return Row(
         name: counted(members.count, "node"),
-        text: "\(text): \(nameRanges(members.map(\.row.name), most: 4))",
+        text: "\(text): \(nameRanges(members.map(\.row.name), limit: 4))",
         colour: members[0].row.colour)
     }
     var own = (failed + active).map(\.row)
-    let available = max(1, min(most - groups.count, Self.maxNodeRows))
+    let available = max(1, min(limit - groups.count, Self.maxNodeRows))
     if own.count > available {
       let rest = own[(available - 1)...].map(\.name)
-      let more = Row(name: "\(rest.count) more", text: nameRanges(rest, most: 4), colour: .faint)
+      let more = Row(name: "\(rest.count) more", text: nameRanges(rest, limit: 4), colour: .faint)
       own = own.prefix(available - 1) + [more]
     }
     return own + groups
@@ -77,13 +77,13 @@ struct RunScreen {
     let name = printable(node.name)
     if state.phase != .ended, let activity = node.activities.first {
       // Hide the time limit once it is exceeded. A step keeps running after a timeout while it rolls back.
-      let seconds = Double(activity.limit ?? 0)
+      let seconds = Double(activity.timeoutSeconds ?? 0)
       let limit =
-        now - activity.since < seconds ? "/\(DurationText(clamping: seconds).compact)" : ""
+        now - activity.timeoutStart < seconds ? "/\(DurationText(clamping: seconds).compact)" : ""
       let others = node.activities.count > 1 ? " (+\(node.activities.count - 1) more)" : ""
       return Row(
         name: name, text: action(activity) + others,
-        time: DurationText(clamping: now - activity.since).compact + limit)
+        time: DurationText(clamping: now - activity.timeoutStart).compact + limit)
     }
     let time = DurationText(clamping: node.seconds.rounded()).compact
     switch node.failure {

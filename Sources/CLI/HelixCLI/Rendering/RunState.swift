@@ -14,9 +14,9 @@ struct RunState {
     var detail = ""
     /// The time at which the current timeout started counting.
     ///
-    /// The timeout lasts `limit` seconds, and applies to either the current instruction or the whole step.
-    var since: Double
-    var limit: Int?
+    /// The timeout applies to either the current instruction or the whole step.
+    var timeoutStart: Double
+    var timeoutSeconds: Int?
   }
 
   /// A host, the cluster or a provider.
@@ -75,7 +75,7 @@ struct RunState {
     case .stepStarted(let event):
       voters = event.voters ?? voters
       update(event.step, now) {
-        $0 = Activity(step: $0.step, start: now, since: now, limit: $0.step.timeout)
+        $0 = Activity(step: $0.step, start: now, timeoutStart: now, timeoutSeconds: $0.step.timeout)
       }
       if let index = nodeIndices[event.step.subject] { updateBusyTime(of: index, now) }
     case .instructionStarted(let event): update(event.step, now) { $0.begin(event.number, now) }
@@ -94,7 +94,7 @@ struct RunState {
       return
     }
     let known = nodes[node].activities.firstIndex { $0.step.id == id }
-    if known == nil { nodes[node].activities.append(Activity(step: step, since: now)) }
+    if known == nil { nodes[node].activities.append(Activity(step: step, timeoutStart: now)) }
     change(&nodes[node].activities[known ?? nodes[node].activities.count - 1])
   }
 
@@ -139,12 +139,12 @@ struct RunState {
 extension RunState.Activity {
   /// Records the start of an instruction; `number` is 1-based.
   fileprivate mutating func begin(_ number: Int, _ now: Double) {
-    (detail, since, limit) = ("", start ?? now, step.timeout)
+    (detail, timeoutStart, timeoutSeconds) = ("", start ?? now, step.timeout)
     switch step.instructions.dropFirst(max(0, number - 1)).first {
     case .wait(let wait):
-      (detail, since, limit) = ("waiting until \(wait.condition)", now, wait.timeout)
-    case .launch(let launch): (since, limit) = (now, launch.timeout)
-    case .reboot(let reboot): (since, limit) = (now, reboot.timeout)
+      (detail, timeoutStart, timeoutSeconds) = ("waiting until \(wait.condition)", now, wait.timeout)
+    case .launch(let launch): (timeoutStart, timeoutSeconds) = (now, launch.timeout)
+    case .reboot(let reboot): (timeoutStart, timeoutSeconds) = (now, reboot.timeout)
     default: break
     }
   }

@@ -4,7 +4,7 @@ import HelixSecrets
 /// Renders the overview that `secrets doctor` prints before its diagnostics.
 struct DoctorText {
   /// The paths of the files for which rule matching is explained in detail.
-  let explained: [String]
+  let explainedPaths: [String]
 
   func render(_ reading: DoctorInput) -> String {
     let parts = [
@@ -45,7 +45,7 @@ struct DoctorText {
   }
 
   private func explanations(_ reading: DoctorInput) -> String {
-    let lines = reading.scan.files.filter { explained.contains($0.path) }.flatMap { file in
+    let lines = reading.scan.files.filter { explainedPaths.contains($0.path) }.flatMap { file in
       ["  \(file.path)"] + (file.decision?.explanation ?? []).map { "    \($0)" }
     }
     return lines.isEmpty ? "" : "Rule matching\n" + text(lines)
@@ -73,6 +73,7 @@ struct DoctorText {
 
 /// Renders the result of a data key rotation or its dry run.
 struct RotationText {
+  /// Whether the keys were rotated; false for a dry run.
   let isDone: Bool
 
   func render(_ rotations: [(path: String, rotation: DataKeyRotation)]) -> String {

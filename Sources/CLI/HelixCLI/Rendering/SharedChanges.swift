@@ -3,8 +3,8 @@ import HelixPlan
 
 /// Groups equivalent changes on several hosts, so that a plan shows them once.
 ///
-/// Equivalent changes may differ in numbers and host names, but only if every host has a different value. Example:
-/// `node-ip: 10.0.0.{11 … 13}`.
+/// Equivalent changes may differ in numbers and host names, but only if no two hosts share the differing value.
+/// Example: `node-ip: 10.0.0.{11 … 13}`.
 enum SharedChanges {
   /// A set of hosts and the changes that they share.
   struct Section {
@@ -65,7 +65,7 @@ enum SharedChanges {
 
     init(_ change: Change) {
       var content = change
-      // The objects of a bundle are shown as one change.
+      // Show all objects of a manifest bundle as one change.
       if let bundle = change.bundle {
         content = Change(
           address: ResourceAddress(.cluster, kind: "bundle", name: bundle), action: change.action,

@@ -4,8 +4,8 @@ import HelixRun
 
 /// Groups steps so that each group is reported on one output line.
 ///
-/// A group is either one resource on several hosts or the objects of a bundle. Steps that interrupt a node and steps of
-/// multi-step resources are never grouped, because they are phases of the run.
+/// A group is either one resource on several hosts or the objects of a manifest bundle. Steps that interrupt a node and
+/// steps of multi-step resources are never grouped, because users follow the run's progress by them.
 struct SharedSteps {
   private struct Group {
     let name: String
@@ -59,6 +59,6 @@ struct SharedSteps {
     let hosts = group.steps.filter(group.done.contains).map(\.subject).uniqued()
     guard !hosts.isEmpty else { return nil }
     return Result(
-      title: "\(nameRanges(hosts, most: 4)): \(group.name)", seconds: group.longestStepSeconds)
+      title: "\(nameRanges(hosts, limit: 4)): \(group.name)", seconds: group.longestStepSeconds)
   }
 }

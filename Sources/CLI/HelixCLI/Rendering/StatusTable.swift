@@ -148,6 +148,6 @@ extension StatusReport.Node {
 
   /// Whether the host did not respond and may be down.
   ///
-  /// The API's status is not enough, because it reports a dead node and its pods as ready for almost a minute.
+  /// The Kubernetes API cannot detect this in time: it reports a dead node and its pods as ready for almost a minute.
   fileprivate var mayBeDown: Bool { unreachable?.isAccessDenied == false }
 }

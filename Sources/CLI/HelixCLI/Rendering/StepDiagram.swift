@@ -60,7 +60,7 @@ struct StepDiagram {
 
   /// Removes the bookkeeping steps.
   ///
-  /// Many-to-many joins are kept, because removing them would multiply the edges.
+  /// A step with more than two edges in each direction is kept, because removing it would multiply the edges.
   private mutating func removeBookkeeping() {
     var outgoing = [Int](repeating: 0, count: nodes.count)
     for edge in nodes.flatMap(\.edges) { outgoing[edge.source] += 1 }

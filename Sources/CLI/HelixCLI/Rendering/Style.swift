@@ -1,4 +1,4 @@
-/// The colour setting for output.
+/// Whether output is coloured.
 ///
 /// Renderers take the style as an input so that they remain pure functions.
 package struct Style: Sendable, Equatable {

@@ -19,7 +19,7 @@ extension SupportBundle {
     line +=
       missingParts.isEmpty
       ? "Nothing is missing."
-      : "Missing: \(printable(nameRanges(missingParts.map(\.part), most: 6))); see missing.txt in the archive."
+      : "Missing: \(printable(nameRanges(missingParts.map(\.part), limit: 6))); see missing.txt in the archive."
     if !unreadableSecrets.isEmpty {
       line +=
         " Secrets that this machine cannot read (see missing.txt) may remain in it; review it before you share it."

@@ -43,7 +43,7 @@ struct Markup: ExpressibleByStringInterpolation {
     }
   }
 
-  /// Returns text with several lines as a preformatted block.
+  /// Returns multiline text as a preformatted block.
   static func block(_ text: String) -> Markup {
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
     return "<pre>\(html: lines.map { "<span>\(String($0))</span>" })</pre>"

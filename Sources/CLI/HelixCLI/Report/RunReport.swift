@@ -31,7 +31,7 @@ struct RunReport {
       details.append("Change: \(first.text)\(others).")
     }
     if style != "succeeded", !timeline.untouchedHosts.isEmpty {
-      details.append("No step ran on \(nameRanges(timeline.untouchedHosts, most: 4)).")
+      details.append("No step ran on \(nameRanges(timeline.untouchedHosts, limit: 4)).")
     }
     return """
       <p id="outcome" class="\(style)"><strong>\(sentence)</strong> \(details.joined(separator: " "))</p>
@@ -42,7 +42,7 @@ struct RunReport {
   private var result: (style: String, sentence: String) {
     func hosts(_ result: String) -> String? {
       let names = timeline.spans.filter { $0.result == result }.map(\.step.subject).uniqued()
-      return names.isEmpty ? nil : nameRanges(names, most: 4)
+      return names.isEmpty ? nil : nameRanges(names, limit: 4)
     }
     guard let end = timeline.end, !isRunning else {
       return isRunning
@@ -61,7 +61,7 @@ struct RunReport {
   }
 
   private var changes: [Markup] {
-    let lines = timeline.start?.overview?.changeLines(most: .max) ?? []
+    let lines = timeline.start?.overview?.changeLines(limit: .max) ?? []
     let items = lines.map { line -> Markup in "<li>\(line)</li>\n" }
     return items.isEmpty ? [] : ["<ul>\n\(html: items)</ul>\n"]
   }

@@ -27,7 +27,7 @@ struct CheckCommand: AsyncParsableCommand {
   var files: [String] = []
 
   @OptionGroup var plain: SecretsOptions
-  @OptionGroup var inventory: InventoryFolderOptions
+  @OptionGroup var inventory: LongInventoryOptions
   @OptionGroup var common: CommonOptions
 
   func run() async throws {

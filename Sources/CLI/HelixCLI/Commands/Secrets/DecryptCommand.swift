@@ -32,7 +32,7 @@ struct DecryptCommand: AsyncParsableCommand {
   var extract: String?
 
   @OptionGroup var format: FormatOptions
-  @OptionGroup var inventory: InventoryFolderOptions
+  @OptionGroup var inventory: LongInventoryOptions
   @OptionGroup var common: CommonOptions
 
   func validate() throws {

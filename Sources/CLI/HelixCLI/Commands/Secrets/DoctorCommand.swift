@@ -30,7 +30,7 @@ struct DoctorCommand: AsyncParsableCommand {
   var offline = false
 
   @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
-  @OptionGroup var inventory: InventoryFolderOptions
+  @OptionGroup var inventory: LongInventoryOptions
   @OptionGroup(title: HelpSections.vault) var vault: VaultOptions
   @OptionGroup var common: CommonOptions
 
@@ -44,7 +44,7 @@ struct DoctorCommand: AsyncParsableCommand {
         findings: context.identityFindings, configuredIdentity: context.configuredIdentity,
         config: search.config,
         scan: scan, cluster: cluster)
-      console.writeOutput(DoctorText(explained: files).render(reading))
+      console.writeOutput(DoctorText(explainedPaths: files).render(reading))
       let problems = search.warnings + reading.problems() + queryWarnings
       console.report(problems)
       guard problems.allSatisfy({ $0.severity != .error }) else { throw Failure(.failed) }

@@ -23,7 +23,7 @@ struct EditCommand: AsyncParsableCommand {
   var file: String
 
   @OptionGroup var format: FormatOptions
-  @OptionGroup var inventory: InventoryFolderOptions
+  @OptionGroup var inventory: LongInventoryOptions
   @OptionGroup var common: CommonOptions
 
   func run() async throws {

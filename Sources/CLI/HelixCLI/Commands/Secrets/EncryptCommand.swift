@@ -32,7 +32,7 @@ struct EncryptCommand: AsyncParsableCommand {
   var age: [String] = []
 
   @OptionGroup var format: FormatOptions
-  @OptionGroup var inventory: InventoryFolderOptions
+  @OptionGroup var inventory: LongInventoryOptions
   @OptionGroup var common: CommonOptions
 
   func run() async throws {

@@ -29,7 +29,7 @@ struct GenerateCommand: AsyncParsableCommand {
   var file: String?
 
   @OptionGroup var plain: SecretsOptions
-  @OptionGroup var inventory: InventoryFolderOptions
+  @OptionGroup var inventory: LongInventoryOptions
   @OptionGroup var common: CommonOptions
 
   func run() async throws {

@@ -56,8 +56,8 @@ struct KeygenCommand: AsyncParsableCommand {
       }
       console.writeOutput(pair.recipient + "\n")
       guard hasSOPSRules else { return }
-      // If the key was written to the project's key path, advise creating a personal key instead. A project with SOPS
-      // rules usually has a project key already.
+      // If the key was written to the project's key path, advise replacing it with a personal key. A project with SOPS
+      // rules usually has a project key already, which the new key does not match.
       let step =
         output == nil || isProjectKey(path)
         ? "delete \(path), and " + AccessAdvice.keygenAdvice

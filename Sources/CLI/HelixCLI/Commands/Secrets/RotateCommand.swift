@@ -33,7 +33,7 @@ struct RotateCommand: AsyncParsableCommand {
   @Flag(help: "Show the changes without writing any file.")
   var dryRun = false
 
-  @OptionGroup var inventory: InventoryFolderOptions
+  @OptionGroup var inventory: LongInventoryOptions
   @OptionGroup var common: CommonOptions
 
   func run() async throws {

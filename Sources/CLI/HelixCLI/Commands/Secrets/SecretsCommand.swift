@@ -39,8 +39,8 @@ struct FormatOptions: ParsableArguments {
 
 extension SOPSFormat: ExpressibleByArgument {}
 
-/// The `--inventory` option without its short form, for commands in which `-i` has another meaning.
-struct InventoryFolderOptions: ParsableArguments {
+/// The `--inventory` option without its short form, for commands in which `-i` can mean `--in-place`.
+struct LongInventoryOptions: ParsableArguments {
   @Option(
     name: .customLong("inventory"),
     help: InventoryOptions.help, completion: .file())
@@ -64,7 +64,7 @@ extension Console {
   ///
   /// On failure, the command uses the same exit codes as sops.
   func withSecretsContext(
-    _ clusterInventory: InventoryFolderOptions,
+    _ clusterInventory: LongInventoryOptions,
     _ body: (Console, SecretsContext) async throws -> Void
   ) async throws {
     try await reportingErrors { _ in

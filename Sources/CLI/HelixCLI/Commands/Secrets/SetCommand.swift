@@ -30,7 +30,7 @@ struct SetCommand: AsyncParsableCommand {
   var json = false
 
   @OptionGroup var format: FormatOptions
-  @OptionGroup var inventory: InventoryFolderOptions
+  @OptionGroup var inventory: LongInventoryOptions
   @OptionGroup var common: CommonOptions
 
   func validate() throws {

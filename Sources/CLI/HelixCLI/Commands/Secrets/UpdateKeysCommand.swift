@@ -34,7 +34,7 @@ struct UpdateKeysCommand: AsyncParsableCommand {
   @Flag(help: "Show the changes without writing any file.")
   var dryRun = false
 
-  @OptionGroup var inventory: InventoryFolderOptions
+  @OptionGroup var inventory: LongInventoryOptions
   @OptionGroup var common: CommonOptions
 
   private typealias Update = (file: AtomicFile, bytes: [UInt8])
