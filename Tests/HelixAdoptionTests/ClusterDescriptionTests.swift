@@ -234,7 +234,7 @@ struct ClusterDescriptionTests {
       ])
   }
 
-  @Test("declares one value for a cluster-wide key and warns only if the servers differ")
+  @Test("imports one value for a cluster-wide setting and warns only if the servers differ")
   func unifiesClusterWideSettings() throws {
     let url = "https://10.0.0.11:6443"
     let same = ["--disable traefik,coredns", "--disable coredns --disable traefik"]

@@ -114,7 +114,7 @@ struct AnsibleCheckTests {
   }
 
   @Test(
-    "trusts changed_when: false, unless the command stops the host or k3s", .long)
+    "treats a changed_when: false command as read-only, unless it stops the host or k3s", .long)
   func unchangedCommands() throws {
     let reads = [
       "test -f /run/reboot-required || echo reboot not needed", "last reboot",

@@ -210,7 +210,7 @@ struct EarlierTaskTests {
   }
 
   @Test(
-    "merges tasks for the same service, but not the tasks that copy a file and set its owner")
+    "merges tasks for the same service, but keeps a file's copy and owner tasks separate")
   func mergedTasks() throws {
     let plan = try plan(
       [

@@ -184,7 +184,7 @@ struct FileComparisonTests {
     #expect(plan.deferredScopes.map(\.reason) == ["/etc/ssh is a directory"])
   }
 
-  /// Ansible also keeps the file.
+  /// Ansible does not delete the file either.
   ///
   /// ansible-core 2.19 reports no change, and 2.22 fails (`get_state` in modules/file.py).
   @Test("state: absent with a trailing slash keeps a regular file")

@@ -55,7 +55,7 @@ struct HostSettingTests {
     #expect(try host.plan([("sysctl", arguments)]).warnings.count == 1)
   }
 
-  @Test("delegates a sysctl reload to Ansible if earlier tasks depend on the reload")
+  @Test("delegates a sysctl reload to Ansible if it would activate earlier tasks' values")
   func sharedReload() throws {
     var declared = TaskDeclarations()
     for (name, reload) in [("a", "false"), ("b", "true")] {

@@ -186,7 +186,7 @@ struct HostShellTests {
     #expect(try folder.text(of: "k3s.conf") == "vm.swappiness=1\n")
   }
 
-  @Test("sets the mode of a directory and its contents through a link")
+  @Test("sets the mode of a directory and its contents through a symlink")
   func recursion() async throws {
     try FileManager.default.createDirectory(atPath: folder("d"), withIntermediateDirectories: false)
     try folder.write("", to: "d/file")

@@ -263,7 +263,7 @@ struct ConnectionTests {
   func durations() {
     let place = SourceLocation(file: "d", line: 1, column: 1)
     let seconds = ["300s", "5m", "1h30m", "90", "5 minutes", "s", "", "-5s"].map {
-      DurationText.seconds(YAMLNode(.text($0), at: place))
+      DurationParser.seconds(YAMLNode(.text($0), at: place))
     }
     #expect(seconds == [300, 300, 5400, nil, nil, nil, nil, nil])
   }

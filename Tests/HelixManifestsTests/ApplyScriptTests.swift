@@ -12,7 +12,7 @@ struct ApplyScriptTests {
   init() throws { kubectl = try FakeKubectl() }
 
   @Test(
-    "prepares an object before it is applied",
+    "checks for, annotates or patches an existing object as needed before the apply",
     arguments: [
       (["preparation": "skipIfExists"], true, "get"),
       (["preparation": "skipIfExists"], false, "get apply"),
@@ -36,7 +36,7 @@ struct ApplyScriptTests {
     #expect(calls == words(of: verbs))
   }
 
-  @Test("skips a handed-over Secret at apply time")
+  @Test("skips a Secret at apply time if it was handed over to another manager")
   func handedOverSecret() throws {
     let script = renderScript(
       PackageResources.apply_secret_sh,

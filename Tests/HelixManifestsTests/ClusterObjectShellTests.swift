@@ -332,7 +332,7 @@ struct ClusterObjectShellTests {
   func repeatedWait() throws {
     for (kind, count) in [("apps/v1 Deployment", 1), ("batch/v1 Job", 2)] {
       let rollout = try #require(try object(of: kind).rollout)
-      #expect(rollout.instructions("it", within: 10, again: true).count == count)
+      #expect(rollout.instructions("it", within: 10, resuming: true).count == count)
     }
   }
 

@@ -209,7 +209,7 @@ struct ManifestSecretTests {
     }
   }
 
-  @Test("names the contents and volumes of a pruned namespace")
+  @Test("the plan lists the contents and volumes of a namespace that will be pruned")
   func prunedNamespaceContents() throws {
     var cluster = try cluster()
     cluster.objects = []

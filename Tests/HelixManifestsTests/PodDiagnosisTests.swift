@@ -19,7 +19,7 @@ struct PodDiagnosisTests {
   }
 
   @Test(
-    "names the cause of a warning event",
+    "reports the cause of a warning event",
     arguments: [
       (pod, "BackOff: Back-off restarting failed container web in pod \(pod)_shop", "exiting"),
       (pod, "Unhealthy: Readiness probe failed: HTTP probe failed with statuscode: 503", "probe"),

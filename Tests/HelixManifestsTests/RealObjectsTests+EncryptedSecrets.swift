@@ -39,7 +39,7 @@ extension RealObjectsTests {
     #expect(!api.server.calls.contains { $0.contains("hunter") || $0.contains("aHVudGVy") })
   }
 
-  @Test("names the volume of a pruned claim", .long, arguments: RealAPI.versions)
+  @Test("the plan lists the volume of a pruned PVC", .long, arguments: RealAPI.versions)
   func prunedClaim(version: String) throws {
     let api = try RealAPI(version)
     let project = try EncryptedProject(api)

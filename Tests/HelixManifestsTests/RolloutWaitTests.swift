@@ -12,7 +12,7 @@ struct RolloutWaitTests {
 
   // The event reasons come from kube-controller-manager 1.29.4. `a` and `b` are the UIDs of two Jobs.
   @Test(
-    "a ready check reads the result of a deleted Job from its events",
+    "a readiness check reads the result of a deleted Job from its events",
     arguments: [
       ("a|SuccessfulCreate\na|Completed", "ready"),
       ("a|SuccessfulCreate\na|BackoffLimitExceeded", "failed"),
@@ -38,7 +38,7 @@ struct RolloutWaitTests {
     }
   }
 
-  @Test("a ready check accepts an OCI HelmRepository, and distinguishes Flux and k3s HelmCharts")
+  @Test("readiness checks accept OCI HelmRepositories and distinguish Flux and k3s HelmCharts")
   func fluxChecks() throws {
     let repository = ObjectRollout(type: "helmrepository", namespace: "shop", name: "web")
     for (type, expected) in [("oci", "ready"), ("", "waiting")] {

@@ -27,7 +27,7 @@ struct AptTaskTests {
     #expect(unpack.hasPrefix("noninteractive 1 --force-confdef --force-confold "))
   }
 
-  @Test("resolves only virtual package names to their installed provider")
+  @Test("accepts an installed provider only in place of a virtual package")
   func resolvesVirtualPackages() throws {
     let host = try ShellHost.withApt(
       """
@@ -40,7 +40,7 @@ struct AptTaskTests {
     #expect(try host.packages() == ["aa=2", "real=1"])
   }
 
-  @Test("an installation removes a conflicting package only if the plan names it")
+  @Test("an installation removes a conflicting package only if the plan lists it")
   func conflict() throws {
     let host = try ShellHost.withApt("publish aa 1; publish bb 1 'Conflicts: aa'; \(Self.refresh)")
     let earlier = try host.plan(apt: [["name": .text("bb")]])

@@ -16,7 +16,7 @@ private func dump(_ item: PlayItem) -> String {
   case .ansible(let play):
     let place = play.reason.location.map { " at \($0)" } ?? ""
     return
-      "  ansible-playbook, play \(play.source.number)\(play.source.andLater ? "+" : ""): \(play.reason.summary)\(place)\n"
+      "  ansible-playbook, play \(play.source.number)\(play.source.includesLaterPlays ? "+" : ""): \(play.reason.summary)\(place)\n"
   case .role(let role):
     let hosts = role.hosts.map(\.rawValue).joined(separator: " ")
     return "  role \(role.role) at \(role.location) on: \(hosts)\n"

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("clock skew and slow logins")
 struct ClockSkewTests {
-  private static let sent = 1_700_000_000
+  private static let requestTime = 1_700_000_000
   private let cluster: K3sCaseCluster
 
   init() throws {
@@ -18,7 +18,7 @@ struct ClockSkewTests {
 
   /// Returns the clock fact output of a host whose login takes `login` seconds.
   private func answer(offset: Int = 0, login: Int = 0) -> String {
-    "\(Self.sent + login + offset) \(Self.sent)\n\(Self.sent + login)\n"
+    "\(Self.requestTime + login + offset) \(Self.requestTime)\n\(Self.requestTime + login)\n"
   }
 
   private func refusals(_ answers: [String]) throws -> [String] {
@@ -34,11 +34,11 @@ struct ClockSkewTests {
       observation.hosts[host] = .answered(["k3s-clock": FactAnswer(status: 0, output: answer)])
     }
     let query = try StatusQuery(#require(inventory.cluster), inventory: inventory, shown: hosts)
-    return StatusFacts(query, observation).report(now: Self.sent)
+    return StatusFacts(query, observation).report(now: Self.requestTime)
   }
 
   @Test(
-    "does not report slow logins as clock skew, regardless of the local clock",
+    "does not report slow logins as clock skew, even if the operator's clock is wrong",
     arguments: [0, 3600, -3600], [[0, 0, 35], [0, 35, 90]])
   func slowLogins(offset: Int, logins: [Int]) throws {
     let answers = logins.map { answer(offset: offset, login: $0) }
@@ -48,7 +48,7 @@ struct ClockSkewTests {
     #expect(report.clockReference == (offset == 0 ? nil : offset))
   }
 
-  @Test("does not report the local clock as wrong when all logins are slow")
+  @Test("does not report the operator's clock as wrong when all logins are slow")
   func allLoginsSlow() throws {
     let report = try status([20, 21, 22].map { answer(login: $0) })
     #expect(report.clockReference == nil && report.nodes.map(\.clockOffset) == [0, 0, 0])

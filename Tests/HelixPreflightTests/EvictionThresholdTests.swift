@@ -44,7 +44,7 @@ struct EvictionThresholdTests {
   }
 
   @Test(
-    "in a multi-node cluster, an upgrade is refused only if it would cross the threshold",
+    "refuses a multi-node upgrade only if it would push free space below the threshold",
     arguments: [("5%", false), ("1900Mi", true)])
   func refusesUpgradeCrossingThreshold(threshold: String, isRefused: Bool) throws {
     let lines = """

@@ -113,7 +113,7 @@ struct FirewallTests {
       ])
   }
 
-  @Test("warns about a running server's firewall and holds back new agents blocked by it")
+  @Test("warns about a running server's firewall and does not install new agents that it blocks")
   func runningServer() throws {
     let blocks = "ufw on master-1 blocks 6443/tcp, 8472/udp, 10250/tcp from worker-1"
     let running = try scenario("server master-1 server\nagent worker-1 agent", "ufw-default")

@@ -9,7 +9,7 @@ import Testing
 /// Runs the diagnosis of stuck upgrade Jobs in a real shell, with a k3s stub that lists many failed pods.
 @Suite("diagnosis of stuck upgrade Jobs")
 struct UpgradeBlockersTests {
-  private static let count = 70
+  private static let podCount = 70
   private let host: ShellHost
 
   init() throws {
@@ -25,7 +25,7 @@ struct UpgradeBlockersTests {
   ///
   /// Pod 41 is the newest, so that name order differs from creation order.
   private static func pods(_ row: (String, String) -> String) -> String {
-    (0..<count).map { row("apply-m1-\($0)", $0 == 41 ? "2026-03-01T11:00:00Z" : date($0)) }
+    (0..<podCount).map { row("apply-m1-\($0)", $0 == 41 ? "2026-03-01T11:00:00Z" : date($0)) }
       .joined(separator: "\n")
   }
 
@@ -115,7 +115,7 @@ struct UpgradeBlockersTests {
   }
 
   @Test(
-    "a wait diagnoses only the Jobs of its own UpgradePlan and node",
+    "reports only the Job failures of the UpgradePlan and node being waited for",
     arguments: [
       (["server-plan", "master-1"], []),
       (["server-plan", "master-3"], ["failed: DeadlineExceeded", "failed: DeadlineExceeded"]),
@@ -157,7 +157,7 @@ struct UpgradeBlockersTests {
     #expect(knownErrors.contains { $0.pattern == "ErrImagePull" }, "\(result.all)")
   }
 
-  @Test("each wait passes its UpgradePlan and node to the diagnosis")
+  @Test("passes the UpgradePlan and node being waited for to the diagnosis script")
   func passesPlanAndNodeToDiagnosis() throws {
     let location = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
     let scripts = UpgradeScripts(
@@ -171,7 +171,7 @@ struct UpgradeBlockersTests {
     #expect(scripts.untilAgentIsDone("worker-1", within: 9).subject == ["server-plan", "worker-1"])
   }
 
-  @Test("the status reads the last log lines of the newest failed pod")
+  @Test("upgrade status reads the last log lines of the newest failed pod")
   func newestFailedPodLog() throws {
     let state = #"{"terminated":{"exitCode":1,"reason":"Error"}}"#
     let rows = Self.pods { name, created in
@@ -179,7 +179,7 @@ struct UpgradeBlockersTests {
     }
     try stubKubectl(pods: rows, log: "out of space\n+ exit 1")
     let pods = try host.ask(UpgradeBlockers.fact).pods
-    #expect(pods.count == Self.count)
+    #expect(pods.count == Self.podCount)
     #expect(pods.last?.name == "apply-m1-41")
     #expect(pods.last?.failure == "upgrade exited with status 1: out of space")
     #expect(pods.first?.failure == "upgrade exited with status 1")

@@ -77,7 +77,7 @@ struct UpgradeCanaryTests {
     #expect(try makePlan(upgraded: 6, "unverified worker-1 \(Self.newVersion)").graph.steps.isEmpty)
   }
 
-  @Test("keeps a host marked as unverified until its check passes")
+  @Test("keeps a host marked as unverified until its post-upgrade check passes")
   func keepsHostUnverified() throws {
     var scenario = try RestartScenario()
     scenario.node.cluster.rollout.checks = [HookCommand("grep -q old \(K3sPaths.config)")]

@@ -78,7 +78,7 @@ struct UpgradeChannelTests {
   ]
 
   @Test(
-    "holds all servers and waits until the channel is resolved", arguments: unresolvedStatuses
+    "pauses all server upgrades until the channel is resolved", arguments: unresolvedStatuses
   )
   func waitsForChannelResolution(_ row: String) throws {
     try host.program(
@@ -90,7 +90,7 @@ struct UpgradeChannelTests {
         'master-2|v1.29.1+k3s2|old||True|master-2||' ;;
       esac
       """)
-    // master-1 matches the stale version but is also held, because the target version is unknown.
+    // master-1 runs the previously resolved version, but is also put on hold because the target version is unknown.
     let held = try mutatingCalls(scripts().labelNodes).filter { $0.hasPrefix("label") }
     #expect(
       held
@@ -102,7 +102,7 @@ struct UpgradeChannelTests {
     #expect(try host.run(scripts().checkChannel).status == 1)
   }
 
-  @Test("removes the hold from up-to-date servers after the channel is resolved")
+  @Test("labels up-to-date servers as upgraded after the channel is resolved")
   func releasesUpgradedServers() throws {
     try host.program(
       "k3s",

@@ -48,7 +48,7 @@ struct UpgradeNodeLabelTests {
     }
   }
 
-  @Test("labels upgraded agents as done, and holds all other agents")
+  @Test("labels upgraded agents as done, and pauses the upgrade of all other agents")
   func markAgents() throws {
     let rows = [
       "done|v1.29.15+k3s1|\(Self.hash)||True|done", "fresh|v1.29.15+k3s1|||True|fresh",
@@ -70,7 +70,7 @@ struct UpgradeNodeLabelTests {
       ])
   }
 
-  @Test("holds outdated servers, except those whose upgrade is in progress")
+  @Test("pauses the upgrade of outdated servers, unless it is already in progress")
   func markServers() throws {
     let rows = [
       "master-1|v1.29.15+k3s1|||True|master-1", "master-2|v1.29.1+k3s2|||True|master-2",
@@ -88,7 +88,7 @@ struct UpgradeNodeLabelTests {
         ])
   }
 
-  @Test("labels a released node, so that the controller does not skip it")
+  @Test("labels a node as due when its upgrade starts, so that the controller selects it")
   func releasesNode() throws {
     #expect(
       try labelAndAnnotateCalls(UpgradeScripts(plan: plan(.agent)).release("worker-1"), []) == [
@@ -96,7 +96,7 @@ struct UpgradeNodeLabelTests {
       ])
   }
 
-  @Test("holds all agents until the channel is resolved")
+  @Test("pauses the upgrade of all agents until the channel is resolved")
   func channel() throws {
     let channel = UpgradePlanObject.Target.channel("https://example.org/v1.29")
     let script = UpgradeScripts(plan: plan(.agent, channel)).labelNodes

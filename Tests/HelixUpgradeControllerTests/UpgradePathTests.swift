@@ -37,7 +37,7 @@ struct UpgradePathTests {
   }
 
   @Test(
-    "each hop starts from the oldest node version",
+    "computes the next upgrade from the oldest version that any node runs",
     arguments: [
       (["v1.29.15+k3s1"], ["v1.29.15+k3s1"], [], "v1.29.15+k3s1", "arrived"),
       (["v1.29.1+k3s2"], [], [], "v1.29.15+k3s1", "v1.29.1+k3s2 to v1.29.15+k3s1, hop 1 of 1"),

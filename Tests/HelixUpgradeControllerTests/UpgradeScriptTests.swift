@@ -25,7 +25,7 @@ struct UpgradeScriptTests {
       plan: UpgradePlanObject(
         role: role, target: .release(release), spec: UpgradeSpec.PlanSpec(location: location),
         registry: nil, release: nil, taints: []),
-      blocked: blocked)
+      blockedNodeNames: blocked)
   }
 
   /// Stubs the kubectl output for UpgradePlans, Jobs and nodes; all other commands succeed.
@@ -110,7 +110,7 @@ struct UpgradeScriptTests {
     }
   }
 
-  @Test("holds every outdated server unless its Job is running")
+  @Test("pauses the upgrade of each outdated server unless its Job is running")
   func marksServers() throws {
     let old = "v1.29.1+k3s2"
     try stubKubectl(
@@ -118,15 +118,15 @@ struct UpgradeScriptTests {
       jobs: "master-1|True|\nmaster-2||\nmaster-4||\nmaster-5||True",
       nodes: (1...5).map { "master-\($0)|\(old)|||True|master-\($0)||" }
         .joined(separator: "\n"))
-    // Only master-2 is being upgraded. master-1 has a failed Job, master-3 has no Job yet, master-4 is not in
-    // `applying`, and master-5 has a completed Job.
+    // Only master-2 is being upgraded. master-1 has a failed Job, master-3 has no Job yet, master-4 is not in the
+    // UpgradePlan's `status.applying`, and master-5 has a completed Job.
     #expect(
       try heldNodes(mutatingCalls(scripts(.server).labelNodes)) == [
         "master-1", "master-3", "master-4", "master-5",
       ])
   }
 
-  @Test("deletes a server's failed Job before releasing the server")
+  @Test("deletes a server's failed Job before retrying the server's upgrade")
   func releasesAfterFailure() throws {
     try stubKubectl(jobs: "apply-m1|True\napply-m1-old|", node: "server-plan||")
     let calls = try mutatingCalls(scripts(.server).release("master-1"))
@@ -138,7 +138,7 @@ struct UpgradeScriptTests {
   }
 
   @Test(
-    "records a server's cordon state only on its first release to the controller",
+    "records a server's cordon state only before the first upgrade attempt",
     arguments: [
       ("server-plan||", "open"), ("server-plan||true", "cordoned"), ("server-plan|open|true", nil),
       ("server-plan|cordoned|", nil), ("||true", nil), ("server-plan||trueupgrade", "open"),
@@ -214,7 +214,7 @@ struct UpgradeScriptTests {
     #expect(calls[1] == "cordon worker-1", "\(calls)")
   }
 
-  @Test("keeps a node on hold until its obsolete Job is deleted")
+  @Test("keeps a node's upgrade paused until its obsolete Job is deleted")
   func cancelsJobs() throws {
     let row = "master-1|v1.29.15+k3s1|||True|master-1|true|"
     try stubKubectl(
@@ -234,7 +234,7 @@ struct UpgradeScriptTests {
     "uncordons a node left cordoned by an unfinished Job",
     arguments: [
       ("disabled|server-plan", "open", "", true), ("|", "open", "", true),
-      // A cordon is attributed to a user if the node is done, or was not recorded as schedulable.
+      // A cordon is attributed to a user if the node is already upgraded, or was not recorded as schedulable.
       (Self.hash + "|", "open", "", false), ("|", "", "", false), ("|", "cordoned", "", false),
       // The controller uncordons the node itself when the running Job completes.
       ("|", "open", "master-1||", false),
@@ -252,7 +252,7 @@ struct UpgradeScriptTests {
   /// The label value of a node that has been upgraded to v1.29.15-k3s1.
   private static let hash = "59d1797a56ad1e8f6fdd848c413812b6040ff19b489588930a0e545a"
 
-  @Test("holds an agent with a blocked drain until its upgrade step releases it")
+  @Test("pauses the upgrade of an agent whose drain is blocked by a disruption budget")
   func marksAgents() throws {
     let nodes = ["worker-1", "worker-2"].map { "\($0)|v1.29.1+k3s2|old||True|\($0)||" }
     try stubKubectl(

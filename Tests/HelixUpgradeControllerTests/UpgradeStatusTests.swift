@@ -75,7 +75,7 @@ struct UpgradeStatusTests {
     #expect(status.problems.first?.reason == "cannot connect")
   }
 
-  @Test("ignores a Job for the version of an earlier hop")
+  @Test("ignores a completed Job for an earlier target version")
   func earlierHop() throws {
     let status = try status(
       """

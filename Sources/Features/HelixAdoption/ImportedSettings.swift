@@ -59,7 +59,8 @@ struct ImportedSettings {
             severity: .warning))
       }
     }
-    // Omit an unsupported data-dir. `RunningCluster` has verified that it is also mounted at the default path.
+    // Omit an unsupported `data-dir`. `RunningCluster` has verified that the directory is also mounted at the default
+    // path.
     if node.state.dataDirectory.problem != nil { settings[K3sDataDirectory.key] = nil }
     correctKubeconfigMode(in: &settings, of: node)
     if settings["node-ip"]?.items == [node.host.connection.address] { settings["node-ip"] = nil }

@@ -17,7 +17,7 @@ struct AnsibleCheck: Sendable {
       case password
       /// Ansible timed out waiting for sudo's password prompt.
       case prompt
-      /// The task is read-only, so the check has already run it.
+      /// The task is read-only, so it has already run during the check.
       case ran
     }
 

@@ -47,7 +47,7 @@ struct AnsibleCommand: Sendable {
     let roles = options.builtInRoles.map { $0.name.split(separator: ".").last ?? "" }
     let positions = plays.map { play in
       "\(playbookIndices.firstIndex(of: play.source.playbook) ?? 0):\(play.source.number)"
-        + (play.source.andLater ? "+" : "")
+        + (play.source.includesLaterPlays ? "+" : "")
     }
     return ScriptLibrary(
       "ansible-setup.sh", PackageResources.ansible_setup_sh,

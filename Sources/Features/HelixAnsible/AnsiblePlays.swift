@@ -51,7 +51,7 @@ package struct AnsiblePlays: Resource {
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let check = try facts.read(command.check, on: .ansible)
     let unavailable = check.unavailableHosts
-    // An unavailable host counts as a change, because the check may have skipped whole plays.
+    // An unavailable host counts as a change, because check mode may have skipped whole plays for that host.
     guard check.tasks.contains(where: { $0.outcome != .ran }) else {
       return .unchanged(reason: "ansible-playbook would change nothing")
     }

@@ -14,7 +14,8 @@ package struct DaemonReloadResource: TaskResource {
 
   package init(_ call: TaskCall) throws(Diagnostics) {
     host = call.host
-    // Give each reload task its own address, because a service may be started between two reloads.
+    // Give each reload task its own address so that reloads are not merged. A service may be started between two
+    // reloads.
     let source = call.location
     address = ResourceAddress(
       host: host, kind: "daemon-reload", name: "\(source.file):\(source.line)")

@@ -13,7 +13,7 @@ package struct ManagedFiles {
 
   /// The digests of the requested playbooks, separated by commas.
   private let ownerDigests: String
-  /// The digests of the playbooks for which the complete list of files is known.
+  /// The digests of the playbooks whose tasks are all included in this run.
   private let coveredPlaybooks: Set<String>
   /// Maps the address of each `copy` and `template` task to the path it writes if `dest` is a directory.
   private var copyDestinations: [ResourceAddress: String] = [:]

@@ -89,11 +89,11 @@ package struct PackageResource: TaskResource {
   }
 
   private static let timeout = 900 + PackageManager.lockTimeout
-  private static let installing = "install"
+  private static let installStepName = "install"
 
   /// Whether a change installs packages, which may add files and units that no task declares.
   static func installsPackages(_ change: ResourceChange) -> Bool {
-    change.steps.contains { $0.id.name == installing }
+    change.steps.contains { $0.id.name == installStepName }
   }
 
   private var shouldInstall: Bool { state == .present || state == .latest }
@@ -134,7 +134,7 @@ extension PackageResource {
     let conflicting = observed.packagesToRemove.filter { !names.contains($0) }
     fields += conflicting.map { FieldChange($0, before: "installed") }
     let title = "install " + pending.map(\.specifier).joined(separator: " ")
-    let script = installing(pending, observed, removing: conflicting)
+    let script = installScript(pending, observed, removing: conflicting)
     let isNew = pending.contains { !observed.isProvided($0.name) }
     return .change(
       ResourceChange(
@@ -142,7 +142,7 @@ extension PackageResource {
         reason: isNew ? "not installed" : "a different version is installed",
         steps: [
           step(
-            Self.installing, title, on: host, [.run(titled: title, script)], timeout: Self.timeout)
+            Self.installStepName, title, on: host, [.run(titled: title, script)], timeout: Self.timeout)
         ]))
   }
 
@@ -174,7 +174,7 @@ extension PackageResource {
       steps: [step("keep", title, on: host, [.run(titled: title, script)], timeout: Self.timeout)])
   }
 
-  private func installing(
+  private func installScript(
     _ pending: [PackageSpecifier], _ observed: PackageState, removing conflicting: [String]
   ) -> String {
     var arguments = installsRecommended.map { ["-o", "APT::Install-Recommends=\($0)"] } ?? []

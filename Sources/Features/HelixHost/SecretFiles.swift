@@ -33,8 +33,8 @@ package enum SecretFiles {
   /// Detects and records untracked files that contain secrets, such as files written by an earlier version or another
   /// tool.
   ///
-  /// Lines that appear as plain text in a task are not passed to `hasSecret`. A detected file therefore already
-  /// differs from its task, so redacting its checksum cannot cause a spurious change.
+  /// A file is checked only for lines that no task contains as plain text. A detected file therefore already differs
+  /// from its desired content, so redacting its checksum cannot cause a spurious change.
   package static func detect(
     in observation: Observation, tasks: [TaskCall], addingTo records: inout Records,
     hasSecret: (String) -> Bool
@@ -65,9 +65,9 @@ package enum SecretFiles {
 
   /// Returns whether an older version of helix-infra may have written a secret to the file.
   ///
-  /// `AppliedState` replaces secrets with their names before hashing content. If the recorded hash matches neither
-  /// the file nor the task, the file probably contains a secret. A file that has changed both on the host and in its
-  /// task is a false positive.
+  /// `AppliedState` replaces secrets with their names before hashing content. If the recorded hash matches neither the
+  /// file's current content nor its desired content, the file probably contains a secret. A file that has changed both
+  /// on the host and in its task is a false positive.
   private static func mayHaveFormerSecret(
     _ file: (path: String, content: String), _ calls: [TaskCall], record: [String: String]
   ) -> Bool {

@@ -18,7 +18,7 @@ package struct SwapResource: TaskResource {
   package let location: SourceLocation?
   private let host: HostName
   /// The swap device or file specified by the task, if any.
-  private let selected: String?
+  private let requestedArea: String?
 
   package init(_ call: TaskCall) throws(Diagnostics) {
     host = call.host
@@ -27,7 +27,7 @@ package struct SwapResource: TaskResource {
     // Prefer `src`. Ansible matches `path` against the second field of /etc/fstab, which is "none" or "swap" for
     // every swap area.
     let arguments = Arguments(call)
-    selected =
+    requestedArea =
       arguments.text("src") ?? arguments.text("path").flatMap { $0.hasPrefix("/") ? $0 : nil }
   }
 
@@ -88,12 +88,12 @@ package struct SwapResource: TaskResource {
 
   /// Returns a warning if the task specifies one swap area but will disable additional areas too.
   private func warnings(for swap: Swap) -> [Diagnostic] {
-    guard let selected,
-      let others = Self.description(swap.fstabEntries.filter { $0 != selected } + swap.units)
+    guard let requestedArea,
+      let others = Self.description(swap.fstabEntries.filter { $0 != requestedArea } + swap.units)
     else { return [] }
     return [
       Diagnostic(
-        "the task names \(selected), but also disables \(others)",
+        "the task names \(requestedArea), but also disables \(others)",
         reason: "a native task disables all swap",
         remedy:
           "to remove only one entry of /etc/fstab, set helix_engine: ansible in the play's vars",

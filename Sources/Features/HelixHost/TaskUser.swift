@@ -85,7 +85,7 @@ struct TaskUser: Sendable {
     _ body: (inout FactReader, FileDefaults) throws(Diagnostic) -> ComparisonOutcome
   ) throws(Diagnostic) -> ComparisonOutcome {
     guard become != .root else {
-      // Read the umask without making a saved plan depend on the fact, because the steps already contain the value.
+      // Read the umask without recording a dependency on the fact. A saved plan already has the umask in its steps.
       let umask = facts.observation.value(of: Account.fact, on: host)?.umask
       return try body(&facts, FileDefaults(umask: umask ?? FileDefaults().umask))
     }

@@ -46,7 +46,7 @@ package enum ChartRollout {
     var job = manifest
     (job.apiVersion, job.kind, job.name) = ("batch/v1", "Job", "helm-install-\(manifest.name)")
     let namespace = manifest.namespace ?? "default"
-    // A ready check has no spec, so `target` is nil and the workloads are looked up in all namespaces.
+    // A readiness check has no HelmChart spec, so `target` is nil and the workloads are looked up in all namespaces.
     let target = manifest.body["spec"]?.mapping.map { $0["targetNamespace"]?.text ?? namespace }
     return ObjectRollout(
       check: .chart, subject: job,

@@ -37,8 +37,8 @@ struct ClusterAgeSecret: Resource {
     let availability = try secret.api.availability(&facts)
     var live: LiveSecret?
     if case .available(let host) = availability { live = try facts.read(secret.fact, on: host) }
-    // Read the identities directly instead of as a fact. If a saved plan keeps the Secret unchanged, it then stays
-    // valid for other operators.
+    // Read this machine's identities without recording a dependency on them. A saved plan that leaves the Secret
+    // unchanged then stays valid for operators with other identities.
     guard let check = facts.observation.identities, let personal = check.personal else {
       let own = try facts.identityCheck().fingerprints
       return try planWrite(secret, losing: live?.identities.subtracting(own).count ?? 0, &facts)

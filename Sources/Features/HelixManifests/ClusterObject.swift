@@ -225,8 +225,8 @@ package struct ClusterObject: Resource {
       .update, [FieldChange("rollout", before: unfinished, after: rollout.check.awaitedState)],
       reason: "object matches the manifest but its rollout has not finished", waitsAgain: true,
       on: host)
-    // Let later objects proceed without this wait, because the rollout may depend on them. Pruning still waits for the
-    // rollout.
+    // Let later objects proceed without this wait, because the rollout may depend on those objects. Pruning still waits
+    // for the rollout.
     change.isDetached = true
     return .change(change)
   }
@@ -302,7 +302,7 @@ extension ClusterObject {
 
   /// The object as an `ExpiringJob`, if it is a Job with a TTL.
   ///
-  /// This is always nil for generated objects, because they have no phase record.
+  /// This is always nil for objects that helix-infra generates, because they belong to no phase.
   private var expiringJob: ExpiringJob? { phase == nil ? nil : ExpiringJob(manifest) }
 
   /// The readiness timeout in seconds, which defaults to the timeout of the object's phase.
@@ -362,7 +362,7 @@ extension ClusterObject {
     let rollout =
       options.waitsUntilReady ? ObjectRollout(of: manifest, replacesJob: replacesJob) : nil
     let until = rollout.map { " and wait until it \($0.check.awaitedState)" } ?? ""
-    instructions += rollout?.instructions(title, within: timeout, again: waitsAgain) ?? []
+    instructions += rollout?.instructions(title, within: timeout, resuming: waitsAgain) ?? []
     if let expiringJob {
       let patch = expiringJob.completionPatch
       instructions.append(

@@ -43,7 +43,7 @@ struct ManifestSecret: PhaseMember {
     do throws(Diagnostic) {
       return try comparison(&facts)
     } catch {
-      // Treat a decryption error like an object rejected by the API, so that it does not reopen a completed phase.
+      // Handle a decryption error like a rejection by the API, so that the Secret's phase stays recorded as ready.
       return .refused(error)
     }
   }

@@ -61,19 +61,19 @@ package struct ObjectRollout {
   let subject: ManifestObject
   /// The arguments of `helix_chart`; empty unless the object is a chart.
   var chartArguments: [String] = []
-  /// The resource type of a ready check, as the user wrote it.
+  /// The resource type of a readiness check, as the user wrote it.
   var resourceType: String?
-  /// The phase that a ready check belongs to.
+  /// The phase that a readiness check belongs to.
   var phase: String?
 
   /// Returns the instructions that wait for the rollout and report a failure.
   ///
-  /// A detected failure normally ends the wait early. Set `again` to repeat the wait of an earlier run; the wait then
-  /// continues after a recoverable failure.
+  /// A detected failure normally ends the wait early. If `resuming` is true, the rollout was started by an earlier run,
+  /// and the wait continues after a recoverable failure.
   func instructions(
-    _ title: String, within timeout: Int, again: Bool = false
+    _ title: String, within timeout: Int, resuming: Bool = false
   ) -> [Instruction] {
-    let endsOnFailure = check.detectsFailure && !(again && check.canRecover)
+    let endsOnFailure = check.detectsFailure && !(resuming && check.canRecover)
     let reading = stateLibrary
     let wait = Wait(
       "\(title) \(check.awaitedState)",
@@ -175,7 +175,7 @@ extension ObjectRollout {
     }
   }
 
-  /// Creates the rollout for a phase's ready check, from a resource type instead of a manifest.
+  /// Creates the rollout for a phase's readiness check, from a resource type instead of a manifest.
   init(type: String, namespace: String?, name: String, phase: String? = nil) {
     let parts = type.lowercased().split(separator: ".", maxSplits: 1).map(String.init)
     // Like kubectl, accept `TYPE.VERSION.GROUP` and abbreviated group names.

@@ -19,7 +19,8 @@ extension ClusterObject: PhaseMember {}
 /// The barrier between a phase and the next one.
 ///
 /// The gate waits until the whole phase is ready, and records the result. Once a phase is recorded as ready, the gate
-/// only orders changes. If that phase later breaks, a fix in a later phase can still be applied.
+/// only enforces the order of changes and no longer waits. If that phase later becomes unhealthy, a fix in a later
+/// phase can still be applied.
 ///
 /// Changing a workload clears the record until the rollout completes, so a failed change keeps blocking later phases.
 struct PhaseGate: Resource {
@@ -57,7 +58,8 @@ struct PhaseGate: Resource {
       for object in objects where try !object.isHandedOver(&facts, on: host) {
         managed.append(object)
       }
-      // Run the gate again if a ready `once` phase has new objects, because they must be handed over too.
+      // Run the gate again if a ready `once` phase has new objects, because they must also be handed over to other
+      // managers.
       guard try facts.read(PhaseRecord.fact, on: host).ready.contains(name),
         !phase.isAppliedOnce || managed.isEmpty
       else { return .change(untilReady(managed, on: host)) }

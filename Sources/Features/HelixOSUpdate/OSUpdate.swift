@@ -26,7 +26,7 @@ package struct OSUpdate: K3sResource {
         }, .selected)
   }
 
-  /// Returns the last resources in the rollout of a host.
+  /// Returns the resources that complete a host's update: the update itself and any `after` hook.
   private func lastRolloutResources(of host: HostName) -> [ResourceAddress] {
     [ResourceAddress(host: host, kind: Self.kind)]
       + (node.cluster.rollout.hasHooks ? [HookPurpose.update.afterHookAddress(on: host)] : [])
@@ -45,7 +45,7 @@ package struct OSUpdate: K3sResource {
     guard let packages = try facts.read(PendingPackages.fact, on: node.host) else {
       return .refused(aptMissingError)
     }
-    if let trouble = packages.aptError { return .refused(aptFailure(trouble)) }
+    if let aptError = packages.aptError { return .refused(aptFailure(aptError)) }
     // Defer if the package lists are not current and show nothing to do, because they may be missing updates.
     guard packages.listStatus == .current || packages.requiredActions(spec) != nil else {
       return .deferred(refreshDeferral(packages.listStatus))
@@ -158,7 +158,8 @@ extension OSUpdate {
     if watch > 0 {
       let canary = ChangeVerification(node: node, watch: watch).osUpdateInstructions(
         service: service)
-      // The baseline is a separate step, so that user checks do not run between the quorum check and the reboot.
+      // Record the baseline in a separate step, so that the user's checks do not run between the quorum check and the
+      // reboot.
       sequence.append(
         step(
           "baseline", "record the workloads on \(node.host)", on: node.host,
@@ -251,9 +252,9 @@ extension OSUpdate {
       remedy: "limit the play to hosts that have apt", at: place)
   }
 
-  private func aptFailure(_ trouble: String) -> Diagnostic {
+  private func aptFailure(_ aptError: String) -> Diagnostic {
     Diagnostic(
-      "apt cannot resolve the package updates on \(node.host)", reason: trouble,
+      "apt cannot resolve the package updates on \(node.host)", reason: aptError,
       remedy: "repair the packages: \(FixCommand.asRoot("apt-get -f install -y", on: node.host))",
       at: place)
   }

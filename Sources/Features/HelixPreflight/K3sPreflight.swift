@@ -18,7 +18,7 @@ package struct K3sPreflight: NodeResource {
   }
 
   private var portsFact: Fact<[PortInUse]>? { node.cluster.facts.ports[node.role] }
-  private var directory: Fact<DeclaredDirectory>? { DeclaredDirectory.fact(node.dataDirectory) }
+  private var dataDirectoryFact: Fact<DeclaredDirectory>? { DeclaredDirectory.fact(node.dataDirectory) }
 
   package var ownFacts: [FactQuery] {
     [FactQuery(MachineFacts.fact, on: node.host), FactQuery(ClockReading.fact, on: node.host)]
@@ -27,7 +27,7 @@ package struct K3sPreflight: NodeResource {
   }
 
   private var directoryQueries: [FactQuery] {
-    directory.map { [FactQuery($0, on: node.host)] } ?? []
+    dataDirectoryFact.map { [FactQuery($0, on: node.host)] } ?? []
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -65,8 +65,8 @@ package struct K3sPreflight: NodeResource {
     if let layout = clusterState.unsupportedLayout(for: node.member, node.role, state) {
       return refused(layout)
     }
-    if let directory {
-      let found = try facts.read(directory, on: node.host)
+    if let dataDirectoryFact {
+      let found = try facts.read(dataDirectoryFact, on: node.host)
       machine.data = found.space
       let conflict = state.dataDirectoryConflict(
         of: node.member, node.role, declared: node.dataDirectory, found)

@@ -7,7 +7,7 @@ struct ControllerObjects: Sendable {
   static let namespace = "system-upgrade"
   static let name = "system-upgrade-controller"
   static let serviceAccountName = "system-upgrade"
-  static let environment = "default-controller-env"
+  static let configMapName = "default-controller-env"
   /// The default Job deadline in seconds.
   ///
   /// The upstream default of 900 is too short for a Job that waits for slow servers.
@@ -63,7 +63,7 @@ struct ControllerObjects: Sendable {
       "SYSTEM_UPGRADE_CONTROLLER_LEADER_ELECT": release.electsLeader ? "true" : .absent,
       "SYSTEM_UPGRADE_JOB_ACTIVE_DEADLINE_SECONDS": "\(Self.jobDeadline)",
       "SYSTEM_UPGRADE_JOB_BACKOFF_LIMIT": "99",
-      // Avoid the `Always` policy, which fails if the registry is unreachable. Release tags never change.
+      // Avoid the `Always` pull policy, which fails if the registry is unreachable. Release tags never change.
       "SYSTEM_UPGRADE_JOB_IMAGE_PULL_POLICY": "IfNotPresent",
       "SYSTEM_UPGRADE_JOB_KUBECTL_IMAGE":
         .text(Self.image(release.kubectlImage, from: registry)),
@@ -75,7 +75,7 @@ struct ControllerObjects: Sendable {
 
   private var environmentObject: ManifestObject {
     ManifestValue.fields([("data", settings)]).object(
-      "v1", "ConfigMap", Self.environment, in: Self.namespace, at: location)
+      "v1", "ConfigMap", Self.configMapName, in: Self.namespace, at: location)
   }
 
   private var deployment: ManifestObject {
@@ -144,7 +144,7 @@ extension ControllerObjects {
         "allowPrivilegeEscalation": false, "seccompProfile": ["type": "RuntimeDefault"],
         "capabilities": ["drop": ["ALL"]],
       ],
-      "envFrom": [["configMapRef": ["name": .text(Self.environment)]]],
+      "envFrom": [["configMapRef": ["name": .text(Self.configMapName)]]],
       "env": .list(environment),
       "volumeMounts": .list(mounts + [["name": "tmp", "mountPath": "/tmp"]]),
     ]

@@ -5,7 +5,7 @@ import HelixRollout
 import HelixSpec
 
 extension RemainingControllerUpgrades {
-  /// Returns the goal of this run, which is either the whole upgrade or its next hop.
+  /// Returns the goal of this run: the whole upgrade, or its next hop (the upgrade to an intermediate version).
   func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal? {
     guard case .available(let host) = try api.availability(&facts),
       let rollout = try UpgradeRollout.read(api, spec, release, on: host, &facts)
@@ -19,7 +19,7 @@ extension RemainingControllerUpgrades {
     switch rollout.next {
     case .refused: return nil
     case .hop(let hop): goal = hop.goal(resources: resources)
-    // Even without a hop, keep the goal if work remains. Channel upgrades have no hops, and the last node may still
+    // Return a goal if any work remains. An upgrade that follows a channel has no hops, and the last node may still
     // need its health check.
     case .upToDate: if !rollout.hasPendingNodes, !hasUnverifiedNode(rollout, facts) { return nil }
     }

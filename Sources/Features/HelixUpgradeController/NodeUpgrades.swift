@@ -6,8 +6,8 @@ import HelixSpec
 
 /// The per-node upgrade steps for one role.
 ///
-/// Each node is released to the controller and then checked, starting with a canary. Step addresses include the node's
-/// name, so the live view and the report show one row per node.
+/// Each node is released (its hold is removed, so that the controller upgrades it) and then checked, starting with a
+/// canary. Step addresses include the node's name, so the live view and the report show one row per node.
 struct NodeUpgrades {
   private let plan: UpgradePlanSteps
   private let scripts: UpgradeScripts
@@ -135,7 +135,8 @@ extension NodeUpgrades {
   ///
   /// Returns nil for other agents, which only have to become ready.
   private func verification(of node: UpgradeNode) -> UpgradeVerification? {
-    // If the canary is blocked, watch the other blocked nodes too. Any of them may be upgraded first.
+    // If a disruption budget blocks the canary's drain, verify the other blocked nodes as canaries too. Any of them may
+    // be upgraded first.
     let mayReplaceCanary =
       blockedNodeNames.contains(node.name) && blockedNodeNames.contains(canary?.name ?? "")
     let isWatched = node.name == canary?.name || mayReplaceCanary || plan.isUnverified(node)

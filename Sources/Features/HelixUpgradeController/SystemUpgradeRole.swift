@@ -74,7 +74,7 @@ package enum SystemUpgradeRole: BuiltInRole {
   }
 }
 
-/// The upgrades that are deferred to a later run: further hops and unreachable agents.
+/// The upgrades that are deferred to a later run: further version hops, and upgrades of unreachable agents.
 struct RemainingControllerUpgrades: Resource {
   let api: ClusterAPI
   let spec: UpgradeSpec

@@ -35,6 +35,7 @@ package struct UpgradeBlockers: Sendable, Hashable {
   /// A PodDisruptionBudget that currently allows no disruption.
   struct Budget: Sendable, Hashable {
     var name: String
+    /// The current and required numbers of healthy pods, such as `2 of 2`.
     var pods: String
   }
 

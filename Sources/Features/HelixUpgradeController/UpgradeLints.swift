@@ -9,17 +9,17 @@ struct UpgradeLints {
   let rollout: UpgradeRollout
   /// The k3s processes by node name, for the nodes that were queried.
   let processes: [String: K3sProcesses]
-  private let voters: Int
+  private let voterCount: Int
 
   /// Creates the checks.
   ///
-  /// If `voters` is nil, the voting members are counted from node conditions. That count is accurate enough for a
+  /// If `voterCount` is nil, the voting members are counted from node conditions. That count is accurate enough for a
   /// status report.
   init(
-    _ rollout: UpgradeRollout, voters: Int? = nil, processes: [String: K3sProcesses] = [:]
+    _ rollout: UpgradeRollout, voterCount: Int? = nil, processes: [String: K3sProcesses] = [:]
   ) {
     self.rollout = rollout
-    self.voters = voters ?? rollout.nodes(.server).count { $0.isVoter == true }
+    self.voterCount = voterCount ?? rollout.nodes(.server).count { $0.isVoter == true }
     self.processes = processes
   }
 
@@ -106,13 +106,13 @@ extension UpgradeLints {
 
   private func concurrencyErrors(_ role: K3sNodeRole) -> [Diagnostic] {
     let spec = rollout.desiredPlan(role).spec
-    guard role == .server, voters > 0 else { return [] }
-    let spare = max(1, voters - (voters / 2 + 1))
+    guard role == .server, voterCount > 0 else { return [] }
+    let spare = max(1, voterCount - (voterCount / 2 + 1))
     guard spec.concurrency > spare else { return [] }
     return [
       Diagnostic(
         "upgrading \(spec.concurrency) servers at once would lose etcd quorum",
-        reason: "with \(voters) voting members, quorum requires \(voters / 2 + 1)",
+        reason: "with \(voterCount) voting members, quorum requires \(voterCount / 2 + 1)",
         remedy: "set concurrency: \(spare)", at: spec.location)
     ]
   }

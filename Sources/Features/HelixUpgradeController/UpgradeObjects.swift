@@ -17,6 +17,8 @@ struct UpgradeNode: Sendable, Hashable {
   var labels: [String: String]
   var taints: [NodeTaint]
   /// The UpgradePlan for which helix-infra has put the node on hold; nil if there is no hold.
+  ///
+  /// A hold sets the node's plan label to `disabled`, so that the controller does not upgrade the node yet.
   var heldPlan: String?
   /// The node's scheduling state before the upgrade; nil if it was not recorded.
   var priorCordonState: NodeLabels.PreUpgradeState?

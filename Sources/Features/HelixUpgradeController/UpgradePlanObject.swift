@@ -45,9 +45,9 @@ struct UpgradePlanObject: Sendable, Hashable {
 
   /// Returns the UpgradePlan with helix-infra's bookkeeping annotations.
   ///
-  /// One annotation marks the nodes' cordon states as recorded, so any unrecorded cordon is attributed to a Job. The
-  /// other annotation requests a channel poll. Both are applied atomically with the target, so they stay consistent if
-  /// a run is interrupted.
+  /// One annotation states that the nodes' cordon states have been recorded, so any cordon without a record must come
+  /// from a Job. The other annotation requests a channel poll. Both are applied atomically with the target version, so
+  /// they stay consistent if a run is interrupted.
   func annotatedObject(requestingPoll: Bool) -> ManifestObject {
     ManifestValue.fields([("spec", plan)]).object(
       Self.apiVersion, "Plan", name, in: ControllerObjects.namespace,
@@ -70,8 +70,8 @@ struct UpgradePlanObject: Sendable, Hashable {
 
   /// The deadline of one node's Job in seconds.
   ///
-  /// Most of the time is spent on drains and image pulls. The `prepare` step is fast, because agents are released only
-  /// after the servers are upgraded.
+  /// Most of the time is spent on drains and image pulls. The `prepare` container exits quickly, because agent Jobs
+  /// start only after the servers are upgraded.
   var deadline: Int { spec.deadline ?? max(ControllerObjects.jobDeadline, drainTime + 1800) }
 
   private var drainTime: Int { spec.drain?.timeout ?? 0 }

@@ -67,7 +67,7 @@ struct UpgradePlanResource: Resource {
       let clusterState = try ClusterState.read(api.cluster, &facts)
       if case .refused(let diagnostic) = rollout.next { return .refused(diagnostic) }
       let lints = UpgradeLints(
-        rollout, voters: clusterState.tracker.votes.voters.count,
+        rollout, voterCount: clusterState.tracker.votes.voters.count,
         processes: processes(rollout, &facts))
       if let error = lints.errors(role).first { return .refused(error) }
       if let obstacle = blocker(rollout, clusterState) { return obstacle }
@@ -134,7 +134,7 @@ struct UpgradePlanResource: Resource {
     return .deferred(diagnostic)
   }
 
-  /// Returns warnings about changes in the target version.
+  /// Returns warnings about behavior that changes between the current k3s version and the target version.
   ///
   /// There are no warnings for a channel, because its version is not known yet.
   private func versionWarnings(

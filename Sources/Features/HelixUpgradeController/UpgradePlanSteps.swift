@@ -28,7 +28,7 @@ struct UpgradePlanSteps {
   private var address: ResourceAddress { resource.address }
   private var desiredPlan: UpgradePlanObject { rollout.desiredPlan(role) }
   var scripts: UpgradeScripts {
-    UpgradeScripts(plan: desiredPlan, blocked: rollout.blockedNodes(role).map(\.name))
+    UpgradeScripts(plan: desiredPlan, blockedNodeNames: rollout.blockedNodes(role).map(\.name))
   }
   private var pendingNodes: [UpgradeNode] { rollout.pendingNodes(role) }
   /// The pending nodes in upgrade order.
@@ -233,7 +233,7 @@ extension UpgradePlanSteps {
       id, as: name, of: rollout.cluster, on: host, keepsResult: true)
   }
 
-  var markNodes: Step {
+  var labelNodes: Step {
     let title =
       role == .server
       ? "hold the servers so that they upgrade one at a time"
@@ -246,7 +246,7 @@ extension UpgradePlanSteps {
 
   /// The step that applies the UpgradePlan.
   ///
-  /// With a channel, the step also checks the channel's version before any node is released. This check runs even if
+  /// With a channel, the step also checks the channel's version before any node is upgraded. This check runs even if
   /// the UpgradePlan is unchanged.
   var applyPlan: Step? {
     let applies = !isSpecCurrent || !jobsToRetry.isEmpty || timeoutRepair != nil
@@ -263,7 +263,7 @@ extension UpgradePlanSteps {
       )
   }
 
-  /// Waits for the controller, then releases the servers that already run the channel's version.
+  /// Waits for the controller, then removes the hold from servers that already run the channel's version.
   private static func awaitController(_ scripts: UpgradeScripts) -> [Instruction] {
     guard scripts.plan.followsChannel else { return [.wait(scripts.untilProcessed)] }
     let again = scripts.plan.role == .server ? [scripts.labelNodes] : []

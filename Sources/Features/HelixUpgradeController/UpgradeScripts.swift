@@ -8,7 +8,7 @@ import HelixPlan
 struct UpgradeScripts: Sendable {
   let plan: UpgradePlanObject
   /// Nodes that are skipped because they cannot be drained now.
-  var blocked: [String] = []
+  var blockedNodeNames: [String] = []
 
   var name: String { plan.name }
 
@@ -28,7 +28,7 @@ struct UpgradeScripts: Sendable {
   private var nodesLibrary: ScriptLibrary {
     ScriptLibrary(
       "upgrade-nodes.sh", PackageResources.upgrade_nodes_sh,
-      ["role": plan.role.rawValue, "blocked": blocked.joined(separator: " ")], using: [planLibrary])
+      ["role": plan.role.rawValue, "blocked": blockedNodeNames.joined(separator: " ")], using: [planLibrary])
   }
 
   private var labelNodesLibrary: ScriptLibrary {
@@ -37,7 +37,7 @@ struct UpgradeScripts: Sendable {
       ["target": plan.target.description], using: [nodesLibrary])
   }
 
-  /// Labels every node as either done or on hold, before the UpgradePlan changes.
+  /// Labels every node as upgraded or on hold (excluded from the upgrade for now), before the UpgradePlan changes.
   var labelNodes: Instruction {
     .run(titled: "label the nodes for \(name)", labelNodesLibrary.description)
   }

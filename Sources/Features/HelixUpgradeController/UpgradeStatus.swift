@@ -46,7 +46,7 @@ package struct UpgradeStatus: Sendable, Equatable, Encodable {
 
   /// Whether the current hop has started.
   ///
-  /// It has started if any node runs the hop's version, or has an upgrade Job, hold or cordon.
+  /// The hop has started if any node runs the hop's version, or has an upgrade Job, hold or cordon.
   package var hasStarted: Bool {
     nodes.contains { row in
       row.to == nil || row.job != nil || row.mark == "held"

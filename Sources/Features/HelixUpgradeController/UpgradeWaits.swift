@@ -47,7 +47,7 @@ extension UpgradeScripts {
       timeout: timeout, interval: 5, diagnosis: UpgradeDiagnosis.name, of: [name, node])
   }
 
-  /// Waits until the controller is done with a node.
+  /// Waits until the controller has finished upgrading a node.
   func untilDone(_ node: String) -> Wait {
     Wait(
       "the upgrade Job on \(node) has finished"

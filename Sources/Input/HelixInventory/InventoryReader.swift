@@ -127,7 +127,7 @@ struct InventorySource {
 
   /// The sources in the order in which Ansible merges them; never empty.
   let parts: [Part]
-  private let home: String?
+  private let homeDirectory: String?
 
   /// The directory of the first source.
   ///
@@ -139,7 +139,7 @@ struct InventorySource {
 
   /// - Throws: a `Diagnostic` if a source exists but cannot be read.
   init(_ source: String, reader: any SourceReader) throws(Diagnostic) {
-    home = reader.environment("HOME")
+    homeDirectory = reader.environment("HOME")
     let listed = source.split(separator: ",").map(String.init)
     var parts: [Part] = []
     for path in listed.count > 1 && !reader.exists(source) ? listed : [source] {
@@ -153,8 +153,8 @@ struct InventorySource {
   /// Paths in cluster.yaml are relative to the inventory's parent directory. If the inventory is the working
   /// directory, paths are relative to the working directory instead.
   func resolvePath(_ path: Located<String>) -> Located<String> {
-    if let home, path.value.hasPrefix("~/") {
-      return Located(home + path.value.dropFirst(), at: path.location)
+    if let homeDirectory, path.value.hasPrefix("~/") {
+      return Located(homeDirectory + path.value.dropFirst(), at: path.location)
     }
     let above = folder == "." ? "." : Self.folder(above: folder)
     guard above != ".", path.value.first != "/", path.value.first != "~" else { return path }

@@ -73,7 +73,7 @@ package struct PlaybookReader: Sendable {
         let reading = PlayReader(
           entry,
           source: PlaySource(
-            playbook: playbook, number: min(number, known), andLater: number >= known),
+            playbook: playbook, number: min(number, known), includesLaterPlays: number >= known),
           selection, scope, context)
         let isDelegated = playCalls.contains(where: \.isDelegated)
         guard let play = reading.playCall(afterOthers: isDelegated) else { continue }

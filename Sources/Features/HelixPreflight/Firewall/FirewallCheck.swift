@@ -14,6 +14,7 @@ struct FirewallCheck {
     var source: String
     /// The subnet that the sender shares with the host.
     var subnet: CIDR?
+    /// Whether the firewall definitely blocks the traffic.
     var isConfirmed: Bool
     /// The firewall chains that the traffic passes through.
     var chains: [String]
@@ -39,7 +40,7 @@ struct FirewallCheck {
   ) throws(Diagnostic) -> [HostProblem] {
     let cluster = node.cluster
     let settings = cluster.settings(of: node.host, node.role)
-    // Skip the check with a VPN, because the VPN addresses do not exist until k3s has started.
+    // Skip the check if k3s uses a VPN, because the VPN addresses do not exist until k3s has started.
     guard settings["vpn-auth"] == nil, settings["vpn-auth-file"] == nil else { return [] }
     var problems = try check(node, from: nil, &facts)
     let servers = isNewNode ? try ClusterState.read(cluster, &facts).serversWithData : []

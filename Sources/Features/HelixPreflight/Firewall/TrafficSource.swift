@@ -15,7 +15,7 @@ struct TrafficSource: Sendable {
 
   /// Returns a traffic source for every node, including hosts that were not queried.
   ///
-  /// As in `ClusterPeers`, facts are read directly from the observation.
+  /// Facts are read without recording dependencies; see `ClusterPeers` for the reason.
   static func all(in cluster: K3sCluster, _ facts: inout FactReader) throws(Diagnostic)
     -> [TrafficSource]
   {

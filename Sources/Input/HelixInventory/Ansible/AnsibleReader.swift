@@ -18,7 +18,7 @@ struct AnsibleReader {
   private(set) var hostsFiles: [String] = []
   private var undecryptedFiles: [HostName: UndecryptedFile] = [:]
   /// The output of `ansible-inventory`; nil if there is no dynamic inventory.
-  private var answer: InventoryOutput?
+  private var inventoryOutput: InventoryOutput?
 
   private var folder: String { inventorySource.folder }
 
@@ -149,14 +149,14 @@ struct AnsibleReader {
 
   private mutating func dynamicInventoryDraft(_ programs: DynamicInventory) -> InventoryDraft? {
     do throws(Diagnostic) {
-      let answer = try programs.output(of: hostsFiles)
-      self.answer = answer
-      warnings += answer.warnings.map {
+      let inventoryOutput = try programs.output(of: hostsFiles)
+      self.inventoryOutput = inventoryOutput
+      warnings += inventoryOutput.warnings.map {
         Diagnostic($0, at: .source(firstFileLocation), severity: .warning)
       }
       var inventory = YAMLInventory(InventoryDraft())
       do {
-        inventory.read(try programs.inventory(from: answer, of: hostsFiles))
+        inventory.read(try programs.inventory(from: inventoryOutput, of: hostsFiles))
       } catch {
         problems += error.all
         return nil
@@ -165,7 +165,7 @@ struct AnsibleReader {
         throw Diagnostic(
           "ansible-inventory returned no hosts",
           reason: "it read \(hostsFiles.joined(separator: ", "))",
-          remedy: "check the output of: \(answer.source)", at: .source(firstFileLocation))
+          remedy: "check the output of: \(inventoryOutput.source)", at: .source(firstFileLocation))
       }
       return inventory.draft
     } catch {
@@ -175,8 +175,8 @@ struct AnsibleReader {
   }
 
   private func attributedDiagnostic(_ problem: Diagnostic, at host: HostName) -> Diagnostic {
-    guard let answer else { return problem }
-    return DynamicInventory.attributedDiagnostic(problem, at: host, in: answer, of: hostsFiles)
+    guard let inventoryOutput else { return problem }
+    return DynamicInventory.attributedDiagnostic(problem, at: host, in: inventoryOutput, of: hostsFiles)
   }
 
   private var firstFileLocation: SourceLocation {

@@ -267,10 +267,11 @@ extension ConnectionReader {
     text(names, orSecret: setting).map(SecretValue.init)
   }
 
-  /// Returns the become method and the default become user.
+  /// Returns the become method, with the default become user and the become password.
   mutating func becomeMethod() -> BecomeMethod {
     let method = method()
-    // Do not warn about sudo.ws, the classic sudo that Ansible needs on hosts with sudo-rs. helix-infra supports both.
+    // Do not warn about `sudo.ws`, the name of the original sudo on hosts with sudo-rs. Ansible needs the original, and
+    // helix-infra supports both.
     warnAboutUnusedVariable(
       "ansible_become_exe", unless: [method.rawValue, "/usr/bin/\(method.rawValue)", "sudo.ws"])
     warnAboutUnusedVariable(

@@ -8,7 +8,7 @@ package enum EncryptedVariables {
   /// The file extensions in the search order of `community.sops`, which uses the first match.
   static let extensions = [".sops.yml", ".sops.yaml", ".sops.json"]
   static let ciphertextPrefix = "ENC[AES256_GCM,"
-  private static let metadata = "sops"
+  private static let metadataKey = "sops"
 
   /// Returns whether a path has a SOPS file extension.
   package static func isEncryptedFile(_ path: String) -> Bool {
@@ -23,7 +23,7 @@ package enum EncryptedVariables {
 
   /// Returns whether a document has SOPS metadata.
   static func isEncrypted(_ document: Mapping) -> Bool {
-    document[metadata]?.mapping?["mac"] != nil
+    document[metadataKey]?.mapping?["mac"] != nil
   }
 
   /// Parses the variables of a file that contains one mapping.
@@ -59,7 +59,7 @@ package enum EncryptedVariables {
     }
     var reading = CiphertextReplacer()
     var variables = Mapping()
-    for var entry in document.entries where entry.key != metadata {
+    for var entry in document.entries where entry.key != metadataKey {
       let name = SecretName(file).entry(entry.key)
       guard let value = reading.node(entry.value, name) else { continue }
       entry.value = value

@@ -18,10 +18,10 @@ package struct HostPattern: Sendable, Hashable {
 
   /// One part of a pattern.
   struct Term: Sendable, Hashable {
-    var sign: TermOperator
+    var termOperator: TermOperator
     /// A name, a glob, or `~` and a regular expression.
     var expression: String
-    var part: Subscript?
+    var hostSubscript: Subscript?
     var location: SourceLocation
   }
 
@@ -44,13 +44,13 @@ package struct HostPattern: Sendable, Hashable {
     var selected: [HostName] = []
     var known: Set<HostName> = []
     let lookup = HostLookup(inventory)
-    if !terms.contains(where: { $0.sign == .plain }) {
+    if !terms.contains(where: { $0.termOperator == .plain }) {
       selected = lookup.hosts(ofGroup: "all")
     }
-    for sign in [TermOperator.plain, .intersection, .exclusion] {
-      for term in terms where term.sign == sign {
+    for termOperator in [TermOperator.plain, .intersection, .exclusion] {
+      for term in terms where term.termOperator == termOperator {
         let matched = try lookup.hosts(for: term)
-        switch sign {
+        switch termOperator {
         case .plain: selected += matched.filter { known.insert($0).inserted }
         case .intersection: selected.removeAll { [set = Set(matched)] in !set.contains($0) }
         case .exclusion: selected.removeAll { [set = Set(matched)] in set.contains($0) }
@@ -81,12 +81,12 @@ private struct HostLookup {
   func hosts(for term: HostPattern.Term) throws(Diagnostic) -> [HostName] {
     // Prefer an exact host name over a group, but only for plain terms. Ansible first compares the whole term,
     // including any "!" or "&", with the host names.
-    if term.sign == .plain, term.part == nil, knownHosts.contains(HostName(term.expression)) {
+    if term.termOperator == .plain, term.hostSubscript == nil, knownHosts.contains(HostName(term.expression)) {
       return [HostName(term.expression)]
     }
     let matched = try matches(term)
-    guard let part = term.part else { return matched }
-    return try apply(part, to: matched, of: term)
+    guard let hostSubscript = term.hostSubscript else { return matched }
+    return try apply(hostSubscript, to: matched, of: term)
   }
 
   private func matches(_ term: HostPattern.Term) throws(Diagnostic) -> [HostName] {
@@ -119,9 +119,9 @@ private struct HostLookup {
   }
 
   private func apply(
-    _ part: HostPattern.Subscript, to hosts: [HostName], of term: HostPattern.Term
+    _ hostSubscript: HostPattern.Subscript, to hosts: [HostName], of term: HostPattern.Term
   ) throws(Diagnostic) -> [HostName] {
-    switch part {
+    switch hostSubscript {
     case .index(let index):
       let position = index < 0 ? hosts.count + index : index
       guard hosts.indices.contains(position) else {
@@ -148,7 +148,7 @@ private struct HostLookup {
     let candidates = names.map(\.rawValue) + tree.names
     return Diagnostic(
       "unknown host or group \"\(expression)\"",
-      reason: term.part.map { _ in
+      reason: term.hostSubscript.map { _ in
         "numbers in brackets at the end select a group's hosts by position"
       },
       remedy: RoleNames.remedy(for: expression, among: Set(candidates).sorted())

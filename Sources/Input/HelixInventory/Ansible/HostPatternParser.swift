@@ -80,13 +80,13 @@ struct HostPatternParser {
   private func term(
     _ piece: Substring, at place: SourceLocation
   ) throws(Diagnostic) -> HostPattern.Term {
-    let sign: HostPattern.TermOperator =
+    let termOperator: HostPattern.TermOperator =
       switch piece.first {
       case "!": .exclusion
       case "&": .intersection
       default: .plain
       }
-    let body = sign == .plain ? piece : trimmed(piece.dropFirst())
+    let body = termOperator == .plain ? piece : trimmed(piece.dropFirst())
     guard !body.isEmpty else {
       throw Diagnostic(
         "incomplete host pattern \"\(piece)\"",
@@ -94,13 +94,13 @@ struct HostPatternParser {
     }
     guard body.first != "~" else {
       _ = try Self.regex(body.dropFirst(), at: place)
-      return .init(sign: sign, expression: String(body), part: nil, location: place)
+      return .init(termOperator: termOperator, expression: String(body), hostSubscript: nil, location: place)
     }
-    guard let (name, inner) = splitBrackets(body), let part = try parseSubscript(inner, at: place)
+    guard let (name, inner) = splitBrackets(body), let hostSubscript = try parseSubscript(inner, at: place)
     else {
-      return .init(sign: sign, expression: String(body), part: nil, location: place)
+      return .init(termOperator: termOperator, expression: String(body), hostSubscript: nil, location: place)
     }
-    return .init(sign: sign, expression: String(name), part: part, location: place)
+    return .init(termOperator: termOperator, expression: String(name), hostSubscript: hostSubscript, location: place)
   }
 
   /// Returns the source location of a term, which is exact for single-line patterns.

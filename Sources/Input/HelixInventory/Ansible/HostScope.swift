@@ -6,7 +6,7 @@ package import HelixTemplates
 package final class SharedVariables: Sendable {
   /// The value of `inventory_dir`, as the user specified it.
   ///
-  /// The value is nil in plays, because Ansible uses the absolute path there.
+  /// The value is nil in plays, because Ansible would provide an absolute path there.
   let folder: String?
   package let extraVariables: Mapping
   let hosts: [String: Host]
@@ -23,7 +23,7 @@ package final class SharedVariables: Sendable {
 /// The variables of one host without play variables, as exposed by `hostvars['name']`.
 package final class HostScope: VariableScope {
   /// The reserved names of Ansible's magic variables.
-  package static let magic: Set<String> = [
+  package static let magicVariableNames: Set<String> = [
     "group_names", "groups", "hostvars", "inventory_dir", "inventory_hostname",
     "inventory_hostname_short",
   ]
@@ -40,11 +40,11 @@ package final class HostScope: VariableScope {
   package var identity: String { host.name.rawValue }
 
   package func member(_ name: String) -> Member? {
-    magic(name) ?? extraVariable(name) ?? inventoryVariable(name)
+    magicVariable(name) ?? extraVariable(name) ?? inventoryVariable(name)
   }
 
   package var memberNames: [String] {
-    Self.magic.union(shared.extraVariables.keys).union(host.variables.keys)
+    Self.magicVariableNames.union(shared.extraVariables.keys).union(host.variables.keys)
       .union([Self.addressVariable]).sorted()
   }
 
@@ -53,7 +53,7 @@ package final class HostScope: VariableScope {
   }
 
   /// Looks up a magic variable, which no other variable can shadow.
-  package func magic(_ name: String) -> Member? {
+  package func magicVariable(_ name: String) -> Member? {
     switch name {
     case "inventory_hostname": return .value(.text(identity))
     case "inventory_hostname_short":

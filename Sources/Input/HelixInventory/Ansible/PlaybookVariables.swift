@@ -40,7 +40,7 @@ extension InventoryReader {
     seen.warnings = (inventory.warnings + ansible.warnings).uniqued()
     let hosts = Dictionary(
       ansibleInventory.hosts.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
-    // Update existing hosts without adding any, because the hosts files may still list nodes excluded as lost.
+    // Update existing hosts without adding any, because the hosts files may still list nodes that are marked as lost.
     for position in seen.hosts.indices {
       guard let host = hosts[seen.hosts[position].name] else { continue }
       seen.hosts[position].variables = host.variables

@@ -58,7 +58,7 @@ struct ClusterChecks {
         + nodes.compactMap { hostConfigs[$0] }
       warnings += RegistriesChecks(registries.mapping, settings: settings).warnings
     }
-    if var upgrades = UpgradeChecks(top, servers: servers?.count) {
+    if var upgrades = UpgradeChecks(top, serverCount: servers?.count) {
       upgrades.check()
       problems += upgrades.problems
       warnings += upgrades.warnings
@@ -186,11 +186,12 @@ struct ClusterChecks {
       }
       return
     }
-    guard isAddress(endpoint) else { return }
+    guard checkEndpointSyntax(endpoint) else { return }
     checkEndpointHost(of: endpoint, servers: servers, agents: agents)
   }
 
-  private mutating func isAddress(_ endpoint: Located<String>) -> Bool {
+  /// Returns whether the endpoint is an IP address or a DNS name, and records an error otherwise.
+  private mutating func checkEndpointSyntax(_ endpoint: Located<String>) -> Bool {
     let text = endpoint.value
     guard IPAddress(text) == nil, !DNSName.isSubdomain(text) || text.looksLikeAddress else {
       return true

@@ -8,13 +8,13 @@ internal import HelixTemplates
 /// applies to servers, `agent-config` to agents, and everything else to all nodes.
 struct ClusterTemplates {
   private let inventory: Inventory
-  private let names: SharedVariables
+  private let sharedVariables: SharedVariables
   private let renderer: Renderer
   private(set) var problems: [Diagnostic] = []
 
-  init(_ inventory: Inventory, names: SharedVariables, reader: any SourceReader) {
+  init(_ inventory: Inventory, names sharedVariables: SharedVariables, reader: any SourceReader) {
     self.inventory = inventory
-    self.names = names
+    self.sharedVariables = sharedVariables
     renderer = Renderer(sources: reader)
   }
 
@@ -66,7 +66,7 @@ struct ClusterTemplates {
   private func config(_ written: YAMLNode, of host: Host) throws(Diagnostic) -> Mapping? {
     var node = written
     if Self.containsTemplate(written) {
-      let scope = HostScope(host, names)
+      let scope = HostScope(host, sharedVariables)
       node = try renderer.render(written, in: scope)
         .withOctalDigits(from: try? renderer.render(written, in: OctalScope(scope)))
     }
@@ -82,7 +82,7 @@ struct ClusterTemplates {
   /// Returns the hosts that the patterns select; `ClusterChecks` reports invalid patterns.
   private func hosts(_ patterns: [Located<String>]) -> [Host] {
     let selected = (try? HostPattern(joining: patterns)?.select(from: inventory)) ?? []
-    return selected.compactMap { names.hosts[$0.rawValue] }
+    return selected.compactMap { sharedVariables.hosts[$0.rawValue] }
   }
 
   static func containsTemplate(_ node: YAMLNode) -> Bool {
@@ -130,7 +130,7 @@ struct ClusterTemplates {
   ) throws(Diagnostic) -> YAMLNode? {
     var first: (host: Host, value: Value)?
     for host in nodes {
-      let value = try renderer.render(node, in: HostScope(host, names)).value
+      let value = try renderer.render(node, in: HostScope(host, sharedVariables)).value
       guard let known = first else {
         first = (host, value)
         continue
@@ -148,7 +148,7 @@ struct ClusterTemplates {
     }
     guard let first else { return nil }
     return YAMLNode(first.value, at: node.location).withOctalDigits(
-      from: try? renderer.render(node, in: OctalScope(HostScope(first.host, names))))
+      from: try? renderer.render(node, in: OctalScope(HostScope(first.host, sharedVariables))))
   }
 
   private mutating func rejectingTemplates(_ node: YAMLNode) -> YAMLNode {

@@ -29,7 +29,7 @@ struct EncryptedManifests {
   mutating func add(_ text: String, file: String) throws(Diagnostics) {
     let (all, found) = try YAMLReader.readManifests(text, file: file, source: .encrypted)
     warnings += found
-    // Skip empty documents, such as one after a final `---`. sops adds its metadata block even to these documents.
+    // Skip empty documents, such as one after a final `---`. In an encrypted file, they contain only SOPS metadata.
     for (number, document) in all.enumerated()
     where document.value != .null && document.mapping?.keys != ["sops"] {
       documents.append(document)

@@ -58,7 +58,7 @@ extension ManifestFiles {
     var documents: [YAMLNode]
     var origin: SecretDocument.Origin
     /// Maps each ciphertext to its secret name.
-    var names: [String: SecretName] = [:]
+    var secretNamesByCiphertext: [String: SecretName] = [:]
   }
 
   private mutating func files(
@@ -120,7 +120,7 @@ extension ManifestFiles {
     warnings += found.warnings
     return Source(
       documents: found.documents.flatMap(items).map { preservingMetadataStrings(in: $0, at: []) },
-      origin: .encryptedFile, names: found.secretNamesByCiphertext)
+      origin: .encryptedFile, secretNamesByCiphertext: found.secretNamesByCiphertext)
   }
 
   private mutating func parse(_ text: String, file: String) throws(Diagnostics) -> [YAMLNode] {
@@ -186,7 +186,7 @@ extension ManifestFiles {
       try sources.add(kustomization: folder, reader: reader)
     }
     return Source(
-      documents: objects, origin: .kustomization, names: sources.secretNamesByCiphertext)
+      documents: objects, origin: .kustomization, secretNamesByCiphertext: sources.secretNamesByCiphertext)
   }
 
   /// Returns the first string that contains a Flux variable (`postBuild.substitute`).
@@ -221,7 +221,8 @@ extension ManifestFiles {
         "use a mapping with apiVersion, kind and metadata", document.location)
       return nil
     }
-    let secret = SecretDocument(top: top, origin: source.origin, names: source.names)
+    let secret = SecretDocument(
+      top: top, origin: source.origin, secretNamesByCiphertext: source.secretNamesByCiphertext)
     let isEncrypted = source.origin == .encryptedFile || EncryptedManifests.isEncrypted(document)
     do throws(Diagnostic) {
       if isEncrypted { try secret.requireReadableMetadata() }
@@ -355,7 +356,7 @@ extension ManifestFiles {
       case .unknown: break
       case .namespaced: objects[position].namespace = object.namespace ?? "default"
       case .cluster:
-        // The API server also drops the namespace: https://github.com/kubernetes/kubernetes, BeforeCreate
+        // Drop the namespace, as the API server does (`BeforeCreate` in kubernetes/kubernetes).
         guard object.namespace != nil, var metadata = object.body.entry("metadata"),
           let entries = metadata.value.mapping?.entries
         else { break }

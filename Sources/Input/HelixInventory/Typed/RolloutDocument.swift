@@ -4,7 +4,7 @@ import HelixSpec
 /// The schema, parser and checks for the `rollout` section of cluster.yaml, formerly named `turns`.
 enum RolloutDocument {
   static let schema = Schema.fields([
-    watch,
+    watchField,
     .optional(
       "checks", commands([hosts], example: "curl -fsS http://localhost/", timeout: checkTimeout),
       "Shell commands that run as root on the canary, before its change and during `watch`."
@@ -18,12 +18,12 @@ enum RolloutDocument {
   ])
 
   /// The schema of the deprecated `turns` section, in which hooks are not nested under `hooks`.
-  static let deprecatedSchema = Schema.fields([watch] + hooks)
+  static let deprecatedSchema = Schema.fields([watchField] + hooks)
 
   /// The default timeout of a check, in seconds.
   private static let checkTimeout = 10
 
-  private static let watch = Schema.Field.optional(
+  private static let watchField = Schema.Field.optional(
     "watch", .durationOrZero,
     "How long the canary, the first node to get a change, must stay healthy before"
       + " the rollout continues. With `0s`, the canary gets only the health check of every node.",

@@ -173,7 +173,7 @@ struct Fields {
     return boolean
   }
 
-  func seconds(_ key: String) -> Int? { mapping[key].flatMap(DurationText.seconds) }
+  func seconds(_ key: String) -> Int? { mapping[key].flatMap(DurationParser.seconds) }
 
   func secret(_ key: String) -> Located<SecretName>? {
     guard let name = Fields(mapping[key])?.text("secret"), SecretNameSyntax.isName(name.value)

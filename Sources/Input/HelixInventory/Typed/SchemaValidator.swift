@@ -34,8 +34,8 @@ struct SchemaValidator {
     case .integer(let range):
       if case .integer(let n) = node.value { range.contains(n) } else { false }
     case .bool: if case .bool = node.value { true } else { false }
-    case .duration: (DurationText.seconds(node) ?? 0) > 0
-    case .durationOrZero: DurationText.seconds(node) != nil
+    case .duration: (DurationParser.seconds(node) ?? 0) > 0
+    case .durationOrZero: DurationParser.seconds(node) != nil
     case .list: node.list != nil
     case .enumeration: node.scalarText != nil
     case .secret, .fields, .mapping, .openMapping: node.mapping != nil
@@ -172,7 +172,7 @@ enum SecretNameSyntax {
 }
 
 /// Parses durations in Go and Kubernetes syntax.
-enum DurationText {
+enum DurationParser {
   /// Returns the duration in whole seconds, or nil if it is invalid.
   static func seconds(_ node: YAMLNode) -> Int? {
     if case .integer(let seconds) = node.value { return seconds >= 0 ? seconds : nil }

@@ -15,7 +15,7 @@ struct SecretDocument {
   let top: Fields
   let origin: Origin
   /// Maps each ciphertext to its secret name.
-  let names: [String: SecretName]
+  let secretNamesByCiphertext: [String: SecretName]
 
   /// The location of `kind`, used for all diagnostics so that they never quote a line with a secret value.
   private var location: SourceLocation { top["kind"]?.location ?? top.location }
@@ -119,7 +119,7 @@ struct SecretDocument {
           values[entry.key] = TemplateText("")
           continue
         }
-        guard origin != .plainFile, let name = names[text] else {
+        guard origin != .plainFile, let name = secretNamesByCiphertext[text] else {
           throw unencryptedValueError(entry.key)
         }
         let value: TemplateText =

@@ -63,7 +63,7 @@ struct SecretManifests {
     guard let top = Fields(document) else { throw otherKind }
     let secret = SecretDocument(
       top: top, origin: top["sops"] == nil ? .plainFile : .encryptedFile,
-      names: file.secretNamesByCiphertext)
+      secretNamesByCiphertext: file.secretNamesByCiphertext)
     try secret.requireReadableMetadata()
     guard top.text("kind")?.value == "Secret", top.text("apiVersion")?.value == "v1" else {
       throw otherKind
@@ -100,7 +100,7 @@ extension SecretManifests {
     return problems
   }
 
-  /// If `bootstrap` has only a `secrets` key, extends its errors with a suggestion to use `manifests` instead.
+  /// Suggests the `manifests` section in errors about `secrets.bootstrap`, if `secrets` is the only key in `bootstrap`.
   static func suggestManifests(in problems: inout [Diagnostic], of cluster: YAMLNode) {
     guard let bootstrap = Fields(cluster)?.fields("secrets")?.fields("bootstrap"),
       bootstrap.mapping.keys == ["secrets"]

@@ -3,18 +3,18 @@ internal import HelixModel
 /// Validation rules for the `upgrade` section that the schema cannot express.
 struct UpgradeChecks {
   private let upgrade: Fields
-  private let wanted: Located<K3sVersion>?
+  private let targetVersion: Located<K3sVersion>?
   /// The number of servers; nil if unknown.
-  private let servers: Int?
+  private let serverCount: Int?
   private(set) var problems: [Diagnostic] = []
   private(set) var warnings: [Diagnostic] = []
 
-  init?(_ top: Fields, servers: Int?) {
+  init?(_ top: Fields, serverCount: Int?) {
     guard let upgrade = top.fields("upgrade") else { return nil }
     self.upgrade = upgrade
-    self.servers = servers
+    self.serverCount = serverCount
     let tag = top.fields("k3s")?.text("version")
-    wanted = tag.flatMap { tag in K3sVersion(tag.value).map { Located($0, at: tag.location) } }
+    targetVersion = tag.flatMap { tag in K3sVersion(tag.value).map { Located($0, at: tag.location) } }
   }
 
   mutating func check() {
@@ -73,11 +73,11 @@ struct UpgradeChecks {
             remedy: "use the full tag, for example v1.35.10+k3s1", at: tag.location))
         continue
       }
-      if let wanted, version >= wanted.value {
+      if let targetVersion, version >= targetVersion.value {
         problems.append(
           Diagnostic(
-            "intermediate version \(version) must be older than k3s.version (\(wanted.value))",
-            reason: version == wanted.value
+            "intermediate version \(version) must be older than k3s.version (\(targetVersion.value))",
+            reason: version == targetVersion.value
               ? "upgrade.through must not include the final version" : "nodes are never downgraded",
             remedy: "remove it, or set a newer k3s.version", at: tag.location))
         continue
@@ -85,8 +85,8 @@ struct UpgradeChecks {
       checkStep(from: before?.value, to: Located(version, at: tag.location))
       before = Located(version, at: tag.location)
     }
-    guard let before, let wanted else { return }
-    if let problem = Self.skippedMinorError(from: before.value, to: wanted) {
+    guard let before, let targetVersion else { return }
+    if let problem = Self.skippedMinorError(from: before.value, to: targetVersion) {
       problems.append(problem)
     }
   }
@@ -120,13 +120,13 @@ struct UpgradeChecks {
   // MARK: - Plans
 
   private mutating func checkConcurrency(_ plan: Fields) {
-    guard let servers, servers > 0, let concurrency = plan.integer("concurrency") else { return }
-    let spare = max(1, servers - (servers / 2 + 1))
+    guard let serverCount, serverCount > 0, let concurrency = plan.integer("concurrency") else { return }
+    let spare = max(1, serverCount - (serverCount / 2 + 1))
     guard concurrency > spare, let place = plan.mapping["concurrency"]?.location else { return }
     problems.append(
       Diagnostic(
         "upgrading \(concurrency) servers at once would break etcd quorum",
-        reason: "with \(servers) servers, quorum requires \(servers / 2 + 1) to be running",
+        reason: "with \(serverCount) servers, quorum requires \(serverCount / 2 + 1) to be running",
         remedy: "set concurrency: \(spare)", at: place))
   }
 

@@ -6,7 +6,7 @@ internal import HelixTemplates
 /// The host-independent variables of a play.
 final class PlayScope: VariableScope {
   /// The reserved names of Ansible's magic variables.
-  static let magic: Set<String> = ["omit", "playbook_dir"]
+  static let magicVariableNames: Set<String> = ["omit", "playbook_dir"]
 
   let identity = "play"
   let folder: String
@@ -21,18 +21,18 @@ final class PlayScope: VariableScope {
   }
 
   func member(_ name: String) -> Member? {
-    magic(name) ?? extraVariables[name].map(Member.unrendered) ?? playVariable(name)
+    magicVariable(name) ?? extraVariables[name].map(Member.unrendered) ?? playVariable(name)
   }
 
   var memberNames: [String] {
-    Set(layers.flatMap(\.keys) + extraVariables.keys).union(Self.magic).sorted()
+    Set(layers.flatMap(\.keys) + extraVariables.keys).union(Self.magicVariableNames).sorted()
   }
 
   var undecryptedFile: String? {
     ([extraVariables] + layers).lazy.compactMap(\.undecryptedFile).first
   }
 
-  func magic(_ name: String) -> Member? {
+  func magicVariable(_ name: String) -> Member? {
     switch name {
     case "playbook_dir": .value(.text(folder.isEmpty ? "." : folder))
     case "omit": .value(.text(TaskScope.omitPlaceholder))
@@ -83,7 +83,7 @@ struct TaskScope: VariableScope {
 
   func member(_ name: String) -> Member? {
     if let loopVariable, loopVariable.name == name { return .value(loopVariable.value) }
-    if let magic = host.magic(name) ?? play.magic(name) ?? host.extraVariable(name) { return magic }
+    if let magic = host.magicVariable(name) ?? play.magicVariable(name) ?? host.extraVariable(name) { return magic }
     if let node = variables[name] { return .unrendered(node) }
     if let member = play.playVariable(name) ?? host.inventoryVariable(name) { return member }
     return isTemplateFile && name == "ansible_managed" ? .value(.text("Ansible managed")) : nil

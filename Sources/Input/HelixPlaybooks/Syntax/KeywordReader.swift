@@ -114,7 +114,7 @@ struct KeywordReader {
   }
 
   private static func isReserved(_ name: String) -> Bool {
-    HostScope.magic.contains(name) || PlayScope.magic.contains(name)
+    HostScope.magicVariableNames.contains(name) || PlayScope.magicVariableNames.contains(name)
   }
 
   private static func reservedNameError(_ entry: Mapping.Entry) -> Diagnostic {

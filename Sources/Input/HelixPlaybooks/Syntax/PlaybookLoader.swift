@@ -36,7 +36,7 @@ struct PlaybookLoader {
 
   /// The stack of importing files, used to detect cycles.
   private var importStack: [String] = []
-  private var count = 0
+  private var playbookCount = 0
   /// The first import that only Ansible can resolve.
   ///
   /// The indexes of all plays after this import are unknown.
@@ -66,15 +66,15 @@ struct PlaybookLoader {
       problems.add(importCycle(path, at: place))
       return []
     }
-    count += 1
+    playbookCount += 1
     guard importStack.count < Self.maxDepth else {
       problems.add(importDepthError(at: place))
       return []
     }
-    guard count <= Self.maxPlaybooks else {
+    guard playbookCount <= Self.maxPlaybooks else {
       // Report the limit once, and read no more playbooks.
-      if count <= Self.maxPlaybooks + 1 { problems.add(tooManyImportsError(at: place)) }
-      count = Self.maxPlaybooks + 1
+      if playbookCount <= Self.maxPlaybooks + 1 { problems.add(tooManyImportsError(at: place)) }
+      playbookCount = Self.maxPlaybooks + 1
       return []
     }
     guard let text = text(of: path, namedAt: place) else { return [] }

@@ -92,7 +92,8 @@ struct TaskParser {
     let keys = PlaybookKeywords.task.supportedKeywords.union(
       PlaybookKeywords.task.unsupportedKeywords)
     let nearest = nearestName(to: entry.key, among: modules + keys)
-    // Treat a very close match as a typo. No real collection module has a short name that close to a known name.
+    // Treat a very close match as a typo. No module in an Ansible collection has a short name that similar to a native
+    // module or a keyword.
     let near =
       entry.key.contains(".")
       ? nil

@@ -97,7 +97,7 @@ enum UnsupportedArguments {
   ]
 
   /// Returns whether an argument is optional in Ansible but required in native plays.
-  static func isOptional(_ argument: String, _ module: String) -> Bool {
+  static func isOptionalInAnsible(_ argument: String, _ module: String) -> Bool {
     unqualifiedName(module) == "mount" && argument == "fstype"
   }
 

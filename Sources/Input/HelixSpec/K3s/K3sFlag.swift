@@ -14,7 +14,7 @@ package struct K3sFlag: Sendable {
     case always
   }
 
-  /// Whether all servers must have the same value.
+  /// Whether a flag must have the same value on all servers.
   ///
   /// k3s compares some flags when a server joins (`CriticalControlArgs` in pkg/daemons/config/types.go).
   package enum ServerConsistency: Sendable {
@@ -68,6 +68,7 @@ package struct K3sFlag: Sendable {
   /// The k3s default value; empty if helix-infra does not need to know the default.
   package let defaultValue: String
   package let secrecy: Secrecy
+  /// Whether the value must match on all servers; nil if there is no such rule.
   package let sharing: ServerConsistency?
   /// The manual procedure required to change the value in an existing cluster; nil if none is required.
   package let procedure: ChangeProcedure?

@@ -26,7 +26,9 @@ package enum K3sFlags {
     Dictionary(uniqueKeysWithValues: all.compactMap { flag in key(flag).map { ($0, flag.name) } })
   }
 
-  /// Returns the next k3s version that supports a known flag, or nil if `release` already supports the flag.
+  /// Returns the first k3s version after `release` that supports a flag.
+  ///
+  /// The result is nil if `release` already supports the flag, or if the flag is unknown.
   package static func firstRelease(
     with flag: String, after release: K3sVersion, onAgents: Bool
   ) -> String? {

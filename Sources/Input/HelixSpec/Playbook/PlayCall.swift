@@ -37,6 +37,8 @@ package struct PlayCall: Sendable {
 
 extension [Diagnostic] {
   /// Returns the first problem that can be resolved by delegating the play to `ansible-playbook`.
+  ///
+  /// Set `afterOthers` if an earlier play is delegated, because that play may define a missing variable.
   package func reasonForAnsible(afterOthers: Bool = false) -> Diagnostic? {
     first { $0.delegation == .always || $0.delegation == .afterOthers && afterOthers }
   }
@@ -44,18 +46,19 @@ extension [Diagnostic] {
 
 /// The position of a play among all plays of a playbook and its imports, counted from 0 as Ansible does.
 package struct PlaySource: Sendable, Hashable {
-  /// The index among the playbooks on the command line.
+  /// The index of the playbook among those on the command line.
   package var playbook: Int
+  /// The index of the play in the playbook.
   package var number: Int
   /// Whether this position also includes all later plays.
   ///
   /// This is needed after an import that only Ansible can resolve, because the later plays cannot be counted.
-  package var andLater: Bool
+  package var includesLaterPlays: Bool
 
-  package init(playbook: Int, number: Int, andLater: Bool = false) {
+  package init(playbook: Int, number: Int, includesLaterPlays: Bool = false) {
     self.playbook = playbook
     self.number = number
-    self.andLater = andLater
+    self.includesLaterPlays = includesLaterPlays
   }
 }
 
