@@ -96,7 +96,7 @@ struct RotationShellTests {
     #expect(try host.read("synced").contains("tls/client-ca.key"))
   }
 
-  @Test("hashes a single certificate verbatim and returns no hash for a non-certificate")
+  @Test("the CA hash is the SHA-256 of a single-certificate file, and empty for other text")
   func singleCertificateHash() throws {
     #expect(try hash("server-ca.crt") == shell("sha256sum <server-ca.crt | cut -c1-64").output)
     #expect(

@@ -186,7 +186,7 @@ struct RunGoalTests {
         + " the inventory.")
   }
 
-  @Test("an ordinary apply has no goal")
+  @Test("an ordinary apply has no final status message")
   func applyWithoutGoal() throws {
     #expect(try planFixture("config-change-one-by-one").notes.goals.isEmpty)
   }

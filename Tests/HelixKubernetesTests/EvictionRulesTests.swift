@@ -4,7 +4,7 @@ import Testing
 
 @Suite("evictions blocked by a disruption budget")
 struct EvictionRulesTests {
-  // Each row is kubectl 1.29.4 output for a budget: selector, policy, current and desired healthy pods.
+  // Each row is kubectl 1.29.4 output for a budget: selector, eviction policy, and current and desired healthy counts.
   // The expected values list the pods that a real API server refused to evict in a dry run.
   @Test(
     "reports the same blocked pods as the eviction API",

@@ -8,7 +8,7 @@ import Testing
 @Suite("Linode instructions in saved plans")
 struct LinodeChangeTests {
   @Test(
-    "reads and writes the released format",
+    "decodes and encodes the JSON format of earlier releases",
     arguments: [
       (#"{"linode":{"delete":{"id":7,"name":"burst-1"}}}"#, "delete Linode instance burst-1"),
       (

@@ -30,7 +30,7 @@ struct PoolFailoverTests {
     #expect(summary.hasPrefix("cannot scale pool burst: Linode pools are paused"))
   }
 
-  @Test("deletes only this cluster's machines, nodes and passwords, without draining")
+  @Test("deletes only this cluster's machines, Nodes and node passwords, without draining")
   func deletesClusterMachines() throws {
     let plan = try PoolPlanCase(
       deletionConfig, "machine 101 burst-1 600", readyNode, "machine 102 former-1 600",
@@ -47,7 +47,7 @@ struct PoolFailoverTests {
     }
   }
 
-  @Test("has nothing to delete in a second run")
+  @Test("plans no deletions in a second run")
   func deletionIsIdempotent() throws {
     let plan = try PoolPlanCase(deletionConfig, "machine 101 burst-1 600 deleting").makePlan()
     #expect(plan.graph.steps.isEmpty && plan.refusals.isEmpty)
@@ -94,7 +94,7 @@ struct PoolFailoverTests {
     #expect(plan.graph.steps.filter { $0.after.isEmpty }.map(\.id.name) == ["confirm"])
   }
 
-  @Test("keeps a Ready node without a machine if the servers started long ago")
+  @Test("keeps a Ready node that has no Linode instance, unless the servers just started")
   func runningNodes() throws {
     let plan = try PoolPlanCase(readyNode).makePlan(uptime: 3600)
     #expect(plan.graph.steps.isEmpty)

@@ -5,7 +5,7 @@ import HelixPlan
 import TestSupport
 import Testing
 
-@Suite("hook annotations in a shell")
+@Suite("hook annotation scripts")
 struct HookShellTests {
   @Test(
     "setting a hook annotation ignores a deleted node but fails on an API error", arguments: [0, 1])

@@ -70,7 +70,7 @@ struct PackagedComponentsTests {
 
   private var isPending: Bool { (try? host.read("var/lib/helix-infra/k3s-components")) != nil }
 
-  @Test("names the pod and the cause, and fails until the component is repaired")
+  @Test("reports the failing pod and the cause, and fails until the component is repaired")
   func imageCannotBePulled() throws {
     try record(Self.availableRow)
     let failed = try check(
@@ -123,7 +123,7 @@ struct PackagedComponentsTests {
   }
 
   @Test(
-    "requires the Traefik install Job to complete, unless an older server lacks the chart",
+    "requires the Traefik install Job to complete only after the last server is upgraded",
     arguments: [true, false])
   func requiresTraefikJob(isLastServer: Bool) throws {
     try host.write("", to: "\(Self.manifests)/traefik.yaml")

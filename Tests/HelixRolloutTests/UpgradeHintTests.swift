@@ -6,7 +6,7 @@ import HelixSpec
 import TestSupport
 import Testing
 
-@Suite("the fix for a skipped minor version")
+@Suite("the suggested fix for an upgrade that skips a minor version")
 struct UpgradeHintTests {
   private func cluster(adding lines: String) throws -> K3sCluster {
     let directory = try ScratchFolder()

@@ -36,7 +36,7 @@ struct StatusBackupTests {
       ])
   }
 
-  @Test("a backup is overdue five hours after the schedule's longest interval")
+  @Test("a backup is overdue once the schedule's longest interval plus five hours has passed")
   func lateBackups() throws {
     #expect(try warnings(schedule(), backup("Completed", "2023-11-13T17:13:20Z")) == [])
     let late = backup("Completed", "2023-11-13T17:13:19Z")

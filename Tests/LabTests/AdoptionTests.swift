@@ -101,7 +101,7 @@ private struct Adoption {
   init(_ layout: String, servers: [ForeignCluster.Node], agent: ForeignCluster.Node) throws {
     let cluster = ForeignCluster(
       lab: try Lab.acquire(), layout: layout, servers: servers, agent: agent)
-    // This also marks the lab's cluster as not reusable.
+    // Installing also marks the lab's cluster as not reusable.
     try cluster.install()
     try cluster.startPods()
     self.cluster = cluster

@@ -7,11 +7,13 @@ final class APIWriter {
   private struct Report: Decodable {
     let acknowledged: Int
     let missing: [String]
+    /// The number of writes that no server accepted.
     let unserved: Int
     /// Secrets that a running server failed to return.
     let unreadable: [String]
+    /// The largest number of servers that were unavailable during a single write.
     let mostAway: Int
-    /// The errors from the worst write, meaning the write that failed on the largest number of servers.
+    /// The errors of the write that failed on the largest number of servers.
     let worst: [String]
     let longestGap: Double
   }

@@ -36,14 +36,14 @@ extension EndToEndTests {
     func rollout() throws {
       let app = try WebApp(workingCopy)
       let writer = try APIWriter(workingCopy)
-      try rollBackWrongSettings()
+      try rollBackInvalidSettings()
       try restartAllNodes()
       try writer.expectNoLostWrites()
       #expect(try app.expectNoDowntime().count == 3, "a restart of k3s replaced a pod")
     }
 
     /// Checks that each invalid setting reaches only one node, and that a rolled-back setting is not retried.
-    private func rollBackWrongSettings() throws {
+    private func rollBackInvalidSettings() throws {
       let cluster = try workingCopy.clusterText()
       let before = try configChecksums()
       for (role, setting) in Self.invalidSettings {

@@ -42,11 +42,11 @@ extension EndToEndTests {
       try shell("worker-1", "ln -sf /usr/share/zoneinfo/Asia/Tokyo /etc/localtime")
 
       try expectCrashInLogs()
-      try mergesAndRedacts()
-      try rejectsInvalidSince()
+      try expectMergedAndRedactedLogs()
+      try expectInvalidSinceRejected()
       for options in [[], ["--keep-connections", "10s"]] { try expectFollowStreamsLines(options) }
       try shell("master-1", "! journalctl -t sudo --all | grep -q -e --output=json")
-      try exitsWhenThePipeCloses()
+      try expectExitWhenPipeCloses()
 
       try lab.control("kill", "worker-1")
       let partial = try workingCopy.helix("logs", "k3s_cluster", "-n", "1")
@@ -62,7 +62,7 @@ extension EndToEndTests {
       }
     }
 
-    private func mergesAndRedacts() throws {
+    private func expectMergedAndRedactedLogs() throws {
       let since = ISO8601DateFormatter().string(from: Date() - 1)
       try emitLogLine("one", on: "worker-1")
       try emitLogLine("two \(Lab.token)", on: "master-1")
@@ -78,7 +78,7 @@ extension EndToEndTests {
       #expect(none.output.isEmpty && none.errors.contains("| no entries"), "\(none.all)")
     }
 
-    private func rejectsInvalidSince() throws {
+    private func expectInvalidSinceRejected() throws {
       let result = try workingCopy.helix("logs", "k3s_cluster", "--since", "$(echo today)")
       #expect(result.status == 64 && result.errors.ranges(of: "error:").count == 1, "\(result.all)")
     }
@@ -100,7 +100,7 @@ extension EndToEndTests {
       #expect(try pollBlocking { try lab.shell("master-1", "pgrep -x journalctl").status == 1 })
     }
 
-    private func exitsWhenThePipeCloses() throws {
+    private func expectExitWhenPipeCloses() throws {
       let result = try workingCopy.runInLab(
         "/bin/bash",
         ["-o", "pipefail", "-c", #"timeout 60 "$0" logs master-1 -f | head -n 1"#, helixInfra])

@@ -92,7 +92,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "applies phases in order and hands a chart over to Flux"
+      "applies phases in order and transfers ownership of a chart to Flux"
     )
     func appliesPhasesInOrder() throws {
       try lab.install(workingCopy.hosts)

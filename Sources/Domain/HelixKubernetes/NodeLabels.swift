@@ -13,7 +13,7 @@ package enum NodeLabels {
   package static let cordonsRecorded = "helix.infra/cordons-noted"
   /// The annotation that marks an UpgradePlan whose version has not been resolved from the release channel yet.
   package static let channelUnresolved = "helix.infra/channel-unasked"
-  /// The label value that excludes a node from a plan.
+  /// The label value that excludes a node from an UpgradePlan.
   package static let disabled = "disabled"
 
   /// A node's state before its upgrade, recorded because the controller uncordons every node that it upgrades.

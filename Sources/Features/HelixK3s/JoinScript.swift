@@ -109,7 +109,7 @@ package struct JoinScript {
     return settings.withoutRoleLabels
   }
 
-  /// Removes comments and indentation from one of our scripts, since user data has a size limit.
+  /// Removes comments and indentation from a bundled script, because user data has a size limit.
   static func compact(_ script: String) -> String {
     script.split(separator: "\n").map { String($0.drop { $0 == " " }) }
       .filter { !$0.hasPrefix("# ") || $0.contains(GeneratedFile.marker) }.map { "\($0)\n" }

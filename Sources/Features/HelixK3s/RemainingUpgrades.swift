@@ -18,7 +18,7 @@ struct RemainingUpgrades: Resource {
     }
     let clusterState = try ClusterState.read(cluster, &facts)
     var diagnostic = hop.deferral(at: cluster.version.location)
-    let left = nodesLeft(behind: hop, round, clusterState)
+    let left = nodesStillOutdated(after: hop, round, clusterState)
     guard !left.isEmpty else { return .deferred(diagnostic) }
     let reasons = left.map { "\($0.name) runs \($0.version) and is not upgraded in this run" }
     diagnostic.reason = reasons.joined(separator: "; ")
@@ -29,8 +29,8 @@ struct RemainingUpgrades: Resource {
   }
 
   /// Returns the nodes that will still be outdated after this run, blocking the next hop.
-  private func nodesLeft(
-    behind hop: UpgradePath.Hop, _ round: UpgradeRound, _ clusterState: ClusterState
+  private func nodesStillOutdated(
+    after hop: UpgradePath.Hop, _ round: UpgradeRound, _ clusterState: ClusterState
   ) -> [(name: String, version: K3sVersion)] {
     cluster.members.compactMap { member in
       guard let version = clusterState.nodes[member.nodeName]?.version, version < hop.to,

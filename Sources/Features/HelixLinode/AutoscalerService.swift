@@ -12,6 +12,7 @@ import HelixSpec
 /// `PoolConfiguration` in HelixLinodeAPI.
 package struct AutoscalerService: Resource {
   package static let kind = "autoscaler"
+  /// The address on which the service listens.
   package static let address = "127.0.0.1:8086"
   private static let directory = "/etc/helix-infra/autoscaler"
   fileprivate static let tokenPath = "\(directory)/token"
@@ -23,7 +24,7 @@ package struct AutoscalerService: Resource {
   let pools: [LinodePool]
   let token: SecretName
   let program: LocalProgram
-  let after: [ResourceAddress]
+  let prerequisites: [ResourceAddress]
 
   package var address: ResourceAddress { ResourceAddress(host: host, kind: Self.kind) }
   private var fact: Fact<InstalledAutoscaler> {
@@ -31,7 +32,7 @@ package struct AutoscalerService: Resource {
       files: ["pools.json", "cluster", "token"].map { "\(Self.directory)/\($0)" }
         + pools.map { userDataPath($0.pool) } + Self.units.map(\.path))
   }
-  package var dependencies: [Dependency] { Dependency.on(after) }
+  package var dependencies: [Dependency] { Dependency.on(prerequisites) }
   package var requiredFacts: [FactQuery] {
     pools.flatMap(\.requiredFacts).filter { $0.host != .linode } + [FactQuery(fact, on: host)]
   }
@@ -48,7 +49,7 @@ package struct AutoscalerService: Resource {
       guard fingerprint == nil || installed.files[file.path] != fingerprint else { continue }
       writes.append(file)
     }
-    let isBinaryOutdated = installed.binary != program.sha256
+    let isBinaryOutdated = installed.binaryChecksum != program.sha256
     guard !writes.isEmpty || isBinaryOutdated || !installed.isActive else {
       return .unchanged(reason: "running with the current pool configuration")
     }
@@ -56,7 +57,7 @@ package struct AutoscalerService: Resource {
       (isBinaryOutdated
         ? [
           FieldChange(
-            Self.binary, before: installed.binary.map(abbreviatedHash),
+            Self.binary, before: installed.binaryChecksum.map(abbreviatedHash),
             after: abbreviatedHash(program.sha256)
           ).markedAsGenerated
         ] : [])
@@ -67,7 +68,7 @@ package struct AutoscalerService: Resource {
       }
     return .change(
       ResourceChange(
-        installed.binary == nil ? .create : .update, fields: fields,
+        installed.binaryChecksum == nil ? .create : .update, fields: fields,
         reason: installed.isActive ? "files have changed" : "service is not running",
         steps: [
           step(
@@ -239,7 +240,7 @@ struct AutoscalerRemoval: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let installed = try facts.read(InstalledAutoscaler.presenceFact, on: host)
-    guard installed.binary != nil || !installed.files.isEmpty else {
+    guard installed.binaryChecksum != nil || !installed.files.isEmpty else {
       return .unchanged(reason: "not installed")
     }
     return .change(
@@ -258,7 +259,7 @@ struct AutoscalerRemoval: Resource {
 struct InstalledAutoscaler: Sendable, Hashable {
   /// The keyed fingerprint of each installed file, by path.
   var files: [String: String]
-  var binary: String?
+  var binaryChecksum: String?
   var isActive: Bool
 
   /// The fact that detects whether the binary or the token file is installed.
@@ -285,7 +286,7 @@ struct InstalledAutoscaler: Sendable, Hashable {
         let pairs = lines.all("file").map(words).filter { $0.count == 2 }
         return InstalledAutoscaler(
           files: Dictionary(pairs.map { ($0[0], $0[1]) }) { first, _ in first },
-          binary: lines["binary"], isActive: lines.has("active"))
+          binaryChecksum: lines["binary"], isActive: lines.has("active"))
       },
       summary: { found in
         let files = found.files.sorted { $0.key < $1.key }.map {
@@ -293,7 +294,7 @@ struct InstalledAutoscaler: Sendable, Hashable {
         }
         return
           ([
-            found.binary.map(abbreviatedHash) ?? "no binary",
+            found.binaryChecksum.map(abbreviatedHash) ?? "no binary",
             found.isActive ? "active" : "inactive",
           ]
           + files).joined(separator: ", ")

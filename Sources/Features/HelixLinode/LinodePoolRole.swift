@@ -14,7 +14,7 @@ package enum LinodePoolRole: BuiltInRole {
   ) throws(Diagnostics) -> [any Resource] {
     let clusterSpec = try call.clusterSpec(in: inventory, for: role)
     if inventory.linode != nil, let pause = PoolPause(inventory) {
-      return [PausedPools(pause: pause, call: call.location)]
+      return [PausedPools(pause: pause, roleLocation: call.location)]
     }
     let (firewall, pools, cluster) = try declaredResources(
       clusterSpec, in: inventory,
@@ -61,7 +61,7 @@ package enum LinodePoolRole: BuiltInRole {
     let services = api.cluster.servers.map { server in
       AutoscalerService(
         host: server.host, pools: pools, token: first.spec.token.value, program: program,
-        after: api.cluster.managedHosts.contains(server.host)
+        prerequisites: api.cluster.managedHosts.contains(server.host)
           ? [ClusterState.service(server.host)] : [])
     }
     var previous = services.map(\.address)

@@ -43,10 +43,9 @@ enum PoolPause: Sendable, Hashable {
 /// The role returns it instead of its usual resources.
 struct PausedPools: Resource {
   let pause: PoolPause
-  /// The location of the role in the playbook.
-  let call: SourceLocation
+  let roleLocation: SourceLocation
 
-  var location: SourceLocation? { call }
+  var location: SourceLocation? { roleLocation }
   var address: ResourceAddress { ResourceAddress(.provider("linode"), kind: "pools") }
   var requiredFacts: [FactQuery] { [] }
 
@@ -54,7 +53,7 @@ struct PausedPools: Resource {
     .unchanged(
       reason: "paused",
       warning: Diagnostic(
-        pause.summary, reason: PoolPause.reason, remedy: pause.remedy, at: call,
+        pause.summary, reason: PoolPause.reason, remedy: pause.remedy, at: roleLocation,
         severity: .warning))
   }
 }

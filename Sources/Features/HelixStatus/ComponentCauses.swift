@@ -34,7 +34,7 @@ struct ComponentCauses {
           ? nil
           : state.dependencies.compactMap { states[$0] }.first { $0.kind.hasSuffix("Repository") }?
             .revision, isK3sChart: state.isK3sChart,
-        isRetried: state.restarts >= Self.restartWarningThreshold)
+        isInstallerRestarting: state.restarts >= Self.restartWarningThreshold)
     }
     return StatusReport.Components(
       total: orderedKeys.count, ready: orderedKeys.count - notReady.count,
@@ -54,8 +54,8 @@ struct ComponentCauses {
     guard !isBlocked, !Self.waitingReasons.contains(state.reason) else { return nil }
     // A HelmRelease or k3s chart counts as failed only after it stalls. Other kinds are retried forever, so
     // `Ready=False` already counts as a failure.
-    let isRetried = state.isK3sChart || state.kind == "HelmRelease"
-    return state.isReady == false && !isRetried && !Self.progressReasons.contains(state.reason)
+    let failsOnlyWhenStalled = state.isK3sChart || state.kind == "HelmRelease"
+    return state.isReady == false && !failsOnlyWhenStalled && !Self.progressReasons.contains(state.reason)
       ? .failed : .working
   }
 
@@ -101,16 +101,15 @@ extension StatusReport {
     package var name: String
     package var state: State
     package var message: String
-    /// The number of other components that are not ready because of this one.
+    /// The number of other unready components that depend on this one.
     package var holdsUp: Int
     /// The applied revision.
-    ///
-    /// `offered` is the revision available from the component's source.
     package var revision: String?
+    /// The revision available from the component's source.
     package var offered: String?
     var isK3sChart = false
     /// Whether the component's installer keeps restarting.
-    var isRetried = false
+    var isInstallerRestarting = false
 
     private enum CodingKeys: String, CodingKey {
       case kind, namespace, name, state, message, holdsUp, revision, offered
@@ -124,7 +123,7 @@ extension StatusReport {
 extension HealthChecks {
   /// An error for each failed component, and a warning for each chart whose installer keeps restarting.
   var componentProblems: [Diagnostic] {
-    (report.components?.causes ?? []).filter { $0.state == .failed || $0.isRetried }.map { cause in
+    (report.components?.causes ?? []).filter { $0.state == .failed || $0.isInstallerRestarting }.map { cause in
       let hasFailed = cause.state == .failed
       let others =
         cause.holdsUp == 0

@@ -76,7 +76,7 @@ extension HealthChecks {
 extension BackupSchedule {
   fileprivate var title: String { "Velero Schedule \(namespace)/\(name)" }
 
-  /// The start time used to calculate when the next backup is overdue.
+  /// The time from which the deadline for the next backup is measured.
   ///
   /// A schedule without a completed backup is not necessarily overdue, because a backup can expire before the next run.
   fileprivate var deadlineStartTime: Int {

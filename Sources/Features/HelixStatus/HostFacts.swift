@@ -71,7 +71,7 @@ package struct HostFacts: Hashable, Sendable, Encodable {
   package struct Clock: Hashable, Sendable, Encodable {
     /// The host's time, in seconds since 1970.
     package var time: Int
-    /// The number of seconds that the host's clock is ahead of the local clock, excluding request latency.
+    /// The number of seconds that the host's clock is ahead of the operator's clock, excluding request latency.
     package var offset: Int?
   }
 

@@ -22,7 +22,7 @@ extension StatusFacts {
       pods: apiFacts?.pods.map { StatusReport.Pods(notReady: $0.count, first: $0.pods) })
   }
 
-  // Returns the clock offset shared by most hosts. Such an offset means that the local clock is wrong.
+  /// Returns an excessive clock offset that most hosts share, which means that the operator's clock is wrong.
   private static func commonOffset(_ clocks: [ClockReading]) -> Int? {
     guard clocks.count >= 3, let median = ClockReading.medianOffset(of: clocks) else { return nil }
     let agreeing = clocks.count {
@@ -32,7 +32,7 @@ extension StatusFacts {
       ? median : nil
   }
 
-  /// Returns the host's clock reading, or nil if it cannot be compared with the local clock.
+  /// Returns the host's clock reading, or nil if it cannot be compared with the operator's clock.
   private func clock(of member: K3sCluster.Member) -> ClockReading? {
     hosts[member.host]?.clock.flatMap { $0.localInterval == nil ? nil : $0 }
   }

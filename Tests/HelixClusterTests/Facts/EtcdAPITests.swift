@@ -150,7 +150,7 @@ struct EtcdAPITests {
     #expect(try server.callCount(with: Self.master2) == 0 && !server.fileExists(Self.leaderMarker))
   }
 
-  @Test("if every leadership transfer fails, the member records that it is still the leader")
+  @Test("writes the failure marker if every leadership transfer fails")
   func ineffectiveTransfer() throws {
     let server = try Server()
     #expect(try server.run(EtcdLeadership.transferScript).status == 0)

@@ -63,7 +63,7 @@ struct K3sEnvironmentTests {
     #expect(try scenario.writtenContent(Self.path, on: "worker-1")?.contains("NO_PROXY") == false)
   }
 
-  @Test("an installed environment file is unchanged when a node is added")
+  @Test("adding a node does not change the environment files of existing nodes")
   func addingNodeKeepsExistingFiles() throws {
     let first = try scenario(Self.proxy)
     var next = try scenario(Self.proxy, "agent worker-2 fresh")

@@ -36,7 +36,7 @@ struct NodeLabelTests {
       plan.restartedHosts == [] && plan.warnings.contains { $0.summary.hasSuffix("has a comma") })
   }
 
-  @Test("splits per-host labels and taints, and sets a role label only through the API")
+  @Test("splits per-host labels and taints at commas, and sets role labels only via the API")
   func setsRoleLabelThroughAPI() throws {
     let scenario = try K3sScenario(
       "server master-1 fresh", "config node-label gpu",

@@ -405,7 +405,7 @@ struct K3sRestartTests {
     #expect((request != nil) == (role == .server))
   }
 
-  @Test("commits an interrupted change without restarting if no baseline was recorded")
+  @Test("keeps an interrupted change without restarting k3s if no workload baseline exists")
   func commitsInterruptedChange() throws {
     try host.write("older\n", to: "\(Self.config).old")
     try host.write("old \(host.path(Self.config))\n", to: Self.unverifiedChangeMarker)

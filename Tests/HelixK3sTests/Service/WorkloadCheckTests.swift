@@ -118,7 +118,7 @@ struct WorkloadCheckTests {
     #expect(result.status == 0, "\(result.all)")
   }
 
-  @Test("neither commits nor rolls back while the API stays unreachable", arguments: [0, 10])
+  @Test("neither accepts nor rolls back a change while the API is unreachable", arguments: [0, 10])
   func unreachableAPI(watch: Int) throws {
     let scenario = try RestartScenario()
     try scenario.setAPIState(healthy + readyPod)
@@ -283,7 +283,7 @@ extension WorkloadCheckTests {
     #expect(try scenario.host.read("var/lib/helix-infra/k3s-taken-back").hasPrefix(digest))
   }
 
-  @Test("stops the rollout if an interrupted run rolled back after the plan was made")
+  @Test("stops the rollout if an interrupted change was rolled back after the plan was made")
   func rolledBackSincePlan() throws {
     let scenario = try RestartScenario()
     try scenario.setAPIState(pressure + readyPod)

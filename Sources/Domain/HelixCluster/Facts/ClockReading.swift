@@ -1,13 +1,13 @@
 import HelixModel
 package import HelixPlan
 
-/// A host's clock time and the local time interval of the query, in seconds since 1970.
+/// A host's clock time, and the interval on the operator's machine in which it was read, in seconds since 1970.
 ///
 /// The interval also covers the login, sudo and other facts, so the exact moment of the reading is unknown.
 /// A reading therefore gives a range of possible offsets, and skew is measured as the distance from that range.
 package struct ClockReading: Sendable, Hashable {
   package var hostTime: Int
-  /// The local time interval from sending the query to receiving the response; nil if unknown.
+  /// The interval from sending the query to receiving the response, by the operator's clock; nil if unknown.
   package var localInterval: ClosedRange<Int>?
 
   /// The clock skew, in seconds, that k3s tolerates before certificates appear not yet valid.
@@ -17,7 +17,7 @@ package struct ClockReading: Sendable, Hashable {
     "k3s-clock", command: #"printf '%s %s\n' "$(date +%s)" "${\#(FactPrelude.nowVariable):-}""#,
     parse: parse, summary: \.summary)
 
-  /// The range of possible offsets from the local clock, in seconds; positive if the host is ahead.
+  /// The range of possible offsets from the operator's clock, in seconds; positive if the host is ahead.
   private var offsets: ClosedRange<Int> {
     (hostTime - (localInterval?.upperBound ?? 0))...(hostTime - (localInterval?.lowerBound ?? 0))
   }
@@ -27,7 +27,7 @@ package struct ClockReading: Sendable, Hashable {
 
   /// Returns the median clock offset, defined as the offset with the least total distance from all readings.
   ///
-  /// If several offsets qualify, the one closest to the local clock is returned.
+  /// If several offsets qualify, the one closest to the operator's clock is returned.
   package static func medianOffset(of readings: [ClockReading]) -> Int? {
     guard !readings.isEmpty else { return nil }
     let bounds = readings.flatMap { [$0.offsets.lowerBound, $0.offsets.upperBound] }.sorted()
@@ -40,7 +40,7 @@ package struct ClockReading: Sendable, Hashable {
     guard let first = numbers.first, let host = first else {
       throw Diagnostic("cannot read the host's clock", reason: "date +%s printed no number")
     }
-    // Sort the times, because the local clock may have been set back during the query.
+    // Sort the times, because the operator's clock may have been set back during the query.
     let times = numbers.dropFirst().compactMap(\.self).sorted()
     guard let sent = times.first, let received = times.last else {
       return ClockReading(hostTime: host)

@@ -58,7 +58,7 @@ package struct InstalledConfig: Sendable, Hashable {
 }
 
 extension InstalledConfig {
-  /// The fact used to parse the config query in `K3sNode.settingsQueries`.
+  /// The fact that parses the response to `SettingsFacts.config`.
   package static let fact: Fact<InstalledConfig> = fact(.standard)
 
   /// The unredacted variant of `fact`, used only by the `init` command to import secrets.

@@ -3,8 +3,8 @@ import HelixModel
 /// A node's etcd membership, read from the node condition `EtcdIsVoter`.
 ///
 /// The k3s leader updates the condition every 15 s (k3s pkg/etcd/etcd.go, `manageLearners`, `setEtcdStatusCondition`).
-/// Since v1.28.6 and v1.29.1, unresponsive voting members and learners both appear as `False` with the reason
-/// `Unhealthy`. An unresponsive member is treated as a voting member, because it may still count towards quorum.
+/// Since k3s v1.28.6 and v1.29.1, the condition of any unresponsive member, including a learner, is `False` with the
+/// reason `Unhealthy`. Such a member is treated as a voting member, because it may still count towards quorum.
 package enum EtcdMember: Sendable, Hashable {
   /// A voting member, where `answers` is true if the member responded to the leader.
   ///

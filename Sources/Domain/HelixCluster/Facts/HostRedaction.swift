@@ -6,7 +6,7 @@ import HelixSpec
 struct HostRedaction: Sendable {
   /// The default redaction, which needs no inventory.
   ///
-  /// It hides recognizable secrets and any arguments installed by another tool.
+  /// It hides recognizable secrets, and component arguments that another tool configured.
   static let standard = HostRedaction(form: "settings", declaredKeys: [])
   /// No redaction, used only by the `init` command to import credentials.
   static let disabled = HostRedaction(form: "everything", declaredKeys: [])

@@ -12,9 +12,8 @@ package struct InstalledConfigAccess: Sendable, Hashable, CustomStringConvertibl
   package let owner: String
   package let ownerID: String
   /// The ID and name of the file's group.
-  ///
-  /// `kubeconfigGroup` has the same format.
   package let group: [String]
+  /// The ID and name of the kubeconfig's group.
   package let kubeconfigGroup: [String]
   package let hasPreservedModeHeader: Bool
 

@@ -5,8 +5,8 @@ import HelixModel
 package enum NodeQuery {
   /// The script that evaluates the JSONPath templates of several facts against one node list.
   ///
-  /// Facts pass it as their `batchScript` argument. For each fact, it prints the template's output followed by `answered`.
-  /// If the API does not return the list, it prints `silent`.
+  /// Facts pass it as their `batchScript` argument. For each fact, it prints the template's output followed by the
+  /// marker `answered`. If the API does not return the list, it prints the marker `silent`.
   package static let program: String = program(redacts: true)
 
   static func program(redacts: Bool) -> String {

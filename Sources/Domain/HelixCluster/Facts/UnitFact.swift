@@ -37,7 +37,7 @@ package struct InstalledUnit: Sendable, Hashable {
     RedactedText(arguments.map { "\(RedactedText($0))" }.joined(separator: " "))
   }
 
-  /// Returns the fact used to parse the unit query in `K3sNode.settingsQueries`.
+  /// Returns the fact that parses the response to `SettingsFacts.serverUnit` or `SettingsFacts.agentUnit`.
   package static func fact(_ role: K3sNodeRole) -> Fact<InstalledUnit> {
     role == .server ? serverFact : agentFact
   }

@@ -6,7 +6,7 @@ import HelixSpec
 package struct ClusterAPI: Sendable {
   /// The declared cluster.
   ///
-  /// Its `managed` property lists the hosts that the plan installs as nodes.
+  /// Its `managedHosts` property lists the hosts that the plan installs as nodes.
   package let cluster: K3sCluster
 
   package init(cluster: K3sCluster) {

@@ -15,7 +15,7 @@ extension CrashLoop {
     return Diagnostic(
       "\(Self.marker) on \(member.host)",
       reason: (known.map { "\($0.cause); " } ?? "")
-        + lastExit(with: cluster.settings(of: member.host, role)),
+        + lastExitDescription(with: cluster.settings(of: member.host, role)),
       remedy: advice.map { known?.endsWithCommand == true ? $0 : "\($0); \(logs)" } ?? logs,
       at: member.place)
   }
@@ -23,7 +23,7 @@ extension CrashLoop {
   /// Returns the fatal log line, or a notice if the line may contain part of a secret argument.
   ///
   /// The host redacts only complete values.
-  private func lastExit(with settings: K3sSettings) -> String {
+  private func lastExitDescription(with settings: K3sSettings) -> String {
     let keys = settings.keysWithSecrets.filter { K3sFlags[$0]?.secrecy != .always }
     guard keys.isEmpty else {
       return

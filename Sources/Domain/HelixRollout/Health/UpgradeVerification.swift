@@ -7,7 +7,7 @@ package import HelixPlan
 package struct UpgradeVerification {
   package enum Action: String {
     case record
-    /// Records the baseline of a node whose upgrade may have begun.
+    /// Records the baseline, as `record` does, for a node whose upgrade may already have begun.
     case resume
     case verify
     /// Verifies a node upgraded by an earlier run.
@@ -19,14 +19,14 @@ package struct UpgradeVerification {
   /// The time in seconds that the canary must stay healthy; 0 if the node is not the canary.
   package let watch: Int
 
-  /// Creates the verification of a node that now runs `version`.
+  /// Creates the verification of a node that runs `version` at plan time.
   package init(node: K3sNode, version: K3sVersion?, watch: Int) {
     self.node = node
     self.version = version
     self.watch = watch
   }
 
-  /// The fact that reads a node's previous version if its last upgrade is still unverified, and is nil otherwise.
+  /// The fact that reads a node's previous version; the value is nil unless its last upgrade is still unverified.
   package static let fact = Fact<String?>(
     "k3s-unverified-upgrade",
     command: "[ ! -s \(pendingFile) ] || sed 's/^/from /' \(pendingFile)",

@@ -19,7 +19,7 @@ extension ResourceChange {
 
 /// The rollout order, which preserves etcd quorum and changes servers before agents.
 extension ClusterState {
-  /// Returns the position of a running node in the rollout: servers one at a time, then agents in batches.
+  /// Returns a running node's dependencies and rollout position: servers go one at a time, then agents in batches.
   ///
   /// Agents do not wait for an unreachable server, because changes to that server are refused anyway.
   package func rolloutDependencies(of node: K3sNode, atOnce: Int? = nil) -> RolloutDependencies {

@@ -47,8 +47,8 @@ package struct NodeDrain: Sendable {
 
   /// The instruction that uncordons the node before its health check, if no other node can run its pods.
   ///
-  /// Evicted pods would otherwise stay pending. This includes CoreDNS, because an upgrade replaces its
-  /// only pod (k3s manifests/coredns.yaml). The condition is checked during the apply, which also cordons other nodes.
+  /// Evicted pods would otherwise stay pending. So would CoreDNS, because an upgrade replaces its only pod
+  /// (k3s manifests/coredns.yaml). The condition is evaluated during the apply, which may cordon other nodes.
   package var uncordonIfOnlyNode: Instruction {
     .run(
       titled: "uncordon \(node.name), if it is the only schedulable node",
@@ -166,7 +166,7 @@ extension NodeDrain {
 
   private func awaitBudgets(_ blockers: String, _ drain: UpgradeSpec.Drain) -> BackgroundScript {
     var dryRun = drain
-    // Set these options so that kubectl rejects no pod before checking budgets. The real drain reports such pods.
+    // Set these options so that only a budget can fail the dry run. The real drain reports any other blocking pods.
     dryRun.force = true
     dryRun.ignoreDaemonSets = true
     dryRun.deleteEmptyDirData = true

@@ -53,7 +53,7 @@ package struct UpgradeRound: Sendable {
       (changes, deferredHosts) = ([:], [])
       return
     }
-    deferredHosts = members.deferredHosts(without: target)
+    deferredHosts = members.deferredHosts(upgradingTo: target)
     changes = members.changes(to: target)
     hasUpgradeStarted = members.hasServer(with: target)
   }
@@ -108,7 +108,7 @@ private struct Members {
   /// Returns the hosts whose upgrade must be deferred because the cluster is stopped.
   ///
   /// Snapshots and drains need a responding server.
-  func deferredHosts(without target: K3sVersion) -> [HostName] {
+  func deferredHosts(upgradingTo target: K3sVersion) -> [HostName] {
     guard clusterState.isStopped else { return [] }
     return K3sNodeRole.allCases.flatMap { role in
       cluster.members(role).filter {

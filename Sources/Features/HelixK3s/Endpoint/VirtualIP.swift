@@ -32,22 +32,22 @@ struct VirtualIP: Resource {
   var requiredFacts: [FactQuery] { cluster.servers.map { FactQuery(fact, on: $0.host) } }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    var holders: [HostName: VirtualIPState] = [:]
+    var serverStates: [HostName: VirtualIPState] = [:]
     for server in cluster.servers where facts.isReachable(server.host) {
-      holders[server.host] = try facts.read(fact, on: server.host)
+      serverStates[server.host] = try facts.read(fact, on: server.host)
     }
-    guard let state = holders[member.host] else {
+    guard let state = serverStates[member.host] else {
       return .unchanged(reason: "the host was not queried")
     }
-    if let obstacle = preflightRefusal(state, holders) { return .refused(obstacle) }
-    if state.isActive, holders.count < cluster.servers.count {
+    if let obstacle = preflightRefusal(state, serverStates) { return .refused(obstacle) }
+    if state.isActive, serverStates.count < cluster.servers.count {
       return .unchanged(
         reason: "a server is unreachable, so the keepalived peer list is not updated")
     }
-    let text = keepalivedConfig(state, holders)
-    let check = healthCheckScript(holders)
+    let text = keepalivedConfig(state, serverStates)
+    let check = healthCheckScript(serverStates)
     guard state.config != text || state.healthCheckScript != check || !state.isActive else {
-      let activeHolders = holders.filter(\.value.hasVirtualIP).keys.sorted()
+      let activeHolders = serverStates.filter(\.value.hasVirtualIP).keys.sorted()
       return .unchanged(
         reason: state.hasVirtualIP
           ? "holds virtual IP \(ipAddress)" : "on standby for virtual IP \(ipAddress)",
@@ -66,7 +66,7 @@ struct VirtualIP: Resource {
       reason: reason(state), steps: [step(config: text, check: check)])
     // Active peers must list a new server before it sends VRRP advertisements.
     change.dependencies = Dependency.on(
-      state.isActive ? [] : holders.filter(\.value.isActive).keys.sorted().map(Self.address),
+      state.isActive ? [] : serverStates.filter(\.value.isActive).keys.sorted().map(Self.address),
       .succeededIfChanged)
     return .change(change)
   }
@@ -77,7 +77,7 @@ struct VirtualIP: Resource {
       ? "this version of helix-infra has a new health check" : "keepalived configuration differs"
   }
 
-  private func preflightRefusal(_ state: VirtualIPState, _ holders: [HostName: VirtualIPState])
+  private func preflightRefusal(_ state: VirtualIPState, _ serverStates: [HostName: VirtualIPState])
     -> Diagnostic?
   {
     if state.isBehindRouter {
@@ -94,7 +94,7 @@ struct VirtualIP: Resource {
           + " otherwise move the file aside"
       )
     }
-    if let other = holders.sorted(by: { $0.key < $1.key }).first(where: {
+    if let other = serverStates.sorted(by: { $0.key < $1.key }).first(where: {
       $0.value.hasVirtualIP && !$0.value.isActive
     }) {
       return refusal(
@@ -104,8 +104,8 @@ struct VirtualIP: Resource {
           + FixCommand.asRoot("ip address show to \(ipAddress)", on: other.key))
     }
     // Report a conflict only if all servers are reachable. An unreachable server may be holding the address.
-    guard state.isInUseElsewhere, !holders.values.contains(where: \.hasVirtualIP),
-      holders.count == cluster.servers.count
+    guard state.isInUseElsewhere, !serverStates.values.contains(where: \.hasVirtualIP),
+      serverStates.count == cluster.servers.count
     else { return nil }
     return refusal(
       "virtual IP \(ipAddress) is in use by another machine",
@@ -145,9 +145,9 @@ extension VirtualIP {
   }
 
   /// Returns the addresses of the other servers in the network of the virtual IP.
-  private func peers(_ holders: [HostName: VirtualIPState]) -> [String] {
+  private func peers(_ serverStates: [HostName: VirtualIPState]) -> [String] {
     cluster.servers.filter { $0.host != member.host }.map {
-      holders[$0.host]?.sourceAddress ?? $0.address
+      serverStates[$0.host]?.sourceAddress ?? $0.address
     }
   }
 
@@ -156,10 +156,10 @@ extension VirtualIP {
   /// The health check takes up to five seconds, and keepalived counts a timeout as a failure. keepalived starts no new
   /// check while the previous check is running. A reload preserves the check's state if the script path is unchanged
   /// (keepalived vrrp_scheduler.c, `vrrp_script_thread`; vrrp.c, `clear_diff_script`).
-  private func keepalivedConfig(_ state: VirtualIPState, _ holders: [HostName: VirtualIPState])
+  private func keepalivedConfig(_ state: VirtualIPState, _ serverStates: [HostName: VirtualIPState])
     -> String
   {
-    let peers = peers(holders).map { "    \($0)\n" }.joined()
+    let peers = peers(serverStates).map { "    \($0)\n" }.joined()
     let rank = cluster.servers.firstIndex(of: member) ?? 0
     return """
       \(Self.configHeader): the servers of \(cluster.name) hold \(ipAddress) together.
@@ -195,11 +195,11 @@ extension VirtualIP {
       """
   }
 
-  private func healthCheckScript(_ holders: [HostName: VirtualIPState]) -> String {
+  private func healthCheckScript(_ serverStates: [HostName: VirtualIPState]) -> String {
     renderScript(
       PackageResources.vip_check_sh,
       ["port": cluster.apiPort, "tls": cluster.dataDirectory(of: member.host, .server).tls],
-      arguments: peers(holders).map(cluster.hostAndPort)) + "\n"
+      arguments: peers(serverStates).map(cluster.hostAndPort)) + "\n"
   }
 
   /// A script that sets the SELinux type of the health check.

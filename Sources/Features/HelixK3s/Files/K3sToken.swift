@@ -44,7 +44,8 @@ package struct K3sToken: CorrectableResource {
     if let agentToken { nodeCredentials = try credentials("node", agentToken, &facts) }
     let installed = try facts.read(TokenFile.fact, on: node.host)
     let isNewCA = try node.cluster.rotation?.createsAuthorities(of: node.cluster, &facts) ?? false
-    // An agent that joined with the server token can keep it for now, because it authenticates by client certificate.
+    // An agent that joined with the server token may keep it while corrections are postponed, because the agent
+    // authenticates with its client certificate.
     let keepsPassword =
       corrections == .postponed && agentToken != nil && installed?.isAgentToken == false
     let isUnused = try usesOtherTokenSource(&facts) && corrections == .postponed

@@ -14,7 +14,7 @@ struct MissingJoinAddress {
   private let node: K3sNode
   private var entries = K3sSettings()
 
-  /// Returns nil if the server needs no join address added.
+  /// Returns nil if the server does not need a join address.
   ///
   /// The address is needed if the server moved from SQLite, has peers, and lacks both `server` and `cluster-init`.
   init?(_ node: K3sNode, _ state: K3sHostState, _ effective: EffectiveSettings, wanted: K3sSettings)

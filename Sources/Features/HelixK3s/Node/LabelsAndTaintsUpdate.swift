@@ -57,7 +57,7 @@ struct LabelsAndTaintsUpdate {
   /// Once a new taint is in config.yaml, later plans would treat it as lost instead of adding it.
   var mustPrecedeConfigChange: Bool { changedTaints.contains { !$0.isRestorable } }
 
-  /// The missing taints for which there is no evidence that they were ever applied.
+  /// The missing taints that are neither startup taints nor recorded in the annotation, so may never have been applied.
   var unexplainedLostTaints: [TaintKey] {
     lostTaints.filter { !$0.isStartupTaint && !namesToRecord.contains($0.name) }
   }

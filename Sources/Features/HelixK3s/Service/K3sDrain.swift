@@ -82,7 +82,7 @@ struct K3sUncordon: K3sResource {
   static let kind = K3sResourceType.uncordon
   let node: K3sNode
 
-  /// The drain and the k3s service, since any planned restart must happen before the uncordon.
+  /// The dependencies on the drain and the k3s service; any planned restart must happen before the uncordon.
   var dependencies: [Dependency] {
     dependencies(on: [node.address(K3sDrain.kind)])
       + Dependency.on([ClusterState.service(node.host)], .selected)

@@ -40,7 +40,7 @@ package struct K3sService: K3sResource {
       + (node.cluster.rotation?.requiredFacts(of: node) ?? [])
   }
 
-  /// The server that initializes the cluster, or nil if this node is not the second server.
+  /// The server that initializes the cluster if this node is the second server; otherwise nil.
   private var firstServer: K3sNode? {
     let servers = node.cluster.managedServers
     guard servers.count > 1, servers[1].host == node.host else { return nil }
@@ -53,9 +53,9 @@ package struct K3sService: K3sResource {
 
   package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let changes = try changes(&facts)
-    let changing = changes.map(\.reason) + (try otherRestartReasons(&facts))
+    let restartReasons = changes.map(\.reason) + (try otherRestartReasons(&facts))
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
-      guard let decision = RestartDecision(self.node, context, changing: changing) else {
+      guard let decision = RestartDecision(self.node, context, restartReasons: restartReasons) else {
         return .unchanged(
           reason: "running and joined to the cluster", warning: self.failedUpgradeWarning(context))
       }
@@ -71,11 +71,11 @@ package struct K3sService: K3sResource {
         files: changes.flatMap(\.files) + removed)
       if context.membership.joinPoint?.identity == .learned, let server = self.firstServer {
         let url = self.node.cluster.url(self.node.member)
-        steps.firstConfig = try NodeSettings(server, .server(url: url), &facts).settings(.written)
+        steps.firstServerConfig = try NodeSettings(server, .server(url: url), &facts).settings(.written)
       }
       let token = K3sToken(node: self.node)
       if self.node.role == .agent {
-        steps.oldTokenSuffices = try !token.outcome(.postponed, &facts).needsRestart
+        steps.isTokenUpdateOptional = try !token.outcome(.postponed, &facts).needsRestart
       }
       return .change(self.change(steps))
     }

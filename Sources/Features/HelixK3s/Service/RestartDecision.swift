@@ -26,10 +26,10 @@ struct RestartDecision {
   }
 
   /// Creates the decision, or returns nil if no action is needed.
-  init?(_ node: K3sNode, _ context: NodeContext, changing: [String]) {
+  init?(_ node: K3sNode, _ context: NodeContext, restartReasons: [String]) {
     let unit = context.state.unit(node.role)
     if unit.isActive || unit.isStarting {
-      let reasons = Self.reasons(node, context.state, context.clusterState, changing: changing)
+      let reasons = Self.reasons(node, context.state, context.clusterState, restartReasons: restartReasons)
       if !reasons.isEmpty {
         self.init(
           .restart, reasons.joined(separator: "; "),
@@ -58,10 +58,10 @@ struct RestartDecision {
 
   /// The reasons to restart a running k3s.
   static func reasons(
-    _ node: K3sNode, _ state: K3sHostState, _ clusterState: ClusterState, changing: [String]
+    _ node: K3sNode, _ state: K3sHostState, _ clusterState: ClusterState, restartReasons: [String]
   ) -> [String] {
-    guard state.hasUnverifiedFiles, changing.isEmpty, !clusterState.isHealthy(node, state) else {
-      return changing
+    guard state.hasUnverifiedFiles, restartReasons.isEmpty, !clusterState.isHealthy(node, state) else {
+      return restartReasons
     }
     return ["the node is unhealthy after a change by an interrupted run"]
   }

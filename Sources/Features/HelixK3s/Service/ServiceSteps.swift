@@ -12,9 +12,9 @@ package struct ServiceSteps {
   /// The files that the restart activates.
   let files: [StagedFile]
   /// The new config for the first server, set only when this node joins as the second server.
-  var firstConfig: K3sSettings?
-  /// Whether the old token file remains valid because the update is only an automatic correction.
-  var oldTokenSuffices = false
+  var firstServerConfig: K3sSettings?
+  /// Whether the token file update is only an automatic correction, so that the old file remains valid.
+  var isTokenUpdateOptional = false
   /// Seconds for which a canary must stay healthy after its restart.
   var watchSeconds = 0
 
@@ -47,8 +47,9 @@ package struct ServiceSteps {
   /// The instructions that start k3s and wait until an agent is running or a server is healthy.
   private var startInstructions: [Instruction] {
     if decision.isRestart { return [restart.instruction] }
-    // Start k3s without blocking, because systemctl would hang if the node cannot join. Then wait on the same host,
-    // where an agent that exits after startup can be diagnosed. If the servers start later, wait only for the service.
+    // Start k3s without blocking, because systemctl would hang if the node cannot join. Run the checks on the node
+    // itself, so that an agent that exits after startup can be diagnosed. An agent that starts before any server
+    // waits only for its service to run.
     let startsBeforeServers =
       role == .agent && decision.kind == .resume && context.clusterState.runningServers.isEmpty
     var waits =
@@ -96,7 +97,7 @@ package struct ServiceSteps {
 
   /// Whether an agent can no longer start with its old token, because the CA or the token has changed.
   private var oldTokenIsInvalid: Bool {
-    role == .agent && !oldTokenSuffices && files.contains { $0.path == K3sPaths.token }
+    role == .agent && !isTokenUpdateOptional && files.contains { $0.path == K3sPaths.token }
   }
 
   package static func startScript(_ unit: String) -> String {
@@ -155,12 +156,12 @@ extension ServiceSteps {
   ///
   /// With `cluster-init`, the first server would create a new cluster if it lost its data.
   private var joinConfigStep: Step? {
-    guard let firstConfig, let server = node.cluster.managedServers.first else { return nil }
+    guard let firstServerConfig, let server = node.cluster.managedServers.first else { return nil }
     return service.step(
       "tie", "replace cluster-init on \(server.host) with the join address of \(node.host)",
       on: server.host,
       after: [StepID(service.address, verb)],
-      K3sConfig.writeWithoutRestart(firstConfig))
+      K3sConfig.writeWithoutRestart(firstServerConfig))
   }
 
   private var quorumCost: QuorumCost? {

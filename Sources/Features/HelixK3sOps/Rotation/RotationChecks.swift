@@ -14,7 +14,7 @@ struct RotationChecks {
   /// Extra text to append when an error message suggests running `apply` first.
   var remedySuffix = ""
 
-  /// Returns an error if any server is not running or the `conflict` check fails.
+  /// Returns an error if any server is not running; otherwise returns the result of `conflict`.
   func refusal(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     let clusterState = try ClusterState.read(cluster, &facts)
     let running = Set(clusterState.runningServers.map(\.host))
@@ -32,7 +32,7 @@ struct RotationChecks {
 
   /// Returns an error if another change is in progress, or if the cluster has no etcd to snapshot.
   ///
-  /// If an unreachable server can catch up on the rotation later, this is the only check needed.
+  /// This is the only check for rotations that an unreachable server can complete later.
   func conflict(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     let clusterState = try ClusterState.read(cluster, &facts)
     if cluster.rotation?.subject != .secretsKey,

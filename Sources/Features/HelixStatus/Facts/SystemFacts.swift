@@ -15,9 +15,7 @@ package struct SystemFacts: Sendable, Hashable {
   /// The value is `none` on bare metal, and nil if it is unknown.
   var virtualisation: String?
   var cpus: Int?
-  /// The available memory in KiB.
-  ///
-  /// The swap and root file system sizes below are also in KiB.
+  /// The available memory. This value and the swap and root file system sizes are in KiB.
   var availableMemory: Int?
   var totalSwap: Int?
   var freeSwap: Int?

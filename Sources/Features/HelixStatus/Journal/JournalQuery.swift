@@ -15,6 +15,7 @@ package struct JournalQuery: Hashable, Sendable {
   /// The number of most recent entries to read, or nil to read all entries.
   package private(set) var lines: Int?
   private var since: String?
+  /// The number of recent entries to search for the last k3s failure; 0 disables the search.
   private var searchLines = 0
   /// The journal cursor of the last entry on the previous page.
   private(set) var cursor: String?
