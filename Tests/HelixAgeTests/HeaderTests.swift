@@ -59,7 +59,8 @@ struct HeaderTests {
     try expectPayloadError(sealed, cutTo: head + Payload.encryptedChunkSize + 16, releases: first)
     try expectPayloadError(sealed, cutTo: head + Payload.encryptedChunkSize - 1, releases: [])
     try expectPayloadError(sealed, cutTo: head, releases: [])
-    try expectPayloadError(sealed + [0], cutTo: sealed.count + 1, releases: pseudorandomBytes(2 * size))
+    try expectPayloadError(
+      sealed + [0], cutTo: sealed.count + 1, releases: pseudorandomBytes(2 * size))
     try expectPayloadError(
       sealed + sealed[head...], cutTo: sealed.count + 2 * Payload.encryptedChunkSize,
       releases: pseudorandomBytes(2 * size))
@@ -84,7 +85,9 @@ struct HeaderTests {
     try expectPayloadError(file, cutTo: file.count, releases: chunk)
   }
 
-  private func expectPayloadError(_ file: [UInt8], cutTo count: Int, releases wanted: [UInt8]) throws {
+  private func expectPayloadError(_ file: [UInt8], cutTo count: Int, releases wanted: [UInt8])
+    throws
+  {
     var (released, rest): ([UInt8], ArraySlice<UInt8>) = ([], file[..<count])
     let problem = try #require(throws: AgeProblem.self) {
       try AgeFile.decrypt(

@@ -19,10 +19,12 @@ extension MoveSimulation {
   func state(of name: SiteName) -> ClusterRecord.SiteState {
     guard let site = sites[name] else { return .gone }
     if name == eks {
-      return !site.hasMachines ? .gone : site.areMachinesStopped || site.isDrillCopy ? .down : .running
+      return !site.hasMachines
+        ? .gone : site.areMachinesStopped || site.isDrillCopy ? .down : .running
     }
     if !site.hasMachines || site.data == nil { return .gone }
-    return site.isPoweredOn && site.isReachable && site.isRunning && !site.isDrillCopy ? .running : .down
+    return site.isPoweredOn && site.isReachable && site.isRunning && !site.isDrillCopy
+      ? .running : .down
   }
 
   /// The verified record, or nil if a command would refuse the record as faulty.

@@ -56,7 +56,9 @@ extension MoveSimulation {
     let isOwn = [history.last?.place, history.last?.restore?.source].contains(name)
     guard isOwn || site.volumes.data == nil else { throw Refusal() }
     if !site.hasMachines { site.volumes = Volumes(isPaused: true, mark: .paused) }
-    (site.hasMachines, site.areMachinesStopped, site.isRunning) = (true, false, site.volumes.data != nil)
+    (site.hasMachines, site.areMachinesStopped, site.isRunning) = (
+      true, false, site.volumes.data != nil
+    )
     sites[name] = site
   }
 

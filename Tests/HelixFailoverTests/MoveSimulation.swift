@@ -152,7 +152,8 @@ actor MoveSimulation: ClusterRecordStore {
   }
 
   private var generationsOfServers: [Int?] {
-    sites.values.filter { $0.isPoweredOn && $0.isReachable && !$0.areMachinesStopped }.map(\.generation)
+    sites.values.filter { $0.isPoweredOn && $0.isReachable && !$0.areMachinesStopped }.map(
+      \.generation)
   }
 
   var evidence: RecordEvidence {

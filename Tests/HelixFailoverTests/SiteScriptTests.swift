@@ -88,7 +88,8 @@ struct SiteScriptTests {
   @Test("tolerates denied ECS access when listing the stacks of removed targets")
   func formerStacks() throws {
     try stub("aws", "case $1 in ecs) echo AccessDenied >&2; exit 254 ;; *) echo '[]' ;; esac")
-    let stacks = RemovedTargetStacks(region: "eu-central-1", account: nil, cluster: "home", declared: [])
+    let stacks = RemovedTargetStacks(
+      region: "eu-central-1", account: nil, cluster: "home", declared: [])
     let listed = try run(try #require(stacks.requiredFacts.last).request.command)
     #expect(listed.status == 0 && listed.output == "[]\n[]\n[]\n")
     #expect(folder.text(of: "log").contains("contains(@, '/helix-home-')"))

@@ -43,7 +43,8 @@ struct KnownHostsTests {
     #expect(ca.authorities.map(\.line) == [9])
   }
 
-  @Test("an entry without a port trusts a matching key, and leaves any other key unknown, not changed")
+  @Test(
+    "an entry without a port trusts a matching key, and leaves any other key unknown, not changed")
   func entryWithoutPort() throws {
     let answer = knownHosts.lookUp(for: "[alpha.example.com]:22022", portless: "alpha.example.com")
     #expect(answer.keys.isEmpty)

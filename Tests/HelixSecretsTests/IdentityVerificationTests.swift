@@ -60,7 +60,9 @@ struct IdentityVerificationTests {
     #expect(proof.closedFiles.map { $0.suffix(6) } == ["c.yaml"])
   }
 
-  @Test("fails if a file is not encrypted for the cluster although its creation rule lists the cluster's key")
+  @Test(
+    "fails if a file is not encrypted for the cluster although its creation rule lists the cluster's key"
+  )
   func missingRecipient() throws {
     try encrypt("a.yaml", for: unrelatedKey)
     let proof = try verifyIdentities(["a.yaml"], rules: [("^a", clusterKey)])

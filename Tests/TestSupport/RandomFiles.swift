@@ -129,7 +129,9 @@ package struct RandomFiles {
     values[Int.random(in: values.indices, using: &random)]
   }
 
-  private mutating func chance(_ oneIn: Int) -> Bool { Int.random(in: 0..<oneIn, using: &random) == 0 }
+  private mutating func chance(_ oneIn: Int) -> Bool {
+    Int.random(in: 0..<oneIn, using: &random) == 0
+  }
 
   /// Returns the text as a double-quoted YAML string.
   private func quoted(_ text: String) -> String {

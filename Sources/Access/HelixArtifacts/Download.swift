@@ -71,7 +71,8 @@ struct Download: Sendable {
       let before = size(of: part)
       do {
         let isComplete = try await Transfer.fetch(
-          source.url, into: part, rangeSize: Self.rangeSize, caFile: caFile, idleTimeout: idleTimeout,
+          source.url, into: part, rangeSize: Self.rangeSize, caFile: caFile,
+          idleTimeout: idleTimeout,
           limit: Self.maximumSize)
         if isComplete { return wasResumed }
         guard size(of: part) > before else { throw TransferFailure.staleRange }

@@ -151,6 +151,7 @@ extension Problem {
         )
       }
     return Diagnostic(
-      "cannot download \(source.displayURL)", reason: reason, remedy: "\(remedy); or \(airgapRemedy)")
+      "cannot download \(source.displayURL)", reason: reason,
+      remedy: "\(remedy); or \(airgapRemedy)")
   }
 }

@@ -57,7 +57,8 @@ struct Transfer {
     return try await withTaskCancellationHandler {
       try await blocking {
         Result {
-          var transfer = Transfer(descriptor: descriptor, start: start, rangeSize: rangeSize, limit: limit)
+          var transfer = Transfer(
+            descriptor: descriptor, start: start, rangeSize: rangeSize, limit: limit)
           try request.run(
             isCancelled: { isCancelled.load(ordering: .relaxed) },
             receive: { try transfer.store($1, of: $0) })

@@ -22,7 +22,9 @@ package struct DurationSyntax: Sendable {
         digits.append(scalar)
         continue
       }
-      guard let number = Int(digits), number < numberLimit, let unit = units[scalar] else { return nil }
+      guard let number = Int(digits), number < numberLimit, let unit = units[scalar] else {
+        return nil
+      }
       total += number * unit
       digits = ""
     }

@@ -142,7 +142,8 @@ extension PackageResource {
         reason: isNew ? "not installed" : "a different version is installed",
         steps: [
           step(
-            Self.installStepName, title, on: host, [.run(titled: title, script)], timeout: Self.timeout)
+            Self.installStepName, title, on: host, [.run(titled: title, script)],
+            timeout: Self.timeout)
         ]))
   }
 

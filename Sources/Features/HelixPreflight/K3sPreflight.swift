@@ -18,7 +18,9 @@ package struct K3sPreflight: NodeResource {
   }
 
   private var portsFact: Fact<[PortInUse]>? { node.cluster.facts.ports[node.role] }
-  private var dataDirectoryFact: Fact<DeclaredDirectory>? { DeclaredDirectory.fact(node.dataDirectory) }
+  private var dataDirectoryFact: Fact<DeclaredDirectory>? {
+    DeclaredDirectory.fact(node.dataDirectory)
+  }
 
   package var ownFacts: [FactQuery] {
     [FactQuery(MachineFacts.fact, on: node.host), FactQuery(ClockReading.fact, on: node.host)]

@@ -55,7 +55,8 @@ struct ComponentCauses {
     // A HelmRelease or k3s chart counts as failed only after it stalls. Other kinds are retried forever, so
     // `Ready=False` already counts as a failure.
     let failsOnlyWhenStalled = state.isK3sChart || state.kind == "HelmRelease"
-    return state.isReady == false && !failsOnlyWhenStalled && !Self.progressReasons.contains(state.reason)
+    return state.isReady == false && !failsOnlyWhenStalled
+      && !Self.progressReasons.contains(state.reason)
       ? .failed : .working
   }
 
@@ -123,7 +124,8 @@ extension StatusReport {
 extension HealthChecks {
   /// An error for each failed component, and a warning for each chart whose installer keeps restarting.
   var componentProblems: [Diagnostic] {
-    (report.components?.causes ?? []).filter { $0.state == .failed || $0.isInstallerRestarting }.map { cause in
+    (report.components?.causes ?? []).filter { $0.state == .failed || $0.isInstallerRestarting }.map
+    { cause in
       let hasFailed = cause.state == .failed
       let others =
         cause.holdsUp == 0

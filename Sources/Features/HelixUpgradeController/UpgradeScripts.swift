@@ -28,7 +28,8 @@ struct UpgradeScripts: Sendable {
   private var nodesLibrary: ScriptLibrary {
     ScriptLibrary(
       "upgrade-nodes.sh", PackageResources.upgrade_nodes_sh,
-      ["role": plan.role.rawValue, "blocked": blockedNodeNames.joined(separator: " ")], using: [planLibrary])
+      ["role": plan.role.rawValue, "blocked": blockedNodeNames.joined(separator: " ")],
+      using: [planLibrary])
   }
 
   private var labelNodesLibrary: ScriptLibrary {

@@ -176,7 +176,8 @@ extension NodeConverter {
 
   private func text(of index: Int) -> String {
     String(
-      decoding: scalarDecoder.value(of: tree.nodes[index], extras: tree.extras[index]), as: UTF8.self)
+      decoding: scalarDecoder.value(of: tree.nodes[index], extras: tree.extras[index]),
+      as: UTF8.self)
   }
 
   /// Returns the error for a non-scalar key, which is usually an unquoted template.

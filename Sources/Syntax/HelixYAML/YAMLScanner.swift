@@ -187,7 +187,8 @@ struct YAMLScanner {
     try removeKey()
     possibleKeys[possibleKeys.count - 1] = PossibleKey(
       isPossible: true, isRequired: flowLevel == 0 && indent == column,
-      token: consumedTokenCount + tokens.count - nextTokenIndex, offset: position, line: line, column: column)
+      token: consumedTokenCount + tokens.count - nextTokenIndex, offset: position, line: line,
+      column: column)
   }
 
   mutating func removeKey() throws(ParseError) {

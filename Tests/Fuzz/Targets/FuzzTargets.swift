@@ -46,7 +46,9 @@ extension FuzzTarget {
         "\"sops\":{", "ENC[AES256_GCM,data:", "{\"a\":", "0", ".",
       ]
     ) { read($0, .json) },
-    FuzzTarget("sops-dotenv", dictionary: ["=", "#", "\n", "\\n", "sops_", "__list_", "__map_", "\r"]) {
+    FuzzTarget(
+      "sops-dotenv", dictionary: ["=", "#", "\n", "\\n", "sops_", "__list_", "__map_", "\r"]
+    ) {
       read($0, .dotenv)
     },
     FuzzTarget(

@@ -76,7 +76,9 @@ final class PersistentConnectionsFixture {
   }
 
   /// Starts helix-infra in the project with an extra open file descriptor, as if it ran under `flock`.
-  func start(_ arguments: [String], keepConnectionsVariable time: String = "") throws -> RunningProcess {
+  func start(_ arguments: [String], keepConnectionsVariable time: String = "") throws
+    -> RunningProcess
+  {
     try RunningProcess(
       "/bin/sh", ["-c", #"exec "$@" 9>inherited.lock"#, "sh", helixInfra] + arguments, in: folder,
       environment: [
@@ -87,7 +89,9 @@ final class PersistentConnectionsFixture {
   }
 
   /// Runs helix-infra in the project and waits for it to exit.
-  func helix(_ arguments: String..., keepConnectionsVariable time: String = "") throws -> ProcessResult {
+  func helix(_ arguments: String..., keepConnectionsVariable time: String = "") throws
+    -> ProcessResult
+  {
     try start(arguments, keepConnectionsVariable: time).finish()
   }
 
@@ -170,7 +174,8 @@ struct PersistentConnectionsTests {
     #expect(second.output == first.output)
     #expect(!second.errors.contains("connected"), "\(second.all)")
     #expect(second.errors.contains("command sent"), "\(second.all)")
-    let byDefault = try fixture.helix("plan", "--log-level", "debug", keepConnectionsVariable: "60s")
+    let byDefault = try fixture.helix(
+      "plan", "--log-level", "debug", keepConnectionsVariable: "60s")
     #expect(!byDefault.errors.contains("connected"), "\(byDefault.all)")
     let plain = try fixture.helix("plan", "--log-level", "debug")
     #expect(plain.errors.contains("connected"), "\(plain.all)")

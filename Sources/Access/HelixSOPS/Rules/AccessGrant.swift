@@ -67,7 +67,8 @@ package struct AccessGrant: Sendable {
       } else if code.contains(existing), !code.contains(recipient) {
         // Insert the new recipient before an SSH key, because a comment may follow the SSH key. Inside braces, quote
         // the value, because a comma would end an unquoted value.
-        let both = existing.hasPrefix("ssh-") ? "\(recipient),\(existing)" : "\(existing),\(recipient)"
+        let both =
+          existing.hasPrefix("ssh-") ? "\(recipient),\(existing)" : "\(existing),\(recipient)"
         let needsQuotes = code.contains("{") && code.contains(": \(existing)")
         lines.append(line.replacing(existing, with: needsQuotes ? "\"\(both)\"" : both))
       } else {

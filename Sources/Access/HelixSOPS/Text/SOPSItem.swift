@@ -47,7 +47,8 @@ package struct SOPSItem: Sendable {
 
   /// Creates an item for a value in a map or list.
   init(
-    document: Int, parentPath: PathChain?, step: PathStep, value: SOPSValue, activeCommentIndex: Int,
+    document: Int, parentPath: PathChain?, step: PathStep, value: SOPSValue,
+    activeCommentIndex: Int,
     location: SourceLocation
   ) {
     self.document = document

@@ -194,7 +194,8 @@ extension TreeEdit {
     }
     var last = document.root + 1
     while tree.nodes[last].next < root.next { last = tree.nodes[last].next }
-    splices.insert(Array((writer.indentUnit == nil ? ", " : ",").utf8) + member, at: tree.nodes[last].end)
+    splices.insert(
+      Array((writer.indentUnit == nil ? ", " : ",").utf8) + member, at: tree.nodes[last].end)
   }
 
   private mutating func removeFromFlowMapping(_ key: Int, _ document: TextTree.Document) {

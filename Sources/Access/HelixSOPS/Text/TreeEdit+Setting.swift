@@ -72,7 +72,8 @@ extension TreeEdit {
       throw source.makeError(
         "cannot set a value at this path", because: "the document is not a mapping")
     }
-    let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, baseColumn: 0, indentWidth: indentation)
+    let writer = YAMLBlockWriter(
+      lineBreak: layout.lineBreak, baseColumn: 0, indentWidth: indentation)
     let lacksBreak = document.end == layout.bytes.count && layout.lacksTrailingNewline
     splices.insert((lacksBreak ? layout.lineBreak : []) + writer.lines(fields), at: document.end)
   }
@@ -95,7 +96,8 @@ extension TreeEdit {
       return splices.replace(node.start..<node.end, with: writer.serializeInPlace(value))
     }
     let column = max(node.parentIndent, 0) + indentation
-    let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, baseColumn: column, indentWidth: indentation)
+    let writer = YAMLBlockWriter(
+      lineBreak: layout.lineBreak, baseColumn: column, indentWidth: indentation)
     let text =
       layout.lineBreak + Array(repeating: 0x20, count: column) + writer.serializeInPlace(value)
     let head = isBlock ? headerEnd(node.start) : node.end
@@ -110,7 +112,8 @@ extension TreeEdit {
     // If the old node is aligned with its key, indent the replacement. YAML allows that alignment only for lists.
     let extra = node.column <= node.parentIndent ? indentation : 0
     let column = node.column + extra
-    let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, baseColumn: column, indentWidth: indentation)
+    let writer = YAMLBlockWriter(
+      lineBreak: layout.lineBreak, baseColumn: column, indentWidth: indentation)
     let text =
       value.isContainer
       ? writer.serializeInPlace(value)

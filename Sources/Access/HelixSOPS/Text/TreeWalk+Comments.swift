@@ -21,7 +21,8 @@ extension TreeWalk {
     var remainingParents = parentFrames(of: fullLineComments, next: next)[...]
     for (index, isFullLine) in zip(found, isFullLine) {
       let parentFrame =
-        isFullLine ? remainingParents.removeFirst() : flowFrame(around: index) ?? frames.indices.last
+        isFullLine
+        ? remainingParents.removeFirst() : flowFrame(around: index) ?? frames.indices.last
       add(comment: index, to: parentFrame)
     }
   }
@@ -72,7 +73,8 @@ extension TreeWalk {
     let active = parentFrame.map { frames[$0].activeCommentIndex } ?? -1
     items.append(
       SOPSItem(
-        document: document, candidateParents: candidateParents, comment: bytes, activeCommentIndex: active,
+        document: document, candidateParents: candidateParents, comment: bytes,
+        activeCommentIndex: active,
         location: location(comment.start)))
     itemPositions.append(.comment(index))
     previousCommentIndices.append(active)

@@ -34,7 +34,8 @@ struct Tokens {
   }
 
   /// Expands the tokens in `HostName`, which is resolved before all other options.
-  static func expand(hostName text: Located<String>, originalHost: String) throws(Diagnostic) -> String
+  static func expand(hostName text: Located<String>, originalHost: String) throws(Diagnostic)
+    -> String
   {
     try expand(text, .hostName) { _ in originalHost }
   }

@@ -161,7 +161,8 @@ extension OpenSSHLog {
     let serverAlgorithms = line[end.upperBound...].split(separator: ",").map(String.init)
     return .noCommonAlgorithm(
       AlgorithmMismatch(
-        purpose: purposes[purpose]?.rawValue ?? purpose, serverAlgorithms: serverAlgorithms, clientAlgorithms: nil))
+        purpose: purposes[purpose]?.rawValue ?? purpose, serverAlgorithms: serverAlgorithms,
+        clientAlgorithms: nil))
   }
 
   /// The error parsed from `user@host: Permission denied (publickey,password).`.

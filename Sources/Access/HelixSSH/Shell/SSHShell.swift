@@ -76,7 +76,8 @@ struct SSHShell: Shell {
     guard let escalation = request.escalation else {
       return try output(of: try await link.run(request))
     }
-    let check = RemoteRequest(command: ":", escalation: escalation, limit: Self.passwordCheckTimeout)
+    let check = RemoteRequest(
+      command: ":", escalation: escalation, limit: Self.passwordCheckTimeout)
     let result: Result<CommandOutput, BecomeProblem> = try await sudoPasswords.run(
       escalation, on: host,
       check: {

@@ -132,6 +132,7 @@ extension FailoverTarget {
   ) -> MachineGroup {
     MachineGroup(
       name: template.group(role), region: target.region.value, account: template.spec.account,
-      purpose: purpose, after: after, location: target.name.location, isServerGroup: role == "servers")
+      purpose: purpose, after: after, location: target.name.location,
+      isServerGroup: role == "servers")
   }
 }

@@ -30,7 +30,9 @@ struct EKSState: Sendable {
   /// The state expressed as `TargetMachines`, for validating the cluster record.
   ///
   /// An EKS cluster that is in use counts as one stopped machine.
-  var machines: TargetMachines { TargetMachines(stage: nil, all: [], stopped: usage == nil ? 0 : 1) }
+  var machines: TargetMachines {
+    TargetMachines(stage: nil, all: [], stopped: usage == nil ? 0 : 1)
+  }
 
   static func fact(_ template: TargetTemplate) -> Fact<EKSState> {
     Fact<EKSState>(

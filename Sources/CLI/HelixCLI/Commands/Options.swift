@@ -67,7 +67,8 @@ struct InventoryOptions: ParsableArguments {
   func read(skipsDecryption: Bool = false) throws(Diagnostics) -> Inventory {
     let selection = selection
     var inventory = try Project.inventory(
-      selection.source, extraVariables: extraVars, vault: vault.vault(skipsDecryption: skipsDecryption))
+      selection.source, extraVariables: extraVars,
+      vault: vault.vault(skipsDecryption: skipsDecryption))
     inventory.warnings = selection.warnings + inventory.warnings
     return inventory
   }

@@ -38,7 +38,8 @@ struct StatusCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await Console(common).reportingErrors { console in
-      let selection = try HostSelection.read(limit, in: try inventory.read(), checksClusterNodes: true)
+      let selection = try HostSelection.read(
+        limit, in: try inventory.read(), checksClusterNodes: true)
       console.report(selection.inventory.warnings)
       guard let cluster = selection.inventory.cluster else {
         throw Diagnostics(Self.noClusterError(in: selection.inventory.directory))

@@ -48,7 +48,8 @@ struct SupportBundleCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await Console(common).reportingErrors { console in
-      let selection = try HostSelection.read(limit, in: try inventory.read(), checksClusterNodes: true)
+      let selection = try HostSelection.read(
+        limit, in: try inventory.read(), checksClusterNodes: true)
       console.report(selection.inventory.warnings)
       guard let cluster = selection.inventory.cluster else {
         throw Diagnostics(StatusCommand.noClusterError(in: selection.inventory.directory))

@@ -28,7 +28,8 @@ struct RunScreen {
   /// The terminal's last column and last row stay empty to prevent scrolling.
   func lines(now: Double, secondsLeft: Double) -> [String] {
     let footer = ([progress(now, secondsLeft)] + [quorum].compactMap(\.self)).map(truncated)
-    return Array((nodeLines(now: now, limit: height - 1 - footer.count) + footer).suffix(height - 1))
+    return Array(
+      (nodeLines(now: now, limit: height - 1 - footer.count) + footer).suffix(height - 1))
   }
 
   /// Returns the node rows, in at most `limit` lines.

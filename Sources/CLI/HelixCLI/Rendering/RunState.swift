@@ -142,7 +142,9 @@ extension RunState.Activity {
     (detail, timeoutStart, timeoutSeconds) = ("", start ?? now, step.timeout)
     switch step.instructions.dropFirst(max(0, number - 1)).first {
     case .wait(let wait):
-      (detail, timeoutStart, timeoutSeconds) = ("waiting until \(wait.condition)", now, wait.timeout)
+      (detail, timeoutStart, timeoutSeconds) = (
+        "waiting until \(wait.condition)", now, wait.timeout
+      )
     case .launch(let launch): (timeoutStart, timeoutSeconds) = (now, launch.timeout)
     case .reboot(let reboot): (timeoutStart, timeoutSeconds) = (now, reboot.timeout)
     default: break

@@ -224,8 +224,10 @@ extension StepGraph {
   /// The secrets that the steps write, both plain and encoded, without duplicates.
   fileprivate var valuesToRedact: [TemplateText] {
     var seen: Set<TemplateText> = []
-    return steps.flatMap { $0.instructions + $0.undo }.compactMap(\.content).flatMap(\.valuesToRedact)
-      .filter { seen.insert($0).inserted }
+    return steps.flatMap { $0.instructions + $0.undo }.compactMap(\.content).flatMap(
+      \.valuesToRedact
+    )
+    .filter { seen.insert($0).inserted }
   }
 }
 

@@ -33,7 +33,8 @@ extension InstructionRunner {
         if context.shells.isPermanentFailure(error) { throw error }
         last = (error as? Diagnostic)?.summary ?? "the host is unreachable"
       }
-      try await context.clock.sleep(for: max(.zero, min(Self.rebootPollInterval, end - context.clock.now)))
+      try await context.clock.sleep(
+        for: max(.zero, min(Self.rebootPollInterval, end - context.clock.now)))
     }
     throw Diagnostic(
       "timed out after \(reboot.timeout) s waiting for the host to reboot", reason: last,
@@ -59,7 +60,9 @@ extension InstructionRunner {
         // The reboot may have cut off the output. A retry reports whether the host has already rebooted.
         try Task.checkCancellation()
         left -= 1
-        guard !isNonRetryable(error), left > 0, remainingTime > Self.rebootPollInterval else { throw error }
+        guard !isNonRetryable(error), left > 0, remainingTime > Self.rebootPollInterval else {
+          throw error
+        }
         try await context.clock.sleep(for: Self.rebootPollInterval)
       }
     }

@@ -32,7 +32,8 @@ struct SimulatedCluster {
     servers = (setup.quorum?.servers ?? []).enumerated().map { number, identity in
       let isVoter = setup.voters.contains(number)
       return Server(
-        identity: identity, isVoter: isVoter, isUp: isVoter && !setup.initiallyDown.contains(number))
+        identity: identity, isVoter: isVoter, isUp: isVoter && !setup.initiallyDown.contains(number)
+      )
     }
     leader = servers.firstIndex { $0.isUp && $0.isVoter }
     updateFewestVoters()

@@ -35,7 +35,9 @@ package struct SimulationSetup: Sendable {
     self.graph = graph
     self.quorum = quorum
     var serverIndices: [HostName: Int] = [:]
-    for (number, server) in (quorum?.servers ?? []).enumerated() { serverIndices[server.host] = number }
+    for (number, server) in (quorum?.servers ?? []).enumerated() {
+      serverIndices[server.host] = number
+    }
     var positions: [StepID: Int] = [:]
     positions.reserveCapacity(graph.steps.count)
     for (position, step) in graph.steps.enumerated() { positions[step.id] = position }

@@ -55,7 +55,8 @@ package struct K3sService: K3sResource {
     let changes = try changes(&facts)
     let restartReasons = changes.map(\.reason) + (try otherRestartReasons(&facts))
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
-      guard let decision = RestartDecision(self.node, context, restartReasons: restartReasons) else {
+      guard let decision = RestartDecision(self.node, context, restartReasons: restartReasons)
+      else {
         return .unchanged(
           reason: "running and joined to the cluster", warning: self.failedUpgradeWarning(context))
       }
@@ -71,7 +72,8 @@ package struct K3sService: K3sResource {
         files: changes.flatMap(\.files) + removed)
       if context.membership.joinPoint?.identity == .learned, let server = self.firstServer {
         let url = self.node.cluster.url(self.node.member)
-        steps.firstServerConfig = try NodeSettings(server, .server(url: url), &facts).settings(.written)
+        steps.firstServerConfig = try NodeSettings(server, .server(url: url), &facts).settings(
+          .written)
       }
       let token = K3sToken(node: self.node)
       if self.node.role == .agent {

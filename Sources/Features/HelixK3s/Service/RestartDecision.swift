@@ -29,7 +29,8 @@ struct RestartDecision {
   init?(_ node: K3sNode, _ context: NodeContext, restartReasons: [String]) {
     let unit = context.state.unit(node.role)
     if unit.isActive || unit.isStarting {
-      let reasons = Self.reasons(node, context.state, context.clusterState, restartReasons: restartReasons)
+      let reasons = Self.reasons(
+        node, context.state, context.clusterState, restartReasons: restartReasons)
       if !reasons.isEmpty {
         self.init(
           .restart, reasons.joined(separator: "; "),
@@ -60,7 +61,8 @@ struct RestartDecision {
   static func reasons(
     _ node: K3sNode, _ state: K3sHostState, _ clusterState: ClusterState, restartReasons: [String]
   ) -> [String] {
-    guard state.hasUnverifiedFiles, restartReasons.isEmpty, !clusterState.isHealthy(node, state) else {
+    guard state.hasUnverifiedFiles, restartReasons.isEmpty, !clusterState.isHealthy(node, state)
+    else {
       return restartReasons
     }
     return ["the node is unhealthy after a change by an interrupted run"]

@@ -176,7 +176,8 @@ struct AnsibleReader {
 
   private func attributedDiagnostic(_ problem: Diagnostic, at host: HostName) -> Diagnostic {
     guard let inventoryOutput else { return problem }
-    return DynamicInventory.attributedDiagnostic(problem, at: host, in: inventoryOutput, of: hostsFiles)
+    return DynamicInventory.attributedDiagnostic(
+      problem, at: host, in: inventoryOutput, of: hostsFiles)
   }
 
   private var firstFileLocation: SourceLocation {

@@ -81,7 +81,9 @@ private struct HostLookup {
   func hosts(for term: HostPattern.Term) throws(Diagnostic) -> [HostName] {
     // Prefer an exact host name over a group, but only for plain terms. Ansible first compares the whole term,
     // including any "!" or "&", with the host names.
-    if term.termOperator == .plain, term.hostSubscript == nil, knownHosts.contains(HostName(term.expression)) {
+    if term.termOperator == .plain, term.hostSubscript == nil,
+      knownHosts.contains(HostName(term.expression))
+    {
       return [HostName(term.expression)]
     }
     let matched = try matches(term)

@@ -94,13 +94,18 @@ struct HostPatternParser {
     }
     guard body.first != "~" else {
       _ = try Self.regex(body.dropFirst(), at: place)
-      return .init(termOperator: termOperator, expression: String(body), hostSubscript: nil, location: place)
+      return .init(
+        termOperator: termOperator, expression: String(body), hostSubscript: nil, location: place)
     }
-    guard let (name, inner) = splitBrackets(body), let hostSubscript = try parseSubscript(inner, at: place)
+    guard let (name, inner) = splitBrackets(body),
+      let hostSubscript = try parseSubscript(inner, at: place)
     else {
-      return .init(termOperator: termOperator, expression: String(body), hostSubscript: nil, location: place)
+      return .init(
+        termOperator: termOperator, expression: String(body), hostSubscript: nil, location: place)
     }
-    return .init(termOperator: termOperator, expression: String(name), hostSubscript: hostSubscript, location: place)
+    return .init(
+      termOperator: termOperator, expression: String(name), hostSubscript: hostSubscript,
+      location: place)
   }
 
   /// Returns the source location of a term, which is exact for single-line patterns.

@@ -186,7 +186,8 @@ extension ManifestFiles {
       try sources.add(kustomization: folder, reader: reader)
     }
     return Source(
-      documents: objects, origin: .kustomization, secretNamesByCiphertext: sources.secretNamesByCiphertext)
+      documents: objects, origin: .kustomization,
+      secretNamesByCiphertext: sources.secretNamesByCiphertext)
   }
 
   /// Returns the first string that contains a Flux variable (`postBuild.substitute`).

@@ -14,7 +14,8 @@ struct UpgradeChecks {
     self.upgrade = upgrade
     self.serverCount = serverCount
     let tag = top.fields("k3s")?.text("version")
-    targetVersion = tag.flatMap { tag in K3sVersion(tag.value).map { Located($0, at: tag.location) } }
+    targetVersion = tag.flatMap { tag in K3sVersion(tag.value).map { Located($0, at: tag.location) }
+    }
   }
 
   mutating func check() {
@@ -120,7 +121,9 @@ struct UpgradeChecks {
   // MARK: - Plans
 
   private mutating func checkConcurrency(_ plan: Fields) {
-    guard let serverCount, serverCount > 0, let concurrency = plan.integer("concurrency") else { return }
+    guard let serverCount, serverCount > 0, let concurrency = plan.integer("concurrency") else {
+      return
+    }
     let spare = max(1, serverCount - (serverCount / 2 + 1))
     guard concurrency > spare, let place = plan.mapping["concurrency"]?.location else { return }
     problems.append(

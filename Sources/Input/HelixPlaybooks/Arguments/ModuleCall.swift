@@ -131,7 +131,8 @@ struct ModuleCall {
       "\"\(writtenName)\" requires the argument \"\(parameter.name)\"",
       remedy: "add \(parameter.name)",
       at: location
-    ).delegated(UnsupportedArguments.isOptionalInAnsible(parameter.name, writtenName) ? .always : .never)
+    ).delegated(
+      UnsupportedArguments.isOptionalInAnsible(parameter.name, writtenName) ? .always : .never)
   }
 
   private static func entry(_ argument: Argument, _ node: YAMLNode) -> Mapping.Entry {

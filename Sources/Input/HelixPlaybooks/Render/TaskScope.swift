@@ -83,7 +83,10 @@ struct TaskScope: VariableScope {
 
   func member(_ name: String) -> Member? {
     if let loopVariable, loopVariable.name == name { return .value(loopVariable.value) }
-    if let magic = host.magicVariable(name) ?? play.magicVariable(name) ?? host.extraVariable(name) { return magic }
+    if let magic = host.magicVariable(name) ?? play.magicVariable(name) ?? host.extraVariable(name)
+    {
+      return magic
+    }
     if let node = variables[name] { return .unrendered(node) }
     if let member = play.playVariable(name) ?? host.inventoryVariable(name) { return member }
     return isTemplateFile && name == "ansible_managed" ? .value(.text("Ansible managed")) : nil

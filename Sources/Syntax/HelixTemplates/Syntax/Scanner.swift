@@ -32,7 +32,9 @@ struct Scanner {
       let start = position
       position = nextOpeningDelimiter()
       var end = position
-      if position < scalars.count, trimsPrecedingWhitespace { end = whitespaceStart(before: end, from: start) }
+      if position < scalars.count, trimsPrecedingWhitespace {
+        end = whitespaceStart(before: end, from: start)
+      }
       if stripsIndent, position + 2 < scalars.count, scalars[position + 1] == "#",
         scalars[position + 2] != "+"
       {

@@ -22,7 +22,8 @@ extension SOPSText {
     body = .rawBinary
     items = [
       SOPSItem(
-        document: 0, parentPath: nil, step: .key("data"), value: .text(bytes), activeCommentIndex: -1,
+        document: 0, parentPath: nil, step: .key("data"), value: .text(bytes),
+        activeCommentIndex: -1,
         location: .start(of: file))
     ]
   }

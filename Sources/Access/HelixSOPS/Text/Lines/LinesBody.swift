@@ -70,7 +70,8 @@ struct LineItemCollector {
     try checkMemoryLimit(range.lowerBound)
     items.append(
       SOPSItem(
-        document: 0, candidateParents: sections, comment: comment, activeCommentIndex: activeCommentIndex,
+        document: 0, candidateParents: sections, comment: comment,
+        activeCommentIndex: activeCommentIndex,
         location: cursor.location(of: range.lowerBound)))
     body.itemPositions.append(LinesBody.ItemPosition(range: range, isComment: true))
     commentTexts.append(comment)
@@ -116,7 +117,9 @@ struct LineItemCollector {
 }
 
 extension SOPSText {
-  init(_ lines: LineItemCollector, bytes: [UInt8], format: SOPSFormat, file: String) throws(ParseError) {
+  init(_ lines: LineItemCollector, bytes: [UInt8], format: SOPSFormat, file: String)
+    throws(ParseError)
+  {
     self.format = format
     self.file = file
     self.bytes = bytes

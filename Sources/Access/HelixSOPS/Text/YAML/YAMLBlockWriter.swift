@@ -34,7 +34,9 @@ struct YAMLBlockWriter {
   /// Returns the column of the next nesting level.
   ///
   /// SOPS indents to multiples of four, measured from the left margin even inside a list item.
-  private func nextColumn(_ column: Int) -> Int { indentWidth.map { column + $0 } ?? (column / 4 + 1) * 4 }
+  private func nextColumn(_ column: Int) -> Int {
+    indentWidth.map { column + $0 } ?? (column / 4 + 1) * 4
+  }
 
   private func indent(_ column: Int) -> [UInt8] {
     Array(repeating: UInt8(ascii: " "), count: baseColumn + column)
