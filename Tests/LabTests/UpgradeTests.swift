@@ -42,6 +42,18 @@ extension EndToEndTests {
       let app = try WebApp(workingCopy)
       try applications.expectToSurvive { try upgrade(with: workingCopy.apply) }
       #expect(try app.expectNoDowntime().count > 3, "no pod was evicted")
+      try expectSecondCopyOfSnapshot()
+    }
+
+    /// Expects identical, private snapshots from before the upgrade on two servers, and both in `etcd list`.
+    private func expectSecondCopyOfSnapshot() throws {
+      let describe =
+        "cd /var/lib/rancher/k3s/server/db/snapshots && stat -c '%a %U %Y' before-v* && sha256sum before-v*"
+      let files = try ["master-1", "master-3"].map { try lab.shell($0, describe).output }
+      #expect(files[0] == files[1] && files[1].hasPrefix("600 root "), "\(files)")
+      let list = try workingCopy.helix("etcd", "list")
+      let rows = list.output.split(separator: "\n").filter { $0.contains("before-v") }
+      #expect(rows.count == 2 && rows.allSatisfy { $0.contains("matches") }, "\(list.all)")
     }
 
     @Test(

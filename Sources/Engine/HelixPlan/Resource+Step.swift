@@ -8,7 +8,7 @@ extension Resource {
     step(name, title, on: host, [.run(script: script)], timeout: timeout)
   }
 
-  /// Returns a step whose timeout is `timeout` plus the timeouts of its waits, background scripts and reboots.
+  /// Returns a step whose timeout is `timeout` plus the timeouts of its instructions.
   package func step(
     _ name: String, _ title: String, on host: HostName, after: [StepID] = [],
     _ instructions: [Instruction], undo: [Instruction] = [], quorumCost: QuorumCost? = nil,
@@ -21,7 +21,7 @@ extension Resource {
 }
 
 extension Step {
-  /// Creates a step whose timeout is `timeout` plus the timeouts of its waits, background scripts and reboots.
+  /// Creates a step whose timeout is `timeout` plus the timeouts of its instructions.
   package init(
     _ id: StepID, title: String, on host: HostName, after: [StepID] = [],
     _ instructions: [Instruction], undo: [Instruction] = [], quorumCost: QuorumCost? = nil,
@@ -32,6 +32,7 @@ extension Step {
       case .wait(let wait): sum + wait.timeout
       case .launch(let launch): sum + launch.timeout
       case .reboot(let reboot): sum + reboot.timeout
+      case .replicate(let replica): sum + replica.timeout
       case .run, .feed, .write, .install, .upload, .download, .learn, .fetch, .provider: sum
       }
     }

@@ -84,7 +84,8 @@ struct ExpiringJob {
     case .wait(var wait):
       wait.script = check + wait.script
       return .wait(wait)
-    case .launch, .reboot, .write, .install, .upload, .download, .learn, .fetch, .provider:
+    case .launch, .reboot, .write, .install, .upload, .download, .replicate, .learn, .fetch,
+      .provider:
       return instruction
     }
   }

@@ -1,7 +1,52 @@
 import HelixCluster
 import HelixModel
+import HelixSpec
 
 extension HealthChecks {
+  /// The number of seconds that a snapshot may be late before it counts as overdue.
+  ///
+  /// The schedule uses the server's time zone, in which daylight saving time can add an hour to an interval. The rest
+  /// allows for saving the snapshot.
+  private static let snapshotGracePeriod = 90 * 60
+
+  /// At most one warning that the scheduled snapshots are missing.
+  ///
+  /// Every etcd member follows its own schedule (k3s pkg/etcd/etcd.go, `Start`), so one running server is enough to
+  /// expect a snapshot, even if others are unreachable. k3s schedules no snapshots of SQLite.
+  var snapshotScheduleWarnings: [Diagnostic] {
+    guard report.status == .running else { return [] }
+    return Array(reading.cluster.servers.compactMap(missedSnapshot).prefix(1))
+  }
+
+  private func missedSnapshot(on server: K3sCluster.Member) -> Diagnostic? {
+    guard let host = reading.hosts[server.host], host.state?.datastore == .etcd,
+      host.state?.unit(.server).isActive == true, let expression = host.snapshotSchedule?.expression
+    else { return nil }
+    let schedule = "\"\(expression.prefix(100))\""
+    guard let interval = CronSchedule.longestInterval(of: expression) else {
+      return Diagnostic(
+        "k3s saves no scheduled snapshots on \(server.host)",
+        reason: "etcd-snapshot-schedule-cron \(schedule) is invalid or matches no date",
+        remedy: "correct the schedule in cluster.yaml, then run: helix-infra apply",
+        at: .host(server.host, address: server.address), severity: .warning)
+    }
+    // A new or restored member has a whole interval for its first snapshot.
+    let memberAge = host.snapshotSchedule?.memberSince.map {
+      reading.time(on: server.host, now: now) - $0
+    }
+    let age = report.latestSnapshot?.age
+    guard let waited = [age, memberAge].compactMap(\.self).min(),
+      waited > interval + Self.snapshotGracePeriod
+    else { return nil }
+    let text = { (seconds: Int) in DurationText(seconds: seconds).oneUnit() }
+    let found = age.map { "the latest snapshot is \(text($0)) old" } ?? "no snapshot was found"
+    return Diagnostic(
+      "the scheduled etcd snapshot is overdue",
+      reason: "\(found), but the schedule \(schedule) saves one at least every \(text(interval))",
+      remedy: "save one now with helix-infra etcd save, and look for snapshot errors: "
+        + FixCommand.logs(of: server.host), severity: .warning)
+  }
+
   /// Reports the newest failed upload to S3, unless a later upload succeeded.
   var failedUploads: [Diagnostic] {
     let failures = reading.cluster.servers.compactMap {

@@ -24,7 +24,7 @@ struct HealthChecks {
     all +=
       [quorumProblem].compactMap(\.self) + unfinishedWorkWarnings + clusterProblems
       + componentProblems + listFailures
-    all += backupWarnings + parseErrors
+    all += snapshotScheduleWarnings + backupWarnings + parseErrors
     return all.filter { $0.severity == .error } + all.filter { $0.severity != .error }
   }
 

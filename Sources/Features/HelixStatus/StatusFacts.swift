@@ -17,6 +17,7 @@ struct StatusFacts: Sendable {
     var apiFacts: ClusterAPIFacts?
     var lock: ServerLock?
     var copiedSnapshot: SnapshotUploadStatus?
+    var snapshotSchedule: SnapshotSchedule?
     var siteCheck: InstalledSiteCheck?
     var endpoint: EndpointRequest?
     var machine: MachineFacts?
@@ -90,6 +91,7 @@ struct StatusFacts: Sendable {
       apiFacts: parseIfRequested(ClusterAPIFacts.fact),
       lock: isServer ? parseFact(LockQuery.fact) : nil,
       copiedSnapshot: parseIfRequested(SnapshotUploadStatus.fact),
+      snapshotSchedule: parseIfRequested(SnapshotSchedule.fact),
       siteCheck: isServer && query.readsActiveSite ? parseFact(InstalledSiteCheck.fact) : nil,
       endpoint: EndpointRequest.fact(of: cluster, on: member.host).flatMap { parseIfRequested($0) },
       machine: observation.value(of: MachineFacts.fact, on: member.host))
@@ -99,6 +101,22 @@ struct StatusFacts: Sendable {
   var latestUploadedSnapshotTime: Int? {
     hosts.values.compactMap { $0.copiedSnapshot?.savedAt }.max()
   }
+
+  /// Returns the newest snapshot on a reachable server or in S3.
+  func latestSnapshot(now: Int) -> StatusReport.LatestSnapshot? {
+    let local = cluster.servers.compactMap { server -> StatusReport.LatestSnapshot? in
+      guard let saved = hosts[server.host]?.snapshotSchedule?.savedAt else { return nil }
+      let age = time(on: server.host, now: now) - saved
+      return .init(saved: saved, age: max(0, age), server: server.host.rawValue)
+    }
+    let uploaded = latestUploadedSnapshotTime.map {
+      [StatusReport.LatestSnapshot(saved: $0, age: max(0, now - $0), server: nil)]
+    }
+    return (local + (uploaded ?? [])).max { $0.saved < $1.saved }
+  }
+
+  /// Returns the time of a host's clock, which also dates the host's files.
+  func time(on host: HostName, now: Int) -> Int { hosts[host]?.clock?.hostTime ?? now }
 
   /// Whether a server could list the snapshots in S3.
   var hasListedSnapshots: Bool { hosts.values.contains { $0.copiedSnapshot?.isListed == true } }
@@ -205,8 +223,10 @@ package struct StatusQuery: Sendable {
   ]
 
   private var serverRequests: [FactRequest] {
-    [EtcdMetrics.fact.request, cluster.facts.endpointProbes.request, LockQuery.fact.request]
-      + (readsActiveSite ? [InstalledSiteCheck.fact.request] : [])
+    [
+      EtcdMetrics.fact.request, cluster.facts.endpointProbes.request, LockQuery.fact.request,
+      SnapshotSchedule.fact.request,
+    ] + (readsActiveSite ? [InstalledSiteCheck.fact.request] : [])
   }
 
   /// Builds the cluster's status from the hosts' responses.
@@ -230,6 +250,7 @@ package struct StatusQuery: Sendable {
         minimum: pool.minimum, maximum: pool.maximum, pausedBy: activeTarget)
     }
     report.components = ComponentCauses(reading.apiFacts?.components ?? []).report
+    report.latestSnapshot = reading.latestSnapshot(now: now)
     if !targets.isEmpty {
       report.snapshot = reading.latestUploadedSnapshotTime.map {
         .init(saved: $0, age: max(0, now - $0))

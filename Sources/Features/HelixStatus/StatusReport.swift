@@ -37,6 +37,8 @@ package struct StatusReport: Sendable, Hashable {
   ///
   /// This is set only if aws.yaml has a failover target that restores from a snapshot.
   package var snapshot: Snapshot?
+  /// The newest snapshot on a reachable server or in S3; nil if none was found.
+  package var latestSnapshot: LatestSnapshot?
   /// The number of seconds that most hosts' clocks are ahead of the local clock.
   ///
   /// This is nil if the hosts have no common offset.
@@ -90,6 +92,14 @@ extension StatusReport {
   package struct Snapshot: Sendable, Hashable, Encodable {
     package var saved: Int
     package var age: Int
+  }
+
+  /// The time, age and location of a snapshot; see `Snapshot` for the units.
+  package struct LatestSnapshot: Sendable, Hashable, Encodable {
+    package var saved: Int
+    package var age: Int
+    /// The server that stores the snapshot; nil if it was found only in S3.
+    package var server: String?
   }
 
   /// A pool of autoscaled machines.
@@ -210,7 +220,7 @@ extension StatusReport {
 extension StatusReport: Encodable {
   private enum Key: String, CodingKey {
     case format, version, healthy, cluster, status = "standing", release, datastore, etcd,
-      endpoint, nodes, upgradePlans, pools, components, snapshot,
+      endpoint, nodes, upgradePlans, pools, components, snapshot, latestSnapshot,
       clockReference, pods, lock, problems
   }
 
@@ -230,6 +240,7 @@ extension StatusReport: Encodable {
     if !pools.isEmpty { try container.encode(pools, forKey: .pools) }
     try container.encodeIfPresent(components, forKey: .components)
     try container.encodeIfPresent(snapshot, forKey: .snapshot)
+    try container.encodeIfPresent(latestSnapshot, forKey: .latestSnapshot)
     try container.encodeIfPresent(clockReference, forKey: .clockReference)
     try container.encodeIfPresent(pods, forKey: .pods)
     try container.encodeIfPresent(lock, forKey: .lock)

@@ -220,17 +220,13 @@ extension UpgradePlanSteps {
     guard !pendingNodes.isEmpty else { return nil }
     let to: K3sVersion? =
       if case .release(let release) = desiredPlan.target { release } else { nil }
-    let name = ClusterSnapshot.name(
-      for: to, hasBegun: !rollout.nodes(role).allSatisfy(rollout.isOutdated))
+    let hasBegun = !rollout.nodes(role).allSatisfy(rollout.isOutdated)
     let id = StepID(address, "snapshot")
-    if let server = clusterState.sqliteServer { return server.save(id, as: name) }
-    guard
-      let host = clusterState.runningServers.first(where: {
-        clusterState.states[$0.host]?.datastore == .etcd
-      })?.host
-    else { return nil }
-    return SnapshotList.save(
-      id, as: name, of: rollout.cluster, on: host, keepsResult: true)
+    if let server = clusterState.sqliteServer {
+      return server.save(id, as: ClusterSnapshot.name(for: to, hasBegun: hasBegun))
+    }
+    return EtcdUpgradeSnapshot(of: rollout.cluster, clusterState, for: to, hasBegun: hasBegun)?
+      .step(id)
   }
 
   var labelNodes: Step {

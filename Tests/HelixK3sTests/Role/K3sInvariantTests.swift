@@ -110,6 +110,7 @@ extension Instruction {
     case .wait(let wait): wait.timeout
     case .launch(let launch): launch.timeout
     case .reboot(let reboot): reboot.timeout
+    case .replicate(let replica): replica.timeout
     case .run, .feed, .write, .install, .upload, .download, .learn, .fetch, .provider: 0
     }
   }

@@ -125,6 +125,10 @@ struct UpgradeInvariantTests {
     let saves = graph.steps.filter { $0.id.address == ClusterSnapshot.address }
     let save = try #require(saves.first)
     #expect(saves.count == 1)
+    let copies = save.instructions.compactMap { instruction -> HostName? in
+      if case .replicate(let replica) = instruction { replica.destination } else { nil }
+    }
+    #expect(save.host == "master-1" && copies == ["master-3"])
     let stepsByID = Dictionary(uniqueKeysWithValues: graph.steps.map { ($0.id, $0) })
     for step in graph.steps where step.id != save.id {
       #expect(step.waits(for: save.id, among: stepsByID), "\(step.id)")

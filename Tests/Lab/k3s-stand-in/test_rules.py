@@ -25,6 +25,7 @@ from standin import (
     httpclient,
     jointoken,
     nodeconfig,
+    objectstore,
     paths,
     pki,
     preflight,
@@ -281,6 +282,17 @@ class DisabledTest(ConfigTestCase):
             wanted = {"operation": "save", "name": "on-demand", "dir": "", "s3": None, "compress": False}
             (name,) = snapshot.serve(runtime, unittest.mock.Mock(json=wanted.copy))
             self.assertEqual(name.endswith(".zip"), not is_disabled)
+
+    def test_a_save_prunes_its_name_in_s3_unless_the_retention_is_zero(self):
+        for words, deleted in (([], ["/kept-0"]), (["--etcd-s3-retention=0"], [])):
+            given = self.load("etcd-s3-bucket: b", words, command="etcd-snapshot")
+            with unittest.mock.patch.object(objectstore.Bucket, "_request") as request:
+                bucket = objectstore.Bucket(given)
+                names = ["other-0"] + [f"kept-{time}" for time in range(6)]
+                bucket.list = unittest.mock.Mock(
+                    return_value=[(bucket.location(name), 1, "", time) for time, name in enumerate(names)])
+                bucket.prune("kept", given["etcd-s3-retention"])
+            self.assertEqual([call.args[1] for call in request.call_args_list if call.args[0] == "DELETE"], deleted)
 
 
 class CertificateTest(unittest.TestCase):

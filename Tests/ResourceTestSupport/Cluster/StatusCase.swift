@@ -138,7 +138,7 @@ package struct StatusCase: CustomTestStringConvertible, Sendable {
     return (observation, rounds)
   }
 
-  private func query() throws -> StatusQuery {
+  func query() throws -> StatusQuery {
     var inventory = Inventory(hosts: inventoryHosts, groups: [])
     if let snapshot {
       var target = AWSSpec.Target(

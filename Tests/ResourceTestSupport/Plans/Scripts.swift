@@ -11,6 +11,7 @@ extension Instruction {
     case .feed(let feed): feed.script
     case .fetch(let fetch): fetch.script
     case .download(let download): download.script
+    case .replicate(let replica): replica.script
     case .reboot, .write, .install, .upload, .provider: nil
     }
   }

@@ -51,14 +51,23 @@ extension StatusText {
   private func overview(_ report: StatusReport) -> String {
     let lines =
       [("version", versionSummary(report))] + datastore(report) + endpoint(report.endpoint)
-      + upgrades(report) + pools(report) + lock(report.lock)
-      + (report.snapshot.map {
-        [("snapshot", "the latest in S3 is \(DurationText(seconds: $0.age).oneUnit()) old")]
-      } ?? [])
+      + upgrades(report) + pools(report) + lock(report.lock) + snapshots(report)
     return lines.map { line in
       let gap = String(repeating: " ", count: 10 - line.name.count)
       return "  \(style.paint(line.name, .faint))\(gap)\(line.text)\n"
     }.joined()
+  }
+
+  private func snapshots(_ report: StatusReport) -> [Line] {
+    let age = { (seconds: Int) in "\(DurationText(seconds: seconds).oneUnit()) old" }
+    guard let latest = report.latestSnapshot else {
+      return report.datastore == nil ? [] : [("snapshot", "none found")]
+    }
+    let inS3 = { (seconds: Int) in "the latest in S3 is \(age(seconds))" }
+    guard let server = latest.server else { return [("snapshot", inS3(latest.age))] }
+    let local: Line = ("snapshot", "the latest is \(age(latest.age)), on \(printable(server))")
+    guard let uploaded = report.snapshot else { return [local] }
+    return [local, ("", inS3(uploaded.age))]
   }
 
   private func versionSummary(_ report: StatusReport) -> String {

@@ -22,6 +22,11 @@ extension OutputSchemas {
     "snapshot?": .object(
       ["saved": .integer("Unix time in seconds"), "age": .integer("seconds", from: 0)],
       "the latest snapshot in S3 that the token decrypts; absent without failover targets"),
+    "latestSnapshot?": .object(
+      [
+        "saved": .integer("Unix time in seconds"), "age": .integer("seconds", from: 0),
+        "server?": .string("the server that stores it; absent if it was found only in S3"),
+      ], "the latest snapshot on a reachable server or in S3; absent if none was found"),
     "pools?": .list(
       of: .object([
         "name": .string(), "nodes": .integer(from: 0), "ready": .integer(from: 0),

@@ -65,24 +65,26 @@ package struct SnapshotList: Sendable, Hashable {
   }
 
   /// Returns a script that saves a snapshot and verifies that k3s wrote the file.
-  package static func saveScript(_ name: String, of cluster: K3sCluster, on host: HostName)
-    -> String
-  {
+  ///
+  /// Unless `requiresUpload` is set, the script saves the snapshot without S3 if the bucket is unavailable.
+  package static func saveScript(
+    _ name: String, of cluster: K3sCluster, on host: HostName, requiresUpload: Bool = false
+  ) -> String {
     renderScript(
       PackageResources.save_snapshot_sh,
       [
         "name": name, "directory": directory(of: cluster, on: host),
-        "prefix": pathPrefix(name, of: cluster, on: host),
+        "prefix": pathPrefix(name, of: cluster, on: host), "requires_upload": requiresUpload,
       ], using: [.etcdSnapshot, .newestSnapshot])
   }
 
   package static func save(
     _ id: StepID, as name: String, of cluster: K3sCluster, on host: HostName,
-    keepsResult: Bool = false
+    requiresUpload: Bool = false
   ) -> Step {
     let script = BackgroundScript(
-      "save an etcd snapshot", script: saveScript(name, of: cluster, on: host), timeout: 600,
-      keepsResult: keepsResult)
+      "save an etcd snapshot",
+      script: saveScript(name, of: cluster, on: host, requiresUpload: requiresUpload), timeout: 600)
     return Step(id, title: "save an etcd snapshot on \(host)", on: host, [.launch(script)])
   }
 

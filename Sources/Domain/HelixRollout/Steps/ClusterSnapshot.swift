@@ -51,13 +51,10 @@ package struct ClusterSnapshot: Resource {
         "\(name)-… on \(server.node.host), copied from SQLite during the restart")
     }
     guard
-      let apiServer = clusterState.runningServers.first(where: {
-        clusterState.states[$0.host]?.datastore == .etcd
-      })
+      let snapshot = EtcdUpgradeSnapshot(
+        of: cluster, clusterState, for: round.target, hasBegun: round.hasUpgradeStarted)
     else { return .unchanged(reason: "no etcd member is responding, so no snapshot can be saved") }
-    let step = SnapshotList.save(
-      StepID(address, "save"), as: name, of: cluster, on: apiServer.host, keepsResult: true)
-    return change(step, "\(name)-… on \(apiServer.host)")
+    return change(snapshot.step(StepID(address, "save")), snapshot.summary)
   }
 
   /// Returns the snapshot name for an upgrade, to which k3s appends the node name and the time.

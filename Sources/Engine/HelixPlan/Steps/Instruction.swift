@@ -18,6 +18,8 @@ package enum Instruction: Hashable, Sendable {
   case upload(FileUpload)
   /// Downloads a file from the host.
   case download(FileDownload)
+  /// Copies a file from the host to another host; a failure is only a warning.
+  case replicate(FileReplica)
   /// Polls a read-only script until it succeeds.
   case wait(Wait)
   /// Runs a read-only script, and stores its one line of output as a learned value for later steps.
@@ -34,7 +36,9 @@ extension Instruction {
     switch self {
     case .feed(let feed): feed.input
     case .write(let file): file.content
-    case .run, .launch, .reboot, .install, .upload, .download, .wait, .learn, .fetch, .provider: nil
+    case .run, .launch, .reboot, .install, .upload, .download, .replicate, .wait, .learn, .fetch,
+      .provider:
+      nil
     }
   }
 }
@@ -55,6 +59,7 @@ extension Instruction: EnumCodable {
     case .install(let install): try container.encode(install, as: "install")
     case .upload(let upload): try container.encode(upload, as: "upload")
     case .download(let download): try container.encode(download, as: "download")
+    case .replicate(let replica): try container.encode(replica, as: "replicate")
     case .wait(let wait): try container.encode(wait, as: "wait")
     case .learn(let name, let script):
       try container.encode(LearnPayload(name: name, script: script), as: "learn")
@@ -75,6 +80,7 @@ extension Instruction: EnumCodable {
     case "install": return .install(try container.decode(ArtifactInstall.self, forKey: caseName))
     case "upload": return .upload(try container.decode(FileUpload.self, forKey: caseName))
     case "download": return .download(try container.decode(FileDownload.self, forKey: caseName))
+    case "replicate": return .replicate(try container.decode(FileReplica.self, forKey: caseName))
     case "wait": return .wait(try container.decode(Wait.self, forKey: caseName))
     case "learn":
       let learning = try container.decode(LearnPayload.self, forKey: caseName)
@@ -258,6 +264,31 @@ package struct FileDownload: Hashable, Sendable, Codable {
   package init(script: String, folder: String) {
     self.script = script
     self.folder = folder
+  }
+}
+
+/// An optional second copy of a file, on another host.
+///
+/// The copy keeps the file's name and modification time, and only root can read it.
+package struct FileReplica: Hashable, Sendable, Codable {
+  /// The display title: `copy the snapshot to master-3`.
+  package var title: String
+  /// A read-only POSIX shell script that prints the file's path.
+  package var script: String
+  package var destination: HostName
+  /// The directory on the destination host.
+  package var directory: String
+  /// The seconds after which the copy is abandoned.
+  package var timeout: Int
+
+  package init(
+    _ title: String, script: String, destination: HostName, directory: String, timeout: Int
+  ) {
+    self.title = title
+    self.script = script
+    self.destination = destination
+    self.directory = directory
+    self.timeout = timeout
   }
 }
 

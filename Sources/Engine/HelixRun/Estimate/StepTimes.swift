@@ -85,7 +85,7 @@ struct StepTimes {
       switch instruction {
       case .run, .feed, .write, .learn, .fetch: sum + 0.5
       case .wait: sum + 4
-      case .install, .upload, .download: sum + 15
+      case .install, .upload, .download, .replicate: sum + 15
       case .launch, .provider: sum + 30
       case .reboot: sum + 60
       }

@@ -69,7 +69,7 @@ extension InstructionRunner {
 
 extension InstructionRunner {
   /// The number of bytes to download per command, limited because command output is buffered in memory.
-  private static let chunkSize = 2 << 20
+  static let chunkSize = 2 << 20
 
   /// Downloads a file from the host in chunks, and removes the partial file on failure.
   func download(_ download: FileDownload) async throws {
@@ -116,7 +116,7 @@ extension InstructionRunner {
       at: .host(host, address: nil))
   }
 
-  private func readChunk(of path: String, at offset: Int) async throws -> [UInt8] {
+  func readChunk(of path: String, at offset: Int) async throws -> [UInt8] {
     let number = offset / Self.chunkSize
     // Use small output blocks. dd in uutils 0.0.30 truncates a large block if more than 1 KiB follows its last newline.
     let output = try await runQuery(
@@ -130,7 +130,7 @@ extension InstructionRunner {
     return bytes
   }
 
-  private func runQuery(_ script: String) async throws -> String {
+  func runQuery(_ script: String) async throws -> String {
     try await execute(
       .script(ShellScript(script, .stopsOnFailure), .query, become: become, timeout: remainingTime),
       orFail: "failed to download the file from \(host)"

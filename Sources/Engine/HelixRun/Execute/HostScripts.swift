@@ -8,6 +8,7 @@ enum HostScripts {
   static let write = renderScript(PackageResources.write_file_sh, using: [.selinuxLabel])
   static let install = renderScript(PackageResources.install_file_sh, using: [.selinuxLabel])
   static let receive = renderScript(PackageResources.receive_file_sh)
+  static let replica = renderScript(PackageResources.replica_file_sh)
 
   /// The exit status of `receive` when the content differs from what was sent.
   static let checksumMismatchStatus = 66

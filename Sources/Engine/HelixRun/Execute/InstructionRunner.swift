@@ -48,6 +48,7 @@ struct InstructionRunner: Sendable {
     case .upload(let upload):
       try await send(upload.localPath, as: upload.localPath, to: upload.path, sha256: upload.sha256)
     case .download(let download): try await self.download(download)
+    case .replicate(let replica): try await replicate(replica)
     case .wait(let wait): try await self.wait(wait)
     case .learn(let name, let script): try await learn(name, from: script)
     case .fetch(let fetch): try await self.fetch(fetch)
@@ -249,6 +250,7 @@ extension Instruction {
     case .install(let install): "install \(install.artifact.file) at \(install.path)"
     case .upload(let upload): "upload \(upload.localPath) to \(upload.path)"
     case .download(let download): "download a file to \(download.folder)"
+    case .replicate(let replica): replica.title
     case .wait(let wait): "wait until \(wait.condition)"
     case .learn(let name, let script): "read \(name.rawValue) with \(firstLine(of: script))"
     case .fetch(let fetch): "fetch \(fetch.localPath)"

@@ -4,6 +4,8 @@ import HelixPlan
 
 /// Deletes the oldest snapshots from a server's disk.
 ///
+/// Copies of another server's snapshots are counted separately, so they never displace the server's own.
+///
 /// k3s cleans up the corresponding snapshot records. Copies in S3 are kept.
 struct SnapshotPrune: Resource {
   let cluster: K3sCluster
@@ -16,10 +18,13 @@ struct SnapshotPrune: Resource {
   var requiredFacts: [FactQuery] { [FactQuery(snapshotListFact, on: host)] }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let all = try facts.read(snapshotListFact, on: host).snapshots.filter {
-      !$0.isRemote && matchesName($0.name)
+    let local = try facts.read(snapshotListFact, on: host).snapshots.filter { !$0.isRemote }
+      .sorted { ($0.savedAt, $0.name) > ($1.savedAt, $1.name) }
+    let byOrigin = cluster.servers.map { server in
+      local.filter { matchesName($0.name, savedOn: server.host) }
     }
-    let old = all.sorted { ($0.savedAt, $0.name) > ($1.savedAt, $1.name) }.dropFirst(retentionCount)
+    let all = byOrigin.flatMap(\.self)
+    let old = byOrigin.flatMap { $0.dropFirst(retentionCount) }
     guard !old.isEmpty else {
       return .unchanged(
         reason:
@@ -40,8 +45,8 @@ struct SnapshotPrune: Resource {
   }
 
   /// Returns whether a file name has the k3s snapshot format `NAME-NODE-TIME` for this exact name and node.
-  private func matchesName(_ file: String) -> Bool {
-    let prefix = "\(name)-\(cluster.nodeName(of: host))-"
+  private func matchesName(_ file: String, savedOn origin: HostName) -> Bool {
+    let prefix = "\(name)-\(cluster.nodeName(of: origin))-"
     let time = file.dropFirst(prefix.count).prefix { $0 != "." }
     return file.hasPrefix(prefix) && !time.isEmpty && time.allSatisfy(\.isNumber)
   }

@@ -42,7 +42,8 @@ struct SnapshotSave: Resource {
     }
     let id = StepID(address, "save")
     var steps = [
-      sqlite?.save(id, as: name) ?? SnapshotList.save(id, as: name, of: cluster, on: host)
+      sqlite?.save(id, as: name)
+        ?? SnapshotList.save(id, as: name, of: cluster, on: host, requiresUpload: requiresUpload)
     ]
     if let copyDirectory {
       let newest = SnapshotList.newestPathScript(name, of: cluster, on: host)

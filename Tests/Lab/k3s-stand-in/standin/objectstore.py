@@ -78,6 +78,14 @@ class Bucket:
         """Download a snapshot."""
         return self._request("GET", self._path(name))[1]
 
+    def prune(self, prefix, retention):
+        """Delete all but the newest snapshots whose name begins with a prefix; 0 keeps all (SnapshotRetention)."""
+        if retention < 1:
+            return
+        found = sorted((modified, url) for url, _, _, modified in self.list() if url.startswith(self.location(prefix)))
+        for _, url in found[:-retention]:
+            self._request("DELETE", self._path(posixpath.basename(url)))
+
     def list(self):
         """Yield (URL, size, token hash, modification time) of each object whose key begins with the folder's name."""
         query = urllib.parse.urlencode({"list-type": 2, "prefix": self.folder})

@@ -93,7 +93,7 @@ DEFAULTS = {
     "cluster-domain": "cluster.local", "flannel-backend": "vxlan", "egress-selector-mode": "agent",
     "service-node-port-range": "30000-32767", "secrets-encryption-provider": "aescbc", "tls-san-security": True,
     "etcd-snapshot-reconcile-interval": 600, "etcd-s3-endpoint": "s3.amazonaws.com", "etcd-s3-region": "us-east-1",
-    "etcd-s3-timeout": 300, "name": "on-demand", "ttl": 86400,
+    "etcd-s3-timeout": 300, "etcd-s3-retention": 5, "name": "on-demand", "ttl": 86400,
 }
 SECONDS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
 

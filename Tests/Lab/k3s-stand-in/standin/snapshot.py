@@ -81,6 +81,11 @@ def _save(runtime, directory, bucket, wanted):
         _record(runtime, _describe(path, bucket.location(name), "s3", 0), error=str(problem))
         return [name]
     _record(runtime, _describe(path, bucket.location(name), "s3", size, token))
+    if "etcd-s3-retention" in config.flags_of("etcd-snapshot"):
+        try:
+            bucket.prune(wanted["name"], wanted["s3"]["etcd-s3-retention"])
+        except objectstore.StoreError as problem:
+            log.warning(f"Failed to apply s3 snapshot retention policy: {problem}")
     return [name, name]
 
 

@@ -9,7 +9,8 @@ helix_unit_s3() {
     $1 == "flag" && $2 ~ /^etcd-s3/ && !index(keys, "=" $2 " ") { print "--" $2 ($3 ~ /[= ]$/ ? "=" $5 : "") }'
 }
 
-# `helix_etcd_snapshot SECONDS VERB ARGUMENT…` runs `k3s etcd-snapshot` against this host's own server.
+# `helix_etcd_snapshot SECONDS VERB ARGUMENT…` runs `k3s etcd-snapshot` against this host's own server. An
+# argument of the form `--FLAG=VALUE` overrides the unit's flag.
 #
 # From fe465cc83 (v1.29.4) the command is a client whose `--server` also comes from the config, where it names a
 # peer. 37830fe17 (v1.29.7) renamed the flag to `--etcd-server`, which defaults to port 6443 whatever the config
@@ -17,7 +18,9 @@ helix_unit_s3() {
 helix_etcd_snapshot() (
   helix_seconds=$1
   shift
+  helix_given=" $*"
   while IFS= read -r helix_s3; do
+    case $helix_given in *" ${helix_s3%%=*}="*) continue ;; esac
     [ -z "$helix_s3" ] || set -- "$@" "$helix_s3"
   done <<END
 $(helix_unit_s3)

@@ -7,20 +7,58 @@ name=${name?}
 directory=${directory?}
 # The path of the snapshot without the time that k3s appends.
 prefix=${prefix?}
+# If false, a failed attempt is repeated without S3.
+requires_upload=${requires_upload?}
 
 . etcd-snapshot.sh
 . newest-snapshot.sh
 
+# The command reads the host's settings, which differ from cluster.yaml until a change is applied.
+is_set() (
+  helix_selected_keys=$1
+  [ -n "$(helix_settings k3s)" ]
+)
+
+# `save SECONDS FLAG…` sets `status` and `output`.
+save() {
+  seconds=$1 status=0
+  shift
+  output=$(helix_etcd_snapshot "$seconds" save --name "$name" --etcd-snapshot-dir "$directory" "$@" 2>&1) || status=$?
+  # k3s warns about every key of the server's config that this command lacks (pkg/configfilearg/parser.go).
+  output=$(printf %s "$output" | awk '!/Unknown flag .* found in config.yaml, skipping/')
+  [ -z "$output" ] || printf '%s\n' "$output" >&2
+}
+
+# From a238f33cd, a save prunes the snapshots of its name in S3 (pkg/etcd/snapshot.go, `SnapshotRetention`). Until
+# f4bb1e60c, any retention but the default makes k3s ignore the config secret (pkg/etcd/s3/s3.go, `GetClient`).
+retention=
+if is_set etcd-s3=flag && ! is_set etcd-s3-config-secret=text; then
+  case $(timeout 20 /usr/local/bin/k3s etcd-snapshot save --help 2>/dev/null) in
+  *--etcd-s3-retention*) retention=--etcd-s3-retention=0 ;;
+  esac
+fi
+
 # shellcheck disable=SC2174  # Only the last directory needs to be private.
 mkdir -p -m 700 -- "$directory"
 begun=$(date +%s)
-status=0
-output=$(helix_etcd_snapshot 600 save --name "$name" --etcd-snapshot-dir "$directory" 2>&1) || status=$?
-# k3s warns about every key of the server's config that this command lacks (pkg/configfilearg/parser.go).
-printf %s "$output" | awk '!/Unknown flag .* found in config.yaml, skipping/' >&2
+s3_error=
+if $requires_upload || ! is_set etcd-s3=flag; then
+  save 600 ${retention:+"$retention"}
+else
+  # If k3s cannot open the bucket, it saves no local snapshot either (pkg/etcd/snapshot_handler.go, `handleSave`).
+  # Both attempts fit in the step's 600 s, and exceed the command's default limits of 420 s with S3 and 120 s without
+  # (pkg/cli/etcdsnapshot/etcd_snapshot.go).
+  save 430 ${retention:+"$retention"}
+  if [ "$status" != 0 ]; then
+    s3_error=$(printf '%s\n' "${output:-exit status $status}" | tail -n 1)
+    save 130 --etcd-s3=false
+  fi
+fi
 [ "$status" = 0 ] || exit "$status"
 newest=$(helix_newest_snapshot "$prefix")
 if [ -z "$newest" ] || [ "$(stat -c %Y "$newest")" -lt "$begun" ]; then
   echo 'k3s did not save a snapshot; see the k3s journal' >&2
   exit 1
 fi
+[ -z "$s3_error" ] ||
+  printf 'helix-note warning: saved the snapshot without S3, because the attempt with S3 failed: %s\n' "$s3_error"

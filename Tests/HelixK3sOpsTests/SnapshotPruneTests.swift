@@ -1,0 +1,25 @@
+import HelixK3sOps
+import HelixModel
+import HelixPlan
+@testable import ResourceTestSupport
+import Testing
+
+@Suite("pruning snapshots")
+struct SnapshotPruneTests {
+  @Test("deletes old copies from another server, and counts them separately")
+  func copies() throws {
+    var scenario = try K3sScenario("server master-1 server", "server master-2 server")
+    scenario.cluster.operation = PruneSnapshots(name: "before", keep: 1)
+    scenario.answers["master-1/k3s-snapshots"] = "asked\n"
+    scenario.answers["master-2/k3s-snapshots"] = """
+      snapshot matches 7 1 /snapshots/before-master-2-1
+      snapshot matches 7 2 /snapshots/before-master-1-2
+      snapshot matches 7 3 /snapshots/before-master-1-3
+      snapshot matches 7 0 /snapshots/before-reset-master-1-0
+      asked
+
+      """
+    let scripts = try scenario.plan().graph.steps.flatMap(\.instructions).compactMap(\.script)
+    #expect(scripts == ["rm -f -- /snapshots/before-master-1-2"])
+  }
+}

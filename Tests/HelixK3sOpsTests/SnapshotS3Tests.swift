@@ -1,0 +1,126 @@
+import Foundation
+@testable import HelixCluster
+@testable import HelixK3sOps
+import HelixModel
+import HelixPlan
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("the S3 options of a snapshot")
+struct SnapshotS3Tests {
+  private static let bucket = "etcd-s3: true\netcd-s3-bucket: backups\n"
+  private let host: ShellHost
+
+  /// Stubs `k3s etcd-snapshot save`, in which the last flag overrides earlier flags and the config.
+  ///
+  /// As in k3s, nothing is saved if the bucket is unavailable (pkg/etcd/snapshot_handler.go), and a retention of 0
+  /// disables the config secret (pkg/etcd/s3/s3.go). The file `old` selects a version without `--etcd-s3-retention`.
+  init() throws {
+    host = try ShellHost()
+    try host.write("", to: "unit")
+    try host.stub("systemctl", #"cat "$ROOT/unit""#)
+    try host.program(
+      "k3s",
+      """
+      config=$ROOT/etc/rancher/k3s/config.yaml
+      s3=$(sed -n 's/^etcd-s3: //p' "$config")
+      fail() { echo "level=fatal msg=$1" >&2; exit 1; }
+      shift 2
+      while [ $# -gt 0 ]; do
+        case $1 in
+        --help) [ -e "$ROOT/old" ] || echo '   --s3-retention value, --etcd-s3-retention value'; exit 0 ;;
+        --name) name=$2; shift ;;
+        --etcd-snapshot-dir) directory=$2; shift ;;
+        --etcd-s3) s3=true ;;
+        --etcd-s3=*) s3=${1#*=} ;;
+        --etcd-s3-retention=*)
+          [ ! -e "$ROOT/old" ] || fail "flag provided but not defined: $1"
+          ! grep -q config-secret "$config" || fail 's3 bucket name was not set' ;;
+        *) fail "flag provided but not defined: $1" ;;
+        esac
+        shift
+      done
+      [ "$s3" != true ] || [ ! -e "$ROOT/outage" ] || fail 'failed to initialize S3 client'
+      [ ! -e "$ROOT/broken" ] || fail 'failed to check etcd status'
+      # File times come from a coarser clock than `date`.
+      touch -d '+1 second' "$directory/$name-master-1-1766200000"
+      """)
+  }
+
+  /// Runs the save step on a host whose config has S3 settings that cluster.yaml may lack.
+  private func save(
+    _ operation: any ClusterOperation, config: String, flags: String = "", files: [String] = []
+  ) throws -> ProcessResult {
+    try host.write(config, to: "etc/rancher/k3s/config.yaml")
+    try host.write(
+      "ExecStart={ argv[]=/usr/local/bin/k3s server\(flags) ; ignore_errors=no }\n", to: "unit")
+    for file in files { try host.write("", to: file) }
+    var cluster = try K3sCaseCluster("server master-1 server")
+    cluster.operation = operation
+    let steps = try planCluster(cluster, cluster.observation { _, _ in nil }).graph.steps
+    return try host.apply(steps.flatMap(\.instructions))
+  }
+
+  private var attempts: [String] {
+    get throws { try host.calls.filter { $0.contains("--name") } }
+  }
+
+  private struct SafetySnapshot: ClusterOperation {
+    func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+      -> [any Resource]
+    {
+      [SnapshotSave(cluster: try K3sCluster(spec, inventory: inventory, managed: []), name: "safe")]
+    }
+  }
+
+  @Test(
+    "a safety snapshot is saved without S3 if the bucket is unavailable",
+    arguments: [(bucket, ""), ("", " --etcd-s3")])
+  func retriesWithoutS3(config: String, flags: String) throws {
+    let result = try save(SafetySnapshot(), config: config, flags: flags, files: ["outage"])
+    #expect(result.status == 0, "\(result.all)")
+    #expect(result.output.hasPrefix("helix-note warning: saved the snapshot without S3"))
+    #expect(result.output.hasSuffix("failed to initialize S3 client\n"))
+  }
+
+  @Test("a safety snapshot is uploaded if the bucket is available")
+  func uploads() throws {
+    let result = try save(SafetySnapshot(), config: Self.bucket)
+    #expect(result.status == 0 && result.output.isEmpty, "\(result.all)")
+    #expect(try attempts.map { $0.contains("--etcd-s3=false") } == [false])
+  }
+
+  @Test(
+    "a safety snapshot fails if etcd cannot be saved, and is retried only with S3",
+    arguments: [(bucket, 2), ("etcd-s3: false\n", 1)])
+  func otherFailure(config: String, count: Int) throws {
+    let result = try save(SafetySnapshot(), config: config, files: ["broken"])
+    #expect(result.status == 1 && !result.all.contains("warning"), "\(result.all)")
+    #expect(try attempts.count == count)
+  }
+
+  @Test("`etcd save` fails if the bucket is unavailable")
+  func requiresUpload() throws {
+    let operation = SaveSnapshot(name: "kept", copyDirectory: nil)
+    #expect(try save(operation, config: Self.bucket, files: ["outage"]).status == 1)
+    #expect(try attempts.count == 1)
+  }
+
+  @Test(
+    "disables the S3 retention only if k3s has the flag and no config secret",
+    arguments: [
+      (bucket, "", [], true), ("", " --etcd-s3 --etcd-s3-retention=3", [], true),
+      (bucket, "", ["old"], false), ("etcd-s3: true\netcd-s3-config-secret: s3\n", "", [], false),
+    ] as [(String, String, [String], Bool)])
+  func retention(config: String, flags: String, files: [String], isDisabled: Bool) throws {
+    let operation = SaveSnapshot(name: "kept", copyDirectory: nil)
+    let result = try save(operation, config: config, flags: flags, files: files)
+    #expect(result.status == 0, "\(result.all)")
+    let given = try attempts.flatMap { $0.split(separator: " ").map(String.init) }
+    #expect(
+      given.filter { $0.hasPrefix("--etcd-s3-retention") }
+        == (isDisabled ? ["--etcd-s3-retention=0"] : []))
+  }
+}
