@@ -28,7 +28,7 @@ struct ContainerRestartPlanTests {
     let steps = containerRestartSteps(in: plan)
     try #require(steps.map(\.host) == ["master-1", "worker-1"])
     #expect(steps[1].follows == [steps[0].id])
-    #expect(plan.changes.first?.disruption?.contains("restarts the containers") == true)
+    #expect(plan.changes.last?.disruption?.contains("restarts the containers") == true)
     #expect(plan.warnings.contains { $0.summary.hasSuffix("next apply: worker-2") })
     #expect(plan.warnings.contains { $0.summary.hasSuffix("inventory hosts: burst-1") })
 
@@ -40,17 +40,6 @@ struct ContainerRestartPlanTests {
     #expect(goal.incompleteMessage?.hasPrefix("The snapshot was restored") == true)
   }
 
-  @Test("a single-server restore suggests running apply to update the kubeconfig")
-  func kubeconfig() throws {
-    let plan = try K3sScenario(
-      "server master-1 server", "kubeconfig ~/.kube/helix.yaml",
-      "restore backups/on-demand-master-1-1 0123"
-    ).plan()
-    #expect(
-      plan.notes.goals.first?.nextAction == "To update the local kubeconfig, run: helix-infra apply"
-    )
-  }
-
   @Test("with several servers, a restore defers the container restart to the next apply")
   func severalServers() throws {
     let plan = try K3sScenario(
@@ -59,7 +48,7 @@ struct ContainerRestartPlanTests {
       "agent worker-1 agent", "restore backups/on-demand-master-1-1 0123"
     ).plan()
     #expect(containerRestartSteps(in: plan).isEmpty)
-    #expect(plan.changes.first?.disruption?.contains("next apply restarts the containers") == true)
+    #expect(plan.changes.last?.disruption?.contains("next apply restarts the containers") == true)
     #expect(plan.notes.goals.first?.incompleteMessage == "The restore did not complete.")
   }
 

@@ -284,6 +284,18 @@ struct SQLiteShellTests {
     #expect(try host.rows == "old stop old" && host.isRunning)
   }
 
+  @Test("restores onto a host that has never run k3s")
+  func bareHost() throws {
+    try #require(try save().status == 0)
+    let name = try #require(try host.snapshots.first)
+    try host.output(
+      of: "systemctl stop; cd \"/\(Self.server)\"; rm -r tls cred token db/etcd db/state.db*")
+    let result = try restore(name)
+    #expect(result.status == 0 && !host.isRunning, "\(result.all)")
+    #expect(try host.rows == "old stop")
+    #expect(try host.read("\(Self.server)/tls/server-ca.crt") == "first")
+  }
+
   @Test("a failed restore does not start a stopped server")
   func staysStopped() throws {
     try #require(try save().status == 0)

@@ -7,7 +7,7 @@ import HelixSpec
 import TestSupport
 import Testing
 
-@Suite("snapshot verification at the destination site")
+@Suite("the check of a snapshot in S3")
 struct SnapshotCheckTests {
   private static let keys = """
     server-config etcd-s3-access-key {access}
@@ -36,7 +36,10 @@ struct SnapshotCheckTests {
       """
       [ "$1 $2 $3" = '-K - -o' ] && cat >"$ROOT/request" || exit 2
       name=$(sed -n 's|^url = "https://s3.us-east-1.amazonaws.com/backups/at%20home/\\(.*\\)"|\\1|p' "$ROOT/request")
-      grep -qx 'user = "access-value:secret-value"' "$ROOT/request" && cp "$ROOT/bucket/$name" "$4" || exit 22
+      grep -qx 'write-out = "%{http_code}"' "$ROOT/request" || exit 2
+      grep -qx 'user = "access-value:secret-value"' "$ROOT/request" || { printf 403; exit 22; }
+      cp "$ROOT/bucket/$name" "$4" || { printf 404; exit 22; }
+      printf 200
       """)
   }
 
@@ -113,5 +116,83 @@ struct SnapshotCheckTests {
       throw Diagnostic("not refused")
     }
     #expect(diagnostic.remedy?.contains("etcd-s3-access-key") == true)
+  }
+
+  // MARK: - etcd restore
+
+  private static let snapshots = "var/lib/rancher/k3s/server/db/snapshots"
+
+  /// Runs the check and the reset of `etcd restore`, and returns the result of the check.
+  ///
+  /// The file `reset` then has the last two arguments of `k3s server`.
+  private func restore(_ name: String, isListed: Bool = false) throws -> ProcessResult {
+    var scenario = try K3sScenario(
+      "server master-1 stopped-server", "server-config etcd-s3 true",
+      "server-config etcd-s3-bucket backups", Self.keys, "restore \(name)")
+    let location = scenario.cluster.placeholderLocation
+    scenario.cluster.settings["server-config"]?.append(
+      .init(
+        key: "etcd-s3-folder", keyLocation: location,
+        value: YAMLNode(.text("at home"), at: location)))
+    if isListed {
+      scenario.answers["master-1/k3s-snapshots"] =
+        "snapshot unknown 1 1 s3://backups/at home/\(name)\ns3\nasked\n"
+    }
+    try host.program(
+      "k3s",
+      """
+      [ "$1" != --version ] || { echo 'k3s version v1.29.1+k3s2 (0)'; exit; }
+      shift 3; echo "$*" >"$ROOT/reset"
+      mkdir -p "$ROOT/var/lib/rancher/k3s/server/db/etcd"; echo 'restart without --cluster-reset'
+      """)
+    let plan = try scenario.plan()
+    let checked = try host.apply(plan.requireStep("cluster/restore#check").instructions)
+    guard checked.status == 0 else { return checked }
+    let reset = try host.apply(plan.requireStep("cluster/restore#reset").instructions)
+    try #require(reset.status == 0, "\(reset.all)")
+    return checked
+  }
+
+  @Test("a restore uses the file that it has downloaded and checked")
+  func restoresDownload() throws {
+    try fillBucket(password: "k3s-token-value")
+    let result = try restore("plain")
+    #expect(result.status == 0 && result.output.isEmpty, "\(result.all)")
+    let path = host.path("\(Self.snapshots)/plain")
+    #expect(
+      try host.read("reset").hasSuffix("--etcd-s3=false --cluster-reset-restore-path=\(path)\n"))
+  }
+
+  @Test(
+    "a restore refuses a missing or undecryptable snapshot, and keeps no download",
+    arguments: [("missing", "does not exist"), ("plain", "a token that differs")])
+  func restoreRefuses(name: String, message: String) throws {
+    try fillBucket(password: "older")
+    let result = try restore(name)
+    #expect(result.status == 1 && result.errors.contains(message), "\(result.all)")
+    #expect(try host.output(of: "find \"$ROOT/var/lib\" -type f").isEmpty)
+  }
+
+  @Test(
+    "a restore warns and lets k3s download a snapshot that curl cannot",
+    arguments: [
+      ("printf 403; exit 22", false), ("echo moved >\"$4\"; printf 301", false),
+      ("printf 404; exit 22", true),
+    ])
+  func restoreWithoutDownload(curl: String, isListed: Bool) throws {
+    try host.program("curl", curl)
+    let result = try restore("plain", isListed: isListed)
+    #expect(result.output.hasPrefix("helix-note warning: cannot download"), "\(result.all)")
+    #expect(try host.read("reset") == "--cluster-reset --cluster-reset-restore-path=plain\n")
+  }
+
+  @Test("data from a newer k3s version causes a warning in a restore, and none in a failover")
+  func newerVersion() throws {
+    try fillBucket(password: "k3s-token-value")
+    try host.output(of: #"printf ':\014v1.30.3+k3s1B' >>"$ROOT/bucket/plain""#)
+    let failover = try check("plain")
+    #expect(failover.status == 0 && failover.output.isEmpty, "\(failover.all)")
+    let result = try restore("plain")
+    #expect(result.status == 0 && result.output.contains("from k3s v1.30.3+k3s1"), "\(result.all)")
   }
 }

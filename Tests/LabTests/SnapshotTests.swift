@@ -32,7 +32,6 @@ extension EndToEndTests {
       try createConfigMap("before")
       let name = try saveWithCopy()
       try createConfigMap("after")
-      let identity = try workingCopy.caChecksum(on: "master-1")
       #expect(try tokenStatusByLocation(name) == ["master": "matches", "s3:": "matches"])
 
       try expectForeignSnapshotRefused()
@@ -42,16 +41,37 @@ extension EndToEndTests {
       #expect(try workingCopy.nodeIdentities() == nodes)
       try expectGracefulReplacement(of: containers)
       #expect(try configMapNames() == ["before"])
-      guard isLongRun else { return }
+    }
 
-      // Simulate the loss of the site: only the repository, its secrets and S3 remain.
-      try lab.install(workingCopy.hosts)
-      #expect(try tokenStatusByLocation(name) == ["s3:": "unknown"])
-      try workingCopy.apply()
-      try restore(name)
-      try workingCopy.expectEmptyPlan()
-      #expect(try configMapNames() == ["before"])
+    @Test("after all servers are wiped, one restore and one apply bring the cluster back", .long)
+    func wipedServers() throws {
+      let applications = try Applications(formingClusterOf: workingCopy)
+      try workingCopy.kubectl("create secret generic kept --from-literal=a=b")
+      let name = try saveWithCopy()
+      let identity = try workingCopy.caChecksum(on: "master-1")
+      let kubeconfig = workingCopy.folder.appending(path: ".helix-infra/kubeconfig")
+      try FileManager.default.removeItem(at: kubeconfig)
+
+      // Only the agent, the repository, its secrets and S3 remain.
+      try applications.expectToSurvive {
+        let servers = workingCopy.hosts.filter { $0.hasPrefix("master") }
+        for server in servers { try #require(try lab.control("wipe", server).status == 0) }
+        #expect(try tokenStatusByLocation(name) == ["s3:": "unknown"])
+        let restored = try workingCopy.helix("etcd", "restore", "--auto-approve", name)
+        try #require(restored.status == 0, "\(restored.all)")
+        #expect(!restored.all.contains("cannot download"), "\(restored.all)")
+        #expect(!restored.all.contains("old CAs"), "\(restored.all)")
+        let secret = try lab.shell(
+          "master-1",
+          "echo \(try Data(contentsOf: kubeconfig).base64EncodedString()) | base64 -d >/run/local.yaml;"
+            + " k3s kubectl --kubeconfig /run/local.yaml get secret kept -o jsonpath={.data.a}")
+        #expect(secret.output == "Yg==", "\(secret.all)")
+        try workingCopy.apply()
+      }
+      try workingCopy.expectAllNodesReady()
       #expect(try workingCopy.caChecksum(on: "master-3") == identity)
+      let secret = try lab.shell("master-3", "k3s kubectl get secret kept -o jsonpath={.data.a}")
+      #expect(secret.output == "Yg==", "\(secret.all)")
     }
 
     @Test("restoring a single server restarts the containers without a separate apply", .long)

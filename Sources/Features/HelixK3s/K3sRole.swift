@@ -155,6 +155,16 @@ extension K3sPhases {
   }
 }
 
+extension K3sCluster {
+  /// Returns the resources that install k3s on the first server of a cluster that starts from a snapshot.
+  ///
+  /// They do not start k3s.
+  package func firstServerInstallation(at location: SourceLocation) -> [any Resource] {
+    guard let first = servers.first.map({ node($0, .server, at: location) }) else { return [] }
+    return [K3sPreflight(node: first)] + K3sService(node: first).parts
+  }
+}
+
 extension KeyRotation {
   package func resources(
     for spec: ClusterSpec, in inventory: Inventory

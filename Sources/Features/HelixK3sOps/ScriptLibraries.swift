@@ -4,5 +4,4 @@ import HelixModel
 extension ScriptLibrary {
   static let caHistory = ScriptLibrary("ca-history.sh", PackageResources.ca_history_sh)
   static let etcdAlarms = ScriptLibrary("etcd-alarms.sh", PackageResources.etcd_alarms_sh)
-  static let snapshotFile = ScriptLibrary("snapshot-file.sh", PackageResources.snapshot_file_sh)
 }

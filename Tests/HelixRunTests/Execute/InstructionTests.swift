@@ -23,6 +23,16 @@ struct InstructionTests {
     #expect(scratch.names == ["a"])
   }
 
+  @Test("feed: reports the script's notes without secrets, and no other output")
+  func feedNotes() async throws {
+    let run = TestRun(
+      shells: [SpyShell()], secrets: FixedSecrets(values: ["token": "s3cr3t-value"]))
+    let script = #"echo other; echo "helix-note read $(cat)""#
+    try await run.perform(
+      .feed(StdinScript("feed", script: script, input: "\(secret: SecretName("token"))")))
+    #expect(run.log.notes.map { $0.hasPrefix("read ") && !$0.contains("s3cr3t") } == [true])
+  }
+
   @Test("write: sets content, mode and owner", .needsRootOrUserNamespace)
   func write() async throws {
     let scratch = try ScratchFolder()

@@ -3,7 +3,6 @@ import HelixK3s
 import HelixK3sOps
 import HelixModel
 import HelixPlan
-import HelixPreflight
 import HelixSpec
 
 /// Installs k3s on the server that will restore a snapshot, but does not start k3s.
@@ -110,6 +109,5 @@ private func restoringCluster(
 ) throws(Diagnostics) -> (cluster: K3sCluster, installation: [any Resource]) {
   var cluster = try K3sCluster(spec, inventory: inventory, managed: [])
   cluster.startsFromSnapshot = true
-  let first = cluster.servers.prefix(1).map { cluster.node($0, .server, at: spec.name.location) }
-  return (cluster, first.flatMap { [K3sPreflight(node: $0)] + K3sService(node: $0).parts })
+  return (cluster, cluster.firstServerInstallation(at: spec.name.location))
 }

@@ -61,7 +61,7 @@ package struct K3sCluster: Sendable {
   package var rolesInRun: Set<String> = []
   /// The rotation that this run performs, if any.
   package var rotation: (any KeyRotation)?
-  /// Whether the cluster is being restored from another site's snapshot.
+  /// Whether the cluster is being installed to restore a snapshot.
   ///
   /// If true, existing data on the servers is ignored.
   package var startsFromSnapshot = false

@@ -46,7 +46,10 @@ package struct ClusterState: Sendable {
   package static func read(
     _ cluster: K3sCluster, _ facts: inout FactReader
   ) throws(Diagnostic) -> ClusterState {
-    var clusterState = try facts.sharedView(ClusterState.self) { (facts) throws(Diagnostic) in
+    // A restore reads both the actual state and, to install k3s, the state that ignores existing data.
+    let key = cluster.startsFromSnapshot ? ResourceAddress(.cluster, kind: "restore") : nil
+    var clusterState = try facts.sharedView(ClusterState.self, for: key) {
+      (facts) throws(Diagnostic) in
       try ClusterStateReader(cluster, &facts).clusterState
     }
     clusterState.cluster = cluster

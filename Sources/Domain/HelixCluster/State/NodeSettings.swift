@@ -47,7 +47,9 @@ package struct NodeSettings {
     settings["node-ip"] = declaredSettings["node-ip"] ?? nodeIP(corrections)
     if node.role == .server { settings["tls-san"] = certificateNames(settings, corrections) }
     switch joinConfig {
-    case .clusterInit: settings["cluster-init"] = .text("true")
+    case .clusterInit:
+      // With `cluster-init`, k3s would migrate SQLite to etcd (pkg/etcd/etcd.go, `migrateFromSQLite`).
+      settings["cluster-init"] = node.cluster.startsWithSQLite ? nil : .text("true")
     case .server(let url): settings["server"] = .text(url)
     case .standalone: break
     }
@@ -97,6 +99,7 @@ extension NodeSettings {
     let automatic = defaultNodeIP.map(K3sConfigValue.text)
     let hasRegistered =
       clusterState.isMember(node.role, state) || state.agentCA != nil && state.hasNodePassword
+    if node.cluster.startsWithSQLite { return nil }
     guard hasRegistered else { return automatic }
     if let words = installedSettings["node-ip"]?.words {
       let current = K3sConfigValue(words: words, isList: words.count > 1)

@@ -12,6 +12,15 @@ package struct SQLiteServer: Sendable {
   package static let guide = "docs/guides/sqlite.md"
 }
 
+extension K3sCluster {
+  /// Makes the first server of a new cluster use SQLite, as a restore of a SQLite snapshot requires.
+  ///
+  /// cluster.yaml cannot set this key.
+  package mutating func useSQLite() { serverSettings["cluster-init"] = .text("false") }
+
+  var startsWithSQLite: Bool { serverSettings["cluster-init"]?.texts == ["false"] }
+}
+
 extension ClusterState {
   /// The server whose datastore is SQLite; nil in a cluster with etcd or without data.
   package var sqliteServer: SQLiteServer? {

@@ -128,6 +128,9 @@ extension InstructionRunner {
         "step \"\(step.title)\" failed with exit status \(output.status)", output,
         shownLines: output.errors)
     }
+    for line in plainLines(output.output) where line.isNote {
+      await note(await redactor().redacted(String(line.dropFirst(Command.notePrefix.count))))
+    }
   }
 
   private func write(_ file: FileWrite) async throws {

@@ -1,22 +1,28 @@
-import HelixCluster
+package import HelixCluster
 package import HelixModel
-import HelixPlan
-import HelixSpec
+package import HelixPlan
+package import HelixSpec
 
 /// The admin kubeconfig on the machine that runs helix-infra.
 ///
 /// Every server has its own admin certificate, so the local file is up to date if it matches the kubeconfig of any
 /// running server. In a merged file, only the address, CA, certificate and key are compared.
-struct ClusterKubeconfig: Resource {
+package struct ClusterKubeconfig: Resource {
   let cluster: K3sCluster
   let spec: KubeconfigSpec
   /// Whether the user ran the `kubeconfig` command, which fetches the file even if it is up to date.
-  var isRequested = false
+  let isRequested: Bool
 
-  var address: ResourceAddress { .kubeconfig }
-  var location: SourceLocation? { spec.path.location }
+  package init(cluster: K3sCluster, spec: KubeconfigSpec, isRequested: Bool = false) {
+    self.cluster = cluster
+    self.spec = spec
+    self.isRequested = isRequested
+  }
 
-  var dependencies: [Dependency] {
+  package var address: ResourceAddress { .kubeconfig }
+  package var location: SourceLocation? { spec.path.location }
+
+  package var dependencies: [Dependency] {
     Dependency.on(cluster.managedServers.map { ClusterState.service($0.host) }, .selected)
   }
 
@@ -30,14 +36,14 @@ struct ClusterKubeconfig: Resource {
     KubeconfigContent.localFact(at: spec.path.value, name: cluster.name)
   }
 
-  var requiredFacts: [FactQuery] {
+  package var requiredFacts: [FactQuery] {
     let served = rewrite.map { rewrite in
       cluster.servers.map { FactQuery(KubeconfigContent.serverFact(rewrite), on: $0.host) }
     }
     return cluster.facts.clusterState + (served ?? []) + [FactQuery(localFact, on: .controller)]
   }
 
-  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(cluster, &facts)
     let local = try facts.read(localFact, on: .controller)
     if isRequested { try requireInstalled(clusterState) }
@@ -46,9 +52,7 @@ struct ClusterKubeconfig: Resource {
         Diagnostic("no server of \(cluster.name) has a kubeconfig yet", at: spec.path.location)
       )
     }
-    if let local, !spec.merge, local.clusterCount > 1 || !local.hasEntryForCluster {
-      return .refused(otherClustersError)
-    }
+    if let local, wouldOverwriteOthers(in: local) { return .refused(otherClustersError) }
     let renews = [.certificates, .authorities].contains(cluster.rotation?.subject)
     let isRenewed = renews && facts.changing(ClusterState.service(source)) != nil
     if !isRequested, !isRenewed, let local, try isCurrent(local, rewrite, clusterState, &facts) {
@@ -61,9 +65,32 @@ struct ClusterKubeconfig: Resource {
       local, isRequested ? avoidingStoppedServers(rewrite, clusterState) : rewrite, source,
       isRenewed ? "the certificates are being rotated" : nil)
     if let local, try replacesAnotherCluster(local, rewrite, source, &facts) {
-      addBackup(to: &change, of: local)
+      addBackup(
+        to: &change, of: local, because: "they have neither the CA nor the address of this cluster")
     }
     return .change(change)
+  }
+
+  /// Returns the change that fetches the file from a server that has restored a snapshot, whose CAs are not known yet.
+  package func changeAfterRestore(on source: HostName, _ facts: inout FactReader)
+    throws(Diagnostic) -> ResourceChange
+  {
+    let local = try facts.read(localFact, on: .controller)
+    if let local, wouldOverwriteOthers(in: local) { throw otherClustersError }
+    guard let rewrite else { throw Diagnostic("cluster \(cluster.name) has no server") }
+    var change = change(local, rewrite, source, "the snapshot may have other CAs")
+    change.fields[0].before = local.map { _ in "current" }
+    if let local, try replacesAnotherCluster(local, rewrite, source, &facts) {
+      addBackup(
+        to: &change, of: local, because: "they have another address, and may have another CA")
+      change.reason = "\(spec.path.value) has another address for \(cluster.name)"
+      change.fields[0].before = local.entryServer ?? "current"
+    }
+    return change
+  }
+
+  private func wouldOverwriteOthers(in local: KubeconfigContent) -> Bool {
+    !spec.merge && (local.clusterCount > 1 || !local.hasEntryForCluster)
   }
 
   /// Returns the server to fetch the kubeconfig from, depending on the cluster's status.
@@ -139,7 +166,9 @@ struct ClusterKubeconfig: Resource {
       != true
   }
 
-  private func addBackup(to change: inout ResourceChange, of local: KubeconfigContent) {
+  private func addBackup(
+    to change: inout ResourceChange, of local: KubeconfigContent, because reason: String
+  ) {
     let path = spec.path.value
     let backup = step(
       "backup", "back up \(path)", on: .controller,
@@ -160,8 +189,7 @@ struct ClusterKubeconfig: Resource {
     change.warnings.append(
       Diagnostic(
         "the entries named \"\(cluster.name)\" in \(path) will be replaced",
-        reason: "they have neither the CA nor the address of this cluster; the file is first copied"
-          + " to \(path).backup-TIME",
+        reason: "\(reason); the file is first copied to \(path).backup-TIME",
         remedy: "to keep using them, rename that cluster, user and context in the file, or choose"
           + " another kubeconfig path",
         at: spec.path.location, severity: .warning))

@@ -12,26 +12,28 @@ extension SnapshotRestore {
     guard part == .whole else { return nil }
     let reached = "The snapshot was restored."
     let failed = "The restore did not complete."
+    let next = nextAction(onBareHost: (try? source(&facts))?.installsK3s == true)
     guard restartsContainers else {
-      return Goal(
-        resources: [address], reached: reached,
-        next: "The other servers are stopped. To rejoin them, run: helix-infra apply",
-        incomplete: failed)
+      return Goal(resources: [address], reached: reached, next: next, incomplete: failed)
     }
-    var remaining: [String] = []
-    // The kubeconfig may be outdated, because the snapshot can contain a different CA.
-    if cluster.kubeconfig != nil { remaining.append("update the local kubeconfig") }
-    if !cluster.agents.isEmpty {
-      remaining.append("restart the containers of any agent that was not reached")
-    }
-    let next: String? =
-      remaining.isEmpty ? nil : "To \(remaining.joined(separator: " and ")), run: helix-infra apply"
     return Goal(
       resources: [address], reached: reached, next: next,
       // Suggest `apply`, because repeating the restore would discard all writes since the server started.
       incomplete: "The snapshot was restored, but not all containers were restarted."
         + " To continue, run: helix-infra apply",
       notStarted: Goal.NotStartedMessage(failed) { $0.name == Self.readRestoreTimeStepName })
+  }
+
+  private func nextAction(onBareHost: Bool) -> String? {
+    if onBareHost {
+      let join = cluster.members.count > 1 ? "join the other nodes and " : ""
+      return "To \(join)apply the rest of the project, run: helix-infra apply"
+    }
+    guard restartsContainers else {
+      return "The other servers are stopped. To rejoin them, run: helix-infra apply"
+    }
+    return cluster.agents.isEmpty
+      ? nil : "To restart the containers of any agent that was not reached, run: helix-infra apply"
   }
 }
 

@@ -2,7 +2,7 @@ package import HelixCluster
 package import HelixModel
 package import HelixPlan
 
-/// Verifies that the cluster token can decrypt a snapshot in S3.
+/// Verifies before a failover that the cluster token can decrypt a snapshot in S3.
 ///
 /// The check runs on the first server. It does not start k3s or modify the server's data.
 package struct SnapshotCheck: Resource {
@@ -31,27 +31,17 @@ package struct SnapshotCheck: Resource {
     guard let host = cluster.servers.first?.host,
       let bucket = SnapshotBucket(cluster.settings(of: host, .server)), bucket.hasKeys
     else { return .refused(missingCredentialsError) }
-    let key = (folder.split(separator: "/").map(String.init) + [name]).joined(separator: "/")
-    let url = "s3://\(bucket.name)/\(key)"
-    let request = bucket.curlConfig(
-      for: key, options: ["fail", "connect-timeout = 30", "retry = 3"])
-    let script = renderScript(
-      PackageResources.snapshot_check_sh,
-      [
-        "name": name.split(separator: "/").last.map(String.init) ?? name, "url": url,
-        "secret_name": cluster.token.rawValue,
-      ], using: [.tokenKey, .snapshotFile, .hostSettings, .k3sEnvironment])
-    let check = StdinScript(
-      "check that the token decrypts \(name)", script: script,
-      input: "\(secret: cluster.token.coded(.trimmed))\n\(request)")
+    let download = SnapshotCheckScript.Download(name, in: folder, of: bucket, fails: .always)
+    let script = SnapshotCheckScript(
+      token: cluster.token, path: name, download: download, newerVersion: .allow)
     return .change(
       ResourceChange(
-        .update, fields: [FieldChange("snapshot", after: url)],
+        .update, fields: [FieldChange("snapshot", after: download.url)],
         reason: "the token must be verified against the snapshot before anything is stopped",
         steps: [
           step(
-            "check", "download \(name) and check its token on \(host)", on: host, [.feed(check)],
-            timeout: 3600)
+            "check", "download \(name) and check its token on \(host)", on: host,
+            [script.instruction(titled: "check that the token decrypts \(name)")], timeout: 3600)
         ]))
   }
 

@@ -16,13 +16,29 @@ extension SnapshotRestore {
       at: .host(host, address: nil))
   }
 
-  func notInstalledError(_ host: HostName) -> Diagnostic {
+  func notInstalledError(_ server: K3sCluster.Member, _ clusterState: ClusterState) -> Diagnostic {
     Diagnostic(
-      "k3s is not installed on \(host)", reason: "restoring a snapshot requires k3s",
-      remedy: isSQLite
-        ? "install k3s with SQLite as described in \(SQLiteServer.guide), then run the restore again"
-        : "on new hosts, create an empty cluster before you restore: helix-infra apply",
-      at: .host(host, address: nil))
+      "k3s is not installed on \(server.host)",
+      reason: "a restore installs k3s only on the first server, and only if no server has"
+        + " cluster data",
+      remedy: clusterState.serversWithData.isEmpty
+        ? "list \(server.host) as the first server in the inventory, then run the command again"
+        : "install k3s first: helix-infra apply",
+      at: server.place)
+  }
+
+  func unlistedBucketError(_ server: K3sCluster.Member, isServing: Bool) -> Diagnostic {
+    let download = "download the snapshot to this machine and restore from that file"
+    return Diagnostic(
+      "cannot find \(name): no server has it, and k3s cannot list the snapshots in S3",
+      reason:
+        "the restore would stop all servers for a snapshot that k3s may be unable to download",
+      remedy: isServing
+        ? "\(download), or fix the error that this command reports: "
+          + FixCommand.asRoot("/usr/local/bin/k3s etcd-snapshot ls", on: server.host)
+        : "\(download); or, if the cluster is down, stop k3s on every server and restore without the"
+          + " check, starting with: " + FixCommand.asRoot("systemctl stop k3s", on: server.host),
+      at: server.place)
   }
 
   func tokenMismatchError(_ server: K3sCluster.Member) -> Diagnostic {
@@ -32,8 +48,7 @@ extension SnapshotRestore {
         "the cluster's keys in the snapshot are encrypted with a different token",
       remedy:
         "set the secret \"\(cluster.token.rawValue)\" to the token that was in use when"
-        + " the snapshot was saved, create an empty cluster with it, and restore into that"
-        + " cluster", at: server.place)
+        + " the snapshot was saved, and restore it onto new hosts", at: server.place)
   }
 
   /// The error for restoring from S3 while `etcd-s3-config-secret` is set.
@@ -67,7 +82,7 @@ extension SnapshotRestore {
   func warnings(_ source: Source, _ peers: Peers) -> [Diagnostic] {
     let others = part == .whole ? cluster.servers.count - 1 : 0
     return [
-      source.isRemote && part == .whole ? uncheckedSnapshotWarning : nil,
+      source.isRemote && source.download == nil && part == .whole ? uncheckedSnapshotWarning : nil,
       source.hasOldKeys ? oldKeysWarning : nil,
       others == 0 ? nil : deferredRejoinWarning(others),
       deferredRestartWarning(peers),
@@ -87,7 +102,9 @@ extension SnapshotRestore {
   private var uncheckedSnapshotWarning: Diagnostic {
     Diagnostic(
       "\(name) is downloaded from S3 only after all servers have stopped",
-      reason: "its k3s version cannot be checked in advance",
+      reason:
+        "cluster.yaml has no S3 keys with which to check it in advance; the other servers keep"
+        + " their data until the restore has succeeded",
       remedy:
         "to check it first, download it to this machine with the aws CLI and restore from that file",
       severity: .warning)
@@ -96,12 +113,14 @@ extension SnapshotRestore {
   private var oldKeysWarning: Diagnostic {
     Diagnostic(
       "restoring \(name) also restores the old CAs and the old Secrets encryption key",
-      reason: "keys were rotated after the snapshot was saved, so anyone who has the old keys"
-        + " could use them again",
+      reason:
+        "the servers' keys are newer than the snapshot; unless the servers were reinstalled, the"
+        + " keys were rotated, and anyone who has the old ones could use them again",
       remedy: isSQLite
-        ? "after the restore, rotate them again with the k3s CLI; see https://docs.k3s.io/cli"
-        : "after the restore, rotate them again: helix-infra certificate rotate-ca &&"
-          + " helix-infra secrets-encrypt rotate-keys", severity: .warning)
+        ? "if they were rotated, rotate them again after the restore with the k3s CLI; see https://docs.k3s.io/cli"
+        : "if they were rotated, rotate them again after the restore:"
+          + " helix-infra certificate rotate-ca && helix-infra secrets-encrypt rotate-keys",
+      severity: .warning)
   }
 
   private var skippedHooksWarning: Diagnostic {

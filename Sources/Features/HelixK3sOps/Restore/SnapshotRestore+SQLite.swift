@@ -38,8 +38,6 @@ extension SnapshotRestore {
           + " \(SQLiteServer.guide); or choose another snapshot: helix-infra etcd list",
         at: server.member.place)
     }
-    // k3s uploads only etcd snapshots to S3.
-    if source.isRemote { return unknownSnapshotError([]) }
     let hasEtcd = clusterState.states.values.contains { $0.datastore == .etcd }
     guard hasEtcd || cluster.servers.count > 1 else { return nil }
     return Diagnostic(

@@ -10,10 +10,14 @@ extension SnapshotRestore {
     var server: K3sCluster.Member
     /// The snapshot's path; nil to reset to the server's own data.
     var path: String?
-    /// Whether k3s downloads the snapshot from S3.
+    /// Whether the snapshot is in S3.
     var isRemote = false
-    /// Whether keys of the cluster were rotated after the snapshot was saved.
+    /// The download that checks a snapshot in S3; nil if only k3s can download it.
+    var download: SnapshotCheckScript.Download?
+    /// Whether the servers' keys are newer than the snapshot.
     var hasOldKeys = false
+    /// Whether the server is a bare host, on which this run installs k3s.
+    var installsK3s = false
   }
 
   /// The marker file that lets an interrupted restore resume.
@@ -40,45 +44,120 @@ extension SnapshotRestore {
     return first
   }
 
-  /// Finds the snapshot on the servers or in S3, or returns the reason to refuse the restore.
-  func findSnapshot(_ facts: inout FactReader) throws(Diagnostic) -> Result<Source, Diagnostic> {
-    guard let first = cluster.servers.first else { return .failure(unknownSnapshotError([])) }
+  /// Returns the source of a whole restore.
+  ///
+  /// - Throws: the reason to refuse the restore.
+  func source(_ facts: inout FactReader) throws(Diagnostic) -> Source {
+    let clusterState = try restorableState(&facts)
+    let bare = try bareFirstServer(clusterState)
+    let installed = cluster.servers.first { clusterState.versions[$0.host] != nil }
+    guard let server = bare ?? installed ?? cluster.servers.first else {
+      throw unknownSnapshotError([])
+    }
+    var source = try findSnapshot(for: server, clusterState, &facts)
+    source.installsK3s = source.server == bare
+    guard source.installsK3s || clusterState.versions[source.server.host] != nil else {
+      throw notInstalledError(source.server, clusterState)
+    }
+    if let mismatch = datastoreMismatch(source, clusterState) { throw mismatch }
+    if source.isRemote, usesS3ConfigSecret { throw s3ConfigSecretRefusal }
+    return source
+  }
+
+  var usesS3ConfigSecret: Bool { cluster.serverSettings["etcd-s3-config-secret"] != nil }
+
+  /// Returns the first server if it needs k3s installed, and no server has cluster data.
+  ///
+  /// A restore enables the unit only after the data is restored, so an interrupted installation still counts as bare.
+  ///
+  /// - Throws: a `Diagnostic` if `apply` would not create a cluster either, as when the old one serves the endpoint.
+  private func bareFirstServer(_ clusterState: ClusterState) throws(Diagnostic) -> K3sCluster
+    .Member?
+  {
+    guard clusterState.serversWithData.isEmpty, let first = cluster.servers.first,
+      let state = clusterState.states[first.host], !state.unit(.server).isRunning,
+      clusterState.versions[first.host] == nil || !state.unit(.server).isEnabled
+    else { return nil }
+    // A CA without data is inconsistent too, but that is what a restore repairs, and what a failed one leaves.
+    if case .inconsistent(let diagnostic) = clusterState.status,
+      clusterState.states.values.allSatisfy({ $0.serverCA == nil })
+    {
+      throw diagnostic
+    }
+    return first
+  }
+
+  /// Finds the snapshot on the servers or in S3; `server` restores a snapshot that no other server has.
+  private func findSnapshot(
+    for server: K3sCluster.Member, _ clusterState: ClusterState, _ facts: inout FactReader
+  ) throws(Diagnostic) -> Source {
     var all: [(server: K3sCluster.Member, snapshot: EtcdSnapshot)] = []
     var includesS3 = false
     var keysChanged: [Int] = []
-    for server in cluster.servers {
-      let list = try facts.read(snapshots(on: server), on: server.host)
-      all += list.snapshots.map { (server, $0) }
+    for member in [server] + cluster.servers.filter({ $0 != server }) {
+      let list = try facts.read(snapshots(on: member), on: member.host)
+      all += list.snapshots.map { (member, $0) }
       if let changed = list.keysChangedAt { keysChanged.append(changed) }
       includesS3 = includesS3 || list.includesS3
     }
-    let changed = keysChanged.min() ?? 0
+    // Keys without data belong to no cluster: a failed restore has generated them.
+    let changed = clusterState.serversWithData.isEmpty ? 0 : keysChanged.min() ?? 0
     if sha256 != nil {
-      let file = name.split(separator: "/").last.map(String.init) ?? name
       // Parse the timestamp that k3s appends to the snapshot name.
-      let saved = file.split(separator: "-").last?.split(separator: ".").first.flatMap { Int($0) }
-      return .success(
-        Source(
-          server: first, path: "\(SnapshotList.directory(of: cluster, on: first.host))/\(file)",
-          hasOldKeys: saved ?? .max <= changed))
+      let saved = fileName.split(separator: "-").last?.split(separator: ".").first
+        .flatMap { Int($0) }
+      return Source(server: server, path: path(on: server), hasOldKeys: saved ?? .max <= changed)
     }
     let found = all.filter { $0.snapshot.name == name }
     let decryptable = found.filter { $0.snapshot.token != .other }
-    // A copy on disk is preferred, because it can be checked before anything stops.
-    if let (server, snapshot) = decryptable.first(where: { !$0.snapshot.isRemote })
+    // A copy on disk is preferred, because it can always be checked before anything stops.
+    if let (holder, snapshot) = decryptable.first(where: { !$0.snapshot.isRemote })
       ?? decryptable.first
     {
-      return .success(
-        Source(
-          server: server, path: snapshot.isRemote ? name : snapshot.location,
-          isRemote: snapshot.isRemote,
-          hasOldKeys: snapshot.savedAt <= changed))
+      var source = Source(server: holder, path: snapshot.location)
+      // k3s has listed the snapshot, so a failed download shows only that curl cannot reach it.
+      if snapshot.isRemote { source = sourceInS3(on: holder, fails: .never) }
+      source.hasOldKeys = snapshot.savedAt <= changed
+      return source
     }
-    if let foreign = found.first { return .failure(tokenMismatchError(foreign.server)) }
-    // If S3 could not be listed, assume that the snapshot is there. Listing S3 requires a running server.
-    guard !includesS3, cluster.serverSettings["etcd-s3"]?.texts == ["true"] else {
-      return .failure(unknownSnapshotError(all.map(\.snapshot.name)))
+    if let foreign = found.first { throw tokenMismatchError(foreign.server) }
+    // k3s uploads only etcd snapshots to S3.
+    guard !includesS3, !isSQLite, cluster.serverSettings["etcd-s3"]?.texts == ["true"] else {
+      throw unknownSnapshotError(all.map(\.snapshot.name))
     }
-    return .success(Source(server: first, path: name, isRemote: true))
+    return try unlistedSource(on: server, clusterState)
   }
+
+  /// Returns the source for a snapshot that may be in S3, which k3s lists only while it runs.
+  private func unlistedSource(on server: K3sCluster.Member, _ clusterState: ClusterState)
+    throws(Diagnostic) -> Source
+  {
+    let source = sourceInS3(on: server, fails: .ifMissing)
+    let active = cluster.servers.filter {
+      clusterState.states[$0.host]?.unit(.server).isActive == true
+    }
+    // Without quorum, k3s cannot list a bucket that works, so the download decides if there is one.
+    guard let first = active.first, !clusterState.runningServers.isEmpty || source.download == nil
+    else { return source }
+    throw unlistedBucketError(first, isServing: !clusterState.runningServers.isEmpty)
+  }
+
+  private func sourceInS3(
+    on server: K3sCluster.Member, fails: SnapshotCheckScript.Download.Failure
+  ) -> Source {
+    var source = Source(server: server, path: name, isRemote: true)
+    let settings = cluster.settings(of: server.host, .server)
+    if let bucket = SnapshotBucket(settings), bucket.hasKeys {
+      source.download = SnapshotCheckScript.Download(
+        name, in: bucket.folder, of: bucket, fails: fails)
+    }
+    return source
+  }
+
+  /// Returns the path of an uploaded or downloaded snapshot on a server.
+  func path(on server: K3sCluster.Member) -> String {
+    "\(SnapshotList.directory(of: cluster, on: server.host))/\(fileName)"
+  }
+
+  private var fileName: String { name.split(separator: "/").last.map(String.init) ?? name }
 }

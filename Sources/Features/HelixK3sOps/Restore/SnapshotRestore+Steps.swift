@@ -7,41 +7,62 @@ import HelixSpec
 
 /// The steps of each phase of a restore.
 extension SnapshotRestore {
-  /// Verifies the snapshot on the server, uploading it first if it is a local file.
-  ///
-  /// Snapshots in S3 cannot be verified here.
+  /// Verifies the snapshot on the server, after uploading a local file or downloading it from S3.
   func checkSnapshot(_ source: Source) -> [Step] {
-    guard let path = source.path, !source.isRemote else { return [] }
-    let script = renderScript(
-      PackageResources.restore_check_sh,
-      [
-        "snapshot": path, "allows_newer_version": allowsNewerVersion,
-        "secret_name": cluster.token.rawValue, "is_sqlite": isSQLite,
-      ], using: [.tokenKey, .snapshotFile])
-    let check = StdinScript("check that \(name) can be restored", script: script, input: tokenLine)
+    guard let path = source.path, !source.isRemote || source.download != nil else { return [] }
+    let script = SnapshotCheckScript(
+      token: cluster.token, path: source.isRemote ? self.path(on: source.server) : path,
+      download: source.download, keepsDownload: source.isRemote,
+      newerVersion: allowsNewerVersion ? .allow : source.isRemote ? .warn : .refuse)
     let host = source.server.host
+    let check = source.isRemote ? "download the snapshot and check its" : "check the snapshot's"
     return [
       step(
-        "check", "check the snapshot's integrity, k3s version and token on \(host)", on: host,
-        upload(to: path) + [.feed(check)], timeout: 3600)
+        "check", "\(check) integrity, k3s version and token on \(host)", on: host,
+        upload(to: path) + [script.instruction(titled: "check that \(name) can be restored")],
+        timeout: 3600)
     ]
   }
 
-  /// Stops all servers, and moves the etcd data aside on every server except `host`.
+  /// Returns the phases that stop all servers, reset one, and move the etcd data aside on the others.
   ///
   /// Moving the data before the reset prevents those servers from restarting the old cluster after an interruption.
-  /// k3s is also disabled on adopted servers without a join address. Such a server would start a new cluster if it
-  /// rebooted before the next apply.
-  func stopServers(keepingDataOf host: HostName) -> [Step] {
-    // If k3s is running, delete the restore marker. It can only be left over from a completed restore.
-    let stop = Instruction.run(
+  /// A snapshot in S3 may still be unchecked when k3s downloads it, so the data then stays until the reset succeeds.
+  func replaceEtcd(with source: Source, _ peers: Peers) -> [[Step]] {
+    let servers = cluster.servers.map(\.host).filter { !peers.bareServers.contains($0) }
+    let movesDataLast = source.isRemote && part == .whole
+    let stops = servers.map { host in
+      let keepsData = movesDataLast || host == source.server.host
+      return step(
+        "stop-\(host)",
+        keepsData ? "stop k3s on \(host)" : "stop k3s and move the etcd data aside on \(host)",
+        on: host, keepsData ? [stopK3s] : [stopK3s, moveDataAside], timeout: 300)
+    }
+    // Stop k3s again, because a server may have rebooted during the reset.
+    let moves = servers.filter { movesDataLast && $0 != source.server.host }.map { host in
+      step(
+        "move-\(host)", "move the etcd data aside on \(host)", on: host, [stopK3s, moveDataAside],
+        timeout: 300)
+    }
+    return [stops, resetEtcd(to: source), moves]
+  }
+
+  /// Stops k3s; if it is running, a restore marker can only be left over from a completed restore.
+  private var stopK3s: Instruction {
+    .run(
       script: """
         # stop k3s
         \(ScriptLibrary.dataDir)
         if systemctl is-active --quiet k3s.service; then rm -f \(Self.markerFile); fi
         ! systemctl cat k3s.service >/dev/null 2>&1 || systemctl stop k3s.service
         """)
-    let moveDataAside = Instruction.run(
+  }
+
+  /// Moves the etcd data aside, and disables k3s on an adopted server without a join address.
+  ///
+  /// Such a server would start a new cluster if it rebooted before the next apply.
+  private var moveDataAside: Instruction {
+    .run(
       script: """
         # move the etcd data aside
         \(ScriptLibrary.dataDir)
@@ -50,17 +71,10 @@ extension SnapshotRestore {
         etcd=\(K3sDataDirectory.shellVariable.etcd)
         [ ! -d "$etcd" ] || mv "$etcd" "$etcd-before-restore-$(date +%s)"
         """)
-    return cluster.servers.map { server in
-      let keepsData = server.host == host
-      return step(
-        "stop-\(server.host)",
-        keepsData
-          ? "stop k3s on \(host)" : "stop k3s and move the etcd data aside on \(server.host)",
-        on: server.host, keepsData ? [stop] : [stop, moveDataAside], timeout: 300)
-    }
   }
 
   static let resetStep = "reset"
+  static let startStep = "start"
 
   /// Runs `k3s server --cluster-reset` in the background.
   func resetEtcd(to source: Source) -> [Step] {
@@ -70,7 +84,8 @@ extension SnapshotRestore {
       PackageResources.restore_reset_sh,
       [
         "marker": "\(name) \(sha256 ?? "")", "snapshot": source.path ?? "",
-        "is_remote": source.isRemote, "uses_own_data": source.path == nil,
+        "is_remote": source.isRemote, "prefers_download": source.download != nil,
+        "uses_own_data": source.path == nil,
         "directory": SnapshotList.directory(of: cluster, on: host), "s3_flag": s3Flag(source),
       ], using: [.dataDir, .k3sEnvironment, .redact, .restoreRecord])
     return [
@@ -111,7 +126,7 @@ extension SnapshotRestore {
     ]
     return [
       step(
-        "start", "start cluster \(cluster.name) on \(server.host)", on: server.host,
+        Self.startStep, "start cluster \(cluster.name) on \(server.host)", on: server.host,
         start + gate.localChecks.map { .wait($0) } + recordCA)
     ]
   }
@@ -148,7 +163,9 @@ extension SnapshotRestore {
         ],
         timeout: 300)
     }
-    let servers = cluster.servers.map(\.host).filter { $0 != restored }
+    let servers = cluster.servers.map(\.host).filter {
+      $0 != restored && !peers.bareServers.contains($0)
+    }
     return servers.map { prepare($0, .server, title: "prepare \($0) to rejoin the cluster") }
       + peers.agents.map { prepare($0, .agent, title: "prepare \($0) to register again") }
   }

@@ -7,7 +7,7 @@ import HelixRollout
 /// Restores a cluster from a snapshot; `steps` lists the phases.
 ///
 /// One server is reset to the snapshot. The other servers move their old data aside and rejoin during the next apply.
-/// The same procedure can restore a cluster onto new machines (docs.k3s.io/cli/etcd-snapshot).
+/// The same procedure restores onto new machines (docs.k3s.io/cli/etcd-snapshot), after `RestoreInstallation`.
 package struct SnapshotRestore: Resource {
   let cluster: K3sCluster
   /// The name of a snapshot, or the path of a local file.
@@ -48,6 +48,8 @@ package struct SnapshotRestore: Resource {
     var agents: [HostName] = []
     /// The machine ID of every other reachable node, by the name of the node.
     var machines: [(name: String, id: String)] = []
+    /// The servers that have neither k3s nor its data, and so need no steps.
+    var bareServers: Set<HostName> = []
   }
 
   /// Whether the restore itself restarts the containers.
@@ -60,10 +62,7 @@ package struct SnapshotRestore: Resource {
   /// The phases of a restore, in order.
   private func steps(from source: Source, _ peers: Peers) -> [Step] {
     let server = source.server
-    let replaceData =
-      isSQLite
-      ? [replaceSQLite(with: source)]
-      : [stopServers(keepingDataOf: server.host), resetEtcd(to: source)]
+    let replaceData = isSQLite ? [replaceSQLite(with: source)] : replaceEtcd(with: source, peers)
     let restoreData = [checkSnapshot(source)] + replaceData
     let startCluster = [
       startServer(server),
@@ -86,7 +85,9 @@ package struct SnapshotRestore: Resource {
     let machines = cluster.members.map { FactQuery(MachineFacts.fact, on: $0.host) }
     let markers =
       part == .start ? cluster.servers.map { FactQuery(Self.restoreMarkerFact, on: $0.host) } : []
+    let settings = sha256 == nil ? [] : cluster.servers.flatMap { node($0).settingsQueries }
     return cluster.facts.clusterState + lists + machines + cluster.lostServerQueries + markers
+      + settings
   }
 
   /// The resources that install k3s, if this run creates the cluster from a snapshot.
@@ -96,31 +97,13 @@ package struct SnapshotRestore: Resource {
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let clusterState = try ClusterState.read(cluster, &facts)
-    if let layout = clusterState.unsupportedLayout { return .refused(layout) }
-    if let host = clusterState.unreachableServers.keys.min() {
-      return .refused(unreachableHostError(host, clusterState.unreachableServers[host]))
-    }
-    if let refusal = try cluster.lostServerStillRunningError(&facts) { return .refused(refusal) }
-    // Refuse if a node is registered under another name, because the restore deletes nodes missing from the inventory.
-    if let mismatch = clusterState.misnamedNodes.keys.min().flatMap(clusterState.nameMismatch) {
-      return .refused(mismatch)
-    }
+    let clusterState = try restorableState(&facts)
     let source: Source
     switch part {
-    case .whole:
-      if let serverWithoutK3s = cluster.servers.first(where: {
-        clusterState.versions[$0.host] == nil
-      }) {
-        return .refused(notInstalledError(serverWithoutK3s.host))
-      }
-      switch try findSnapshot(&facts) {
-      case .success(let found): source = found
-      case .failure(let diagnostic): return .refused(diagnostic)
-      }
-      if let mismatch = datastoreMismatch(source, clusterState) { return .refused(mismatch) }
+    case .whole: return try compareWhole(clusterState, &facts)
     case .data:
       guard let first = cluster.servers.first else { return .refused(unknownSnapshotError([])) }
+      if usesS3ConfigSecret { return .refused(s3ConfigSecretRefusal) }
       source = Source(server: first, path: name, isRemote: true)
     case .start:
       guard let server = try findRestoredServer(&facts) else {
@@ -128,14 +111,46 @@ package struct SnapshotRestore: Resource {
       }
       source = Source(server: server)
     }
-    if source.isRemote, cluster.serverSettings["etcd-s3-config-secret"] != nil {
-      return .refused(s3ConfigSecretRefusal)
-    }
-    var restore = change(from: source, try peers(of: source.server.host, &facts))
-    if part == .whole, let warning = clusterState.manualContainerRestartWarning {
-      restore.warnings.append(warning)
+    return .change(change(from: source, try peers(of: source.server.host, &facts)))
+  }
+
+  private func compareWhole(_ clusterState: ClusterState, _ facts: inout FactReader)
+    throws(Diagnostic) -> ComparisonOutcome
+  {
+    let source = try source(&facts)
+    let mismatch = try settingsMismatch(source, &facts)
+    if let mismatch, mismatch.severity == .error { return .refused(mismatch) }
+    var peers = try peers(of: source.server.host, &facts)
+    peers.bareServers = Set(cluster.servers.map(\.host))
+      .subtracting(clusterState.versions.keys)
+      .filter { host in
+        guard let state = clusterState.states[host] else { return false }
+        return state.serverCA == nil && state.datastore == nil && !state.unit(.server).isRunning
+      }
+    var restore = change(from: source, peers)
+    restore.warnings += [mismatch, clusterState.manualContainerRestartWarning].compactMap(\.self)
+    if source.installsK3s {
+      restore.dependencies = Dependency.on(
+        K3sService(node: node(source.server)).parts.map(\.address))
     }
     return .change(restore)
+  }
+
+  /// Returns the state of the cluster.
+  ///
+  /// - Throws: a `Diagnostic` if no snapshot can be restored in that state.
+  func restorableState(_ facts: inout FactReader) throws(Diagnostic) -> ClusterState {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    if let layout = clusterState.unsupportedLayout { throw layout }
+    if let host = clusterState.unreachableServers.keys.min() {
+      throw unreachableHostError(host, clusterState.unreachableServers[host])
+    }
+    if let refusal = try cluster.lostServerStillRunningError(&facts) { throw refusal }
+    // Refuse if a node is registered under another name, because the restore deletes nodes missing from the inventory.
+    if let mismatch = clusterState.misnamedNodes.keys.min().flatMap(clusterState.nameMismatch) {
+      throw mismatch
+    }
+    return clusterState
   }
 
   private func peers(of host: HostName, _ facts: inout FactReader) throws(Diagnostic) -> Peers {
@@ -154,6 +169,13 @@ package struct SnapshotRestore: Resource {
       return ResourceChange(
         .update, fields: [FieldChange("data", after: "restored snapshot")],
         reason: "cluster \(cluster.name) has not started from the restored data yet", steps: steps)
+    }
+    if source.installsK3s {
+      return ResourceChange(
+        .create, fields: [FieldChange("data", after: "snapshot \(name)")],
+        reason: "no server has cluster data",
+        disruption: "changes made after the snapshot are lost; \(containerDisruption)",
+        warnings: warnings(source, peers), steps: steps)
     }
     return ResourceChange(
       .replace,

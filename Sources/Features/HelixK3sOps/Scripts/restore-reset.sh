@@ -7,6 +7,8 @@ marker=${marker?}
 snapshot=${snapshot?}
 # Whether k3s downloads the snapshot.
 is_remote=${is_remote?}
+# Whether to restore the file that snapshot-check.sh has downloaded instead, if that download succeeded.
+prefers_download=${prefers_download?}
 # Whether the snapshot is created from this server's own database instead.
 uses_own_data=${uses_own_data?}
 # The server's snapshot directory, into which k3s downloads.
@@ -64,6 +66,10 @@ $(helix_unit_records k3s | awk -F '\t' '
   $3 !~ /[= ]$/ { print $3; next }
   { sub(/ $/, $5 == "" ? "=" : "\n", $3); print $3 $5 }')
 END
+
+if $prefers_download && [ -f "$directory/$snapshot" ]; then
+  snapshot=$directory/$snapshot is_remote=false s3_flag=--etcd-s3=false
+fi
 
 # k3s downloads only into a directory that exists.
 # shellcheck disable=SC2174  # The umask gives the parents the same mode.

@@ -1,32 +1,121 @@
-# Downloads a snapshot from S3, checks that a token opens it, and deletes it. Prints only errors.
+# Checks that the installed k3s and a token can restore a snapshot, and first downloads it if it is in S3. Prints only
+# errors and notes.
 #
 # The first line of stdin is the token. The rest is curl's config, with the URL and the keys for S3.
 
-# The name of the snapshot, without its key prefix.
-name=${name?}
-# The s3:// URL and the name of the token's secret, for messages.
+# The path of the snapshot on this host. A download is moved there after it has passed the check.
+snapshot=${snapshot?}
+# The s3:// URL of the snapshot, for messages; empty if the snapshot is on this host.
 url=${url?}
+keeps_download=${keeps_download?}
+# When a failed download fails the check: `always`, `if-missing` or `never`.
+download_fails=${download_fails?}
+# How to treat data from a newer k3s version: `refuse`, `warn` or `allow`.
+newer_version=${newer_version?}
+# The name of the token's secret, for messages.
 secret_name=${secret_name?}
+# Whether the name of the snapshot is that of a SQLite snapshot.
+is_sqlite=${is_sqlite?}
+# The start of a line that the executor shows.
+note_prefix=${note_prefix?}
 
 . token-key.sh
-. snapshot-file.sh
 . host-settings.sh
 . k3s-environment.sh
 
-umask 077
-# The directory is on disk, because /run and /tmp may be too small. Its name is fixed, so that the next run
-# deletes what a killed run left.
-trap 'rm -rf /var/lib/helix-infra/snapshot-check' EXIT
-trap 'exit 1' HUP INT TERM PIPE
-rm -rf /var/lib/helix-infra/snapshot-check
-mkdir -p /var/lib/helix-infra/snapshot-check
-snapshot=/var/lib/helix-infra/snapshot-check/$name
+download() {
+  umask 077
+  # The directory is on disk, because /run and /tmp may be too small. Its name is fixed, so that the next run
+  # deletes what a killed run left.
+  trap 'rm -rf /var/lib/helix-infra/snapshot-check' EXIT
+  trap 'exit 1' HUP INT TERM PIPE
+  rm -rf /var/lib/helix-infra/snapshot-check
+  mkdir -p /var/lib/helix-infra/snapshot-check
+  file=/var/lib/helix-infra/snapshot-check/${snapshot##*/}
+  # `helix_request` cannot sign a request, or read credentials from stdin. curl also succeeds with a redirect, which S3
+  # returns for a bucket in another region.
+  status=$(helix_with_environment curl -K - -o "$file") && [ "$status" = 200 ] && return
+  needs='this host needs curl 7.87 or newer, access to S3, and etcd-s3 credentials that can read the snapshot'
+  case $download_fails:$status in
+  always:*) printf 'cannot download %s\n%s\n' "$url" "$needs" >&2; exit 1 ;;
+  if-missing:404)
+    printf '%s does not exist; list the snapshots with: helix-infra etcd list\n' "$url" >&2
+    exit 1 ;;
+  esac
+  printf '%swarning: cannot download %s to check it, so k3s downloads it after all servers have stopped; %s\n' \
+    "$note_prefix" "$url" "$needs"
+  exit 0
+}
 
-key=$(helix_snapshot_key)
-# `helix_request` cannot sign a request, or read credentials from stdin.
-helix_with_environment curl -K - -o "$snapshot" || {
-  printf 'cannot download %s\n' "$url"
-  echo 'this host needs curl 7.87 or newer, access to S3, and etcd-s3 credentials that can read the snapshot'
-  exit 1
-} >&2
-helix_verify_snapshot "$snapshot" "$key" "$secret_name"
+# Prints the snapshot uncompressed. k3s compresses to a zip of one file, which gzip reads.
+content() {
+  case $file in
+  *.zip | *.gz) gzip -dc <"$file" ;;
+  *) cat "$file" ;;
+  esac
+}
+
+# Both datastores contain the storage key, so `check_token` would accept a snapshot that was renamed.
+check_datastore() {
+  if $is_sqlite; then
+    if ! tar -tf "$file" db/state.db token >/dev/null; then
+      echo 'the file is not a complete SQLite snapshot; use another one' >&2
+      exit 1
+    fi
+    # SQLite keeps deleted rows, so the database may also contain the storage key of an earlier token.
+    if [ "$(tar -xOf "$file" token | helix_snapshot_key)" != "$storage_key" ]; then
+      echo "the snapshot was saved with a token that differs from the secret $secret_name" >&2
+      exit 1
+    fi
+  elif tar -tf "$file" db/state.db >/dev/null 2>&1; then
+    echo 'the file is a SQLite snapshot, which cannot be restored onto etcd' >&2
+    exit 1
+  fi
+}
+
+# k3s stores its bootstrap data under a key that is derived from the token (k3s pkg/cluster/storage.go, `storageKey`).
+check_token() {
+  content >/dev/null || { echo 'the snapshot is corrupt; use another one' >&2; exit 1; }
+  content | grep -acF "/bootstrap/$storage_key" >/dev/null || {
+    echo "the snapshot was saved with a token that differs from the secret $secret_name"
+    echo 'use another snapshot, or set the secret to the token that was in use when it was saved'
+    exit 1
+  } >&2
+}
+
+# k3s cannot read what a newer version has written. etcd stores the version of a node twice, as fields 7 and 8
+# of its NodeSystemInfo (k8s.io/api/core/v1/generated.proto).
+check_version() {
+  own=$(/usr/local/bin/k3s --version | sed -n 's/^k3s version \([^ ]*\).*/\1/p')
+  newest=$(
+    {
+      echo "$own"
+      content | LC_ALL=C grep -aoE ':.v[0-9]+\.[0-9]+\.[0-9]+[-.a-z0-9]*\+k3s[0-9]+B' | LC_ALL=C sed 's/^:.//; s/B$//'
+    } | sort -uV | tail -n 1
+  )
+  [ "$newest" != "$own" ] || return 0
+  problem="the snapshot contains data from k3s $newest, but $own is installed"
+  if [ "$newer_version" = warn ]; then
+    printf '%swarning: %s\n' "$note_prefix" "$problem"
+  else
+    echo "$problem: upgrade the servers first, or on new hosts set k3s.version to that version; if that upgrade was" \
+      "rolled back, use --any-release" >&2
+    exit 1
+  fi
+}
+
+# k3s downloads to the same place. The directory may be on another file system, where `mv` is not atomic.
+keep_download() {
+  mkdir -p -- "${snapshot%/*}"
+  mv "$file" "$snapshot.part" || { rm -f "$snapshot.part"; exit 1; }
+  sync "$snapshot.part" 2>/dev/null || :
+  mv "$snapshot.part" "$snapshot"
+}
+
+storage_key=$(helix_snapshot_key)
+file=$snapshot
+[ -z "$url" ] || download
+check_datastore
+check_token
+[ "$newer_version" = allow ] || check_version
+! $keeps_download || keep_download

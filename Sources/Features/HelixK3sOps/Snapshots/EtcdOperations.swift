@@ -63,11 +63,13 @@ package struct RestoreSnapshot: ClusterOperation {
     -> [any Resource]
   {
     let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
-    return [
-      SnapshotRestore(
-        cluster: cluster, name: name, sha256: sha256, allowsNewerVersion: allowsNewerVersion,
-        location: spec.name.location)
-    ]
+    let restore = SnapshotRestore(
+      cluster: cluster, name: name, sha256: sha256, allowsNewerVersion: allowsNewerVersion,
+      location: spec.name.location)
+    var resources = RestoreInstallation.resources(for: restore, at: spec.name.location)
+    resources.append(restore)
+    if let kubeconfig = RestoredKubeconfig(after: restore) { resources.append(kubeconfig) }
+    return resources
   }
 }
 

@@ -79,9 +79,9 @@ struct EtcdRestoreCommand: AsyncParsableCommand {
       on one server and starts it. Run apply afterwards to rejoin the other servers. All changes \
       to the cluster since the snapshot are lost. If the restore is interrupted, run it again.
 
-      To restore onto new hosts, first run apply to start an empty cluster with the same token. \
-      Then restore the snapshot and run apply again. For a SQLite snapshot, follow \
-      docs/guides/sqlite.md instead, because apply starts etcd.
+      If no server has cluster data, first installs k3s on the first server with the settings of \
+      cluster.yaml. This also works for a SQLite snapshot. Every restore updates the kubeconfig \
+      that cluster.yaml declares.
 
       Does not accept --limit, --target, --tags or --skip-tags.
 

@@ -1,0 +1,163 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("plans of etcd restore")
+struct RestorePlanTests {
+  private static let file = "restore backups/on-demand-master-1-1 0123"
+  private static let s3 = "server-config etcd-s3 true\nserver-config etcd-s3-bucket backups"
+  private static let keys = """
+    server-config etcd-s3-access-key {access}
+    server-config etcd-s3-secret-key {secret}
+    """
+  private static let installation = ["artifact", "token", "config", "unit"].map {
+    "master-1/k3s-\($0)"
+  }
+
+  private func servers(_ profiles: String...) -> String {
+    profiles.enumerated().map { "server master-\($0 + 1) \($1)" }.joined(separator: "\n")
+  }
+
+  private func stepNames(_ plan: Plan) -> [String] {
+    plan.graph.steps.filter { $0.id.address.kind == "restore" }.map(\.id.name)
+  }
+
+  // MARK: - Snapshots in S3
+
+  @Test(
+    "refuses a snapshot that no server has if a running k3s cannot list the bucket",
+    arguments: [keys, ""])
+  func unlistedBucket(keys: String) throws {
+    let plan = try K3sScenario(servers("server"), Self.s3, keys, "restore a-1").plan()
+    #expect(plan.refusals.map(\.summary).first?.hasSuffix("list the snapshots in S3") == true)
+    #expect(plan.graph.steps.isEmpty)
+  }
+
+  @Test("without quorum, a download replaces the listing", arguments: [keys, ""])
+  func withoutQuorum(keys: String) throws {
+    var scenario = try K3sScenario(servers("stopped-server"), Self.s3, keys, "restore a-1")
+    scenario.answers["master-1/k3s-state"] = try K3sScenario.profile("stopped-server", "k3s-state")
+      .replacing("k3s inactive", with: "k3s active")
+    let plan = try scenario.plan()
+    #expect(stepNames(plan).first == (keys.isEmpty ? nil : "check"))
+    #expect(plan.refusals.contains { $0.remedy?.hasSuffix("stop k3s") == true } == keys.isEmpty)
+  }
+
+  @Test("moves no peer's data before a snapshot from S3 is restored", arguments: [keys, ""])
+  func movesDataLast(keys: String) throws {
+    let plan = try K3sScenario(
+      servers("stopped-server", "stopped-server"), Self.s3, keys, "restore a-1"
+    ).plan()
+    let moves = plan.graph.steps.filter { step in
+      step.instructions.contains { $0.script?.hasPrefix("# move the etcd data aside") == true }
+    }
+    #expect(moves.map(\.id.name) == ["move-master-2"])
+    #expect(try plan.runs("cluster/restore#move-master-2", after: "cluster/restore#reset"))
+    #expect(try plan.runs("cluster/restore#start", after: "cluster/restore#move-master-2"))
+    #expect(
+      plan.warnings.contains { $0.summary.contains("only after all servers") } == keys.isEmpty)
+    guard !keys.isEmpty else { return }
+    #expect(try plan.runs("cluster/restore#stop-master-2", after: "cluster/restore#check"))
+  }
+
+  // MARK: - Bare hosts
+
+  @Test("installs k3s on the first bare server, restores, and fetches the kubeconfig")
+  func bareHosts() throws {
+    let scenario = try K3sScenario(
+      servers("fresh", "fresh", "fresh"), "server-config secrets-encryption true",
+      "kubeconfig ~/.kube/helix.yaml", Self.file)
+    let plan = try scenario.plan()
+    #expect(plan.changedAddresses == Self.installation + ["cluster/restore", "cluster/kubeconfig"])
+    #expect(stepNames(plan) == ["check", "reset", "start", "forget"])
+    for step in plan.graph.steps where step.id.address.host != nil {
+      #expect(try plan.runs("cluster/restore#check", after: "\(step.id)"))
+    }
+    #expect(try plan.runs("cluster/kubeconfig#fetch", after: "cluster/restore#start"))
+    let config = try #require(try scenario.writtenConfig(on: "master-1"))
+    #expect(config["secrets-encryption"]?.texts == ["true"] && config["cluster-init"] != nil)
+    #expect(!plan.warnings.contains { $0.summary.contains("old CAs") })
+    #expect(plan.notes.goals.first?.nextAction?.hasPrefix("To join the other nodes") == true)
+  }
+
+  @Test("a server for a SQLite snapshot gets the declared settings, but no etcd and no node-ip")
+  func bareHostWithSQLite() throws {
+    let scenario = try K3sScenario(
+      servers("fresh"), "server-config disable [traefik]", "restore backups/a-1.sqlite.tar 0123")
+    let plan = try scenario.plan()
+    #expect(plan.changedAddresses == Self.installation + ["cluster/restore"])
+    #expect(try plan.runs("cluster/restore#start", after: "master-1/k3s-config#write"))
+    let config = try #require(try scenario.writtenConfig(on: "master-1"))
+    #expect(config.values.keys.sorted() == ["disable", "node-name", "tls-san", "token-file"])
+  }
+
+  @Test("corrects the settings after a failed restore onto a bare host")
+  func afterFailedRestore() throws {
+    var scenario = try K3sScenario(servers("stopped-server"), "config debug true", Self.file)
+    scenario.answers["master-1/k3s-state"] = "unit k3s inactive disabled\nserver-ca {ca}\n"
+    scenario.answers["master-1/k3s-snapshots"] = "keys 1766200000\nasked\n"
+    #expect(try scenario.writtenConfig(on: "master-1")?["debug"] != nil)
+    #expect(try !scenario.plan().warnings.contains { $0.summary.contains("old CAs") })
+  }
+
+  @Test("installs nothing while another cluster serves the endpoint")
+  func endpointInUse() throws {
+    var scenario = try K3sScenario("endpoint 192.0.2.10", servers("fresh"), Self.file)
+    scenario.answers["master-1/k3s-served"] = try K3sScenario.profile("fresh", "k3s-served")
+      .replacing("{served}", with: "192.0.2.10:6443 {ca}")
+    let plan = try scenario.plan()
+    #expect(plan.refusals.count == 1 && plan.graph.steps.isEmpty)
+    #expect(plan.refusals.first?.summary.contains("already serves a cluster") == true)
+  }
+
+  @Test("restores on a server that has k3s if only the first server is bare")
+  func bareFirstServer() throws {
+    let plan = try K3sScenario(servers("fresh", "stopped-server"), Self.file).plan()
+    #expect(plan.changedAddresses == ["cluster/restore"])
+    #expect(plan.graph.steps.allSatisfy { $0.host == "master-2" })
+  }
+
+  // MARK: - Installed hosts
+
+  @Test("keeps the binary and the settings of a server that has run k3s", arguments: [true, false])
+  func installedServer(hasData: Bool) throws {
+    var scenario = try K3sScenario(
+      servers("stopped-server"), "runs v1.28.5+k3s1", "config debug true", Self.file)
+    if !hasData {
+      scenario.answers["master-1/k3s-state"] = "unit k3s inactive enabled\nserver-ca {ca}\n"
+    }
+    #expect(try scenario.plan().changedAddresses == ["cluster/restore"])
+  }
+
+  @Test("refuses a file if the server lacks a setting that the data depends on")
+  func missingSettings() throws {
+    var scenario = try K3sScenario(
+      servers("server"), "server-config secrets-encryption true",
+      "server-config disable [traefik]", Self.file)
+    try scenario.setConfig(of: "master-1")
+    #expect(
+      try scenario.plan().refusals.map(\.summary) == [
+        "k3s on master-1 differs from cluster.yaml in disable, secrets-encryption"
+      ])
+    try scenario.setConfig(of: "master-1", adding: "secrets-encryption: true")
+    let plan = try scenario.plan()
+    #expect(plan.refusals.isEmpty && plan.warnings.contains { $0.summary.hasSuffix("in disable") })
+  }
+
+  @Test("updates the kubeconfig, and only warns if the file has other clusters", arguments: [1, 2])
+  func kubeconfig(clusters: Int) throws {
+    var scenario = try K3sScenario(
+      "endpoint 192.0.2.10", servers("server"), "kubeconfig ~/.kube/helix.yaml", Self.file)
+    scenario.answers["\(HostName.controller)/kubeconfig"] = try K3sScenario.profile(
+      "controller", "kubeconfig"
+    ).replacing("clusters 1", with: "clusters \(clusters)")
+    let plan = try scenario.plan()
+    #expect(plan.refusals.isEmpty && plan.notes.goals.first?.nextAction == nil)
+    #expect(plan.changedAddresses.contains("cluster/kubeconfig") == (clusters == 1))
+    #expect(plan.warnings.contains { $0.summary.hasSuffix("other clusters") } == (clusters == 2))
+  }
+}
