@@ -126,8 +126,8 @@ let package = Package(
     module(
       "HelixK3sOps", in: "Features",
       [
-        "HelixCluster", "HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixRollout",
-        "HelixSpec",
+        "HelixCluster", "HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixPreflight",
+        "HelixRollout", "HelixSpec",
       ], hasScripts: true),
     module(
       "HelixLinode", in: "Features",

@@ -13,12 +13,17 @@ struct Applications {
   private let workingCopy: WorkingCopy
 
   /// Creates the cluster from bare machines, and waits until the applications are running.
-  init(formingClusterOf workingCopy: WorkingCopy) throws {
+  ///
+  /// With `node`, they all start on that node, which then has the database's volume.
+  init(formingClusterOf workingCopy: WorkingCopy, on node: String? = nil) throws {
     self.workingCopy = workingCopy
     try workingCopy.enableCoreDNS()
     try workingCopy.formCluster()
+    let others = node.map { "--selector kubernetes.io/hostname!=\($0)" }
+    if let others { try workingCopy.kubectl("cordon \(others)") }
     let installed = try workingCopy.runInLab(Self.program, ["install"])
     try #require(installed.status == 0, "\(installed.all)")
+    if let others { try workingCopy.kubectl("uncordon \(others)") }
   }
 
   /// Runs `scenario` while a client inserts database rows through the web app.

@@ -18,9 +18,9 @@ extension HealthChecks {
       let isReady = node.ready ?? (report.status != .running)
       return [node.role == .agent && isReady ? failure.asWarning : failure]
     }
-    return ([nodeIPProblem(node), membershipProblem(node)] + machineProblems(node)).compactMap(
-      \.self
-    ).map { problem in
+    // A changed address also crashes k3s or isolates its etcd member, so those symptoms are omitted.
+    let own = changedAddress(node).map { [$0] } ?? [nodeIPProblem(node), membershipProblem(node)]
+    return (own + machineProblems(node)).compactMap(\.self).map { problem in
       var placed = problem
       placed.place = problem.place ?? place(node)
       return placed
@@ -54,6 +54,14 @@ extension HealthChecks {
         ? logsOrFirewallRemedy(node)
         : "delete the node if it is permanently lost; to inspect it, run: "
           + kubectl("describe node \(node.name)"))
+  }
+
+  private func changedAddress(_ node: StatusReport.Node) -> Diagnostic? {
+    guard node.role == .server, let member = member(node), let host = reading.hosts[member.host],
+      let machine = host.machine,
+      let old = host.state?.lostEtcdAddress(machine, node: reading.liveNodes[node.name])
+    else { return nil }
+    return reading.cluster.changedAddressError(of: member, from: old)
   }
 
   private func nodeIPProblem(_ node: StatusReport.Node) -> Diagnostic? {

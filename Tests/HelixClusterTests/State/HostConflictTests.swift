@@ -44,8 +44,23 @@ struct HostConflictTests {
   func nodeIP(value: String, expected: [Diagnostic.Severity]) throws {
     var scenario = try K3sScenario("server master-1 server also=fd00::1")
     try scenario.setHostFiles(of: "master-1", [K3sInstallation.config: "node-ip: \(value)\n"])
-    let found = try problems(scenario).filter { $0.summary.hasPrefix("node-ip") }
+    let found = try problems(scenario).filter { $0.summary.contains("address of master-1") }
     #expect(found.map(\.severity) == expected)
+  }
+
+  @Test(
+    "status reports a server's changed address instead of its symptoms",
+    arguments: ["node-ip: 192.0.2.77\n", ""])
+  func changedAddress(config: String) throws {
+    var scenario = try K3sScenario(
+      "server master-1 server", "server master-2 server", "server master-3 stopped-server",
+      "node master-3 unhealthy ip=192.0.2.77")
+    try scenario.setHostFiles(of: "master-3", [K3sInstallation.config: config])
+    let found = try problems(scenario).filter {
+      $0.severity == .error && $0.place == .host("master-3", address: "192.0.2.13")
+    }
+    #expect(found.map(\.summary) == ["the address of master-3 has changed"])
+    #expect(found.first?.remedy?.hasSuffix(": helix-infra node rejoin master-3") == true)
   }
 
   @Test(

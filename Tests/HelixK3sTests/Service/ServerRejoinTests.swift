@@ -31,9 +31,15 @@ struct ServerRejoinTests {
     #expect(scripts.contains("cluster/member/remove") == (member != nil))
   }
 
-  @Test("replaces the Node if its machine ID or address differs")
+  @Test("replaces the Node if its machine ID differs")
   func replacesMismatchedNode() throws {
     #expect(try scripts(member: "master-3", node: "machine=0123").contains("delete node"))
-    #expect(try scripts(member: nil, node: "ip=192.0.2.77").contains("delete node"))
+  }
+
+  @Test("keeps the Node and updates its address if the host has a new one")
+  func changedAddress() throws {
+    let changed = try scripts(member: nil, node: "ip=192.0.2.77")
+    #expect(!changed.contains("delete node") && changed.contains("addresses=192.0.2.13"))
+    #expect(try !scripts(member: nil).contains("patch node"))
   }
 }

@@ -29,6 +29,7 @@ import HelixSpec
 ///     reset backups
 ///     rotate token
 ///     turns before-all: noout | before@worker-1: drain | after@node: check
+///     rejoin master-3
 ///     defragment
 ///     node worker-1 gone
 ///     marks worker-1 label/zone {"zone":"east"} [{"key":"gpu","effect":"NoSchedule"}]
@@ -140,6 +141,7 @@ struct K3sCaseCluster: Sendable {
       ]
       operation = rotations[rest[0]]
     case "turns": parseHooks(rest.joined(separator: " "))
+    case "rejoin": operation = RejoinServer(name: rest[0])
     case "defragment": operation = DefragmentEtcd()
     case "reset":
       operation = ResetCluster(snapshotDirectory: rest.first, pools: LinodePoolCleanup())

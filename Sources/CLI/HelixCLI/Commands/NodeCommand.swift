@@ -4,14 +4,15 @@ import HelixK3sOps
 /// The subcommands that manage nodes without a playbook.
 struct NodeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "node", abstract: "Remove nodes from the cluster.",
+    commandName: "node", abstract: "Remove nodes from the cluster, or rejoin a server.",
     discussion: """
       To add a node, add its host to the inventory and run apply.
 
       Examples:
         helix-infra node remove agent-3
+        helix-infra node rejoin server-3
       """,
-    subcommands: [NodeRemoveCommand.self])
+    subcommands: [NodeRemoveCommand.self, NodeRejoinCommand.self])
 }
 
 /// Removes nodes from the cluster permanently.

@@ -97,8 +97,8 @@ package enum JoinDiagnosis {
 
   /// Instructions for rejoining a server with unusable data, without changing the data on other servers.
   private static let rejoinRemedy =
-    "stop k3s on this server, move server/db/etcd in \(dataDirectory) aside and run helix-infra apply"
-    + " (only if the other servers have quorum; otherwise this is the cluster's only data)"
+    "replace its etcd member and data, which keeps its pods and volumes: "
+    + FixCommand.rejoin(hostPlaceholder)
 
   // k3s pkg/cluster/bootstrap.go, pkg/etcd/etcd.go, pkg/daemons/executor; etcd api and server/storage/wal.
   private static let datastoreErrors: [[TimeoutDiagnosis.KnownError]] = [
@@ -115,9 +115,8 @@ package enum JoinDiagnosis {
       cause: "this server's current address differs from the one registered in etcd",
       remedy:
         "restore the address shown after \"Found\" in the log; the data is intact, so do not"
-        + " uninstall k3s. If that address is unavailable and this is the only server, run"
-        + " k3s server --cluster-reset as root on \(hostPlaceholder) while k3s is stopped, which keeps the data. Never run it while other"
-        + " servers are running: it splits this server from them",
+        + " uninstall k3s. To keep the new address with fewer than three servers, see"
+        + " \(K3sCluster.addressChangeGuide). With three or more, \(rejoinRemedy)",
       fatal: true),
     // Not fatal: up to v1.32, the server rejoins when systemd restarts k3s (k3s issue 13498).
     errors(
@@ -129,7 +128,8 @@ package enum JoinDiagnosis {
       "walpb: crc mismatch", "panic: freepages",
       cause: "the etcd data on this server is corrupt",
       remedy:
-        "\(rejoinRemedy). In a single-server cluster, restore a snapshot, which loses all later writes",
+        "if this is the only server, restore a snapshot, which loses all later writes; otherwise "
+        + rejoinRemedy,
       fatal: true),
     errors(
       "invalid downgrade; server version is lower than determined cluster version",

@@ -212,9 +212,7 @@ extension ClusterState {
         "etcd on \(runningServers[0].host) does not list the member \(member), so it was"
         + " removed or the cluster was restored; starting k3s with this data could create a"
         + " second cluster",
-      remedy:
-        "move \(node.dataDirectory.database) aside on \(node.host), then run apply again to rejoin"
-        + " the server",
+      remedy: "move that data aside and join the running cluster: \(FixCommand.rejoin(node.host))",
       at: node.place)
   }
 

@@ -5,6 +5,7 @@ package enum K3sResourceType {
   package static let service: String = "k3s-service"
   package static let uncordon: String = "k3s-uncordon"
   package static let containers: String = "k3s-containers"
+  package static let rejoin: String = "k3s-rejoin"
 }
 
 extension ClusterState {

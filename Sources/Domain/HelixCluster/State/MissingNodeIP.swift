@@ -8,24 +8,26 @@ extension K3sHostState {
   package func missingNodeIP(
     of member: K3sCluster.Member, _ role: K3sNodeRole, _ machine: MachineFacts
   ) -> Diagnostic? {
-    let hostAddresses = machine.addresses.compactMap { IPAddress($0)?.bytes }
-    guard !hostAddresses.isEmpty, let setting = settings[role, "node-ip"] else { return nil }
+    guard let setting = settings[role, "node-ip"] else { return nil }
     let configured = K3sConfigValue.text(setting.value).items
-    let missing = configured.first { text in
-      // Skip loopback addresses, which the host does not report, and 0.0.0.0 and ::, which only select an IP family.
-      guard !isLoopback(text), let bytes = IPAddress(text)?.bytes else { return false }
-      return bytes.contains { $0 != 0 } && !hostAddresses.contains(bytes)
-    }
-    guard let missing else { return nil }
+    guard let missing = configured.first(where: machine.lacksAddress) else { return nil }
     let isPrimary = missing == configured.first
     return Diagnostic(
       "node-ip \(missing) is not an address of \(member.host)",
       reason: "\(setting.origin) sets it, so other nodes and pods connect to an address that is on"
         + " none of the host's interfaces",
-      remedy: "assign \(missing) to the host again"
-        + (datastore == .etcd && isPrimary
-          ? ", because etcd identifies the member by that address"
-          : "; or update the host's address and node-ip in the inventory, and run: helix-infra apply"),
+      remedy: "assign \(missing) to the host again; or update the host's address and node-ip in"
+        + " the inventory, and run: helix-infra apply",
       at: member.place, severity: isPrimary ? .error : .warning)
+  }
+}
+
+extension MachineFacts {
+  /// Returns whether an IP address is known to be on none of the host's interfaces.
+  package func lacksAddress(_ text: String) -> Bool {
+    let own = addresses.compactMap { IPAddress($0)?.bytes }
+    // Skip loopback addresses, which the host does not report, and 0.0.0.0 and ::, which only select an IP family.
+    guard !own.isEmpty, !isLoopback(text), let bytes = IPAddress(text)?.bytes else { return false }
+    return bytes.contains { $0 != 0 } && !own.contains(bytes)
   }
 }

@@ -51,16 +51,14 @@ package struct JoinPoint: Sendable, Hashable {
 extension ClusterState {
   /// Returns whether a server can rejoin with its existing Node object after losing only its etcd data.
   ///
-  /// This happens after a restore, while the server's pods keep running. If the Node were deleted, Kubernetes would
-  /// force-delete its pods after 40 s (pkg/controller/podgc) and allocate a new pod network. The native k3s restore
-  /// also keeps Node objects.
+  /// This happens after a restore and in `node rejoin`, while the server's pods keep running. If the Node were deleted,
+  /// Kubernetes would force-delete its pods after 40 s (pkg/controller/podgc) and allocate a new pod network. The
+  /// native k3s restore also keeps Node objects.
   package func canReuseNodeObject(of node: K3sNode, _ state: K3sHostState, _ machine: MachineFacts)
     -> Bool
   {
     guard node.role == .server, state.serverCA.map(isClusterCA) == true, !machine.machineID.isEmpty,
       let live = nodes[node.name], live.machineID == machine.machineID,
-      // Require current addresses. A stale Node address can crash the network policy controller (k3s-io/k3s#12844).
-      machine.addresses.isEmpty || live.addresses.allSatisfy(machine.addresses.contains),
       let members = tracker.votes.members
     else { return false }
     // A learner, or an etcd member whose name matches no Node, can only be removed by deleting the Node.

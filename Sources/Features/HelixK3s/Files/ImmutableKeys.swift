@@ -83,14 +83,13 @@ struct ImmutableKeys {
     from installed: K3sSettings, to wanted: K3sSettings
   ) -> Diagnostic? {
     let chosen = known?.etcd == nil ? nil : known?.addresses.first
-    guard state.datastore != .sqlite, let before = installed["node-ip"]?.items.first ?? chosen,
+    guard state.datastore == .etcd, let before = installed["node-ip"]?.items.first ?? chosen,
       let after = wanted["node-ip"]?.items.first, before != after
     else { return nil }
     return Diagnostic(
       "the etcd member address of \(node.host) cannot be changed from \(before) to \(after)",
       reason: "etcd rejects a member that restarts with a different address",
-      remedy: "keep \(before) as the host's address and node-ip; to change it, remove the server"
-        + " from the cluster and add it again", at: node.place)
+      remedy: node.cluster.addressChangeRemedy(of: node.member, from: before), at: node.place)
   }
 
   /// Returns whether the desired settings keep the current agent token.

@@ -107,7 +107,7 @@ struct K3sConfig: CorrectableResource {
   private func refusal(_ inputs: Inputs, _ facts: inout FactReader) throws(Diagnostic)
     -> Diagnostic?
   {
-    if inputs.context.membership.isMember {
+    if inputs.context.membership.isMember || node.isRejoining(facts) {
       guard let effective = inputs.effectiveSettings else {
         return inputs.installedConfig.parseError(on: node.host, at: node.place)
       }

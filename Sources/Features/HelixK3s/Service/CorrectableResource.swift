@@ -31,7 +31,7 @@ extension K3sService {
   /// can be rolled back only as part of a restart.
   fileprivate func postponesCorrections(_ facts: inout FactReader) throws(Diagnostic) -> Bool {
     let clusterState = try ClusterState.read(node.cluster, &facts)
-    let state = try facts.read(K3sHostState.fact, on: node.host)
+    let state = try node.plannedState(&facts)
     let unit = try facts.read(InstalledUnit.fact(node.role), on: node.host)
     guard state.unit(node.role).isRunning || unit.isAdopted, clusterState.isMember(node.role, state)
     else {

@@ -60,7 +60,7 @@ extension K3sNode {
     _ difference: (inout FactReader, NodeContext) throws(Diagnostic) -> Outcome
   ) throws(Diagnostic) -> Outcome {
     let clusterState = try ClusterState.read(cluster, &facts)
-    let state = try facts.read(K3sHostState.fact, on: host)
+    let state = try plannedState(&facts)
     if let layout = clusterState.unsupportedLayout(for: member, role, state) {
       return Outcome(.refused(layout))
     }
@@ -74,9 +74,10 @@ extension K3sNode {
       return Outcome(error.outcome)
     }
     let round = try UpgradeRound.read(cluster, &facts)
+    let running = state.unit(role).isRunning ? round.changes[host] : nil
     let context = NodeContext(
       clusterState: clusterState, state: state, membership: membership, round: round,
-      versionChange: round.changes[host].map { VersionChange(from: $0, to: round.target) })
+      versionChange: running.map { VersionChange(from: $0, to: round.target) })
     let outcome = try difference(&facts, context)
     guard case .change = outcome.comparison else { return outcome }
     // Refuse changes during an unfinished CA rotation. Stopped servers may still start, as the rotation may need them.

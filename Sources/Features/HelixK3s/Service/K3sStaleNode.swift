@@ -44,7 +44,8 @@ struct K3sStaleNode: K3sResource {
         return .deferred(Diagnostic("no server of \(self.node.cluster.name) is responding"))
       }
       if context.clusterState.canReuseNodeObject(of: self.node, context.state, machine) {
-        return .change(self.changeKeepingNode(apiServer, context))
+        return .change(
+          self.changeKeepingNode(apiServer, context, NodeAddressUpdate(self.node, stale, machine)))
       }
       return .change(self.change(stale, apiServer, context))
     }
@@ -110,7 +111,7 @@ struct K3sStaleNode: K3sResource {
   ///
   /// The change removes any old etcd member. It also deletes the node password, which may come from a snapshot.
   private func changeKeepingNode(
-    _ apiServer: K3sCluster.Member, _ context: NodeContext
+    _ apiServer: K3sCluster.Member, _ context: NodeContext, _ addresses: NodeAddressUpdate?
   ) -> ResourceChange {
     let hasMember = context.clusterState.tracker.votes.members?.contains(node.name) == true
     let removal: [Instruction] =
@@ -121,7 +122,7 @@ struct K3sStaleNode: K3sResource {
         FieldChange(
           "etcd", before: hasMember ? "member without data" : "no member", after: "rejoins"),
         FieldChange("\(node.name).node-password.k3s", after: "registered again"),
-      ],
+      ] + (addresses.map { [$0.field] } ?? []),
       reason: "\(node.host) has no etcd data; it keeps its Node and its pods",
       disruption: hasMember ? "removes the stale etcd member of \(node.name)" : nil,
       dependencies: joinDependencies(apiServer, context),
@@ -129,7 +130,8 @@ struct K3sStaleNode: K3sResource {
         step(
           "forget", "prepare \(node.name) to rejoin etcd using \(apiServer.host)",
           on: apiServer.host,
-          removal + [.run(script: NodeDeletion(name: node.name).deletePassword)],
+          removal + [.run(script: NodeDeletion(name: node.name).deletePassword)]
+            + (addresses.map { [$0.instruction] } ?? []),
           quorumCost: hasMember ? .membership : nil, timeout: 180)
       ])
   }

@@ -60,7 +60,7 @@ extension VersionInstallChecks {
       let installed = try facts.read(InstalledBinary.fact, on: node.host)?.version
     else { return nil }
     let clusterState = try ClusterState.read(cluster, &facts)
-    guard clusterState.isMember(node.role, try facts.read(K3sHostState.fact, on: node.host)) else {
+    guard clusterState.isMember(node.role, try node.plannedState(&facts)) else {
       return nil
     }
     let wanted = cluster.version.value

@@ -61,11 +61,15 @@ def start(settings, layout, flannel_backend):
 
 def write_pod_network(layout):
     """Use a bridge in place of flannel. The lab routes 10.42.N.0/24 to the node at 10.77.0.N."""
+    path = f"{layout.agent}/etc/cni/net.d/10-lab.conflist"
+    # A Node keeps its pod network when its address changes.
+    if os.path.exists(path):
+        return
     route = json.loads(subprocess.run(["ip", "-json", "route", "get", "10.77.0.1"], capture_output=True).stdout)
     subnet = f"10.42.{route[0]['prefsrc'].rpartition('.')[2]}.0/24"
     # In /run, because a sandbox's address must not outlive a reboot.
     addresses = {"type": "host-local", "subnet": subnet, "dataDir": "/run/k3s/cni"}
-    paths.write(f"{layout.agent}/etc/cni/net.d/10-lab.conflist", json.dumps({
+    paths.write(path, json.dumps({
         "cniVersion": "1.0.0", "name": "cbr0",
         "plugins": [{"type": "bridge", "bridge": "cni0", "isDefaultGateway": True, "hairpinMode": True,
                      "ipam": addresses}]}))

@@ -1,0 +1,32 @@
+import ArgumentParser
+import HelixK3sOps
+
+/// Replaces a server's etcd member and its data.
+struct NodeRejoinCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "rejoin", abstract: "Replace a server's etcd member, and keep its volumes.",
+    discussion: """
+      Repairs a server whose address has changed or whose etcd data is corrupt. Shows a plan and \
+      asks for approval. Then stops k3s on the server, moves its etcd data aside, removes its etcd \
+      member and joins it again. The server keeps its Node, pods, local volumes and snapshots.
+
+      The other servers must be healthy and have quorum without it. If the command is \
+      interrupted, run it again.
+
+      Does not accept --limit, --target, --tags or --skip-tags.
+
+      Examples:
+        helix-infra node rejoin server-3
+      """)
+
+  @Argument(
+    help: "Server to rejoin, by inventory host name or Kubernetes node name.",
+    completion: HostCompletion.hosts)
+  var server: String
+
+  @OptionGroup var options: ApplyOptions
+
+  func validate() throws { try options.rejectFilters("node rejoin") }
+
+  func run() async throws { try await options.apply("node rejoin", RejoinServer(name: server)) }
+}

@@ -1,0 +1,47 @@
+package import HelixModel
+import HelixSpec
+
+extension K3sHostState {
+  /// Returns the address of the server's etcd member if the host no longer has it.
+  ///
+  /// The member's address is the first of `node-ip`. Without that setting, k3s chose the address that the Node has
+  /// (k3s pkg/cli/server/server.go, `PrivateIP`).
+  package func lostEtcdAddress(_ machine: MachineFacts, node: LiveNode?) -> String? {
+    guard datastore == .etcd else { return nil }
+    let configured = settings[.server, "node-ip"].map { K3sConfigValue.text($0.value).items }
+    // An external cloud controller can give a working Node an address that is not on the host.
+    let chosen = etcdIsHealthy == true ? nil : node?.addresses
+    return (configured ?? chosen)?.first.flatMap { machine.lacksAddress($0) ? $0 : nil }
+  }
+}
+
+extension K3sCluster {
+  /// The documentation of address changes, including clusters with fewer than three servers.
+  package static let addressChangeGuide =
+    "docs/guides/add-and-remove-nodes.md#change-a-servers-address"
+
+  /// Returns the error for a server that no longer has the address of its etcd member.
+  package func changedAddressError(of server: Member, from old: String) -> Diagnostic {
+    Diagnostic(
+      "the address of \(server.host) has changed",
+      reason: "etcd identifies the member by \(old), which is on none of the host's interfaces",
+      remedy: addressChangeRemedy(of: server, from: old), at: server.place)
+  }
+
+  /// Returns the fix for a server whose address differs from that of its etcd member.
+  package func addressChangeRemedy(of server: Member, from old: String) -> String {
+    let keep = "keep \(old) as the host's address and node-ip"
+    guard servers.count > 2 else {
+      return "\(keep); to change it with fewer than three servers, see \(Self.addressChangeGuide)"
+    }
+    return "\(keep); or replace the etcd member, which keeps the server's pods and volumes: "
+      + FixCommand.rejoin(server.host)
+  }
+}
+
+extension FixCommand {
+  /// Returns the command that replaces a server's etcd member and its data.
+  package static func rejoin(_ server: HostName) -> String {
+    "helix-infra node rejoin \(shellQuoted(server.rawValue))"
+  }
+}

@@ -1,0 +1,44 @@
+import HelixCluster
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// Replaces the addresses of a Node that its host no longer has, before k3s starts there.
+///
+/// Until k3s commit 11cf25006, the network policy controller reads the Node before the kubelet has updated it, and k3s
+/// exits if the address is on no interface (k3s issue 12844). Once it runs, k3s sets the addresses itself.
+struct NodeAddressUpdate {
+  private let name: String
+  private let old: [String]
+  private let new: [String]
+
+  /// Returns nil if the host has all the addresses of the Node.
+  init?(_ node: K3sNode, _ live: LiveNode, _ machine: MachineFacts) {
+    guard live.addresses.contains(where: machine.lacksAddress) else { return nil }
+    let declared = node.cluster.settings(of: node.host, node.role)["node-ip"]?.items ?? []
+    let routed = machine.interfaces.filter { $0.name == machine.defaultInterface }
+      .flatMap { interface in
+        machine.addresses.filter { IPAddress($0).map(interface.network.contains) == true }
+      }
+    let candidates = (declared + [node.member.address] + routed).filter(machine.addresses.contains)
+    name = node.name
+    old = live.addresses
+    new = old.compactMap { address in
+      guard machine.lacksAddress(address) else { return address }
+      return candidates.first { IPAddress($0)?.family == IPAddress(address)?.family }
+    }.uniqued()
+  }
+
+  var field: FieldChange {
+    FieldChange("InternalIP", before: old.joined(separator: ","), after: new.joined(separator: ","))
+  }
+
+  var instruction: Instruction {
+    .run(
+      titled: "set the addresses of node \(name)",
+      renderScript(
+        PackageResources.set_node_addresses_sh,
+        ["node": name, "addresses": new.joined(separator: ",")], using: [.kubectl]))
+  }
+}

@@ -1,0 +1,56 @@
+package import HelixCluster
+package import HelixPlan
+import HelixModel
+import HelixSpec
+
+// The parts of the k3s role that `node rejoin` uses. They plan the server like one that has lost its etcd data.
+
+extension K3sNode {
+  /// Returns whether an earlier change in the plan stops k3s on this server and moves its etcd data aside.
+  package func isRejoining(_ facts: FactReader) -> Bool {
+    facts.changing(address(K3sResourceType.rejoin)) != nil
+  }
+
+  /// Returns the state in which the steps of the k3s role will find the host.
+  func plannedState(_ facts: inout FactReader) throws(Diagnostic) -> K3sHostState {
+    var state = try facts.read(K3sHostState.fact, on: host)
+    guard isRejoining(facts) else { return state }
+    state.datastore = nil
+    state.units[.server]?.activeState = "inactive"
+    state.units[.server]?.crashLoop = nil
+    return state
+  }
+
+  /// The resources that install k3s's binary and images.
+  package var releaseResources: [any Resource] {
+    K3sService(node: self).parts.filter(Self.isRelease)
+  }
+
+  /// The resources that join an installed server to etcd, in order.
+  package var joinResources: [any Resource] {
+    let service = K3sService(node: self)
+    let labels = K3sLabelsAndTaints(node: self, fact: K3sLabelsAndTaints.fact(of: cluster))
+    let files: [any Resource] = service.parts.filter { !Self.isRelease($0) }
+    return files + [K3sStaleNode(node: self), service, labels]
+  }
+
+  private static func isRelease(_ part: any ServicePart) -> Bool {
+    part is K3sArtifact || part is K3sImages
+  }
+}
+
+extension K3sCluster {
+  /// The virtual IP of every server, whose keepalived lists the addresses of all servers.
+  package var virtualIPResources: [any Resource] {
+    guard usesVirtualIP, let endpoint else { return [] }
+    return servers.map {
+      VirtualIP(cluster: self, member: $0, ipAddress: endpoint, location: version.location)
+    }
+  }
+
+  /// The local kubeconfig, if it contains the address of a server instead of an endpoint.
+  package var kubeconfigResources: [any Resource] {
+    guard let kubeconfig, endpoint == nil else { return [] }
+    return [ClusterKubeconfig(cluster: self, spec: kubeconfig)]
+  }
+}

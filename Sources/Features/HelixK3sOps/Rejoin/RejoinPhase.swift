@@ -1,0 +1,62 @@
+import HelixCluster
+import HelixK3s
+import HelixModel
+import HelixPlan
+
+/// A resource that is planned only if the server's etcd data is moved aside, and that runs afterwards.
+///
+/// Its dependencies on the rest of the k3s role, such as hooks and drains, are dropped.
+struct RejoinPhase: Resource {
+  private let resource: any Resource
+  private let server: K3sNode
+  let dependencies: [Dependency]
+
+  static func wrapping(_ resources: [any Resource], of server: K3sNode) -> [any Resource] {
+    let declared = Set(resources.map(\.address))
+    return resources.map { resource in
+      RejoinPhase(
+        resource: resource, server: server,
+        dependencies: resource.dependencies.filter { declared.contains($0.target) }
+          + Dependency.on([server.address(K3sResourceType.rejoin)]))
+    }
+  }
+
+  var address: ResourceAddress { resource.address }
+  var location: SourceLocation? { resource.location }
+  var requiredFacts: [FactQuery] { resource.requiredFacts }
+
+  func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    keepsRelease(&facts) ? [] : resource.artifacts(&facts)
+  }
+
+  func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
+    try resource.quorum(&facts)
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    guard server.isRejoining(facts) else {
+      return .unchanged(reason: "\(server.host) does not rejoin")
+    }
+    if server.releaseResources.contains(where: { $0.address == address }), keepsRelease(&facts) {
+      return .unchanged(reason: "\(server.host) keeps its k3s version")
+    }
+    return try resource.compare(&facts)
+  }
+
+  /// Skips the resource: `EtcdDataDiscard` refuses an unreachable server, and the next apply updates an agent.
+  func outcome(
+    whenUnreachable reason: Diagnostic, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ComparisonOutcome { .unchanged(reason: "the host is unreachable") }
+
+  /// Returns whether the server rejoins with the k3s version that it has.
+  ///
+  /// It cannot if all other servers are newer. Without its member, etcd raises the cluster's version, and then
+  /// rejects older members (etcd server/etcdserver/cluster_util.go, `isCompatibleWithCluster`).
+  private func keepsRelease(_ facts: inout FactReader) -> Bool {
+    guard let versions = try? ClusterState.read(server.cluster, &facts).versions else {
+      return true
+    }
+    guard let own = versions[server.host] else { return false }
+    return versions.filter { $0.key != server.host }.values.min().map { $0 <= own } ?? true
+  }
+}

@@ -1,0 +1,115 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension EndToEndTests {
+  @Suite("rejoining a server")
+  struct RejoinTests {
+    private let lab: Lab
+    private let workingCopy: WorkingCopy
+
+    init() throws {
+      lab = try Lab.acquire()
+      workingCopy = try WorkingCopy(lab)
+    }
+
+    @discardableResult
+    private func shell(_ host: String, _ command: String) throws -> String {
+      let result = try lab.shell(host, command)
+      try #require(result.status == 0, "\(result.all)")
+      return result.output
+    }
+
+    /// Moves master-`number` to the address 10.77.0.11`number`, and updates the inventory.
+    private func changeAddress(ofServer number: Int) throws {
+      let (host, new) = ("master-\(number)", "10.77.0.11\(number)")
+      try shell(
+        host,
+        """
+        ip address del 10.77.0.1\(number)/24 dev eth0 && ip address add \(new)/24 dev eth0 &&
+          ip route replace default via 10.77.0.1 && systemctl --no-block restart k3s
+        """)
+      // The lab's routes take the place of flannel.
+      let routed = try workingCopy.runInLab(
+        "ip", ["route", "replace", "10.42.1\(number).0/24", "via", new])
+      try #require(routed.status == 0, "\(routed.all)")
+      let key = try shell(host, "cut -d ' ' -f 1,2 /etc/ssh/ssh_host_ed25519_key.pub")
+      try workingCopy.write(
+        "ansible_host: \(new)\nhost_key: \(key)", to: "inventory/host_vars/\(host).yaml")
+    }
+
+    /// Removes the new address, which would outlast a reinstallation, and powers off the nodes.
+    private func restoreAddress(ofServer number: Int) {
+      _ = try? lab.shell("master-\(number)", "ip address del 10.77.0.11\(number)/24 dev eth0")
+      try? lab.install([])
+    }
+
+    @Test("repairs a changed address with the printed command, and keeps the database", .long)
+    func changedAddress() throws {
+      try workingCopy.writeInventory(servers: 3, agents: 0)
+      try workingCopy.editClusterFile { text in
+        text = text.replacing("endpoint: 10.77.0.10 ", with: "endpoint: { address: 10.77.0.100 } ")
+      }
+      let applications = try Applications(formingClusterOf: workingCopy, on: "master-3")
+      defer { restoreAddress(ofServer: 3) }
+      let database = "-n ledger get pod db-0 -o jsonpath='{.spec.nodeName} {.metadata.uid}'"
+      let (nodes, pod) = (try workingCopy.nodeIdentities(), try workingCopy.kubectl(database))
+      try #require(pod.hasPrefix("master-3 "))
+
+      // The example's message of the day has the address, so only the k3s playbook has an empty plan.
+      try applications.expectToSurvive(playbooks: ["playbooks/k3s.yaml"]) {
+        try changeAddress(ofServer: 3)
+        var status = try workingCopy.helix("status")
+        _ = try pollBlocking {
+          status = try workingCopy.helix("status")
+          return status.all.contains("2 of 3 voting members are healthy")
+        }
+        #expect(status.all.contains("the address of master-3 has changed"), "\(status.all)")
+        let plan = try workingCopy.helix("plan")
+        #expect(plan.status == 4, "\(plan.all)")
+        for output in [status.all, plan.all] {
+          #expect(output.contains("helix-infra node rejoin master-3\n"), "\(output)")
+        }
+        let rejoined = try workingCopy.helix("node", "rejoin", "master-3", "--auto-approve")
+        try #require(rejoined.status == 0, "\(rejoined.all)")
+        #expect(rejoined.all.contains("master-3 has rejoined etcd."), "\(rejoined.all)")
+      }
+      try workingCopy.expectAllNodesReady()
+      #expect(try workingCopy.nodeIdentities() == nodes)
+      #expect(try workingCopy.kubectl(database) == pod)
+      #expect(try workingCopy.kubectl("get node master-3 -o wide").contains(" 10.77.0.113 "))
+      try shell("master-3", "ls /var/lib/rancher/k3s/server/db/etcd-before-rejoin-*/member/wal")
+      let holders = try workingCopy.runOnAllHosts("ip -o address show to 10.77.0.100")
+      #expect(holders.values.count { !$0.isEmpty } == 1, "\(holders)")
+    }
+
+    @Test("apply completes the interrupted rejoin of the etcd leader", .long)
+    func interrupted() throws {
+      try workingCopy.writeInventory(servers: 3, agents: 0)
+      try workingCopy.formCluster()
+      let nodes = try workingCopy.nodeIdentities()
+      try workingCopy.kill("node", "rejoin", "master-3", at: "master-3/k3s-member#forget")
+      try workingCopy.apply()
+      try workingCopy.expectAllNodesReady()
+      try workingCopy.expectEmptyPlan()
+      #expect(try workingCopy.nodeIdentities() == nodes)
+    }
+
+    @Test("rejoins one of two servers after quorum is recovered from the other", .long)
+    func twoServers() throws {
+      try workingCopy.writeInventory(servers: 2, agents: 0)
+      try workingCopy.formCluster()
+      defer { restoreAddress(ofServer: 2) }
+      try changeAddress(ofServer: 2)
+      let refused = try workingCopy.helix("node", "rejoin", "master-2", "--auto-approve")
+      #expect(refused.status == 4 && refused.all.contains("one of two"), "\(refused.all)")
+      try shell("master-2", "systemctl disable --now k3s")
+      for command in [["apply", "--lost", "master-2"], ["node", "rejoin", "master-2"], ["apply"]] {
+        let result = try workingCopy.start(command + ["--auto-approve"]).finish()
+        try #require(result.status == 0, "\(result.all)")
+      }
+      try workingCopy.expectAllNodesReady()
+      try workingCopy.expectEmptyPlan()
+    }
+  }
+}
