@@ -14,9 +14,9 @@ struct VaultedValuesTests {
     func text(of path: String) throws(Diagnostic) -> String? { try files.text(of: path) }
     func names(in folder: String) -> [String]? { files.names(in: folder) }
     func decrypted(
-      _ text: String, at place: HelixModel.SourceLocation, toHide: Bool
+      _ text: String, at place: HelixModel.SourceLocation, forRedaction: Bool
     ) -> [UInt8]? {
-      isLocked && !toHide ? nil : Array(text.drop { $0 != "\n" }.dropFirst().utf8)
+      isLocked && !forRedaction ? nil : Array(text.drop { $0 != "\n" }.dropFirst().utf8)
     }
   }
 

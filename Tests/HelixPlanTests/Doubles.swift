@@ -28,7 +28,7 @@ struct StubResource: Resource {
   func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
     tracker.map { tracker in
       let servers = tracker.votes.voters.map { QuorumCheck.Server(host: HostName($0), node: $0) }
-      return Quorum(counting: QuorumCheck(servers: servers, script: "count"), seen: tracker)
+      return Quorum(check: QuorumCheck(servers: servers, script: "count"), tracker: tracker)
     }
   }
 

@@ -88,7 +88,7 @@ struct StatusTests {
     report.nodes[0].name = "a\u{1B}[2J"
     report.pods = .init(
       notReady: 1,
-      first: [
+      unreadyPods: [
         .init(
           namespace: "x", name: "y\u{1B}[2J", ready: "0/1", reason: "Error", node: nil,
           isRecent: false)

@@ -37,7 +37,7 @@ package struct SupportBundle {
   package mutating func addLastRun() {
     collectPart("last-run.jsonl") { bundle in
       guard let path = RunHistory.list().last?.path, let bytes = try LocalFile.read(path) else {
-        throw Diagnostic("\(StateFolder.path)/runs has no run record")
+        throw Diagnostic("\(StateDirectory.path)/runs has no run record")
       }
       bundle.files["last-run.jsonl"] = String(decoding: bytes, as: UTF8.self)
     }

@@ -116,7 +116,7 @@ extension Planner {
 
   private mutating func outcome(of resource: any Resource) -> ComparisonOutcome {
     let outcome = rawOutcome(resource)
-    guard resource.isRefusalLocal, case .refused(let why) = outcome else { return outcome }
+    guard resource.defersOnRefusal, case .refused(let why) = outcome else { return outcome }
     return .deferred(why)
   }
 

@@ -13,7 +13,7 @@ package protocol Resource: Sendable {
   /// Only the `succeeded` and `selected` conditions are supported here.
   var dependencies: [Dependency] { get }
   /// Whether a refusal only defers this resource and its dependents, instead of blocking the whole plan.
-  var isRefusalLocal: Bool { get }
+  var defersOnRefusal: Bool { get }
   /// The facts to gather before the comparison.
   var requiredFacts: [FactQuery] { get }
   /// Returns the release files whose checksums the comparison needs; called after facts are gathered.
@@ -51,7 +51,7 @@ package protocol Resource: Sendable {
 extension Resource {
   package var location: SourceLocation? { nil }
   package var dependencies: [Dependency] { [] }
-  package var isRefusalLocal: Bool { false }
+  package var defersOnRefusal: Bool { false }
   package func artifacts(_ facts: inout FactReader) -> [ArtifactReference] { [] }
   package var needsIdentityCheck: Bool { false }
   package func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? { nil }

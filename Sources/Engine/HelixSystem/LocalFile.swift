@@ -137,12 +137,12 @@ package enum LocalFile {
   ///
   /// - Returns: false if the directory already existed.
   @discardableResult
-  package static func createFolder(_ path: String) throws(SystemError) -> Bool {
+  package static func createDirectory(_ path: String) throws(SystemError) -> Bool {
     if mkdir(path, 0o700) == 0 { return true }
     let error = SystemError.current
     if error.code == EEXIST { return false }
     guard error.code == ENOENT, path.contains("/") else { throw error }
-    try createFolder(splitPath(of: path).folder)
+    try createDirectory(splitPath(of: path).folder)
     guard mkdir(path, 0o700) == 0 || errno == EEXIST else { throw .current }
     return true
   }

@@ -14,5 +14,5 @@ package protocol TaskResource: Resource {
 
 extension TaskResource {
   package static func handles(_ call: TaskCall) -> Bool { true }
-  package var isRefusalLocal: Bool { true }
+  package var defersOnRefusal: Bool { true }
 }

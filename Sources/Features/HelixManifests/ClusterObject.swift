@@ -50,7 +50,7 @@ package struct ClusterObject: Resource {
   package var dependencies: [Dependency] {
     Dependency.on(after) + Dependency.on(api.serverServices, .selected)
   }
-  package var isRefusalLocal: Bool { true }
+  package var defersOnRefusal: Bool { true }
 
   /// Returns an address such as `cluster/object:deployment.apps/NAMESPACE/NAME` or `cluster/object:namespace/NAME`.
   package static func address(of manifest: ManifestObject) -> ResourceAddress {

@@ -26,7 +26,7 @@ struct ManifestSecret: PhaseMember {
   var dependencies: [Dependency] {
     Dependency.on(after) + Dependency.on(secret.api.serverServices, .selected)
   }
-  var isRefusalLocal: Bool { true }
+  var defersOnRefusal: Bool { true }
   var untilReady: [Instruction] { [] }
   var requiredFacts: [FactQuery] {
     secret.requiredFacts

@@ -38,7 +38,7 @@ struct PhaseGate: Resource {
   var dependencies: [Dependency] {
     Dependency.on(after) + Dependency.on(api.serverServices + objects.map(\.address), .selected)
   }
-  var isRefusalLocal: Bool { true }
+  var defersOnRefusal: Bool { true }
 
   static func address(_ name: String) -> ResourceAddress {
     ResourceAddress(.cluster, kind: kind, name: name)

@@ -217,7 +217,9 @@ extension HealthChecks {
   }
 
   private var systemPodsProblem: Diagnostic? {
-    let bad = (report.pods?.first ?? []).filter { $0.namespace == "kube-system" && !$0.isRecent }
+    let bad = (report.pods?.unreadyPods ?? []).filter {
+      $0.namespace == "kube-system" && !$0.isRecent
+    }
     guard let first = bad.first else { return nil }
     return Diagnostic(
       "\(pluralize(bad.count, "pod")) in kube-system \(bad.count == 1 ? "is" : "are") not ready",

@@ -19,7 +19,7 @@ extension StatusFacts {
       datastore: datastore, etcd: etcd, endpoint: endpoint,
       nodes: declared + (showsAllHosts ? undeclared.map(undeclaredNode) : []),
       upgradePlans: plans, clockReference: reference,
-      pods: apiFacts?.pods.map { StatusReport.Pods(notReady: $0.count, first: $0.pods) })
+      pods: apiFacts?.pods.map { StatusReport.Pods(notReady: $0.count, unreadyPods: $0.pods) })
   }
 
   /// Returns an excessive clock offset that most hosts share, which means that the operator's clock is wrong.

@@ -198,7 +198,12 @@ extension StatusReport {
   package struct Pods: Sendable, Hashable, Encodable {
     package var notReady: Int
     /// The first 200 unready pods, plus any remaining unready pods in kube-system.
-    package var first: [Pod]
+    package var unreadyPods: [Pod]
+
+    private enum CodingKeys: String, CodingKey {
+      case notReady
+      case unreadyPods = "first"
+    }
   }
 
   /// A pod that is not ready.

@@ -6,14 +6,14 @@ package import HelixSOPS
 package struct DoctorInput: Sendable {
   package var findings: [IdentityFinding]
   /// The `secrets.identity` file and whether git would commit it; nil if it is not set.
-  package var configuredIdentity: (path: String, isTaken: Bool)?
+  package var configuredIdentity: (path: String, wouldBeCommitted: Bool)?
   package var config: SOPSConfig?
   package var scan: RepositoryScan
   /// The keys installed in the cluster, or nil if the cluster was not queried or was unreachable.
   package var cluster: ClusterKeys?
 
   package init(
-    findings: [IdentityFinding], configuredIdentity: (path: String, isTaken: Bool)?,
+    findings: [IdentityFinding], configuredIdentity: (path: String, wouldBeCommitted: Bool)?,
     config: SOPSConfig?, scan: RepositoryScan, cluster: ClusterKeys? = nil
   ) {
     self.findings = findings
@@ -82,7 +82,7 @@ extension DoctorInput {
           reason: "an identity is required to decrypt age-encrypted files",
           remedy: AccessAdvice.remedy(findings)))
     }
-    if let (path, isTaken) = configuredIdentity, isTaken {
+    if let (path, wouldBeCommitted) = configuredIdentity, wouldBeCommitted {
       problems.append(
         Diagnostic(
           "git would commit the age identity \(path)",

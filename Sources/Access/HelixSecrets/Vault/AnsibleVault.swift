@@ -25,14 +25,14 @@ package final class AnsibleVault: Sendable {
 
   /// Decrypts a file or value.
   ///
-  /// If the settings disable decryption, returns nil. Set `toHide` to decrypt anyway, so that the plaintext can be
+  /// If the settings disable decryption, returns nil. Set `forRedaction` to decrypt anyway, so that the plaintext can be
   /// redacted from output.
   ///
   /// - Throws: a `Diagnostic` with the file name if no password decrypts the data.
   package func decrypt(
-    _ text: String, at place: SourceLocation, toHide: Bool = false
+    _ text: String, at place: SourceLocation, forRedaction: Bool = false
   ) throws(Diagnostic) -> [UInt8]? {
-    guard !settings.skipsDecryption || toHide else { return nil }
+    guard !settings.skipsDecryption || forRedaction else { return nil }
     let vaulted: VaultText
     do throws(VaultText.Problem) {
       vaulted = try VaultText(text)

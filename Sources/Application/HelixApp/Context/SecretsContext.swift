@@ -126,7 +126,7 @@ extension SecretsContext {
   }
 
   /// The path of the identity file configured in cluster.yaml, and whether git would commit that file.
-  package var configuredIdentity: (path: String, isTaken: Bool)? {
+  package var configuredIdentity: (path: String, wouldBeCommitted: Bool)? {
     (spec?.identity?.value).map { ($0, GitWorkingTree().wouldCommit($0)) }
   }
 

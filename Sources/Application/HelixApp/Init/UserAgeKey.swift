@@ -49,7 +49,7 @@ package struct UserAgeKey {
     let directory = (path as NSString).deletingLastPathComponent
     do {
       // Make git ignore the new directory, because the home directory may be a git repository.
-      if try LocalFile.createFolder(directory) { try LocalFile.ignoreInGit(directory) }
+      if try LocalFile.createDirectory(directory) { try LocalFile.ignoreInGit(directory) }
     } catch {
       throw Diagnostic(
         "cannot create \(directory) for a new age key", reason: error.reason,

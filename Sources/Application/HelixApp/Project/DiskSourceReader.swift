@@ -60,8 +60,10 @@ package final class DiskSourceReader: SourceReader {
   }
 
   package func decrypted(
-    _ text: String, at place: SourceLocation, toHide: Bool
-  ) throws(Diagnostic) -> [UInt8]? { try vault?.decrypt(text, at: place, toHide: toHide) }
+    _ text: String, at place: SourceLocation, forRedaction: Bool
+  ) throws(Diagnostic) -> [UInt8]? {
+    try vault?.decrypt(text, at: place, forRedaction: forRedaction)
+  }
 
   package func isExecutable(_ path: String) -> Bool { access(path, X_OK) == 0 }
 

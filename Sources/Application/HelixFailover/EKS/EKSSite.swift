@@ -111,7 +111,7 @@ struct EKSSite: SitePlatform {
 
 extension FailoverTarget {
   /// The path of an EKS target's kubeconfig.
-  package var kubeconfig: String { "\(StateFolder.path)/kubeconfig-\(target.name.value)" }
+  package var kubeconfig: String { "\(StateDirectory.path)/kubeconfig-\(target.name.value)" }
 
   var missingManifests: [Diagnostic] {
     target.manifests.filter { !FileManager.default.fileExists(atPath: $0) }.map {

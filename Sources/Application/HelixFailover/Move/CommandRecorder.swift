@@ -6,7 +6,7 @@ final class CommandRecorder {
   private let folder: String
   private var record: RunRecord?
 
-  init(in folder: String = StateFolder.path) { self.folder = folder }
+  init(in folder: String = StateDirectory.path) { self.folder = folder }
 
   /// Returns the run record, creating it on first use.
   ///

@@ -176,8 +176,8 @@ extension StatusText {
   private func pods(_ report: StatusReport) -> String {
     guard let pods = report.pods, pods.notReady > 0 else { return "" }
     // List system pods first, because the cluster depends on them.
-    let system = pods.first.filter { $0.namespace == "kube-system" }
-    let shown = (system + pods.first.filter { $0.namespace != "kube-system" }).prefix(
+    let system = pods.unreadyPods.filter { $0.namespace == "kube-system" }
+    let shown = (system + pods.unreadyPods.filter { $0.namespace != "kube-system" }).prefix(
       Self.maxShownPods)
     var lines = ["  \(style.paint("pods not ready: \(pods.notReady)", .yellow))"]
     lines += shown.map { pod in

@@ -385,7 +385,7 @@ extension ClusterState {
 
 extension ClusterState {
   /// The etcd quorum as the servers report it.
-  package var quorum: Quorum { Quorum(counting: cluster.quorumCheck, seen: tracker) }
+  package var quorum: Quorum { Quorum(check: cluster.quorumCheck, tracker: tracker) }
 
   /// Returns whether a server has cluster data but k3s is not active on it.
   package func isStopped(_ server: HostName) -> Bool {

@@ -149,7 +149,7 @@ extension ClusterState {
 
 extension ClusterState {
   /// Returns the total number of voting members, and the number of healthy voting members excluding this node.
-  package func voterCounts(around node: K3sNode) -> (voters: Int, wellOthers: Int) {
+  package func voterCounts(around node: K3sNode) -> (voters: Int, healthyOthers: Int) {
     let votes = tracker.votes
     return (votes.voters.count, votes.healthyVoters.subtracting([node.name]).count)
   }

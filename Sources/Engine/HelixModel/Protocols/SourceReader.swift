@@ -26,11 +26,11 @@ package protocol SourceReader: Sendable {
   func kustomizeOutput(_ folder: String) throws(Diagnostic) -> String
   /// Decrypts ansible-vault text; returns nil if the current command needs no secrets.
   ///
-  /// `toHide` forces decryption, so that the value can be redacted from output.
+  /// `forRedaction` forces decryption, so that the value can be redacted from output.
   ///
   /// - Throws: a `Diagnostic` at `place` if no password decrypts the text.
   func decrypted(
-    _ text: String, at place: SourceLocation, toHide: Bool
+    _ text: String, at place: SourceLocation, forRedaction: Bool
   ) throws(Diagnostic) -> [UInt8]?
   /// Runs the user's `ansible-inventory` on inventory files and returns its output.
   ///
@@ -64,7 +64,7 @@ extension SourceReader {
   package func environment(_ variable: String) -> String? { nil }
 
   package func decrypted(
-    _ text: String, at place: SourceLocation, toHide: Bool
+    _ text: String, at place: SourceLocation, forRedaction: Bool
   ) throws(Diagnostic) -> [UInt8]? { nil }
 
   package func inventory(of files: [String]) throws(Diagnostic) -> InventoryOutput {

@@ -157,8 +157,8 @@ package struct Quorum: Sendable {
   /// The state of the members at plan time.
   package let tracker: QuorumTracker
 
-  package init(counting: QuorumCheck, seen: QuorumTracker) {
-    self.check = counting
-    self.tracker = seen
+  package init(check: QuorumCheck, tracker: QuorumTracker) {
+    self.check = check
+    self.tracker = tracker
   }
 }

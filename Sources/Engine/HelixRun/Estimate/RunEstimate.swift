@@ -16,7 +16,7 @@ package struct RunEstimate: Sendable {
   private let durations: [StepID: Double]
 
   /// Estimates a plan from the run records in a state directory.
-  package init(_ plan: Plan, parallelism: Int, records directory: String = StateFolder.path) {
+  package init(_ plan: Plan, parallelism: Int, records directory: String = StateDirectory.path) {
     self.init(plan.graph, parallelism: parallelism, times: StepTimes(for: plan, in: directory))
   }
 

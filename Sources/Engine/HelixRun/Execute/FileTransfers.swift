@@ -86,7 +86,7 @@ extension InstructionRunner {
     )
     do {
       // Make Git ignore a newly created directory, because the download may contain secrets.
-      if try LocalFile.createFolder(folder) { try LocalFile.ignoreInGit(folder) }
+      if try LocalFile.createDirectory(folder) { try LocalFile.ignoreInGit(folder) }
       try LocalFile.create(temporaryPath, [])
       var offset = 0
       while true {

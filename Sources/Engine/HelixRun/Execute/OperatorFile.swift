@@ -29,7 +29,7 @@ struct OperatorFile {
     }
     let target = target
     if let slash = target.lastIndex(of: "/"), slash != target.startIndex {
-      try StateFolder.make(String(target[..<slash]))
+      try StateDirectory.make(String(target[..<slash]))
     }
     do {
       try LocalFile.replace(target, with: text.utf8, mode: bits)

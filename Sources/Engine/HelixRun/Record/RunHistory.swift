@@ -27,7 +27,7 @@ package enum RunHistory {
   }
 
   /// Returns the records in the `runs` subdirectory, oldest first, ignoring other files.
-  package static func list(in folder: String = StateFolder.path) -> [Entry] {
+  package static func list(in folder: String = StateDirectory.path) -> [Entry] {
     let runs = "\(folder)/runs"
     return LocalFile.names(in: runs).sorted().compactMap { name in
       guard name.hasSuffix(".jsonl") else { return nil }
@@ -44,7 +44,7 @@ package enum RunHistory {
   ///
   /// - Throws: A `Diagnostic` unless exactly one record matches.
   package static func find(
-    _ text: String, in folder: String = StateFolder.path
+    _ text: String, in folder: String = StateDirectory.path
   ) throws(Diagnostic) -> Entry {
     let file = text.split(separator: "/").last.map(String.init) ?? text
     let entries = list(in: folder)
@@ -73,7 +73,7 @@ package enum RunHistory {
   }
 
   /// Returns the records of the runs that are in progress.
-  package static func activeRuns(in folder: String = StateFolder.path) -> [Entry] {
+  package static func activeRuns(in folder: String = StateDirectory.path) -> [Entry] {
     list(in: folder).filter { entry in
       let descriptor = open(entry.path, O_RDONLY | O_CLOEXEC)
       guard descriptor >= 0 else { return false }
@@ -130,7 +130,7 @@ package enum RunHistory {
 }
 
 /// The local state directory; resuming after a crash does not depend on it.
-package enum StateFolder {
+package enum StateDirectory {
   /// The path relative to the working directory.
   package static let path = ".helix-infra"
 
@@ -147,7 +147,7 @@ package enum StateFolder {
   /// Creates a directory that only its owner can read, including missing parents.
   static func make(_ path: String) throws(Diagnostic) {
     do {
-      try LocalFile.createFolder(path)
+      try LocalFile.createDirectory(path)
     } catch {
       throw error.diagnostic("cannot create the directory \(path)")
     }

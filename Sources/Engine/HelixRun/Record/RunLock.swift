@@ -30,11 +30,11 @@ package enum RunLock {
   ///
   /// - Throws: `HeldError`, a `Diagnostic` if the lock file cannot be created, or the error from `work`.
   package static func withLock<Value>(
-    for cluster: String? = nil, in folder: String = StateFolder.path,
+    for cluster: String? = nil, in folder: String = StateDirectory.path,
     clock: any RunClock = SystemClock(),
     _ work: () async throws -> Value
   ) async throws -> Value {
-    try StateFolder.prepare(folder)
+    try StateDirectory.prepare(folder)
     let path = "\(folder)/\(file)" + (cluster.map { "-\($0)" } ?? "")
     do {
       let value = try await FileLock.withLock(path) { file in

@@ -43,12 +43,12 @@ package actor RunRecord: EventSink {
   ///
   /// - Throws: A `Diagnostic` if the file cannot be created; a run must not start without a record.
   package init(
-    in folder: String = StateFolder.path, hasPhases: Bool = false,
+    in folder: String = StateDirectory.path, hasPhases: Bool = false,
     clock: any RunClock = SystemClock()
   ) throws(Diagnostic) {
     let runs = "\(folder)/runs"
-    try StateFolder.make(runs)
-    try StateFolder.prepare(folder)
+    try StateDirectory.make(runs)
+    try StateDirectory.prepare(folder)
     let started = UTCTime(milliseconds: clock.wallTime).compact
     let path = "\(runs)/\(started)-\(getpid()).jsonl"
     let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0o600)

@@ -103,7 +103,9 @@ extension K3sLabelsAndTaints {
   /// Returns dependencies on the taint updates that must be applied before a node's config.yaml changes.
   ///
   /// A server waits for the updates of all nodes, because the updates need its API.
-  static func earlyUpdates(before node: K3sNode, _ facts: inout FactReader) -> [Dependency] {
+  static func taintUpdateDependencies(before node: K3sNode, _ facts: inout FactReader)
+    -> [Dependency]
+  {
     let nodes = node.role == .server ? node.cluster.nodes(at: node.location) : [node]
     let early = nodes.filter { earlyUpdate(of: $0, &facts) != nil }.map { $0.address(kind) }
     return Dependency.on(early, .succeededIfChanged)

@@ -21,7 +21,7 @@ extension K3sResource {
     try facts.sharedView(ComparisonOutcome.self, for: address) { (facts) throws(Diagnostic) in
       let outcome = try self.decide(&facts)
       guard case .change(var change) = outcome else { return outcome }
-      change.dependencies += K3sLabelsAndTaints.earlyUpdates(before: self.node, &facts)
+      change.dependencies += K3sLabelsAndTaints.taintUpdateDependencies(before: self.node, &facts)
       let checks = try ComponentCheck.checksRequired(by: change, of: self.node, &facts)
       change.dependencies += checks
       return .change(change)

@@ -85,7 +85,8 @@ struct K3sStaleNode: K3sResource {
     let votes = context.clusterState.voterCounts(around: node)
     let voterSummary =
       isVoter
-      ? "; voting members after its removal: \(votes.voters - 1) (\(votes.wellOthers) healthy)" : ""
+      ? "; voting members after its removal: \(votes.voters - 1) (\(votes.healthyOthers) healthy)"
+      : ""
     let title = "delete the stale node \(node.name) using kubectl on \(apiServer.host)"
     return ResourceChange(
       .replace,

@@ -58,7 +58,7 @@ package final class VaultedValues: SecretStore {
   ) throws(Diagnostic) -> YAMLNode? {
     // Point at the top of the file, because line numbers in the plaintext do not match the encrypted file.
     let top = SourceLocation(file: file)
-    guard let bytes = try reader.decrypted(text, at: top, toHide: false) else { return nil }
+    guard let bytes = try reader.decrypted(text, at: top, forRedaction: false) else { return nil }
     do {
       let document = try YAMLReader.readOne(String(decoding: bytes, as: UTF8.self), file: file)
       return YAMLNode(.mapping(try VariableFile.mapping(document, file: file)), at: top)
@@ -160,7 +160,7 @@ extension VaultedValues {
     files.flatMap { file in
       ((try? contents(of: file)) ?? [:]).values.compactMap { content -> String? in
         guard case .encrypted(let text, let place) = content,
-          let bytes = (try? reader.decrypted(text, at: place, toHide: true)) ?? nil,
+          let bytes = (try? reader.decrypted(text, at: place, forRedaction: true)) ?? nil,
           case let text = String(decoding: bytes, as: UTF8.self).trimmingWhitespace,
           text.count >= Self.minRedactedLength
         else { return nil }
@@ -192,7 +192,7 @@ extension VaultedValues {
   }
 
   private func decrypted(_ text: String, at place: SourceLocation) throws(Diagnostic) -> [UInt8] {
-    guard let bytes = try reader.decrypted(text, at: place, toHide: false) else {
+    guard let bytes = try reader.decrypted(text, at: place, forRedaction: false) else {
       throw Diagnostic("this command does not decrypt \(place.file)", at: place)
     }
     return bytes

@@ -84,7 +84,7 @@ struct KeygenCommand: AsyncParsableCommand {
     guard !directory.isEmpty else { return }
     do {
       // Make git ignore a newly created default key directory, because the home directory may be a git repository.
-      if try LocalFile.createFolder(directory), path == IdentitySources.defaultKeyFile {
+      if try LocalFile.createDirectory(directory), path == IdentitySources.defaultKeyFile {
         try LocalFile.ignoreInGit(directory)
       }
     } catch {
