@@ -28,8 +28,8 @@ struct InstructionTests {
     let run = TestRun(
       shells: [SpyShell()], secrets: FixedSecrets(values: ["token": "s3cr3t-value"]))
     let script = #"echo other; echo "helix-note read $(cat)""#
-    try await run.perform(
-      .feed(StdinScript("feed", script: script, input: "\(secret: SecretName("token"))")))
+    let feed = StdinScript("feed", script: script, input: "\(secret: SecretName("token"))")
+    _ = try await run.apply([step("a", instructions: [.feed(feed)])])
     #expect(run.log.notes.map { $0.hasPrefix("read ") && !$0.contains("s3cr3t") } == [true])
   }
 
