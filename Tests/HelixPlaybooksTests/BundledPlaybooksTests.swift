@@ -17,7 +17,7 @@ struct BundledPlaybooksTests {
     try expectRecorded(dump(plays), at: fixtures.appending(path: "own/expected.txt"))
   }
 
-  @Test("the released playbooks target all hosts of the released inventory")
+  @Test("the playbooks of the frozen example project target every host in its inventory")
   func targetsReleasedInventory() throws {
     let reader = FolderReader(root: releasedExample)
     let inventory = try InventoryReader.read(folder: "inventory", reader: reader)

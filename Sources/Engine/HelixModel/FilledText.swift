@@ -8,7 +8,7 @@ package struct FilledText: Sendable {
 }
 
 extension SecretStore {
-  /// Resolves the secrets and learned values in a template.
+  /// Resolves the secrets of a template, and the values that are known only during apply.
   ///
   /// All secrets are looked up even if a learned value is missing, so that an unknown secret is reported at plan time.
   ///

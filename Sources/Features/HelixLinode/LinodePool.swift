@@ -12,7 +12,7 @@ import HelixSpec
 /// cluster-autoscaler decides the number of machines, so the plan accepts any size between the minimum and the maximum.
 package struct LinodePool: Resource {
   package static let kind = "pool"
-  /// The resource type of `PoolState.Part.machinesWithVolumes`.
+  /// The resource type of `PoolState.ApprovalStage.machinesWithVolumes`.
   package static let kindWithVolumes = "pool-with-volumes"
   static let joinToken = LearnedName("join token")
   /// The number of seconds for which node statuses may be stale after a server starts.
@@ -27,14 +27,14 @@ package struct LinodePool: Resource {
   var size: Int?
   let firewall: LinodeFirewall
   var after: [ResourceAddress]
-  var part = PoolState.Part.main
+  var approvalStage = PoolState.ApprovalStage.main
 
   private var name: String { pool.name.value }
   private var cluster: K3sCluster { api.cluster }
 
   package var address: ResourceAddress {
     ResourceAddress(
-      .provider("linode"), kind: part == .main ? Self.kind : Self.kindWithVolumes, name: name)
+      .provider("linode"), kind: approvalStage == .main ? Self.kind : Self.kindWithVolumes, name: name)
   }
   package var location: SourceLocation? { pool.name.location }
   package var dependencies: [Dependency] {
@@ -64,9 +64,9 @@ package struct LinodePool: Resource {
 
   /// Returns the replacement of the machines with local volumes, which needs its own approval.
   package func discoveredResources(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
-    guard part == .main else { return [] }
+    guard approvalStage == .main else { return [] }
     var replacement = self
-    replacement.part = .machinesWithVolumes
+    replacement.approvalStage = .machinesWithVolumes
     replacement.after.append(address)
     guard case .change = try replacement.compare(&facts) else { return [] }
     return [replacement]
@@ -110,7 +110,7 @@ package struct LinodePool: Resource {
     let volumes = state.removedNodes.isEmpty ? nil : try clusterState.volumes(&facts)
     state.preferKeeping(volumes?.nodesWithData ?? [])
     // One failed listing must not let an unattended run delete the machines that earlier runs have deferred.
-    state.select(part, withVolumes: volumes?.nodesWithData ?? Set(state.removedNodes))
+    state.select(approvalStage, withVolumes: volumes?.nodesWithData ?? Set(state.removedNodes))
     let warnings = [
       problem, others.isEmpty ? nil : otherClusterWarning(others),
       commaInLabelWarning(template, clusterMachines),

@@ -23,9 +23,9 @@ struct PoolState: Sendable {
   }
 
   /// A part of a pool's change that is approved separately.
-  enum Part: Sendable {
+  enum ApprovalStage: Sendable {
     case main
-    /// The replacement of the outdated machines that have local volumes, after the main part.
+    /// The replacement of the outdated machines that have local volumes, after the main stage.
     case machinesWithVolumes
   }
 
@@ -119,12 +119,12 @@ struct PoolState: Sendable {
     }
   }
 
-  /// Reduces the change to one part; `names` are the nodes with local volumes.
+  /// Reduces the change to one stage; `names` are the nodes with local volumes.
   ///
-  /// A machine and its replacement are in the same part. Otherwise each run that defers the machine would grow the pool.
-  mutating func select(_ part: Part, withVolumes names: Set<String>) {
+  /// A machine and its replacement are in the same stage. Otherwise each run that defers the machine would grow the pool.
+  mutating func select(_ stage: ApprovalStage, withVolumes names: Set<String>) {
     let later = removals.filter { $0.reason == .outdated && names.contains($0.machine.name) }
-    switch part {
+    switch stage {
     case .main:
       removals.removeAll(where: later.contains)
       namesToCreate = Array(namesToCreate.dropLast(later.count))

@@ -32,7 +32,7 @@ extension LinodePool {
     change.fields += impact.fields
     change.disruption = impact.disruption(after: change.disruption)
     change.warnings += impact.warnings
-    guard part == .machinesWithVolumes else { return }
+    guard approvalStage == .machinesWithVolumes else { return }
     change.confirmationReason = Diagnostic(
       "replacing \(nodes.joined(separator: ", ")) \(volumes == nil ? "can delete" : "deletes") local volumes",
       reason: impact.localClaims,

@@ -41,7 +41,7 @@ struct SettingsRedactionTests {
   }
 
   @Test(
-    "shows quoted arguments written by an earlier release if they contain no secrets",
+    "does not redact non-secret quoted arguments written by an earlier helix-infra version",
     arguments: [false, true])
   func showsLegacyPlainArguments(isFirstServer: Bool) throws {
     let arguments = "kubelet-arg:\n  - 'eviction-hard=a<5%'\n  - '--id=a,b'\n"

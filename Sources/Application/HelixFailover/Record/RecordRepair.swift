@@ -20,7 +20,7 @@ package struct RecordRepair {
     var target: SiteName
     /// The newest snapshot of each site.
     var snapshots: [ClusterRecord.Snapshot] = []
-    /// The newest snapshot selected by an earlier move.
+    /// The newest snapshot selected by an earlier failover or failback.
     var preservedSnapshot: ClusterRecord.Snapshot?
   }
 

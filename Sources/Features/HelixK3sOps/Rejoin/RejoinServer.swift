@@ -7,7 +7,7 @@ package import HelixSpec
 
 /// `node rejoin`: replaces a server's etcd member and its data, and keeps its Node, pods and volumes.
 ///
-/// Once the data is moved aside, the k3s role joins the server, so `apply` also completes an interrupted run.
+/// The server then joins through the resources of the k3s role, so `apply` can complete an interrupted rejoin.
 package struct RejoinServer: ClusterOperation {
   /// A host name or a node name.
   let name: String

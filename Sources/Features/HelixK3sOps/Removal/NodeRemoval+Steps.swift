@@ -10,7 +10,7 @@ import HelixSpec
 extension NodeRemoval {
   func drainNode(_ found: Findings) -> [Step] {
     guard let drain = found.drain else { return [] }
-    return phase(
+    return singleStep(
       "drain", "drain \(name) using the API on \(found.server)", on: found.server,
       drain.cordonAndDrain,
       undo: [drain.uncordon]
@@ -23,7 +23,7 @@ extension NodeRemoval {
       "save an etcd snapshot",
       script: SnapshotList.saveScript("before-removal", of: cluster, on: found.server), timeout: 600
     )
-    return phase(
+    return singleStep(
       "save", "save an etcd snapshot on \(found.server)", on: found.server, [.launch(save)])
   }
 
@@ -39,7 +39,7 @@ extension NodeRemoval {
       systemctl disable --quiet k3s.service
       systemctl daemon-reload
       """
-    return phase(
+    return singleStep(
       "end", "disable automatic restarts of k3s on \(node.host)", on: node.host,
       [.run(script: EtcdLeadership.transferScript), .run(script: script)])
   }
@@ -58,7 +58,7 @@ extension NodeRemoval {
       helix_kill_k3s
       rm -f \(K3sPaths.noRestartDropIn)
       """
-    return phase(
+    return singleStep(
       "stop", "stop and disable k3s on \(node.host)", on: node.host,
       (isStillMember ? [.run(script: EtcdLeadership.transferScript)] : []) + [.run(script: script)],
       quorumCost: isStillMember ? .voter(node.host) : nil)
@@ -70,7 +70,7 @@ extension NodeRemoval {
   func deleteNode(_ found: Findings) -> [Step] {
     let server = found.server
     if let live = found.liveNode {
-      return phase(
+      return singleStep(
         "delete", "delete node \(name) using the API on \(server)", on: server,
         (isLost ? [.wait(nodeNotReadyWait)] : [])
           + NodeDeletion(name: name).instructions(machineID: live.machineID),
@@ -78,19 +78,19 @@ extension NodeRemoval {
           ? (isLost || !live.isReporting ? .removal : .membership) : nil)
     }
     guard found.isEtcdMember else { return [] }
-    return phase(
+    return singleStep(
       "delete", "remove member \(name) from etcd on \(server)", on: server,
       [.run(script: EtcdAPI.removalScript(ofMember: name))], quorumCost: .removal)
   }
 
   func uninstallK3s(_ found: Findings) -> [Step] {
     guard let node = found.nodeToUninstall else { return [] }
-    return phase(
+    return singleStep(
       "uninstall", "uninstall k3s on \(node.host)", on: node.host,
       [NodeScripts.uninstallInstruction(node.role)])
   }
 
-  private func phase(
+  private func singleStep(
     _ id: String, _ title: String, on host: HostName, _ instructions: [Instruction],
     undo: [Instruction] = [], quorumCost: QuorumCost? = nil
   ) -> [Step] {
