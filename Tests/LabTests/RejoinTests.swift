@@ -104,7 +104,11 @@ extension EndToEndTests {
       let refused = try workingCopy.helix("node", "rejoin", "master-2", "--auto-approve")
       #expect(refused.status == 4 && refused.all.contains("one of two"), "\(refused.all)")
       try shell("master-2", "systemctl disable --now k3s")
-      for command in [["apply", "--lost", "master-2"], ["node", "rejoin", "master-2"], ["apply"]] {
+      // The recovery defers the other changes, so it exits with 3.
+      let recovered = try workingCopy.helix("apply", "--lost", "master-2", "--auto-approve")
+      try #require(recovered.status == 3, "\(recovered.all)")
+      try #require(recovered.all.contains("Quorum is restored"), "\(recovered.all)")
+      for command in [["node", "rejoin", "master-2"], ["apply"]] {
         let result = try workingCopy.start(command + ["--auto-approve"]).finish()
         try #require(result.status == 0, "\(result.all)")
       }
