@@ -22,14 +22,14 @@ struct StringLiterals {
     while !remainingBytes.isEmpty { skipToken() }
   }
 
-  private mutating func take(_ text: String) -> Bool {
+  private mutating func consume(_ text: String) -> Bool {
     guard remainingBytes.starts(with: text.utf8) else { return false }
     remainingBytes = remainingBytes.dropFirst(text.utf8.count)
     return true
   }
 
   private mutating func skip(through text: String) {
-    while !remainingBytes.isEmpty, !take(text) { remainingBytes = remainingBytes.dropFirst() }
+    while !remainingBytes.isEmpty, !consume(text) { remainingBytes = remainingBytes.dropFirst() }
   }
 
   private mutating func skipSpace() {
@@ -41,35 +41,35 @@ struct StringLiterals {
       remainingBytes = remainingBytes.dropFirst()
       return
     }
-    if take("//") {
+    if consume("//") {
       skip(through: "\n")
-    } else if take("\"\"\"") || take("#\"\"\"") {
+    } else if consume("\"\"\"") || consume("#\"\"\"") {
       skip(through: "\"\"\"")
-    } else if take("#\"") {
+    } else if consume("#\"") {
       skip(through: "\"#")
-    } else if take("\"") {
-      let text = concatenation()
+    } else if consume("\"") {
+      let text = readConcatenation()
       literals.append(text)
     } else {
       remainingBytes = remainingBytes.dropFirst()
     }
   }
 
-  private mutating func concatenation() -> String {
-    let text = literal()
+  private mutating func readConcatenation() -> String {
+    let text = readLiteral()
     skipSpace()
-    guard take("+ ") else { return text }
-    return text + (take("\"") ? concatenation() : "VALUE")
+    guard consume("+ ") else { return text }
+    return text + (consume("\"") ? readConcatenation() : "VALUE")
   }
 
-  private mutating func literal() -> String {
+  private mutating func readLiteral() -> String {
     var bytes: [UInt8] = []
     while let byte = remainingBytes.popFirst(), byte != UInt8(ascii: "\""),
       byte != UInt8(ascii: "\n")
     {
       if byte != UInt8(ascii: "\\") {
         bytes.append(byte)
-      } else if take("(") {
+      } else if consume("(") {
         skipInterpolation()
         bytes += "VALUE".utf8
       } else if let escaped = remainingBytes.popFirst() {
@@ -80,8 +80,8 @@ struct StringLiterals {
   }
 
   private mutating func skipInterpolation() {
-    while !remainingBytes.isEmpty, !take(")") {
-      if take("(") { skipInterpolation() } else { skipToken() }
+    while !remainingBytes.isEmpty, !consume(")") {
+      if consume("(") { skipInterpolation() } else { skipToken() }
     }
   }
 }

@@ -7,7 +7,7 @@ import Testing
 @Suite("plan determinism")
 struct PlanDeterminismTests {
   /// Returns random resources on random hosts, with random dependencies on earlier resources.
-  private func stages(_ generator: inout SeededGenerator) -> [[[StubResource]]] {
+  private func randomStages(_ generator: inout SeededGenerator) -> [[[StubResource]]] {
     var names: [String] = []
     func randomResource() -> StubResource {
       let after = names.filter { _ in Int.random(in: 0..<6, using: &generator) == 0 }
@@ -27,7 +27,7 @@ struct PlanDeterminismTests {
   @Test("planning the same input twice produces identical JSON", arguments: 1...200)
   func identicalPlans(seed: Int) throws {
     var generator = SeededGenerator(seed: UInt64(seed))
-    let stages = stages(&generator)
+    let stages = randomStages(&generator)
     let unreachable: [HostName: Diagnostic] =
       seed.isMultiple(of: 3) ? ["h2": Diagnostic("h2 is not reachable")] : [:]
     let encoder = JSONEncoder()

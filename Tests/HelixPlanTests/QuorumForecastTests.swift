@@ -5,7 +5,7 @@ import Testing
 @Suite("the quorum forecast")
 struct QuorumForecastTests {
   /// Returns a tracker for `count` servers, with the servers in `down` unhealthy.
-  private static func votes(_ count: Int, down: Set<Int>) -> QuorumTracker {
+  private static func quorumTracker(_ count: Int, down: Set<Int>) -> QuorumTracker {
     let hosts = (1...count).map { HostName("m\($0)") }
     var tracker = QuorumTracker(servers: hosts.map { .init(host: $0, node: $0.rawValue) })
     var list: [String: Bool] = [:]
@@ -22,7 +22,7 @@ struct QuorumForecastTests {
   }
 
   /// Returns a resource with the given address whose change has one step.
-  private func change(
+  private func changedResource(
     _ text: String, quorumCost: QuorumCost? = nil, healthyVoterOnSuccess: HostName? = nil,
     after: [String] = [],
     requires: [String] = [], votes: QuorumTracker?
@@ -37,15 +37,15 @@ struct QuorumForecastTests {
     return StubResource(address: address, tracker: votes) { _ in .change(work) }
   }
 
-  private func restart(_ number: Int, after: [String] = [], _ votes: QuorumTracker) -> StubResource
+  private func restartResource(_ number: Int, after: [String] = [], _ votes: QuorumTracker) -> StubResource
   {
     let host = HostName("m\(number)")
-    return change(
+    return changedResource(
       "m\(number)/restart", quorumCost: .voter(host), healthyVoterOnSuccess: host, after: after,
       votes: votes)
   }
 
-  private func statuses(_ plan: Plan) -> [String] {
+  private func changeStatuses(_ plan: Plan) -> [String] {
     plan.changes.map { change in
       switch change.status {
       case .planned: "\(change.address): \(change.action.rawValue)"
@@ -59,18 +59,18 @@ struct QuorumForecastTests {
     "refuses any change that would lose quorum, and reports the member counts"
   )
   func quorumLoss() throws {
-    let votes = Self.votes(3, down: [3])
+    let votes = Self.quorumTracker(3, down: [3])
     let result = try plan([
       [
-        [restart(1, votes), .new("m1/file", after: ["m1/restart"]), .new("m2/file")],
+        [restartResource(1, votes), .new("m1/file", after: ["m1/restart"]), .new("m2/file")],
         [
-          change("m2/join", quorumCost: .membership, healthyVoterOnSuccess: "m2", votes: votes)
+          changedResource("m2/join", quorumCost: .membership, healthyVoterOnSuccess: "m2", votes: votes)
         ],
       ]
     ])
     let tally = "2 of 3 etcd members are healthy (not healthy: m3); "
     #expect(
-      statuses(result) == [
+      changeStatuses(result) == [
         "m1/restart: refused, \(tally)stopping m1 would leave 1, but quorum requires 2",
         "m1/file: deferred, it depends on m1/restart: restarting k3s on m1 would make the cluster unavailable",
         "m2/file: create",
@@ -85,23 +85,23 @@ struct QuorumForecastTests {
   @Test(
     "allows a restart only if the failed member can be recovered first")
   func recoveredMember() throws {
-    let votes = Self.votes(3, down: [3])
-    let start = change("m3/start", healthyVoterOnSuccess: "m3", votes: votes)
-    #expect(try plan([[[start, restart(1, votes)]]]).refusals.isEmpty)
-    #expect(try plan([[[restart(1, votes), start]]]).refusals.isEmpty)
-    #expect(try plan([[[start]], [[restart(1, votes)]]]).refusals.isEmpty)
-    #expect(try plan([[[restart(1, votes)]], [[start]]]).refusals.count == 1)
+    let votes = Self.quorumTracker(3, down: [3])
+    let start = changedResource("m3/start", healthyVoterOnSuccess: "m3", votes: votes)
+    #expect(try plan([[[start, restartResource(1, votes)]]]).refusals.isEmpty)
+    #expect(try plan([[[restartResource(1, votes), start]]]).refusals.isEmpty)
+    #expect(try plan([[[start]], [[restartResource(1, votes)]]]).refusals.isEmpty)
+    #expect(try plan([[[restartResource(1, votes)]], [[start]]]).refusals.count == 1)
   }
 
   @Test("restarts unhealthy members before healthy members")
   func repairsFirst() throws {
-    let votes = Self.votes(5, down: [4, 5])
+    let votes = Self.quorumTracker(5, down: [4, 5])
     let repairs = ["m4/restart", "m5/restart"]
     let result = try plan([
       [
         [
-          restart(1, after: repairs, votes), restart(2, after: repairs + ["m1/restart"], votes),
-          restart(4, votes), restart(5, after: ["m4/restart"], votes),
+          restartResource(1, after: repairs, votes), restartResource(2, after: repairs + ["m1/restart"], votes),
+          restartResource(4, votes), restartResource(5, after: ["m4/restart"], votes),
         ]
       ]
     ])
@@ -117,9 +117,9 @@ struct QuorumForecastTests {
 
   @Test("a refused or missing succeededIfChanged dependency does not block a change")
   func refusedDependency() throws {
-    let votes = Self.votes(3, down: [3])
+    let votes = Self.quorumTracker(3, down: [3])
     let result = try plan([
-      [[restart(1, votes), restart(3, after: ["m1/restart", "m2/restart"], votes)]]
+      [[restartResource(1, votes), restartResource(3, after: ["m1/restart", "m2/restart"], votes)]]
     ])
     #expect(
       result.refusals.map(\.summary) == ["restarting k3s on m1 would make the cluster unavailable"])
@@ -128,39 +128,39 @@ struct QuorumForecastTests {
 
   @Test("defers a change that requires a refused restart")
   func requiresRefusedRestart() throws {
-    let votes = Self.votes(3, down: [3])
-    let file = change("m1/file", requires: ["m1/restart"], votes: votes)
-    let result = try plan([[[file, restart(1, votes)], [.new("m1/other")]]])
+    let votes = Self.quorumTracker(3, down: [3])
+    let file = changedResource("m1/file", requires: ["m1/restart"], votes: votes)
+    let result = try plan([[[file, restartResource(1, votes)], [.new("m1/other")]]])
     #expect(result.graph.steps.isEmpty)
     #expect(
-      statuses(result).first
+      changeStatuses(result).first
         == "m1/file: deferred, it requires m1/restart: restarting k3s on m1 would make the cluster unavailable"
     )
-    let healthy = Self.votes(3, down: [])
-    let allowed = change("m1/file", requires: ["m1/restart"], votes: healthy)
-    #expect(try plan([[[allowed, restart(1, healthy)]]]).graph.steps.count == 2)
+    let healthy = Self.quorumTracker(3, down: [])
+    let allowed = changedResource("m1/file", requires: ["m1/restart"], votes: healthy)
+    #expect(try plan([[[allowed, restartResource(1, healthy)]]]).graph.steps.count == 2)
   }
 
   @Test("allows restarts in a cluster of one or two members unless a peer stays unhealthy")
   func fewVoters() throws {
-    let single = Self.votes(1, down: [])
-    #expect(try plan([[[restart(1, single)]]]).refusals.isEmpty)
-    let two = Self.votes(2, down: [2])
-    #expect(try plan([[[restart(1, two)]]]).refusals.count == 1)
-    #expect(try plan([[[restart(1, two), restart(2, two)]]]).refusals.isEmpty)
+    let single = Self.quorumTracker(1, down: [])
+    #expect(try plan([[[restartResource(1, single)]]]).refusals.isEmpty)
+    let two = Self.quorumTracker(2, down: [2])
+    #expect(try plan([[[restartResource(1, two)]]]).refusals.count == 1)
+    #expect(try plan([[[restartResource(1, two), restartResource(2, two)]]]).refusals.isEmpty)
   }
 
   @Test("allows a restart after a failed member is removed and rejoins")
   func replacedMember() throws {
-    let votes = Self.votes(3, down: [3])
-    let forget = change("m3/forget", quorumCost: .membership, votes: votes)
-    let join = change("m3/join", quorumCost: .membership, healthyVoterOnSuccess: "m3", votes: votes)
-    #expect(try plan([[[restart(1, votes), forget, join]]]).refusals.isEmpty)
+    let votes = Self.quorumTracker(3, down: [3])
+    let forget = changedResource("m3/forget", quorumCost: .membership, votes: votes)
+    let join = changedResource("m3/join", quorumCost: .membership, healthyVoterOnSuccess: "m3", votes: votes)
+    #expect(try plan([[[restartResource(1, votes), forget, join]]]).refusals.isEmpty)
   }
 
   @Test("refuses a step that affects quorum if the voting members are unknown")
   func unknownQuorum() throws {
-    let withoutQuorum = change(
+    let withoutQuorum = changedResource(
       "m1/restart", quorumCost: .voter("m1"), healthyVoterOnSuccess: "m1", votes: nil)
     let result = try plan([[[withoutQuorum], [.new("m1/other")]]])
     #expect(result.graph.steps.isEmpty)
@@ -168,8 +168,8 @@ struct QuorumForecastTests {
       result.refusals.map(\.summary) == [
         "cannot check etcd quorum for this step: \(StubResource.step(withoutQuorum.address).title)"
       ])
-    let reported = Self.votes(3, down: [])
-    let counted = try plan([[[restart(2, reported)], [withoutQuorum]]])
+    let reported = Self.quorumTracker(3, down: [])
+    let counted = try plan([[[restartResource(2, reported)], [withoutQuorum]]])
     #expect(counted.refusals.isEmpty)
     #expect(counted.quorum?.servers.map(\.node) == ["m1", "m2", "m3"])
   }

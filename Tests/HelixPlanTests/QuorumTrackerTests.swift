@@ -10,12 +10,12 @@ struct QuorumTrackerTests {
     .init(.voter(host(number)), subject: host(number))
   }
 
-  private func held(
+  private func grantedClaim(
     _ number: Int, _ state: QuorumTracker.GrantedClaim.State = .running
   ) -> QuorumTracker.GrantedClaim { .init(claim(number), state) }
 
   /// Returns the etcd statuses of `count` servers, which are healthy voting members unless listed otherwise.
-  private func statuses(
+  private func etcdStatuses(
     _ count: Int, down: Set<Int> = [], unreachable: Set<Int> = [], absent: Set<Int> = [],
     learner: Int? = nil
   ) -> [HostName: EtcdStatus] {
@@ -50,8 +50,8 @@ struct QuorumTrackerTests {
   func majorityRequired(voters: Int, spare: Int) {
     for down in 0...spare {
       for claimed in 0...spare {
-        let tracker = tracker(voters, statuses(voters, down: Set(1..<(1 + down))))
-        let held = (0..<claimed).map { self.held(voters - $0) }
+        let tracker = tracker(voters, etcdStatuses(voters, down: Set(1..<(1 + down))))
+        let held = (0..<claimed).map { self.grantedClaim(voters - $0) }
         let decision = tracker.decide(claim(voters - claimed), held: held)
         #expect(isGranted(decision) == (down + claimed < spare), "\(down) down, \(claimed) claimed")
       }
@@ -60,9 +60,9 @@ struct QuorumTrackerTests {
 
   @Test("a refusal includes the member counts")
   func refusalMessage() {
-    let tracker = tracker(5, statuses(5, down: [4]))
+    let tracker = tracker(5, etcdStatuses(5, down: [4]))
     #expect(
-      tracker.decide(claim(1), held: [held(2)])
+      tracker.decide(claim(1), held: [grantedClaim(2)])
         == .refused(
           "4 of 5 etcd members are healthy (not healthy: m4); a step is in progress on m2; "
             + "stopping m1 would leave 2, but quorum requires 3"
@@ -71,24 +71,24 @@ struct QuorumTrackerTests {
 
   @Test("with one or two members, grants a restart only if no peer is down or restarting")
   func fewVoters() {
-    #expect(isGranted(tracker(1, statuses(1)).decide(claim(1), held: [])))
-    #expect(isGranted(tracker(1, statuses(1, down: [1])).decide(claim(1), held: [])))
-    #expect(isGranted(tracker(2, statuses(2)).decide(claim(1), held: [])))
-    #expect(!isGranted(tracker(2, statuses(2)).decide(claim(1), held: [held(2)])))
-    #expect(!isGranted(tracker(2, statuses(2, down: [2])).decide(claim(1), held: [])))
-    #expect(isGranted(tracker(2, statuses(2, down: [2])).decide(claim(2), held: [])))
+    #expect(isGranted(tracker(1, etcdStatuses(1)).decide(claim(1), held: [])))
+    #expect(isGranted(tracker(1, etcdStatuses(1, down: [1])).decide(claim(1), held: [])))
+    #expect(isGranted(tracker(2, etcdStatuses(2)).decide(claim(1), held: [])))
+    #expect(!isGranted(tracker(2, etcdStatuses(2)).decide(claim(1), held: [grantedClaim(2)])))
+    #expect(!isGranted(tracker(2, etcdStatuses(2, down: [2])).decide(claim(1), held: [])))
+    #expect(isGranted(tracker(2, etcdStatuses(2, down: [2])).decide(claim(2), held: [])))
   }
 
   @Test("allows restarting a consistently unhealthy member without quorum")
   func repairWithoutQuorum() {
-    let lost = statuses(3, down: [1, 2, 3])
+    let lost = etcdStatuses(3, down: [1, 2, 3])
     #expect(!isGranted(tracker(3, lost).decide(claim(1), held: [])))
     let later = tracker(3, lost, at: [.zero, .seconds(16), .seconds(31)])
     #expect(isGranted(later.decide(claim(1), held: [])))
-    #expect(!isGranted(later.decide(claim(1), held: [held(2)])))
+    #expect(!isGranted(later.decide(claim(1), held: [grantedClaim(2)])))
     #expect(later.blockingReason(to: claim(1)) == nil)
     let unreachable = tracker(
-      3, statuses(3, down: [2, 3], unreachable: [1]), at: [.zero, .seconds(16), .seconds(31)])
+      3, etcdStatuses(3, down: [2, 3], unreachable: [1]), at: [.zero, .seconds(16), .seconds(31)])
     #expect(!isGranted(unreachable.decide(claim(1), held: [])))
   }
 
@@ -99,31 +99,31 @@ struct QuorumTrackerTests {
     {
       isGranted(tracker(4, statuses).decide(join, held: held))
     }
-    #expect(joins(statuses(4, absent: [4])))
-    #expect(!joins(statuses(4, absent: [4]), held: [held(1)]))
-    #expect(!joins(statuses(4, down: [1], absent: [4])))
-    #expect(!joins(statuses(4, absent: [4], learner: 3)))
-    #expect(joins(statuses(4, down: [4])))
-    #expect(joins(statuses(4, unreachable: [4])))
-    #expect(!isGranted(tracker(4, statuses(4)).decide(claim(1), held: [.init(join)])))
+    #expect(joins(etcdStatuses(4, absent: [4])))
+    #expect(!joins(etcdStatuses(4, absent: [4]), held: [grantedClaim(1)]))
+    #expect(!joins(etcdStatuses(4, down: [1], absent: [4])))
+    #expect(!joins(etcdStatuses(4, absent: [4], learner: 3)))
+    #expect(joins(etcdStatuses(4, down: [4])))
+    #expect(joins(etcdStatuses(4, unreachable: [4])))
+    #expect(!isGranted(tracker(4, etcdStatuses(4)).decide(claim(1), held: [.init(join)])))
   }
 
   @Test("allows removing one of two failed members while etcd has quorum")
   func removal() {
     let removal = QuorumTracker.Claim(.removal, subject: host(5))
-    #expect(isGranted(tracker(5, statuses(5, down: [4, 5])).decide(removal, held: [])))
-    #expect(!isGranted(tracker(5, statuses(5, down: [3, 4, 5])).decide(removal, held: [])))
-    #expect(!isGranted(tracker(5, statuses(5, down: [4, 5])).decide(removal, held: [held(1)])))
+    #expect(isGranted(tracker(5, etcdStatuses(5, down: [4, 5])).decide(removal, held: [])))
+    #expect(!isGranted(tracker(5, etcdStatuses(5, down: [3, 4, 5])).decide(removal, held: [])))
+    #expect(!isGranted(tracker(5, etcdStatuses(5, down: [4, 5])).decide(removal, held: [grantedClaim(1)])))
   }
 
   @Test("in a new cluster, members join one at a time")
   func newCluster() {
     let begin = QuorumTracker.Claim(.membership, subject: host(1))
-    let none = statuses(3, absent: [1, 2, 3])
+    let none = etcdStatuses(3, absent: [1, 2, 3])
     #expect(isGranted(tracker(3, none).decide(begin, held: [])))
     let other = QuorumTracker.GrantedClaim(.init(.membership, subject: host(2)))
     #expect(!isGranted(tracker(3, none).decide(begin, held: [other])))
-    let notReady = statuses(3, down: [2, 3], absent: [1])
+    let notReady = etcdStatuses(3, down: [2, 3], absent: [1])
     #expect(
       tracker(3, notReady).decide(begin, held: [])
         == .refused("no server's API is responding, so etcd quorum cannot be checked"))
@@ -131,30 +131,30 @@ struct QuorumTrackerTests {
 
   @Test("keeps a failed step's claim until the server is consistently healthy")
   func failedClaim() {
-    var tracker = tracker(3, statuses(3), at: [.zero, .seconds(30), .seconds(60)])
+    var tracker = tracker(3, etcdStatuses(3), at: [.zero, .seconds(30), .seconds(60)])
     tracker.resetHistory(host(2))
-    tracker.record(statuses(3), at: .seconds(61))
-    #expect(!isGranted(tracker.decide(claim(1), held: [held(2, .failed)])))
-    tracker.record(statuses(3), at: .seconds(77))
-    tracker.record(statuses(3), at: .seconds(92))
-    #expect(isGranted(tracker.decide(claim(1), held: [held(2, .failed)])))
-    #expect(!isGranted(tracker.decide(claim(1), held: [held(2, .outcomeUnknown)])))
-    #expect(tracker.isRefusedEvenIfHealthy(claim(1), held: [held(2, .outcomeUnknown)]))
+    tracker.record(etcdStatuses(3), at: .seconds(61))
+    #expect(!isGranted(tracker.decide(claim(1), held: [grantedClaim(2, .failed)])))
+    tracker.record(etcdStatuses(3), at: .seconds(77))
+    tracker.record(etcdStatuses(3), at: .seconds(92))
+    #expect(isGranted(tracker.decide(claim(1), held: [grantedClaim(2, .failed)])))
+    #expect(!isGranted(tracker.decide(claim(1), held: [grantedClaim(2, .outcomeUnknown)])))
+    #expect(tracker.isRefusedEvenIfHealthy(claim(1), held: [grantedClaim(2, .outcomeUnknown)]))
   }
 
   @Test("at plan time, allows restarting an unhealthy server but not an unreachable one")
   func planTimeRepair() {
-    let tracker = tracker(5, statuses(5, down: [4, 5]))
+    let tracker = tracker(5, etcdStatuses(5, down: [4, 5]))
     #expect(tracker.blockingReason(to: claim(1)) != nil)
     #expect(tracker.blockingReason(to: claim(4)) == nil)
-    let unreachable = self.tracker(3, statuses(3, down: [2, 3], unreachable: [1]))
+    let unreachable = self.tracker(3, etcdStatuses(3, down: [2, 3], unreachable: [1]))
     #expect(unreachable.blockingReason(to: claim(1)) != nil)
     #expect(unreachable.blockingReason(to: claim(2)) == nil)
   }
 
   @Test("without a member list, counts every possible etcd server as a voter")
   func withoutMemberList() {
-    var reports = statuses(3, down: [3])
+    var reports = etcdStatuses(3, down: [3])
     for host in reports.keys { reports[host]?.voters = nil }
     let tracker = tracker(3, reports, at: [.zero, .seconds(30), .seconds(60)])
     #expect(tracker.votes.voters == ["m1", "m2", "m3"])
@@ -195,7 +195,7 @@ struct QuorumTrackerTests {
   @Test("reads voters from etcd's member list, falling back to the Kubernetes nodes")
   func memberLists() {
     // A node can keep its voter condition after removal from etcd, and a voter may have no node.
-    var reports = withMemberList(statuses(3), threeVoters, on: [1, 2, 3])
+    var reports = withMemberList(etcdStatuses(3), threeVoters, on: [1, 2, 3])
     for host in reports.keys { reports[host]?.voters = ["m1": true, "m2": true, "m4": false] }
     #expect(tracker(3, reports).votes.voters == ["m1", "m2", "m3"])
     #expect(isGranted(tracker(3, reports).decide(claim(1), held: [])))
@@ -203,25 +203,25 @@ struct QuorumTrackerTests {
     #expect(tracker(3, reports).votes.voters == ["m1", "m2", "m3", "m4"])
     #expect(!isGranted(tracker(3, reports).decide(claim(1), held: [])))
     // If the lists differ, a member that votes in any list counts as a voter.
-    var differing = withMemberList(statuses(3), threeVoters, on: [1, 2, 3])
+    var differing = withMemberList(etcdStatuses(3), threeVoters, on: [1, 2, 3])
     differing[host(2)]?.members?["m5-00000005"] = true
     #expect(tracker(3, differing).votes.voters == ["m1", "m2", "m3", "m5"])
     let learner = threeVoters.merging(["m4-00000004": false]) { $1 }
-    let learning = tracker(3, withMemberList(statuses(3), learner, on: [1, 2, 3])).votes
+    let learning = tracker(3, withMemberList(etcdStatuses(3), learner, on: [1, 2, 3])).votes
     #expect(learning.voters.count == 3 && learning.learners == ["m4"])
   }
 
   @Test("matches a member to its server even if the member name differs from the node name")
   func renamedNode() {
     var reports = withMemberList(
-      statuses(2), ["old-name-12345678": true, "m2-00000002": true], on: [1, 2])
+      etcdStatuses(2), ["old-name-12345678": true, "m2-00000002": true], on: [1, 2])
     reports[host(1)]?.member = "old-name-12345678"
     #expect(tracker(2, reports).votes.voters == ["m1", "m2"])
   }
 
   @Test("a voter that does not answer etcd's leader is unhealthy")
   func unresponsiveVoter() {
-    var reports = statuses(3)
+    var reports = etcdStatuses(3)
     reports[host(1)]?.unhealthyVoters = ["m3"]
     #expect(tracker(3, reports).votes.unhealthyVoters == ["m3"])
     #expect(!isGranted(tracker(3, reports).decide(claim(1), held: [])))
@@ -230,14 +230,14 @@ struct QuorumTrackerTests {
   @Test("detects a split brain and refuses to stop a server")
   func twoClusters() {
     #expect(
-      tracker(3, withMemberList(statuses(3), threeVoters, on: [1, 2, 3])).votes.splitBrain == nil)
-    var reset = withMemberList(statuses(3), threeVoters, on: [2, 3])
+      tracker(3, withMemberList(etcdStatuses(3), threeVoters, on: [1, 2, 3])).votes.splitBrain == nil)
+    var reset = withMemberList(etcdStatuses(3), threeVoters, on: [2, 3])
     reset[host(1)]?.member = "m1-00000001"
     reset[host(1)]?.members = ["m1-00000001": true]
     #expect(tracker(3, reset).votes.splitBrain == ["m1", "m2"])
     #expect(!isGranted(tracker(3, reset).decide(claim(3), held: [])))
     // Without member lists, two healthy leaders indicate a split brain. An unhealthy leader may just be stale.
-    var leaders = statuses(3)
+    var leaders = etcdStatuses(3)
     leaders[host(1)]?.isLeader = true
     #expect(tracker(3, leaders).votes.splitBrain == nil)
     leaders[host(3)]?.isLeader = true
@@ -248,19 +248,19 @@ struct QuorumTrackerTests {
 
   @Test("counts a server as voting while its API is ready, even if the local etcd check fails")
   func localCheckFails() {
-    var reports = statuses(3)
+    var reports = etcdStatuses(3)
     for host in reports.keys { reports[host]?.etcd = .unhealthy }
     let times: [Duration] = [.zero, .seconds(30), .seconds(60)]
     #expect(isGranted(tracker(3, reports, at: times).decide(claim(1), held: [])))
-    #expect(!isGranted(tracker(3, reports, at: times).decide(claim(1), held: [held(2)])))
-    reports[host(3)] = statuses(3, down: [3])[host(3)]
+    #expect(!isGranted(tracker(3, reports, at: times).decide(claim(1), held: [grantedClaim(2)])))
+    reports[host(3)] = etcdStatuses(3, down: [3])[host(3)]
     #expect(!isGranted(tracker(3, reports, at: times).decide(claim(1), held: [])))
     #expect(isGranted(tracker(3, reports, at: times).decide(claim(3), held: [])))
   }
 
   @Test("counts a voter as unhealthy while an upgrade job may restart it")
   func upgradeJob() {
-    var reports = statuses(3)
+    var reports = etcdStatuses(3)
     reports[host(1)]?.upgradingNodes = ["m2", "w1"]
     let tracker = tracker(3, reports, at: [.zero, .seconds(30), .seconds(60)])
     #expect(tracker.votes.unhealthyVoters == ["m2"])
@@ -271,17 +271,17 @@ struct QuorumTrackerTests {
     #expect(message.contains("m2, which an upgrade job may restart"))
     // The fix must refer to the upgrade job, because the server is running and needs no recovery.
     #expect(tracker.remedy.hasSuffix(": helix-infra upgrade status"))
-    #expect(self.tracker(3, self.statuses(3, down: [2])).remedy.hasPrefix("recover the unhealthy"))
+    #expect(self.tracker(3, self.etcdStatuses(3, down: [2])).remedy.hasPrefix("recover the unhealthy"))
     #expect(tracker.blockingReason(to: claim(1)) != nil)
     #expect(isGranted(tracker.decide(claim(2), held: [])))
-    var five = self.statuses(5)
+    var five = self.etcdStatuses(5)
     five[host(4)]?.upgradingNodes = ["m4"]
     #expect(isGranted(self.tracker(5, five).decide(claim(1), held: [])))
   }
 
   @Test("does not treat health as stable if readings are too few or too far apart")
   func sparseReadings() {
-    let notReady = statuses(3, down: [1, 2, 3])
+    let notReady = etcdStatuses(3, down: [1, 2, 3])
     for times in [[0, 59], [0, 75, 150], [0, 10, 80]] as [[Int]] {
       let tracker = tracker(3, notReady, at: times.map { .seconds($0) })
       #expect(!isGranted(tracker.decide(claim(1), held: [])), "\(times)")

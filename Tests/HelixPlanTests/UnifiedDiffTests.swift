@@ -8,8 +8,8 @@ struct UnifiedDiffTests {
   @Test("patch(1) can apply the diff of random texts", arguments: 0..<40)
   func patchApplies(seed: Int) throws {
     var random = SeededGenerator(seed: UInt64(seed))
-    let old = text(using: &random)
-    let new = text(using: &random)
+    let old = randomText(using: &random)
+    let new = randomText(using: &random)
     let folder = FileManager.default.temporaryDirectory
       .appendingPathComponent("helix-diff-\(ProcessInfo.processInfo.processIdentifier)-\(seed)")
     try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
@@ -44,7 +44,7 @@ struct UnifiedDiffTests {
         == "@@ -1 +1 @@\n-a\n+a\n\\ No newline at end of file")
   }
 
-  private func text(using random: inout SeededGenerator) -> String {
+  private func randomText(using random: inout SeededGenerator) -> String {
     let lines = (0..<Int.random(in: 0...14, using: &random)).map { _ in
       String(Int.random(in: 0...5, using: &random))
     }

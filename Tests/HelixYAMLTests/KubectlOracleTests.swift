@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Comparison with kubectl's manifest parsing")
 struct KubectlOracleTests {
-  private static let head = "apiVersion: example.org/v1\nkind: Test\nmetadata: { name: a }\nspec:\n"
+  private static let manifestHeader = "apiVersion: example.org/v1\nkind: Test\nmetadata: { name: a }\nspec:\n"
   private static let pieces = """
     0 0 1 1 7 8 9 00 22 30 59 1000 65536 : : . . _ - + e E e- e+ 0x 0X 0o 0O 0b 0B f A x
     y Y n N yes Yes yEs NO on Off true TRUE False Null ~ inf .Inf .nan = 2024-01-01 T10:00:00Z
@@ -20,7 +20,7 @@ struct KubectlOracleTests {
   }
 
   /// Checks that kubectl reads the same values from the original manifest and from helix-infra's JSON.
-  private func compare(_ text: String, _ items: [String]) throws {
+  private func expectMatchesKubectl(_ text: String, _ items: [String]) throws {
     let document = try #require(try YAMLReader.readManifests(text, file: "a").documents.first)
     let (ours, theirs) = (try spec(of: JSONText.write(document)), try spec(of: text))
     try #require(ours.count == items.count && theirs.count == items.count)
@@ -29,8 +29,8 @@ struct KubectlOracleTests {
     }
   }
 
-  private func compare(_ items: [String]) throws {
-    try compare(Self.head + items.map { "- \($0)" }.joined(separator: "\n"), items)
+  private func expectMatchesKubectl(_ items: [String]) throws {
+    try expectMatchesKubectl(Self.manifestHeader + items.map { "- \($0)" }.joined(separator: "\n"), items)
   }
 
   @Test("parses random scalars like kubectl, as values and as keys", arguments: 0..<tries(6))
@@ -44,12 +44,12 @@ struct KubectlOracleTests {
     // Exclude the values and keys that kubectl rejects.
     let values = scalars.filter { ![".inf", "+.inf", "-.inf", ".nan"].contains($0.lowercased()) }
     let keys = scalars.filter { !["~", "Null"].contains($0) && $0.count < 18 }
-    try compare(values + keys.map { "\($0): a" })
+    try expectMatchesKubectl(values + keys.map { "\($0): a" })
   }
 
   @Test("parses numeric limits, tags, merges and a final block scalar like kubectl")
   func examples() throws {
-    try compare([
+    try expectMatchesKubectl([
       "22:30", "52:54:00:12:34:56", "1e3", "1e999", "1e-999", "0b-1", ".5_5", "0644", "089", "1.0",
       "9223372036854775807", "-9223372036854775808", "18446744073709551615", "1234567.5: a",
       "123456789012345678901234567890", "1e6: a", "1e-5: a", "1e300: a", "{ y: 1, on: 2 }",
@@ -65,6 +65,6 @@ struct KubectlOracleTests {
   func json() throws {
     let items = ["\"a\u{85}b\"", "\"a \u{2028} b\"", "\"\u{7F}\"", #""\ud83d\ude00""#, "1e3"]
     let head = #"{"apiVersion":"example.org/v1","kind":"Test","metadata":{"name":"a"},"spec":"#
-    try compare("\(head)[\(items.joined(separator: ","))]}", items)
+    try expectMatchesKubectl("\(head)[\(items.joined(separator: ","))]}", items)
   }
 }

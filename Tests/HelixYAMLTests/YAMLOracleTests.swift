@@ -14,7 +14,7 @@ struct YAMLOracleTests {
   func generatedDocuments(block: Int) throws {
     for number in 0..<60 {
       let text = YAMLGenerator.make(seed: UInt64(block * 1000 + number))
-      compare(text, "seed \(block * 1000 + number)")
+      expectMatchesYams(text, "seed \(block * 1000 + number)")
     }
   }
 
@@ -33,7 +33,7 @@ struct YAMLOracleTests {
         default: bytes.insert(alphabet.randomElement(using: &random) ?? 0x20, at: place)
         }
       }
-      compare(String(decoding: bytes, as: UTF8.self), "block \(block) number \(number)")
+      expectMatchesYams(String(decoding: bytes, as: UTF8.self), "block \(block) number \(number)")
     }
   }
 
@@ -43,13 +43,13 @@ struct YAMLOracleTests {
       let part = PublicData.sops.directory.appending(path: part)
       for name in try FileManager.default.contentsOfDirectory(atPath: part.path)
       where name.hasSuffix(".yaml") || name.hasSuffix(".yml") {
-        compare(
+        expectMatchesYams(
           String(decoding: try Data(contentsOf: part.appending(path: name)), as: UTF8.self), name)
       }
     }
   }
 
-  private func compare(_ text: String, _ name: String) {
+  private func expectMatchesYams(_ text: String, _ name: String) {
     var roots: [Yams.Node]?
     var problem = ""
     do {

@@ -5,12 +5,12 @@ import Testing
 
 @Suite("The YAML reader")
 struct YAMLReaderTests {
-  private func entries(_ text: String) throws -> HelixModel.Mapping {
+  private func readMapping(_ text: String) throws -> HelixModel.Mapping {
     let documents = try YAMLReader.read(text, file: "a.yaml")
     return try #require(documents.first?.mapping)
   }
 
-  private func problems(_ text: String) -> [String] {
+  private func problemMessages(_ text: String) -> [String] {
     do {
       _ = try YAMLReader.read(text, file: "a.yaml")
       return []
@@ -41,14 +41,14 @@ struct YAMLReaderTests {
 
   @Test("keeps the source text of a converted scalar")
   func keepsSourceText() throws {
-    let read = try entries("mode: 0644\nversion: 1.30\nname: x\nquoted: '7'\n")
+    let read = try readMapping("mode: 0644\nversion: 1.30\nname: x\nquoted: '7'\n")
     #expect(read.entries.map(\.value.sourceText) == ["0644", "1.30", nil, nil])
     #expect(read.entries.map(\.value.scalarText) == ["0644", "1.30", "x", "7"])
   }
 
   @Test("records the line, column and length of keys and values")
   func locations() throws {
-    let read = try entries("a: 1\nlong: \"q\\\"x\"\nlist:\n  - {k: vé}\n")
+    let read = try readMapping("a: 1\nlong: \"q\\\"x\"\nlist:\n  - {k: vé}\n")
     #expect(
       read.entries.map(\.keyLocation.description) == ["a.yaml:1:1", "a.yaml:2:1", "a.yaml:3:1"])
     #expect(read["long"]?.location == SourceLocation(file: "a.yaml", line: 2, column: 7, length: 6))
@@ -58,14 +58,14 @@ struct YAMLReaderTests {
 
   @Test("prefers explicit keys over merged keys, and earlier merge sources over later sources")
   func mergeKeys() throws {
-    let read = try entries(
+    let read = try readMapping(
       "x: &x {a: 1, b: 1}\ny: &y {b: 2, c: 2}\nz:\n  <<: [*x, *y]\n  a: 3\n")
     let merged = try #require(read["z"]?.mapping)
     #expect(merged["a"]?.value == .integer(3))
     #expect(merged["b"]?.value == .integer(1))
     #expect(merged["c"]?.value == .integer(2))
     #expect(merged["c"]?.location.line == 2)
-    let twice = try entries("m: {<<: {b: first}, <<: {b: second}}")
+    let twice = try readMapping("m: {<<: {b: first}, <<: {b: second}}")
     #expect(
       twice["m"]?.mapping?["b"]?.value == .text("second"), "the last merge key wins, as in PyYAML")
   }
@@ -74,7 +74,7 @@ struct YAMLReaderTests {
   func duplicateKeys() throws {
     let text = "a: 1\nb:\n  c: 1\n  \"c\": 2\n  c: 3\na: 2\n"
     #expect(
-      problems(text) == [
+      problemMessages(text) == [
         "a.yaml:4:3 duplicate key \"c\"", "a.yaml:5:3 duplicate key \"c\"",
         "a.yaml:6:1 duplicate key \"a\"",
       ])
@@ -97,7 +97,7 @@ struct YAMLReaderTests {
       ("a: \u{1}\n", "a.yaml:1:4 the character U+1 is not allowed in YAML"),
     ])
   func brokenText(text: String, problem: String) {
-    #expect(problems(text) == [problem])
+    #expect(problemMessages(text) == [problem])
   }
 
   @Test("rejects aliases that expand exponentially")
@@ -108,7 +108,7 @@ struct YAMLReaderTests {
       text += "a\(level): &a\(level) [\(aliases)]\n"
     }
     #expect(
-      problems(text).map { $0.drop { $0 != " " } } == [" this file expands to too many values"])
+      problemMessages(text).map { $0.drop { $0 != " " } } == [" this file expands to too many values"])
   }
 
   @Test("reads empty input, multiple documents, a byte order mark and CRLF line endings")
@@ -123,8 +123,8 @@ struct YAMLReaderTests {
 
   @Test("rejects excessive nesting without crashing")
   func depth() {
-    #expect(problems(String(repeating: "[", count: 5000)).count == 1)
+    #expect(problemMessages(String(repeating: "[", count: 5000)).count == 1)
     #expect(
-      problems(String(repeating: "[", count: 300) + String(repeating: "]", count: 300)).isEmpty)
+      problemMessages(String(repeating: "[", count: 300) + String(repeating: "]", count: 300)).isEmpty)
   }
 }

@@ -37,7 +37,7 @@ package struct RandomFiles {
     setupCommands = [
       "umask 022", "mkdir -p \(root)/shared", "cd \(root)", "chgrp 33 shared", "chmod 2775 shared",
     ]
-    while tasks.count < count { if let task = task() { tasks.append(task) } }
+    while tasks.count < count { if let task = randomTask() { tasks.append(task) } }
   }
 
   /// A script that creates the initial files and directories for the playbook.
@@ -48,24 +48,24 @@ package struct RandomFiles {
       + tasks.map { "    - \($0)\n" }.joined()
   }
 
-  private mutating func task() -> String? {
+  private mutating func randomTask() -> String? {
     switch Int.random(in: 0..<14, using: &random) {
     case 0...1:
       let path = newPath()
       folders.append(path)
-      let written = pick([path, "\(path)/", "/\(path)"])
+      let written = randomChoice([path, "\(path)/", "/\(path)"])
       return "file: { path: \(quoted(written)), state: directory\(attributes(of: path)) }"
     case 2...4:
       let path = newPath()
       files.append(path)
-      let content = chance(4) ? pick(Self.contents) : quoted(texts[tasks.count % texts.count])
+      let content = chance(4) ? randomChoice(Self.contents) : quoted(texts[tasks.count % texts.count])
       return
         "copy: { dest: \(quoted(path)), content: \(content)\(randomForceOption())\(attributes(of: path)) }"
     case 5:
       let path = newPath()
       let up = String(
         repeating: "../", count: path.dropFirst(root.count).utf8.count { $0 == 47 } - 1)
-      let target = pick(files + folders)
+      let target = randomChoice(files + folders)
       let written = chance(2) ? target : "\(up).\(target.dropFirst(root.count))"
       return "file: { path: \(quoted(path)), src: \(quoted(written)), state: link }"
     case 6:
@@ -73,7 +73,7 @@ package struct RandomFiles {
       else {
         return nil
       }
-      return "file: { path: \(quoted(path)), mode: \(pick(Self.modes)) }"
+      return "file: { path: \(quoted(path)), mode: \(randomChoice(Self.modes)) }"
     case 7:
       return "file: { path: \(quoted(chance(2) ? newPath() : existingPath())), state: absent }"
     case 8:
@@ -81,12 +81,12 @@ package struct RandomFiles {
       return "file: { path: \(quoted(path))\(attributes(of: path)) }"
     case 9:
       let path = "\(newPath())/"
-      let mode = pick(["", ", directory_mode: \"0750\"", ", directory_mode: g+w"])
-      let source = pick(["one.conf", "tree"])
+      let mode = randomChoice(["", ", directory_mode: \"0750\"", ", directory_mode: g+w"])
+      let source = randomChoice(["one.conf", "tree"])
       return "copy: { src: \(source), dest: \(quoted(path))\(mode)\(attributes(of: path)) }"
     default:
       let path = chance(4) ? newPath() : existingPath()
-      let call = pick([
+      let call = randomChoice([
         "copy: { src: one.conf", "copy: { src: one.conf", "template: { src: plain",
         "template: { src: sum", "template: { src: none",
       ])
@@ -98,7 +98,7 @@ package struct RandomFiles {
   private mutating func existingPath() -> String {
     let name = "old-\(tasks.count)"
     setupCommands.append(
-      pick([
+      randomChoice([
         "echo one >\(name) && chmod 6755 \(name)", "echo two >\(name) && chown 5:33 \(name)",
         "mkdir -m 2755 \(name)", "mkdir \(name).d && ln -s \(name).d \(name)",
         "echo one >\(name).f && ln -s \(name).f \(name)",
@@ -107,25 +107,25 @@ package struct RandomFiles {
   }
 
   private mutating func randomForceOption() -> String {
-    chance(6) ? ", force: \(pick(["false", "\"No \""]))" : ""
+    chance(6) ? ", force: \(randomChoice(["false", "\"No \""]))" : ""
   }
 
   /// Returns an unused path in an existing directory.
   private mutating func newPath() -> String {
-    let path = "\(pick(folders))/\(pick(Self.names))"
+    let path = "\(randomChoice(folders))/\(randomChoice(Self.names))"
     return usedPaths.insert(path).inserted ? path : "\(path) \(tasks.count)"
   }
 
   private var usedPaths: Set<String> = []
 
   private mutating func attributes(of path: String) -> String {
-    let mode = chance(2) ? ", mode: \(pick(Self.modes))" : ""
+    let mode = chance(2) ? ", mode: \(randomChoice(Self.modes))" : ""
     if !mode.isEmpty { pathsWithMode.insert(path) }
-    let owner = chance(3) ? ", owner: \(pick(["games", "root", "5", "\"005\""]))" : ""
-    return mode + owner + (chance(4) ? ", group: \(pick(["\"33\"", "games"]))" : "")
+    let owner = chance(3) ? ", owner: \(randomChoice(["games", "root", "5", "\"005\""]))" : ""
+    return mode + owner + (chance(4) ? ", group: \(randomChoice(["\"33\"", "games"]))" : "")
   }
 
-  private mutating func pick(_ values: [String]) -> String {
+  private mutating func randomChoice(_ values: [String]) -> String {
     values[Int.random(in: values.indices, using: &random)]
   }
 

@@ -3,7 +3,7 @@ package enum Base64 {
   private static let alphabet = Array(
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
 
-  private static let values: [UInt8] = {
+  private static let valuesByCharacter: [UInt8] = {
     var values = [UInt8](repeating: 255, count: 256)
     for (value, letter) in alphabet.enumerated() { values[Int(letter)] = UInt8(value) }
     return values
@@ -70,7 +70,7 @@ package enum Base64 {
     var (position, count) = (0, 0)
     // OR all decoded values to detect an invalid character, which maps to 255, without branching in the loop.
     var combinedBits: UInt8 = 0
-    return values.withUnsafeBufferPointer { values in
+    return valuesByCharacter.withUnsafeBufferPointer { values in
       func value(_ offset: Int) -> Int {
         let value = values[Int(text[position + offset])]
         combinedBits |= value

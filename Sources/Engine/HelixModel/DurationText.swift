@@ -37,14 +37,14 @@ package struct DurationText: Sendable {
 
   /// Formats the duration in the largest unit that gives a value of at least 2: `90 s`, `2 min`, `30 h`.
   package func oneUnit(upTo largest: Unit = .hours) -> String {
-    Self.text(seconds, in: unit(fitting: 2, upTo: largest))
+    Self.text(seconds, in: largestUnit(fitting: 2, upTo: largest))
   }
 
   /// Formats the duration with up to two units: `45 s`, `3 min`, `2 h 5 min`.
   ///
   /// Only hours and days are followed by a smaller unit.
   package func twoUnits(upTo largest: Unit) -> String {
-    let unit = unit(fitting: 1, upTo: largest)
+    let unit = largestUnit(fitting: 1, upTo: largest)
     let first = Self.text(seconds, in: unit)
     guard let smaller = unit.nextSmallerUnit, smaller != .seconds else { return first }
     return "\(first) \(Self.text(seconds % unit.rawValue, in: smaller))"
@@ -52,7 +52,7 @@ package struct DurationText: Sendable {
 
   /// The form for a narrow column: `12s`, `1m05s`, `10m`, `1h30m`.
   package var compact: String {
-    let unit = unit(fitting: 1, upTo: .hours)
+    let unit = largestUnit(fitting: 1, upTo: .hours)
     let (count, remainder) = seconds.quotientAndRemainder(dividingBy: unit.rawValue)
     let first = "\(count)\(unit.symbol.prefix(1))"
     guard let smaller = unit.nextSmallerUnit, remainder >= smaller.rawValue else { return first }
@@ -72,7 +72,7 @@ package struct DurationText: Sendable {
   }
 
   /// Returns the largest unit that fits into the duration at least `times` times.
-  private func unit(fitting times: Int, upTo largest: Unit) -> Unit {
+  private func largestUnit(fitting times: Int, upTo largest: Unit) -> Unit {
     Unit.allCases.last { $0.rawValue <= largest.rawValue && $0.rawValue * times <= seconds }
       ?? .seconds
   }

@@ -56,11 +56,11 @@ package struct JSONParser {
   /// Returns the next token, continuing into the next document if the current document is complete.
   package mutating func next() throws(Failure) -> Token {
     skipWhitespace()
-    guard let closing = expectedClosingBrackets.last else { return try value() }
+    guard let closing = expectedClosingBrackets.last else { return try parseValue() }
     if isAfterKey {
       isAfterKey = false
       try skip(UInt8(ascii: ":"), or: .missingColon)
-      return try value()
+      return try parseValue()
     }
     let needsComma = !isFirstMember
     isFirstMember = false
@@ -69,10 +69,10 @@ package struct JSONParser {
       return token(.end, endingAt: position + 1)
     }
     if needsComma { try skip(UInt8(ascii: ","), or: .missingComma) }
-    guard closing == UInt8(ascii: "}") else { return try value() }
+    guard closing == UInt8(ascii: "}") else { return try parseValue() }
     guard text[position] == UInt8(ascii: "\"") else { throw failure(.missingKey) }
     isAfterKey = true
-    return try string()
+    return try parseString()
   }
 
   /// Skips whitespace, and returns whether any input remains.
@@ -87,15 +87,15 @@ extension JSONParser {
     (Array("true".utf8), .true), (Array("false".utf8), .false), (Array("null".utf8), .null),
   ]
 
-  private mutating func value() throws(Failure) -> Token {
+  private mutating func parseValue() throws(Failure) -> Token {
     switch text[position] {
-    case UInt8(ascii: "{"): return start(.mapStart, closedBy: UInt8(ascii: "}"))
-    case UInt8(ascii: "["): return start(.listStart, closedBy: UInt8(ascii: "]"))
-    case UInt8(ascii: "\""): return try string()
+    case UInt8(ascii: "{"): return openContainer(.mapStart, closedBy: UInt8(ascii: "}"))
+    case UInt8(ascii: "["): return openContainer(.listStart, closedBy: UInt8(ascii: "]"))
+    case UInt8(ascii: "\""): return try parseString()
     case let byte where numberSyntax == .lenient && Self.isNumberCharacter(byte):
       return token(
         .number, endingAt: text[position...].prefix(while: Self.isNumberCharacter).endIndex)
-    case UInt8(ascii: "-"), UInt8(ascii: "0")...UInt8(ascii: "9"): return try number()
+    case UInt8(ascii: "-"), UInt8(ascii: "0")...UInt8(ascii: "9"): return try parseNumber()
     default:
       for word in Self.keywords where text[position...].starts(with: word.bytes) {
         return token(word.kind, endingAt: position + word.bytes.count)
@@ -104,13 +104,13 @@ extension JSONParser {
     }
   }
 
-  private mutating func start(_ kind: Token.Kind, closedBy closing: UInt8) -> Token {
+  private mutating func openContainer(_ kind: Token.Kind, closedBy closing: UInt8) -> Token {
     expectedClosingBrackets.append(closing)
     isFirstMember = true
     return token(kind, endingAt: position + 1)
   }
 
-  private mutating func string() throws(Failure) -> Token {
+  private mutating func parseString() throws(Failure) -> Token {
     var index = position + 1
     while text[index] != UInt8(ascii: "\"") {
       if text[index] == UInt8(ascii: "\\") {
@@ -127,7 +127,7 @@ extension JSONParser {
     return token(.string, endingAt: index + 1)
   }
 
-  private mutating func number() throws(Failure) -> Token {
+  private mutating func parseNumber() throws(Failure) -> Token {
     var index = position
     func skipDigits() throws(Failure) {
       let start = index

@@ -22,7 +22,7 @@ package struct JSONReader {
     var reader = JSONReader(text, source: source)
     let node = try reader.node(startingWith: reader.next())
     guard !reader.parser.hasMoreInput() else {
-      throw invalid("unexpected data after the JSON value")
+      throw invalidJSONError("unexpected data after the JSON value")
     }
     return node
   }
@@ -44,7 +44,7 @@ extension JSONReader {
   private mutating func node(
     startingWith token: JSONParser.Token, depth: Int = 0
   ) throws(Diagnostic) -> YAMLNode {
-    guard depth < Self.maximumDepth else { throw Self.invalid("values are nested too deeply") }
+    guard depth < Self.maximumDepth else { throw Self.invalidJSONError("values are nested too deeply") }
     switch token.kind {
     case .mapStart:
       var mapping = Mapping()
@@ -63,7 +63,7 @@ extension JSONReader {
     case .number: return try number(token)
     case .true, .false: return YAMLNode(.bool(token.kind == .true), at: location)
     case .null: return YAMLNode(.null, at: location)
-    case .end: throw Self.invalid(reason(for: .missingValue))
+    case .end: throw Self.invalidJSONError(reason(for: .missingValue))
     }
   }
 
@@ -76,7 +76,7 @@ extension JSONReader {
     let text = String(decoding: parser.text[token.range], as: UTF8.self)
     if let whole = Int(text) { return YAMLNode(.integer(whole), at: location, written: text) }
     guard let number = Double(text), text.last != "." else {
-      throw Self.invalid(reason(for: .invalidNumber))
+      throw Self.invalidJSONError(reason(for: .invalidNumber))
     }
     return YAMLNode(.number(number), at: location, written: text)
   }
@@ -86,7 +86,7 @@ extension JSONReader {
       return try parser.next()
     } catch {
       let isTruncated = error.problem == .missingValue && !parser.hasMoreInput()
-      throw Self.invalid(isTruncated ? "unexpected end of input" : reason(for: error.problem))
+      throw Self.invalidJSONError(isTruncated ? "unexpected end of input" : reason(for: error.problem))
     }
   }
 
@@ -102,7 +102,7 @@ extension JSONReader {
     }
   }
 
-  private static func invalid(_ reason: String) -> Diagnostic {
+  private static func invalidJSONError(_ reason: String) -> Diagnostic {
     Diagnostic("the response is not valid JSON", reason: reason)
   }
 }

@@ -15,12 +15,12 @@ package enum JSONText {
     case .null: text += "null"
     case .bool(let flag): text += flag ? "true" : "false"
     case .integer(let number): text += String(number)
-    case .number(let number): text += self.number(number)
+    case .number(let number): text += self.formattedNumber(number)
     // Separate a timestamp's date and time with "T", as Python does. An unquoted YAML timestamp has `sourceText` set.
     case .text(let string) where node.sourceText != nil:
-      quote(string.replacing(" ", with: "T", maxReplacements: 1), to: &text)
-    case .text(let string): quote(string, to: &text)
-    case .sensitive(let hidden): quote(hidden.displayText, to: &text)
+      appendQuoted(string.replacing(" ", with: "T", maxReplacements: 1), to: &text)
+    case .text(let string): appendQuoted(string, to: &text)
+    case .sensitive(let hidden): appendQuoted(hidden.displayText, to: &text)
     case .list(let elements):
       writeAll(elements, brackets: ("[", "]"), indent: indent, to: &text) { element, text in
         write(element, indent: indent + 1, to: &text)
@@ -31,7 +31,7 @@ package enum JSONText {
         $0.key.unicodeScalars.lexicographicallyPrecedes($1.key.unicodeScalars)
       }
       writeAll(sorted, brackets: ("{", "}"), indent: indent, to: &text) { entry, text in
-        quote(entry.key, to: &text)
+        appendQuoted(entry.key, to: &text)
         text += ": "
         write(entry.value, indent: indent + 1, to: &text)
       }
@@ -52,13 +52,13 @@ package enum JSONText {
     text += brackets.1
   }
 
-  private static func number(_ number: Double) -> String {
+  private static func formattedNumber(_ number: Double) -> String {
     if number.isNaN { return "NaN" }
     if number.isInfinite { return number < 0 ? "-Infinity" : "Infinity" }
     return "\(number)"
   }
 
-  private static func quote(_ string: String, to text: inout String) {
+  private static func appendQuoted(_ string: String, to text: inout String) {
     text += "\""
     for scalar in string.unicodeScalars {
       switch scalar {

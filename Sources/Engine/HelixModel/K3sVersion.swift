@@ -22,16 +22,16 @@ package struct K3sVersion: Hashable, Sendable {
     guard tag.first == "v" else { return nil }
     let halves = tag.dropFirst().split(separator: "+", omittingEmptySubsequences: false)
     guard halves.count == 2, halves[1].hasPrefix("k3s"),
-      let build = decimal(halves[1].dropFirst(3))
+      let build = parseDecimal(halves[1].dropFirst(3))
     else { return nil }
     let front = halves[0].split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
-    let numbers = front[0].split(separator: ".", omittingEmptySubsequences: false).map(decimal)
+    let numbers = front[0].split(separator: ".", omittingEmptySubsequences: false).map(parseDecimal)
     guard numbers.count == 3, let major = numbers[0], let minor = numbers[1],
       let patch = numbers[2]
     else { return nil }
     var candidate: Int?
     if front.count == 2 {
-      guard front[1].hasPrefix("rc"), let number = decimal(front[1].dropFirst(2)) else {
+      guard front[1].hasPrefix("rc"), let number = parseDecimal(front[1].dropFirst(2)) else {
         return nil
       }
       candidate = number
@@ -41,7 +41,7 @@ package struct K3sVersion: Hashable, Sendable {
 }
 
 /// Parses a non-negative decimal number without a sign or spaces.
-private func decimal(_ text: some StringProtocol) -> Int? {
+private func parseDecimal(_ text: some StringProtocol) -> Int? {
   text.allSatisfy { ("0"..."9").contains($0) } ? Int(text) : nil
 }
 

@@ -3,12 +3,12 @@ import HelixModel
 /// Sorts the resources of a task or role so that dependencies come first, otherwise keeping the declaration order.
 struct ItemOrder {
   private(set) var order: [Int] = []
-  private let item: [ResourceComparison]
+  private let comparisons: [ResourceComparison]
   private var indices: [ResourceAddress: Int] = [:]
   private var isVisited: [Bool]
 
   init(of item: [ResourceComparison]) {
-    self.item = item
+    self.comparisons = item
     isVisited = item.map { _ in false }
     guard item.contains(where: { !$0.dependencies(.succeededIfChanged).isEmpty }) else {
       order = Array(item.indices)
@@ -23,7 +23,7 @@ struct ItemOrder {
   private mutating func visit(_ index: Int) {
     guard !isVisited[index] else { return }
     isVisited[index] = true
-    let comparison = item[index]
+    let comparison = comparisons[index]
     for address in comparison.dependencies(.succeededIfChanged) {
       if let first = indices[address] { visit(first) }
     }

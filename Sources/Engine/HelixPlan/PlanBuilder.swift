@@ -138,9 +138,9 @@ extension PlanBuilder {
       addChange(
         proposed, of: comparison.resource, into: &change, waits: waits, afterBarrier: barrier)
     case .deferred(let diagnostic):
-      block(&change, .deferred(diagnostic), Blocker(cause: address, diagnostic: diagnostic))
+      markBlocked(&change, .deferred(diagnostic), Blocker(cause: address, diagnostic: diagnostic))
     case .refused(let diagnostic):
-      block(&change, .refused(diagnostic), Blocker(cause: address, diagnostic: diagnostic))
+      markBlocked(&change, .refused(diagnostic), Blocker(cause: address, diagnostic: diagnostic))
     }
     return change
   }
@@ -153,11 +153,11 @@ extension PlanBuilder {
   ) {
     if let refusal = refusals[change.address] {
       let blocker = Blocker(cause: change.address, diagnostic: refusal)
-      block(&change, .refused(refusal), blocker)
+      markBlocked(&change, .refused(refusal), blocker)
     } else if let blocker = blocker(among: waits) {
-      block(&change, .deferred(deferralDiagnostic("it depends on", blocker)), blocker)
+      markBlocked(&change, .deferred(deferralDiagnostic("it depends on", blocker)), blocker)
     } else if isUnattended, let reason = proposed.confirmationReason {
-      block(&change, .deferred(reason), Blocker(cause: change.address, diagnostic: reason))
+      markBlocked(&change, .deferred(reason), Blocker(cause: change.address, diagnostic: reason))
     } else if let next = proposed.dependencies.targets(.planned).first(where: {
       blockingReasons[$0] != nil
     }
@@ -165,10 +165,10 @@ extension PlanBuilder {
       let blockingReason = blockingReasons[next]
     {
       let blocker = Blocker(cause: next, diagnostic: blockingReason)
-      block(&change, .deferred(deferralDiagnostic("it requires", blocker)), blocker)
+      markBlocked(&change, .deferred(deferralDiagnostic("it requires", blocker)), blocker)
     } else if let blocker = blocker(among: proposed.steps.flatMap(\.after).map(\.address)) {
       // Defer this change too: one of its steps depends on a step that was blocked and omitted from the plan.
-      block(&change, .deferred(deferralDiagnostic("it depends on", blocker)), blocker)
+      markBlocked(&change, .deferred(deferralDiagnostic("it depends on", blocker)), blocker)
     } else {
       addSteps(proposed, of: resource, into: &change, requiring: waits, afterBarrier: barrier)
     }
@@ -302,7 +302,7 @@ extension PlanBuilder {
     return nil
   }
 
-  private mutating func block(
+  private mutating func markBlocked(
     _ change: inout Change, _ status: ChangeStatus, _ blocker: Blocker
   ) {
     change.status = status

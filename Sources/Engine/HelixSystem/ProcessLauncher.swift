@@ -46,7 +46,7 @@ package struct ProcessLauncher {
     signal(SIGCHLD, SIG_DFL)
     var actions = fileActions()
     defer { posix_spawn_file_actions_destroy(&actions) }
-    var attributes = attributes()
+    var attributes = spawnAttributes()
     defer { posix_spawnattr_destroy(&attributes) }
     let argv = arguments.map { strdup($0) } + [nil]
     let envp = environment.map { strdup($0) } + [nil]
@@ -73,7 +73,7 @@ package struct ProcessLauncher {
     return actions
   }
 
-  private func attributes() -> posix_spawnattr_t {
+  private func spawnAttributes() -> posix_spawnattr_t {
     var attributes = posix_spawnattr_t()
     posix_spawnattr_init(&attributes)
     // Reset the signal mask, so that the child does not inherit the signals blocked by our threads.

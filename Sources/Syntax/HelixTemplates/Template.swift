@@ -49,7 +49,7 @@ package struct Template: Sendable {
       switch piece {
       case .text(let text): parts.append(.text(text))
       case .expression(let tokens):
-        do { parts.append(.output(try Self.expression(tokens))) } catch {
+        do { parts.append(.output(try Self.parseExpression(tokens))) } catch {
           errors.append(error)
         }
       }
@@ -75,7 +75,7 @@ package struct Template: Sendable {
       })
   }
 
-  private static func expression(_ tokens: [Token]) throws(TemplateError) -> Expression {
+  private static func parseExpression(_ tokens: [Token]) throws(TemplateError) -> Expression {
     guard tokens.count <= maxTokens else {
       throw TemplateError(
         "this expression is too long", reason: "it has \(tokens.count) tokens",

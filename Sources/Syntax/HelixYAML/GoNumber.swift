@@ -7,17 +7,17 @@ package enum GoNumber {
     var body = text[...]
     let isNegative = body.first == "-"
     if isNegative || body.first == "+" { body = body.dropFirst() }
-    guard let (digits, radix) = digits(body) else { return nil }
+    guard let (digits, radix) = digitsAndRadix(body) else { return nil }
     return Int64((isNegative ? "-" : "") + digits, radix: radix)
   }
 
   /// `ParseUint` with base 0.
   package static func unsigned(_ text: String) -> UInt64? {
-    guard let (digits, radix) = digits(text[...]) else { return nil }
+    guard let (digits, radix) = digitsAndRadix(text[...]) else { return nil }
     return UInt64(digits, radix: radix)
   }
 
-  private static func digits(_ text: Substring) -> (Substring, Int)? {
+  private static func digitsAndRadix(_ text: Substring) -> (Substring, Int)? {
     guard text.first?.isHexDigit == true, text.first?.isASCII == true else { return nil }
     guard text.first == "0", text.utf8.count > 1 else { return (text, 10) }
     let (rest, radix): (Substring, Int) =

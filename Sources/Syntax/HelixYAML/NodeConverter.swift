@@ -94,7 +94,7 @@ struct NodeConverter {
     }
     switch mapping.entries[0].key {
     case "__ansible_vault": return vaultSecretNode(text, at: place)
-    case "__ansible_unsafe": return literal(text, at: place)
+    case "__ansible_unsafe": return literalStringNode(text, at: place)
     default: return nil
     }
   }
@@ -136,13 +136,13 @@ extension NodeConverter {
     var seen: [ExactText: SourceLocation] = [:]
     let children = children(of: index)
     for position in stride(from: 0, to: children.count, by: 2) {
-      guard let key = key(children[position]) else { continue }
+      guard let key = mappingKey(children[position]) else { continue }
       let value = convert(children[position + 1])
       guard !exceedsLimit else { break }
       if key.text == "<<", key.isPlain {
         // In go-yaml v2, a merge also replaces the entries before it (decode.go, `mapping`).
         if dialect == .kubectl(.plain) { (merged, own) = (merged.merging(own), Mapping()) }
-        merged = merged.merging(merge(value))
+        merged = merged.merging(mergedMapping(value))
       } else if let first = seen[ExactText(key.text)] {
         problems.append(duplicateKey(key.text, at: key.place, first: first))
       } else {
@@ -162,7 +162,7 @@ extension NodeConverter {
     return merged.isEmpty ? own : merged.merging(own)
   }
 
-  private mutating func key(
+  private mutating func mappingKey(
     _ index: Int
   ) -> (text: String, place: SourceLocation, isPlain: Bool)? {
     let target = tree.extras[index]?.target ?? index
@@ -196,12 +196,12 @@ extension NodeConverter {
   }
 
   /// Returns the entries of a `<<` merge; in a list of mappings, earlier mappings take precedence.
-  private mutating func merge(_ value: YAMLNode) -> Mapping {
+  private mutating func mergedMapping(_ value: YAMLNode) -> Mapping {
     switch value.value {
     case .mapping(let mapping): return mapping
     case .list(let elements):
       return elements.reversed().reduce(into: Mapping()) { result, element in
-        result = result.merging(merge(element))
+        result = result.merging(mergedMapping(element))
       }
     default:
       problems.append(
@@ -230,22 +230,22 @@ extension NodeConverter {
   ) -> YAMLNode {
     let text = text(of: index)
     switch tag {
-    case "" where tree.nodes[index].style == .plain: return plain(text, at: place)
+    case "" where tree.nodes[index].style == .plain: return plainScalarNode(text, at: place)
     // Parsing "!" as a tag would silently drop the negation from "! test -e file".
     case "!" where tree.nodes[index].style == .plain && text.contains(" "):
       reportUnknown(tag, at: place)
     case "", "!", "tag:yaml.org,2002:str": return YAMLNode(.text(text), at: place)
     case "tag:yaml.org,2002:int", "tag:yaml.org,2002:float", "tag:yaml.org,2002:bool",
       "tag:yaml.org,2002:null":
-      return plain(text, at: place)
+      return plainScalarNode(text, at: place)
     case "!vault", "!vault-encrypted": return vaultSecretNode(text, at: place)
-    case "!unsafe": return literal(text, at: place)
+    case "!unsafe": return literalStringNode(text, at: place)
     default: reportUnknown(tag, at: place)
     }
     return YAMLNode(.null, at: place)
   }
 
-  private func plain(_ text: String, at place: SourceLocation) -> YAMLNode {
+  private func plainScalarNode(_ text: String, at place: SourceLocation) -> YAMLNode {
     let value = PlainScalar.value(of: text)
     guard case .text = value else { return YAMLNode(value, at: place, written: text) }
     if scalarDecoder.isJSON, let number = Double(text) {
@@ -263,7 +263,7 @@ extension NodeConverter {
   }
 
   /// Escapes template syntax so that the text renders literally.
-  private func literal(_ text: String, at place: SourceLocation) -> YAMLNode {
+  private func literalStringNode(_ text: String, at place: SourceLocation) -> YAMLNode {
     let isTemplate = ["{{", "{%", "{#"].contains(where: text.contains)
     let opening = isTemplate ? text.replacing("{", with: "{{ '{' }}") : text
     return YAMLNode(.text(opening), at: place, written: isTemplate ? text : nil)

@@ -37,12 +37,12 @@ package struct YAMLParser {
     _ bytes: [UInt8], memory: Int? = nil, onlyFirst: Bool = false
   ) throws(ParseError) -> (tree: TextTree, padded: [UInt8]) {
     var parser = try YAMLParser(bytes, memory: memory ?? TextLimit.memory(for: bytes.count))
-    while let state = parser.state, !(onlyFirst && state == .document) { try parser.step(state) }
+    while let state = parser.state, !(onlyFirst && state == .document) { try parser.parseNext(state) }
     parser.tree.comments = parser.scanner.comments
     return (parser.tree, parser.scanner.text)
   }
 
-  private mutating func step(_ state: State) throws(ParseError) {
+  private mutating func parseNext(_ state: State) throws(ParseError) {
     guard tree.memory + scanner.comments.count * TextLimit.bytesPerComment <= memoryLimit else {
       throw ParseError(TextLimit.tooManyValuesMessage, at: scanner.position)
     }
@@ -213,7 +213,7 @@ package struct YAMLParser {
 
   mutating func node(isBlock: Bool, allowsIndentlessList: Bool = false) throws(ParseError) {
     var token = try scanner.peek()
-    if token.kind == .alias { return try alias(token) }
+    if token.kind == .alias { return try addAlias(token) }
     var properties = Properties(start: token.start)
     while token.kind == .anchor || token.kind == .tag {
       try read(token, into: &properties)
@@ -225,7 +225,7 @@ package struct YAMLParser {
       return try openNode(.list, .block, token, properties)
     }
     switch token.kind {
-    case .scalar: try scalar(token, properties)
+    case .scalar: try addScalar(token, properties)
     case .flowListStart:
       state = .flowListFirst
       try openNode(.list, .flow, token, properties)
@@ -247,7 +247,7 @@ package struct YAMLParser {
     }
   }
 
-  private mutating func scalar(_ token: YAMLToken, _ properties: Properties) throws(ParseError) {
+  private mutating func addScalar(_ token: YAMLToken, _ properties: Properties) throws(ParseError) {
     pop()
     var properties = properties
     let isBlock = token.style == .literal || token.style == .folded
@@ -263,7 +263,7 @@ package struct YAMLParser {
     scanner.skip()
   }
 
-  private mutating func alias(_ token: YAMLToken) throws(ParseError) {
+  private mutating func addAlias(_ token: YAMLToken) throws(ParseError) {
     let name = String(decoding: scanner.text[(token.start + 1)..<token.end], as: UTF8.self)
     guard let target = anchors[name] else {
       throw ParseError(.undefinedAnchor, at: token.start)

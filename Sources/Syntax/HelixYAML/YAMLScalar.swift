@@ -15,26 +15,26 @@ package struct YAMLScalar {
   /// Returns the decoded bytes of a scalar node.
   package func value(of node: TextNode, extras: TextNodeExtras?) -> [UInt8] {
     switch node.style {
-    case .plain: plain(node.start..<node.end)
+    case .plain: plainValue(node.start..<node.end)
     case .double where isJSON:
       JSONString.decode(text, (node.start + 1)..<(node.end - 1)).value
-    case .single, .double: quoted((node.start + 1)..<(node.end - 1), style: node.style)
-    case .literal, .folded: block(node, extras)
+    case .single, .double: quotedValue((node.start + 1)..<(node.end - 1), style: node.style)
+    case .literal, .folded: blockValue(node, extras)
     case .block, .flow: []
     }
   }
 
   // MARK: Plain and quoted
 
-  private func plain(_ range: Range<Int>) -> [UInt8] {
+  private func plainValue(_ range: Range<Int>) -> [UInt8] {
     guard text[range].contains(where: { $0 < 0x20 || $0 >= 0xC2 }) else {
       return Array(text[range])
     }
-    return quoted(range, style: .plain)
+    return quotedValue(range, style: .plain)
   }
 
   /// Decodes line folding, doubled quotes and escapes.
-  private func quoted(_ range: Range<Int>, style: TextNode.Style) -> [UInt8] {
+  private func quotedValue(_ range: Range<Int>, style: TextNode.Style) -> [UInt8] {
     var result: [UInt8] = []
     result.reserveCapacity(range.count)
     var index = range.lowerBound
@@ -65,7 +65,7 @@ package struct YAMLScalar {
         while result.count > kept, result.last == UInt8(ascii: " ") || result.last == 0x09 {
           result.removeLast()
         }
-        index = fold(index, &result, range)
+        index = foldLineBreaks(index, &result, range)
         kept = result.count
         continue
       }
@@ -76,7 +76,7 @@ package struct YAMLScalar {
   }
 
   /// Folds a line break and any following empty lines, and returns the index of the next content.
-  private func fold(_ start: Int, _ result: inout [UInt8], _ range: Range<Int>) -> Int {
+  private func foldLineBreaks(_ start: Int, _ result: inout [UInt8], _ range: Range<Int>) -> Int {
     var breaks: [UInt8] = []
     let first = breakText(start)
     let index = skipBreaks(start + breakLength(start), &breaks, range)
@@ -106,7 +106,7 @@ package struct YAMLScalar {
 
   // MARK: Block scalars
 
-  private func block(_ node: TextNode, _ extras: TextNodeExtras?) -> [UInt8] {
+  private func blockValue(_ node: TextNode, _ extras: TextNodeExtras?) -> [UInt8] {
     guard let extras else { return [] }
     let isLiteral = node.style == .literal
     var result: [UInt8] = []

@@ -12,13 +12,13 @@ package struct MemoryMeter: GrowthMeter {
   private typealias Trim = @convention(c) (Int) -> Int32
 
   /// glibc's `malloc_trim`, which releases free memory so that each input is measured independently.
-  private let trim: Trim? = dlsym(UnsafeMutableRawPointer(bitPattern: 0), "malloc_trim")
+  private let mallocTrim: Trim? = dlsym(UnsafeMutableRawPointer(bitPattern: 0), "malloc_trim")
     .map { unsafeBitCast($0, to: Trim.self) }
 
   package init() {}
 
   package func growth(_ work: () -> Void) -> Int {
-    _ = trim?(0)
+    _ = mallocTrim?(0)
     // Writing 5 resets the peak to the current usage; see proc(5).
     if let file = FileHandle(forWritingAtPath: "/proc/self/clear_refs") {
       file.write(Data("5".utf8))

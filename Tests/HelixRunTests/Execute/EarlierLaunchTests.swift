@@ -29,7 +29,7 @@ struct EarlierLaunchTests {
     return machine
   }
 
-  private func launch(_ script: String = newScript) -> Instruction {
+  private func launchInstruction(_ script: String = newScript) -> Instruction {
     .launch(
       BackgroundScript(
         "restart", script: script, timeout: 60, keepsResult: true,
@@ -50,7 +50,7 @@ struct EarlierLaunchTests {
     let scratch = try ScratchFolder()
     let machine = try await hostWithReleasedStep(in: scratch)
     let run = TestRun(shells: [machine], clock: SystemClock())
-    let performing = Task { try await run.perform(launch()) }
+    let performing = Task { try await run.perform(launchInstruction()) }
     await waitUntilAttached(run, to: machine)
     #expect(machine.text(of: "state/events") == Self.startedLog)
     try machine.put("\(status)\n", in: "state/exit-status")
@@ -67,7 +67,7 @@ struct EarlierLaunchTests {
   func reportsWait() async throws {
     let scratch = try ScratchFolder()
     let machine = try await hostWithReleasedStep(in: scratch)
-    let script = launch(
+    let script = launchInstruction(
       "echo \"${helix_waited_for_earlier_launch-no}\" >>/var/lib/helix-infra/events")
     let run = TestRun(shells: [machine], clock: SystemClock())
     let performing = Task { try await run.perform(script) }
@@ -83,7 +83,7 @@ struct EarlierLaunchTests {
     let scratch = try ScratchFolder()
     let machine = try await hostWithReleasedStep(in: scratch)
     let run = TestRun(shells: [machine], clock: SystemClock())
-    let performing = Task { try await run.perform(launch(Self.releasedScript)) }
+    let performing = Task { try await run.perform(launchInstruction(Self.releasedScript)) }
     await waitUntilAttached(run, to: machine)
     try machine.put("0\n", in: "state/exit-status")
     try await performing.value
@@ -95,14 +95,14 @@ struct EarlierLaunchTests {
     let scratch = try ScratchFolder()
     let machine = try await hostWithReleasedStep(in: scratch)
     let run = TestRun(shells: [machine], clock: SystemClock())
-    let performing = Task { try await run.perform(launch()) }
+    let performing = Task { try await run.perform(launchInstruction()) }
     await waitUntilAttached(run, to: machine)
     try machine.put("81\n", in: "state/exit-status")
     let error = await #expect(throws: Diagnostic.self) { try await performing.value }
     #expect(error?.summary == "the change was rolled back")
     #expect(machine.text(of: "state/events") == Self.endedLog)
     // The finished record does not affect the next run.
-    try await TestRun(shells: [machine], identity: runIdentity("run-2")).perform(launch())
+    try await TestRun(shells: [machine], identity: runIdentity("run-2")).perform(launchInstruction())
     #expect(machine.text(of: "state/events") == Self.endedLog + "new\n")
   }
 
@@ -113,7 +113,7 @@ struct EarlierLaunchTests {
     let name = "web-1-test-only-" + shortDigest("web-1/test#only\n\(Self.releasedScript)")
     let run = TestRun(shells: [machine], clock: SystemClock())
     let error = await #expect(throws: Diagnostic.self) {
-      try await run.perform(launch(), timeout: 1)
+      try await run.perform(launchInstruction(), timeout: 1)
     }
     #expect(
       error?.remedy
@@ -121,7 +121,7 @@ struct EarlierLaunchTests {
     #expect(machine.text(of: "state/events") == Self.startedLog)
     try machine.put("0\n", in: "state/exit-status")
     #expect(await eventually { machine.text(of: "state/steps/\(name)/status") != nil })
-    try await run.perform(launch())
+    try await run.perform(launchInstruction())
     #expect(machine.text(of: "state/events") == Self.endedLog + "new\n")
   }
 
@@ -138,7 +138,7 @@ struct EarlierLaunchTests {
       Command("sh -s", input: .text(ShellScript(other.begin, .stopsOnFailure).text)))
     try #require(await eventually { machine.text(of: "state/events") == Self.startedLog })
     let run = TestRun(shells: [machine], clock: SystemClock())
-    let performing = Task { try await run.perform(launch()) }
+    let performing = Task { try await run.perform(launchInstruction()) }
     if isAwaited { await waitUntilAttached(run, to: machine) } else { try await performing.value }
     #expect(machine.text(of: "state/events") == Self.startedLog + (isAwaited ? "" : "new\n"))
     try machine.put("0\n", in: "state/exit-status")

@@ -65,7 +65,7 @@ struct HookOutputTests {
 @Suite("hooks left pending by a run")
 struct PendingHooksTests {
   /// Returns the steps of a rollout on one node, using each step's ID as its script.
-  private func rollout(isResumed: Bool = false) -> [Step] {
+  private func rolloutSteps(isResumed: Bool = false) -> [Step] {
     let beforeAll = ResourceAddress(.cluster, kind: "before-all")
     let afterAll = ResourceAddress(.cluster, kind: "after-all")
     let before = ResourceAddress(host: "web-1", kind: "before", name: "restart")
@@ -105,7 +105,7 @@ struct PendingHooksTests {
           }
         )
       ])
-    let summary = try await TestRun(shells: [shell]).apply(rollout(), stop: stop)
+    let summary = try await TestRun(shells: [shell]).apply(rolloutSteps(), stop: stop)
     #expect(
       summary.pendingHooksMessage == """
         Hooks NOT completed: after (web-1), after-all. \
@@ -125,7 +125,7 @@ struct PendingHooksTests {
       CommandOutput(status: $0.wholeText.contains(failing) ? 1 : 0)
     }
     let summary = try await TestRun(shells: [ScriptedShell("web-1", [(";", answer)])])
-      .apply(rollout())
+      .apply(rolloutSteps())
     #expect(summary.failures.count > 0)
     #expect(summary.pendingHooks.map(\.description) == pending)
     #expect((summary.pendingHooksMessage == nil) == pending.isEmpty)
@@ -135,7 +135,7 @@ struct PendingHooksTests {
     "keeps an earlier run's hooks pending even if no step starts",
     arguments: [false, true])
   func resumedRun(isResumed: Bool) {
-    let pending = HookStep.pending(in: rollout(isResumed: isResumed).map { ($0, .notStarted) })
+    let pending = HookStep.pending(in: rolloutSteps(isResumed: isResumed).map { ($0, .notStarted) })
     #expect(pending.map(\.description) == (isResumed ? ["after (web-1)", "after-all"] : []))
   }
 }

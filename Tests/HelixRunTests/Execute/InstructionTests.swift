@@ -182,7 +182,7 @@ struct InstructionTests {
 struct ArtifactInstallTests {
   private let newHash = "49966562dc315090af4359c4abeba5aba782f9d1e03168fd36c697870bba2105"
 
-  private func install(_ scratch: ScratchFolder, sha256: String? = nil) -> Instruction {
+  private func installInstruction(_ scratch: ScratchFolder, sha256: String? = nil) -> Instruction {
     .install(
       ArtifactInstall(
         artifact: ArtifactReference(
@@ -200,7 +200,7 @@ struct ArtifactInstallTests {
   @Test("installs an executable on a new host and leaves no other files", .needsRootOrUserNamespace)
   func firstInstall() async throws {
     let scratch = try ScratchFolder()
-    try await run(scratch, SpyShell()).perform(install(scratch))
+    try await run(scratch, SpyShell()).perform(installInstruction(scratch))
     #expect(try scratch.textIfPresent(of: "bin/k3s") == "new program\n")
     #expect(try scratch.mode(of: "bin/k3s") == 0o755)
     #expect(scratch.names == ["artifact", "bin"])
@@ -216,13 +216,13 @@ struct ArtifactInstallTests {
     try scratch.write("half", to: "bin/k3s.part")
     let spy = SpyShell()
     let run = try run(scratch, spy)
-    try await run.perform(install(scratch))
+    try await run.perform(installInstruction(scratch))
     #expect(try scratch.textIfPresent(of: "bin/k3s") == "new program\n")
     #expect(try scratch.textIfPresent(of: "keep/k3s") == "old program\n")
     #expect(try scratch.textIfPresent(of: "bin/k3s.part") == nil)
     #expect(spy.transfers.map(\.destination) == [scratch.file("bin/k3s.part")])
     let commandCount = spy.commands.count
-    try await run.perform(install(scratch))
+    try await run.perform(installInstruction(scratch))
     #expect(spy.commands.count == commandCount + 1)
     #expect(spy.transfers.count == 1)
     #expect(
@@ -243,7 +243,7 @@ struct ArtifactInstallTests {
     })
     let run = try run(scratch, shell)
     let error = await #expect(throws: Diagnostic.self) {
-      try await run.perform(install(scratch))
+      try await run.perform(installInstruction(scratch))
     }
     #expect(error?.summary == "\(scratch.file("bin/k3s.part")) was corrupted during the copy")
     #expect(try scratch.textIfPresent(of: "bin/k3s") == "old program\n")
@@ -259,7 +259,7 @@ struct ArtifactInstallTests {
     try scratch.write("old program\n", to: "bin/k3s")
     let old = open(scratch.file("bin/k3s"), O_RDONLY)
     defer { close(old) }
-    try await run(scratch, SpyShell()).perform(install(scratch))
+    try await run(scratch, SpyShell()).perform(installInstruction(scratch))
     var bytes = [UInt8](repeating: 0, count: 100)
     let count = read(old, &bytes, bytes.count)
     #expect(String(decoding: bytes.prefix(count), as: UTF8.self) == "old program\n")
@@ -272,7 +272,7 @@ struct ArtifactInstallTests {
     let shell = ProgressReportingShell(steps: (0...400).map { $0 * 5 })
     let run = TestRun(
       shells: [shell], artifacts: FixedArtifacts(path: scratch.file("artifact")))
-    try await run.perform(install(scratch))
+    try await run.perform(installInstruction(scratch))
     let uploads = run.log.events.compactMap { event in
       if case .uploading(let uploading) = event { uploading } else { nil }
     }

@@ -17,7 +17,7 @@ struct LaunchTests {
     TestRun(shells: [machine], clock: clock, identity: runIdentity(id, user: user))
   }
 
-  private func launch(
+  private func launchInstruction(
     _ script: String, timeout: Int = 60, keepsResult: Bool = false
   ) -> Instruction {
     .launch(
@@ -26,7 +26,7 @@ struct LaunchTests {
   }
 
   /// Returns the record directory of the test's only step.
-  private func record(_ machine: FakeHost) -> String {
+  private func recordDirectory(_ machine: FakeHost) -> String {
     let names = LocalFile.names(in: "\(machine.folder)/state/steps").filter {
       $0.hasPrefix("web-1-test-only")
     }
@@ -38,9 +38,9 @@ struct LaunchTests {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     let run = run(machine)
-    try await run.perform(launch("echo \"it's\" done | tee \(scratch.file("a"))"))
+    try await run.perform(launchInstruction("echo \"it's\" done | tee \(scratch.file("a"))"))
     #expect(try scratch.textIfPresent(of: "a") == "it's done\n")
-    let record = record(machine)
+    let record = recordDirectory(machine)
     #expect(machine.text(of: "\(record)/output") == "it's done\n")
     #expect(machine.text(of: "\(record)/status") == "0 1000\n")
     #expect(machine.text(of: "\(record)/acknowledged") == "")
@@ -56,7 +56,7 @@ struct LaunchTests {
     let script = "echo x >>\(scratch.file("count")); echo no space left >&2; exit 7"
     for count in 1...2 {
       let error = await #expect(throws: Diagnostic.self) {
-        try await run(machine, "run-\(count)").perform(launch(script))
+        try await run(machine, "run-\(count)").perform(launchInstruction(script))
       }
       #expect(error?.summary == "\"drain worker-1\" failed with exit status 7")
       #expect(error?.evidence?.lastLines == ["no space left"])
@@ -93,7 +93,7 @@ struct LaunchTests {
       """
     let runs = [run(machine, "run-1"), run(machine, "run-2", user: "bob")]
     try await withThrowingTaskGroup { group in
-      for run in runs { group.addTask { try await run.perform(launch(script)) } }
+      for run in runs { group.addTask { try await run.perform(launchInstruction(script)) } }
       #expect(
         await eventually {
           machine.commands.count { $0.effect == .query } >= 2
@@ -120,7 +120,7 @@ struct LaunchTests {
       """
     // This clock advances only while the run waits to reconnect.
     let first = run(machine, clock: EagerClock())
-    let long = launch(script, keepsResult: keepsResult)
+    let long = launchInstruction(script, keepsResult: keepsResult)
     let performing = Task { try await first.perform(long) }
     #expect(await eventually { (try? scratch.textIfPresent(of: "count")) == "x\n" })
     machine.isDisconnected = true
@@ -129,7 +129,7 @@ struct LaunchTests {
     #expect(first.log.notes.contains("connection lost; reconnecting"))
     machine.isDisconnected = false
     try scratch.write("", to: "go")
-    let status = "\(machine.folder)/\(record(machine))/status"
+    let status = "\(machine.folder)/\(recordDirectory(machine))/status"
     #expect(await eventually { access(status, F_OK) == 0 })
     try machine.boot("boot-1", uptime: 1040)
     let second = run(machine, "run-2")
@@ -153,7 +153,7 @@ struct LaunchTests {
       while [ ! -e \(scratch.file("go")) ]; do sleep 0.1; done
       """
     let run = run(machine)
-    let performing = Task { try await run.perform(launch(script)) }
+    let performing = Task { try await run.perform(launchInstruction(script)) }
     #expect(await eventually { (try? scratch.textIfPresent(of: "count")) == "x\n" })
     machine.isDisconnected = true
     #expect(await eventually { !run.log.notes.isEmpty })
@@ -168,12 +168,12 @@ struct LaunchTests {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     let script = "echo x >>\(scratch.file("count"))"
-    try await run(machine).perform(launch(script, keepsResult: true))
+    try await run(machine).perform(launchInstruction(script, keepsResult: true))
     for (uptime, boot, count) in [(4000, "boot-1", 1), (4601, "boot-1", 2), (20, "boot-2", 3)] {
-      unlink("\(machine.folder)/\(record(machine))/acknowledged")
-      try machine.put("0 1000\n", in: "\(record(machine))/status")
+      unlink("\(machine.folder)/\(recordDirectory(machine))/acknowledged")
+      try machine.put("0 1000\n", in: "\(recordDirectory(machine))/status")
       try machine.boot(boot, uptime: uptime)
-      try await run(machine, "run-\(uptime)").perform(launch(script, keepsResult: true))
+      try await run(machine, "run-\(uptime)").perform(launchInstruction(script, keepsResult: true))
       #expect(try scratch.textIfPresent(of: "count")?.count == 2 * count, "\(uptime)")
     }
   }
@@ -183,13 +183,13 @@ struct LaunchTests {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     let script = "echo x >>\(scratch.file("count"))"
-    try await run(machine).perform(launch(script))
-    unlink("\(machine.folder)/\(record(machine))/status")
-    try await run(machine, "run-2").perform(launch(script))
+    try await run(machine).perform(launchInstruction(script))
+    unlink("\(machine.folder)/\(recordDirectory(machine))/status")
+    try await run(machine, "run-2").perform(launchInstruction(script))
     #expect(try scratch.textIfPresent(of: "count") == "x\nx\n")
-    unlink("\(machine.folder)/\(record(machine))/status")
+    unlink("\(machine.folder)/\(recordDirectory(machine))/status")
     try machine.boot("boot-2", uptime: 20)
-    try await run(machine, "run-3").perform(launch(script))
+    try await run(machine, "run-3").perform(launchInstruction(script))
     #expect(try scratch.textIfPresent(of: "count") == "x\nx\nx\n")
   }
 
@@ -207,7 +207,7 @@ struct LaunchTests {
       """
     try machine.put("#!/bin/sh\nshift 3; exec \"$@\"\n", in: "bin/timeout", mode: "0755")
     let run = run(machine)
-    let performing = Task { try await run.perform(launch(script)) }
+    let performing = Task { try await run.perform(launchInstruction(script)) }
     #expect(await eventually { (try? scratch.textIfPresent(of: "again")) == "" })
     // Simulate a reboot: the boot ID changes, and the step's processes exit.
     try machine.boot("boot-2", uptime: 20)
@@ -228,7 +228,7 @@ struct LaunchTests {
       kill -9 "$runner"
       """
     let error = await #expect(throws: Diagnostic.self) {
-      try await run(machine).perform(launch(script))
+      try await run(machine).perform(launchInstruction(script))
     }
     #expect(error?.summary == "\"drain worker-1\" was stopped on the host before it finished")
   }
@@ -238,7 +238,7 @@ struct LaunchTests {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     let error = await #expect(throws: Diagnostic.self) {
-      try await run(machine).perform(launch("sleep 600", timeout: 1))
+      try await run(machine).perform(launchInstruction("sleep 600", timeout: 1))
     }
     #expect(
       error?.summary == "\"drain worker-1\" timed out after 1 s and was terminated on the host")
@@ -254,12 +254,12 @@ struct LaunchTests {
       exit 3
       """
     let error = await #expect(throws: Diagnostic.self) {
-      try await run(machine).perform(launch(script))
+      try await run(machine).perform(launchInstruction(script))
     }
     #expect(error?.evidence?.lastLines.count == 20)
     #expect(error?.evidence?.lastLines.last == "line 8999 of them all")
     let parts = ["output", "output.before"].map {
-      machine.text(of: "\(record(machine))/\($0)") ?? ""
+      machine.text(of: "\(recordDirectory(machine))/\($0)") ?? ""
     }
     #expect(parts.allSatisfy { $0.utf8.count <= 196_608 })
     #expect(parts.map(\.utf8.count).reduce(0, +) >= 65_536)
@@ -275,7 +275,7 @@ struct LaunchTests {
       : >\(scratch.file("done"))
       """
     let run = run(machine)
-    let performing = Task { try await run.perform(launch(script)) }
+    let performing = Task { try await run.perform(launchInstruction(script)) }
     #expect(await eventually { (try? scratch.textIfPresent(of: "begun")) == "" })
     performing.cancel()
     await #expect(throws: (any Error).self) { try await performing.value }
@@ -293,10 +293,10 @@ struct LaunchTests {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     for number in 10..<40 { try machine.put("0 1\n", in: "state/steps/old-\(number)/status") }
-    try await run(machine).perform(launch("true"))
+    try await run(machine).perform(launchInstruction("true"))
     let names = LocalFile.names(in: "\(machine.folder)/state/steps").filter { $0.contains("-") }
     #expect((20...21).contains(names.count), "\(names.sorted())")
-    #expect(record(machine) != "state/steps/none")
+    #expect(recordDirectory(machine) != "state/steps/none")
   }
 
   @Test("on the controller, runs the script in the foreground and refuses to reboot")
@@ -314,7 +314,7 @@ struct LaunchTests {
         instruction: instruction, host: .controller, deadline: .seconds(60)
       ).perform()
     }
-    try await perform(launch("do-it"))
+    try await perform(launchInstruction("do-it"))
     #expect(shell.commands.count == 1)
     await #expect(throws: Diagnostic.self) { try await perform(.reboot(Reboot())) }
     #expect(shell.commands.count == 1)
@@ -324,7 +324,7 @@ struct LaunchTests {
 @Suite("reboots on a real shell")
 struct RebootTests {
   /// Returns a host that logs reboot requests instead of rebooting.
-  private func machine(_ scratch: ScratchFolder) throws -> FakeHost {
+  private func rebootableHost(_ scratch: ScratchFolder) throws -> FakeHost {
     let machine = try FakeHost("web-1", in: scratch)
     for program in ["setsid", "systemd-run", "systemctl", "reboot"] {
       try machine.put(
@@ -349,7 +349,7 @@ struct RebootTests {
   @Test("succeeds when the host reports a new boot ID")
   func reboot() async throws {
     let scratch = try ScratchFolder()
-    let machine = try machine(scratch)
+    let machine = try rebootableHost(scratch)
     let clock = ManualClock()
     let run = TestRun(shells: [machine], clock: clock)
     let rebooting = Task { try await run.perform(.reboot(Reboot(timeout: 100))) }
@@ -375,7 +375,7 @@ struct RebootTests {
   @Test("does not reboot twice if the response is lost")
   func answerLost() async throws {
     let scratch = try ScratchFolder()
-    let machine = try machine(scratch)
+    let machine = try rebootableHost(scratch)
     let run = TestRun(shells: [DisconnectingShell(machine)], clock: EagerClock())
     try await run.perform(.reboot(Reboot(timeout: 100)))
     #expect(rebootCount(machine) == 1)
@@ -384,7 +384,7 @@ struct RebootTests {
   @Test("times out if the host does not come back online")
   func hostStaysOffline() async throws {
     let scratch = try ScratchFolder()
-    let machine = try machine(scratch)
+    let machine = try rebootableHost(scratch)
     let run = TestRun(shells: [machine], clock: EagerClock())
     let error = await #expect(throws: Diagnostic.self) {
       try await run.perform(.reboot(Reboot(timeout: 9)))

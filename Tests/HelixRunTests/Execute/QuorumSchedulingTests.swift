@@ -11,7 +11,7 @@ private let succeeds: ScriptedShell.Answer = { _ in CommandOutput(status: 0) }
 @Suite("quorum checks before steps")
 struct QuorumSchedulingTests {
   /// Returns servers that consistently report the members in `down` as unhealthy.
-  private func servers(
+  private func serverShells(
     _ count: Int, down: @escaping @Sendable () -> Set<Int> = { [] },
     _ rules: [(String, ScriptedShell.Answer)] = []
   ) -> [ScriptedShell] {
@@ -28,13 +28,13 @@ struct QuorumSchedulingTests {
     }
   }
 
-  private func quorum(_ count: Int, timeoutSeconds: Int = 60) -> QuorumCheck {
+  private func quorumCheck(_ count: Int, timeoutSeconds: Int = 60) -> QuorumCheck {
     QuorumCheck(
       servers: (1...count).map { .init(host: HostName("m\($0)"), node: "m\($0)") },
       script: "count-votes", timeoutSeconds: timeoutSeconds)
   }
 
-  private func restart(_ number: Int) -> Step {
+  private func restartStep(_ number: Int) -> Step {
     let host = HostName("m\(number)")
     return Step(
       id("m\(number)"), title: "restart m\(number)", host: host,
@@ -69,9 +69,9 @@ struct QuorumSchedulingTests {
       await gauge.simulateWork()
       return CommandOutput(status: 0)
     }
-    let shells = servers(5, [("do-m1;", first), ("do-m2;", first), ("do-", working)])
+    let shells = serverShells(5, [("do-m1;", first), ("do-m2;", first), ("do-", working)])
     let run = TestRun(shells: shells, clock: NoTimeoutClock())
-    let summary = try await apply(run, (1...5).map(restart), quorum(5))
+    let summary = try await apply(run, (1...5).map(restartStep), quorumCheck(5))
     #expect(summary.verdict == .done)
     #expect(gauge.peak <= 2)
     #expect(waitReasons(run).contains("m3: \"restart m1\" must finish first"))
@@ -81,9 +81,9 @@ struct QuorumSchedulingTests {
     "step events include the counts of healthy and changing members",
     arguments: [(0, 3), (BackgroundScript.rolledBackStatus, 3), (1, 2)])
   func memberCounts(status: Int, healthyAfterwards: Int) async throws {
-    let shells = servers(3, [("do-m1;", { _ in CommandOutput(status: status) })])
+    let shells = serverShells(3, [("do-m1;", { _ in CommandOutput(status: status) })])
     let run = TestRun(shells: shells, clock: NoTimeoutClock())
-    _ = try await apply(run, [restart(1)], quorum(3))
+    _ = try await apply(run, [restartStep(1)], quorumCheck(3))
     let voters = run.log.events.compactMap { event -> Event.Voters? in
       switch event {
       case .stepStarted(let step): step.voters
@@ -103,7 +103,7 @@ struct QuorumSchedulingTests {
     let claim = { (number: Int) in
       QuorumTracker.Claim(.voter(HostName("m\(number)")), subject: HostName("m\(number)"))
     }
-    var scheduler = QuorumScheduler(quorum(5))
+    var scheduler = QuorumScheduler(quorumCheck(5))
     scheduler.grant(claim(1), to: 1)
     guard case .startCheck = scheduler.request(for: claim(2), at: 2, now: .zero) else {
       Issue.record("no quorum check was started")
@@ -126,13 +126,13 @@ struct QuorumSchedulingTests {
   @Test("runs other steps while a restart waits for a server to recover")
   func waitsForRecovery() async throws {
     let queryCount = Atomic(0)
-    let shells = servers(
+    let shells = serverShells(
       3, down: { queryCount.add(1, ordering: .relaxed).newValue > 6 ? [] : [2] },
       [("do-other;", succeeds)])
     let run = TestRun(shells: shells, clock: NoTimeoutClock(), parallelism: 1)
     let other = Step(
       id("other"), title: "other", host: "m3", instructions: [.run(script: "do-other;")])
-    let summary = try await apply(run, [restart(1), other], quorum(3))
+    let summary = try await apply(run, [restartStep(1), other], quorumCheck(3))
     #expect(summary.verdict == .done)
     #expect(run.log.startedSteps == [id("other"), id("m1")].map(\.description))
     #expect(
@@ -143,10 +143,10 @@ struct QuorumSchedulingTests {
 
   @Test("fails a step after the quorum timeout and skips its dependents")
   func quorumTimeout() async throws {
-    let run = TestRun(shells: servers(3, down: { [2] }), clock: NoTimeoutClock())
+    let run = TestRun(shells: serverShells(3, down: { [2] }), clock: NoTimeoutClock())
     var next = step("next", after: ["m1"])
     next.host = "m3"
-    let summary = try await apply(run, [restart(1), next], quorum(3, timeoutSeconds: 20))
+    let summary = try await apply(run, [restartStep(1), next], quorumCheck(3, timeoutSeconds: 20))
     let diagnostic = failure(summary, "m1")
     #expect(
       diagnostic?.summary
@@ -161,8 +161,8 @@ struct QuorumSchedulingTests {
   func stop() async throws {
     let clock = ManualClock()
     let stop = StopRequest()
-    let run = TestRun(shells: servers(3, down: { [2] }), clock: clock)
-    let applying = Task { try await apply(run, [restart(1)], quorum(3), stop: stop) }
+    let run = TestRun(shells: serverShells(3, down: { [2] }), clock: clock)
+    let applying = Task { try await apply(run, [restartStep(1)], quorumCheck(3), stop: stop) }
     #expect(await eventually { !waitReasons(run).isEmpty })
     stop.request()
     #expect(try await applying.value.stepResults.map(\.outcome) == [.notStarted])
@@ -170,8 +170,8 @@ struct QuorumSchedulingTests {
 
   @Test("an unreachable server counts as unhealthy")
   func unreachableServer() async throws {
-    let run = TestRun(shells: Array(servers(3).prefix(2)), clock: NoTimeoutClock())
-    let summary = try await apply(run, [restart(1)], quorum(3, timeoutSeconds: 10))
+    let run = TestRun(shells: Array(serverShells(3).prefix(2)), clock: NoTimeoutClock())
+    let summary = try await apply(run, [restartStep(1)], quorumCheck(3, timeoutSeconds: 10))
     #expect(failure(summary, "m1")?.reason?.contains("not healthy: m3") == true)
   }
 
@@ -198,13 +198,13 @@ struct QuorumSchedulingTests {
       hasFailed.store(true, ordering: .relaxed)
       return CommandOutput(status: 7)
     }
-    let shells = servers(
+    let shells = serverShells(
       3,
       down: {
         guard hasFailed.load(ordering: .relaxed) else { return [] }
         return queryCount.add(1, ordering: .relaxed).newValue > queries ? [] : [3]
       }, [("undo-m1;", succeeds), ("do-m1;", fails)])
-    var step = restart(1)
+    var step = restartStep(1)
     step.undo = [.run(script: "undo-m1;")]
     return FailingRestart(
       run: TestRun(shells: shells, clock: clock), step: step, shell: shells[0])
@@ -213,7 +213,7 @@ struct QuorumSchedulingTests {
   @Test("delays the rollback of a restart until the other servers have quorum")
   func undoWaits() async throws {
     let failing = failingRestart(for: 9)
-    let summary = try await apply(failing.run, [failing.step], quorum(3))
+    let summary = try await apply(failing.run, [failing.step], quorumCheck(3))
     #expect(failure(summary, "m1")?.reason == "the step was rolled back")
     #expect(failing.commands.count == 2)
     #expect(
@@ -226,7 +226,7 @@ struct QuorumSchedulingTests {
   @Test("skips a rollback that could lose quorum, and reports why")
   func rollbackWithoutQuorum() async throws {
     let failing = failingRestart(for: .max)
-    let summary = try await apply(failing.run, [failing.step], quorum(3, timeoutSeconds: 20))
+    let summary = try await apply(failing.run, [failing.step], quorumCheck(3, timeoutSeconds: 20))
     let diagnostic = failure(summary, "m1")
     let why = "the step was not rolled back because etcd could lose quorum: "
     #expect(diagnostic?.reason?.hasPrefix(why) == true)
@@ -240,7 +240,7 @@ struct QuorumSchedulingTests {
   func stoppedBeforeUndo(usesCtrlC: Bool) async throws {
     let failing = failingRestart(for: .max, clock: ManualClock())
     let stop = StopRequest()
-    let applying = Task { try await apply(failing.run, [failing.step], quorum(3), stop: stop) }
+    let applying = Task { try await apply(failing.run, [failing.step], quorumCheck(3), stop: stop) }
     #expect(await eventually { !waitReasons(failing.run).isEmpty })
     if usesCtrlC {
       stop.request()

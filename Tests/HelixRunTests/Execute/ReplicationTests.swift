@@ -9,7 +9,7 @@ import Testing
 @Suite("copying a file to another host")
 struct ReplicationTests {
   private let scratch: ScratchFolder
-  private let copy = "second/it's a snapshot"
+  private let replicaPath = "second/it's a snapshot"
 
   init() throws {
     scratch = try ScratchFolder()
@@ -39,11 +39,11 @@ struct ReplicationTests {
     let run = TestRun(shells: [SpyShell(), SpyShell("web-2")])
     try await replicate(with: run)
     #expect(warnings(of: run) == [])
-    let isIdentical = FileManager.default.contents(atPath: scratch.file(copy)) == content
+    let isIdentical = FileManager.default.contents(atPath: scratch.file(replicaPath)) == content
     #expect(isIdentical)
-    let attributes = try FileManager.default.attributesOfItem(atPath: scratch.file(copy))
+    let attributes = try FileManager.default.attributesOfItem(atPath: scratch.file(replicaPath))
     #expect(attributes[.modificationDate] as? Date == time)
-    #expect(try [scratch.mode(of: copy), scratch.mode(of: "second")] == [0o600, 0o700])
+    #expect(try [scratch.mode(of: replicaPath), scratch.mode(of: "second")] == [0o600, 0o700])
   }
 
   @Test(

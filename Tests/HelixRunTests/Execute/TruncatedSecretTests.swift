@@ -9,7 +9,7 @@ import Testing
 struct TruncatedSecretTests {
   private static let secret = "c4n4ry-0123456789-abcdefghij-t41l"
   /// A line in which the secret crosses the width limit.
-  private static let line = String(repeating: "x", count: 380) + secret + "\n"
+  private static let lineEndingInSecret = String(repeating: "x", count: 380) + secret + "\n"
   private static let redactedLine = String(repeating: "x", count: 380) + "‹secret token›"
 
   /// Applies one step with a registered secret, and returns the failure's last lines and all reported text.
@@ -28,7 +28,7 @@ struct TruncatedSecretTests {
     return (failure(summary, "only")?.evidence?.lastLines, "\(summary) \(run.log.events)")
   }
 
-  private func shell(_ outputs: CommandOutput...) -> ScriptedShell {
+  private func scriptedShell(_ outputs: CommandOutput...) -> ScriptedShell {
     ScriptedShell("web-1", [("sh", respondInOrder(outputs))])
   }
 
@@ -41,8 +41,8 @@ struct TruncatedSecretTests {
       .wait(Wait("it is", script: "it", timeout: 0, interval: 1, diagnosis: "journal")),
     ])
   func width(instruction: Instruction) async throws {
-    let output = CommandOutput(status: 1, output: Self.line, errors: Self.line)
-    let (lines, everything) = try await apply(instruction, on: shell(output))
+    let output = CommandOutput(status: 1, output: Self.lineEndingInSecret, errors: Self.lineEndingInSecret)
+    let (lines, everything) = try await apply(instruction, on: scriptedShell(output))
     #expect(lines?.last == Self.redactedLine)
     #expect(!everything.contains("c4n4ry"))
   }
@@ -51,7 +51,7 @@ struct TruncatedSecretTests {
   func longSecret() async throws {
     let token = String(repeating: "eyJhbGciOi", count: 90)
     let output = CommandOutput(status: 1, errors: "invalid token \(token)\n")
-    let (lines, _) = try await apply(.run(script: "it"), on: shell(output), secret: token)
+    let (lines, _) = try await apply(.run(script: "it"), on: scriptedShell(output), secret: token)
     #expect(lines == ["invalid token ‹secret token›"])
   }
 
@@ -59,7 +59,7 @@ struct TruncatedSecretTests {
   func limits() async throws {
     let text = (1...50).map { "\($0)\n" }.joined() + String(repeating: "x", count: 401)
     let output = CommandOutput(status: 1, errors: text)
-    let (lines, _) = try await apply(.run(script: "it"), on: shell(output))
+    let (lines, _) = try await apply(.run(script: "it"), on: scriptedShell(output))
     #expect(lines == (32...50).map(String.init) + [String(repeating: "x", count: 400) + "…"])
   }
 
@@ -67,7 +67,7 @@ struct TruncatedSecretTests {
   func severalLines() async throws {
     let key = "c4n4ry-first\nc4n4ry-second\nAQ=="
     let output = CommandOutput(status: 1, errors: key + String(repeating: "\nmore", count: 18))
-    let (lines, _) = try await apply(.run(script: "it"), on: shell(output), secret: key + "\n")
+    let (lines, _) = try await apply(.run(script: "it"), on: scriptedShell(output), secret: key + "\n")
     #expect(lines == ["‹secret token›"] + Array(repeating: "more", count: 18))
   }
 
@@ -79,14 +79,14 @@ struct TruncatedSecretTests {
     ])
   func whiteSpace(secret: String, printed: String) async throws {
     let output = CommandOutput(status: 1, errors: "got \(printed)\n")
-    let (lines, _) = try await apply(.run(script: "it"), on: shell(output), secret: secret)
+    let (lines, _) = try await apply(.run(script: "it"), on: scriptedShell(output), secret: secret)
     #expect(lines == ["got ‹secret token›"])
   }
 
   @Test("drops a truncated last line, which may contain part of a secret")
   func byteLimit() async throws {
     let output = CommandOutput(status: 1, output: "first\ntoken c4n4ry-01", isTruncated: true)
-    let (lines, _) = try await apply(.run(script: "it"), on: shell(output))
+    let (lines, _) = try await apply(.run(script: "it"), on: scriptedShell(output))
     #expect(lines == ["first"])
   }
 
@@ -95,27 +95,27 @@ struct TruncatedSecretTests {
     let scratch = try ScratchFolder()
     let output = CommandOutput(status: 0, output: "first\nsec", isTruncated: true)
     _ = try await apply(
-      .fetch(Fetch(script: "it", localPath: scratch.file("f"))), on: shell(output))
+      .fetch(Fetch(script: "it", localPath: scratch.file("f"))), on: scriptedShell(output))
     #expect(try scratch.textIfPresent(of: "f") == nil)
   }
 
   @Test("a fetched file keeps its secrets, long lines and control characters")
   func exactFetch() async throws {
     let scratch = try ScratchFolder()
-    let output = CommandOutput(status: 0, output: Self.line + "\t\u{1B}[0m \r\nend")
+    let output = CommandOutput(status: 0, output: Self.lineEndingInSecret + "\t\u{1B}[0m \r\nend")
     _ = try await apply(
-      .fetch(Fetch(script: "it", localPath: scratch.file("f"))), on: shell(output))
+      .fetch(Fetch(script: "it", localPath: scratch.file("f"))), on: scriptedShell(output))
     #expect(try scratch.textIfPresent(of: "f") == output.output)
   }
 
   @Test("hides a secret in a background step's long or partly written last line")
   func progress() async throws {
     let running = "helix-step running - 1 run-1 alice\n"
-    let outputs = shell(
+    let outputs = scriptedShell(
       CommandOutput(status: 0, output: running),
       CommandOutput(status: 0, output: running + "token c4n4ry-01"),
-      CommandOutput(status: 0, output: running + Self.line),
-      CommandOutput(status: 0, output: "helix-step finished 1 1 run-1 alice\n" + Self.line))
+      CommandOutput(status: 0, output: running + Self.lineEndingInSecret),
+      CommandOutput(status: 0, output: "helix-step finished 1 1 run-1 alice\n" + Self.lineEndingInSecret))
     let (lines, everything) = try await apply(
       .launch(BackgroundScript("it", script: "it", timeout: 60)), on: outputs)
     #expect(lines == [Self.redactedLine])
@@ -145,7 +145,7 @@ struct TruncatedSecretTests {
     let observer = Observer(
       shells: HostShells(
         hosts: [host("web-1")],
-        remote: ScriptedProvider([shell(CommandOutput(status: 2, errors: Self.line))])),
+        remote: ScriptedProvider([scriptedShell(CommandOutput(status: 2, errors: Self.lineEndingInSecret))])),
       key: SecretValue(Self.secret), clock: ManualClock(), events: EventLog())
     let observation = try await observer.observe(["web-1": []])
     let failure = try #require(observation.unreachableReason(of: "web-1"))

@@ -19,7 +19,7 @@ private let joinDiagnosis = TimeoutDiagnosis(
 struct WaitTests {
   private let clock = EagerClock()
 
-  private func wait(
+  private func runWait(
     _ rules: [(String, ScriptedShell.Answer)], timeout: Int = 60, diagnosis: String? = "joining"
   ) async throws -> TestRun {
     let run = TestRun(
@@ -32,18 +32,18 @@ struct WaitTests {
     return run
   }
 
-  private func failure(
+  private func waitFailure(
     _ rules: [(String, ScriptedShell.Answer)], timeout: Int = 60, diagnosis: String? = "joining"
   ) async -> Diagnostic? {
     await #expect(throws: Diagnostic.self) {
-      _ = try await wait(rules, timeout: timeout, diagnosis: diagnosis)
+      _ = try await runWait(rules, timeout: timeout, diagnosis: diagnosis)
     }
   }
 
   @Test("fails immediately if the host key has changed")
   func otherHostKey() async {
     let changed: ScriptedShell.Answer = { _ in throw Diagnostic("another host key") }
-    #expect(await failure([("is-ready;", changed)])?.summary == "another host key")
+    #expect(await waitFailure([("is-ready;", changed)])?.summary == "another host key")
     let run = TestRun(shells: [ScriptedShell("web-1", [("sh -s", changed)])], clock: clock)
     for instruction in [
       Instruction.reboot(Reboot()),
@@ -57,7 +57,7 @@ struct WaitTests {
 
   @Test("returns as soon as the condition is met")
   func conditionMet() async throws {
-    _ = try await wait([("is-ready;", respondInOrder([notReady, notReady, ready]))])
+    _ = try await runWait([("is-ready;", respondInOrder([notReady, notReady, ready]))])
     #expect(clock.now == .seconds(4))
   }
 
@@ -98,7 +98,7 @@ struct WaitTests {
   func timesOut() async throws {
     let journal = CommandOutput(
       status: 0, output: "token mismatch\ndial: connection refused\nsomething else\n")
-    let error = await failure([
+    let error = await waitFailure([
       ("is-ready;", respondInOrder([notReady])), ("read-journal;", respondInOrder([journal])),
     ])
     #expect(
@@ -147,7 +147,7 @@ struct WaitTests {
 
   @Test("quotes the last check's output if there is no diagnosis")
   func noDiagnosis() async throws {
-    let error = await failure([("is-ready;", respondInOrder([notReady]))], diagnosis: nil)
+    let error = await waitFailure([("is-ready;", respondInOrder([notReady]))], diagnosis: nil)
     #expect(error?.evidence?.lastLines == ["NotReady"])
     #expect(error?.reason == nil)
     #expect(error?.remedy != nil)
@@ -156,7 +156,7 @@ struct WaitTests {
   @Test("stops waiting after the same fatal error is diagnosed twice in a row")
   func persistentFatalError() async throws {
     let journal = CommandOutput(status: 0, output: "level=fatal token mismatch\n")
-    let error = await failure(
+    let error = await waitFailure(
       [("is-ready;", respondInOrder([notReady])), ("read-journal;", respondInOrder([journal]))],
       timeout: 600)
     #expect(
@@ -169,7 +169,7 @@ struct WaitTests {
     let fatal = CommandOutput(status: 0, output: "token mismatch\n")
     let transient = CommandOutput(status: 0, output: "connection refused\n")
     let answers = [CommandOutput](repeating: notReady, count: 24) + [ready]
-    _ = try await wait(
+    _ = try await runWait(
       [
         ("is-ready;", respondInOrder(answers)),
         ("read-journal;", respondInOrder([fatal, transient, fatal, transient])),
@@ -178,7 +178,7 @@ struct WaitTests {
 
   @Test("reconnects with exponential backoff after a lost connection")
   func reconnect() async throws {
-    let run = try await wait([
+    let run = try await runWait([
       ("is-ready;", respondInOrder([notReady, nil, nil, nil, notReady, ready]))
     ])
     #expect(
@@ -193,7 +193,7 @@ struct WaitTests {
   func lateReconnect() async throws {
     var answers = [CommandOutput?](repeating: nil, count: 7)
     answers += [CommandOutput?](repeating: notReady, count: 20)
-    _ = try await wait([
+    _ = try await runWait([
       ("is-ready;", respondInOrder(answers + [ready])),
       ("read-journal;", respondInOrder([ready])),
     ])
@@ -203,7 +203,7 @@ struct WaitTests {
   @Test("a long wait reports its time limit once")
   func reportsDeadline() async throws {
     let answers = [CommandOutput?](repeating: notReady, count: 20)
-    let run = try await wait([("is-ready;", respondInOrder(answers + [ready]))], diagnosis: nil)
+    let run = try await runWait([("is-ready;", respondInOrder(answers + [ready]))], diagnosis: nil)
     #expect(run.log.notes == ["waiting until web-1 is ready (30 s left)"])
   }
 
@@ -213,7 +213,7 @@ struct WaitTests {
       try await clock.sleep(for: .milliseconds(30_400))
       return clock.now > .seconds(31) ? ready : notReady
     }
-    let run = try await wait([("is-ready;", slow)], timeout: 90, diagnosis: nil)
+    let run = try await runWait([("is-ready;", slow)], timeout: 90, diagnosis: nil)
     #expect(run.log.notes == ["waiting until web-1 is ready (59 s left)"])
   }
 
@@ -221,7 +221,7 @@ struct WaitTests {
   func reportsCause() async throws {
     let answers = [CommandOutput?](repeating: notReady, count: 28)
     let journal = CommandOutput(status: 0, output: "dial: connection refused\n")
-    let run = try await wait([
+    let run = try await runWait([
       ("is-ready;", respondInOrder(answers + [ready])),
       ("read-journal;", respondInOrder([journal])),
     ])
@@ -236,7 +236,7 @@ struct WaitTests {
   func reportsUrgentLine() async throws {
     let answers = [CommandOutput?](repeating: notReady, count: 12)
     let journal = CommandOutput(status: 0, output: "loop: exit\n")
-    let run = try await wait([
+    let run = try await runWait([
       ("is-ready;", respondInOrder(answers + [ready])),
       ("read-journal;", respondInOrder([journal])),
     ])
@@ -245,7 +245,7 @@ struct WaitTests {
 
   @Test("reports the last connection error of a host that stays unreachable")
   func staysUnreachable() async throws {
-    let error = await failure([
+    let error = await waitFailure([
       ("is-ready;", respondInOrder([nil])), ("read-journal;", respondInOrder([nil])),
     ])
     #expect(error?.evidence?.lastLines == ["connection lost: broken pipe"])

@@ -9,7 +9,7 @@ import Testing
 @Suite("a full disk")
 struct FullDiskTests {
   /// Makes every write to a file in the host's state directory fail with ENOSPC.
-  private func fill(_ name: String, on machine: FakeHost) throws {
+  private func simulateFullDisk(_ name: String, on machine: FakeHost) throws {
     try machine.put("", in: "state/lock/highest")
     try #require(symlink("/dev/full", "\(machine.folder)/state/\(name)") == 0)
   }
@@ -25,7 +25,7 @@ struct FullDiskTests {
   func lock(file: String) async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
-    try fill(file, on: machine)
+    try simulateFullDisk(file, on: machine)
     let lock = ClusterLock(
       cluster: "helix", servers: ["web-1"], agents: [], others: [], shells: shells(of: [machine]),
       run: runIdentity("run-1"), clock: ManualClock())
@@ -38,7 +38,7 @@ struct FullDiskTests {
   func firstStep() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
-    try fill("fence.new", on: machine)
+    try simulateFullDisk("fence.new", on: machine)
     let fence = Fence(number: 1, runOwner: "alice", cluster: "helix", members: ["web-1"])
     let summary = try await TestRun(shells: [machine], fence: fence)
       .apply([step("first", instructions: [.run(script: "true")])])

@@ -90,7 +90,7 @@ struct LostLockTests {
     let servers = try LockServers(3)
     let clock = ManualClock()
     let held = try await servers.acquire(runIdentity("first"), clock: clock)
-    try await unlock(servers)
+    try await forceUnlock(servers)
     #expect(servers.machines[0].text(of: "state/fence") == "9 bob on laptop, who unlocked\n")
     await servers.tick(clock)
     #expect(await held.lossReason?.reason?.hasPrefix("the lock was removed on master-") == true)
@@ -98,7 +98,7 @@ struct LostLockTests {
     #expect(next.fence.number == 10)
   }
 
-  private func unlock(_ servers: LockServers) async throws {
+  private func forceUnlock(_ servers: LockServers) async throws {
     for machine in servers.machines {
       let script = LockScripts.remove(
         holder: "first", number: 9, by: runIdentity("unlock", user: "bob"))
@@ -113,7 +113,7 @@ struct LostLockTests {
   func fenceRejection() async throws {
     let servers = try LockServers(3)
     let held = try await servers.acquire(runIdentity("first"))
-    try await unlock(servers)
+    try await forceUnlock(servers)
     var failure = Diagnostic("it failed")
     await held.recheck(after: [failure])
     #expect(await held.lossReason == nil)

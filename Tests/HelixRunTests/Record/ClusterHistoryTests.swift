@@ -29,7 +29,7 @@ final class ClusterHistoryTests {
     ClusterHistory(servers: servers.map(\.host), shells: shells(of: servers), clock: clock)
   }
 
-  private func phase(user: String = "alice", hosts: [String] = ["a"], detail: String = "")
+  private func phaseEvents(user: String = "alice", hosts: [String] = ["a"], detail: String = "")
     -> [Event]
   {
     let change = RunOverview.Item(.update, "file", detail: detail, hosts: hosts)
@@ -53,11 +53,11 @@ final class ClusterHistoryTests {
   @Test("merges the histories of servers that missed a run or a phase")
   func mergesHistories() async throws {
     let user = "bob'\n$(exit 1) \\n %s"
-    await store("1", phase())
+    await store("1", phaseEvents())
     servers[0].isDisconnected = true
-    await store("1", phase() + phase())
+    await store("1", phaseEvents() + phaseEvents())
     (servers[0].isDisconnected, servers[1].isDisconnected) = (false, true)
-    await store("2", phase(user: user))
+    await store("2", phaseEvents(user: user))
     #expect(await history.read().problems.map(\.severity) == [.warning])
     servers[1].isDisconnected = false
     let runs = try #require(await history.read().runs)
@@ -70,7 +70,7 @@ final class ClusterHistoryTests {
     "prefers a run's final summary over an interim summary", arguments: [0, 1])
   func finalResult(unreachable: Int) async throws {
     let events = [
-      phase()[0], .runEnded(.init(verdict: .done, steps: [:], seconds: 2, isPhase: true)),
+      phaseEvents()[0], .runEnded(.init(verdict: .done, steps: [:], seconds: 2, isPhase: true)),
     ]
     await store("1", events)
     #expect(await history.read().runs?.map(\.end) == [nil])
@@ -82,7 +82,7 @@ final class ClusterHistoryTests {
 
   @Test("keeps the summaries of runs that end at the same time")
   func concurrentRuns() async {
-    let (history, events) = (history, phase())
+    let (history, events) = (history, phaseEvents())
     let ids = (10..<30).map { "\($0)" }
     await withTaskGroup { group in
       for id in ids {
@@ -115,7 +115,7 @@ final class ClusterHistoryTests {
     let step = StepID(ResourceAddress(host: "a", kind: "k"), "s")
     await store(
       "1",
-      phase(hosts: (1...2000).map { "worker-\($0)" }, detail: String(repeating: "é", count: 999))
+      phaseEvents(hosts: (1...2000).map { "worker-\($0)" }, detail: String(repeating: "é", count: 999))
         + [.stepEnded(.init(step: step, outcome: .failed(why), seconds: 1))])
     let lines = try #require(servers[0].text(of: "state/history")).split(separator: "\n")
     #expect(lines.count == ClusterHistory.maxRuns)
@@ -130,9 +130,9 @@ final class ClusterHistoryTests {
 
   @Test("deletes the history on an uninstalled server")
   func uninstalledServer() async {
-    await store("1", phase())
+    await store("1", phaseEvents())
     unlink("\(servers[0].folder)/state/k3s")
-    await store("2", phase())
+    await store("2", phaseEvents())
     #expect(servers[0].text(of: "state/history") == nil)
     #expect(await history.read().runs?.map(\.started) == ["1", "2"])
   }
@@ -144,7 +144,7 @@ final class ClusterHistoryTests {
       await clock.waitForSleepers(1)
       clock.advance(by: .seconds(3))
     }
-    await store("1", phase())
+    await store("1", phaseEvents())
     await advancing.value
   }
 

@@ -19,17 +19,17 @@ enum RandomSetup {
     var additions: Set<StepID> = []
     var downHosts: Set<HostName> = []
     if voting > 2, random.once(in: 5) {
-      replace(servers[voting - 1], &steps, &additions)
+      addReplacementSteps(servers[voting - 1], &steps, &additions)
       downHosts.insert(servers[voting - 1])
     }
-    for server in servers.dropFirst(voting) { join(server, &steps, &additions) }
+    for server in servers.dropFirst(voting) { addJoinSteps(server, &steps, &additions) }
     if random.once(in: 2) { takeDown(servers.prefix(voting), &downHosts, &steps, &random) }
     for _ in 0..<random.number(0...min(6, voting * 2)) {
       let server = servers[random.number(0...max(0, voting - 1))]
-      add(.voter(server), on: server, to: &steps, &random)
+      addStep(.voter(server), on: server, to: &steps, &random)
     }
     for _ in 0..<random.number(0...5) {
-      add(nil, on: agents[random.number(0...9)], to: &steps, &random)
+      addStep(nil, on: agents[random.number(0...9)], to: &steps, &random)
     }
     let quorum = QuorumCheck(
       servers: servers.map { .init(host: $0, node: $0.rawValue) }, script: "",
@@ -38,7 +38,7 @@ enum RandomSetup {
     return SimulationSetup(graph, quorum: quorum, additions: additions, downHosts: downHosts)
   }
 
-  private static func add(
+  private static func addStep(
     _ cost: QuorumCost?, on host: HostName, to steps: inout [Step], _ random: inout SplitMix64
   ) {
     var (after, follows): ([StepID], [StepID]) = ([], [])
@@ -59,12 +59,12 @@ enum RandomSetup {
   ) {
     for server in servers where random.once(in: 3) {
       guard downHosts.insert(server).inserted, random.once(in: 2) else { continue }
-      add(nil, on: server, to: &steps, &random)
+      addStep(nil, on: server, to: &steps, &random)
       steps[steps.count - 1].healthyVoterOnSuccess = server
     }
   }
 
-  private static func join(
+  private static func addJoinSteps(
     _ host: HostName, after: [StepID] = [], _ steps: inout [Step], _ additions: inout Set<StepID>
   ) {
     let id = StepID(ResourceAddress(host: host, kind: "test"), "join")
@@ -75,12 +75,12 @@ enum RandomSetup {
     additions.insert(id)
   }
 
-  private static func replace(
+  private static func addReplacementSteps(
     _ host: HostName, _ steps: inout [Step], _ additions: inout Set<StepID>
   ) {
     let id = StepID(ResourceAddress(host: host, kind: "test"), "forget")
     steps.append(
       Step(id, title: "a step", host: hosts[0], instructions: [], quorumCost: .membership))
-    join(host, after: [id], &steps, &additions)
+    addJoinSteps(host, after: [id], &steps, &additions)
   }
 }

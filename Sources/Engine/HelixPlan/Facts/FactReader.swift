@@ -7,7 +7,7 @@ package struct FactReader: Sendable {
   /// The user that `read` looks up facts for.
   package var user = Become.root
   private var usedFacts: Set<UsedFact> = []
-  private var views: [ViewKey: View] = [:]
+  private var cachedViews: [ViewKey: View] = [:]
   private var cachedViewsHost: HostName?
   /// A cache of parsed facts for the most recent host.
   ///
@@ -132,20 +132,20 @@ package struct FactReader: Sendable {
     if let host = address?.host, host != cachedViewsHost {
       // Like parsed facts, per-resource views are cached only for the most recent host.
       cachedViewsHost = host
-      views = views.filter { $0.key.address == nil }
+      cachedViews = cachedViews.filter { $0.key.address == nil }
     }
     let id = ViewKey(type: ObjectIdentifier(type), address: address)
     let view: View
-    if let known = views[id] {
+    if let known = cachedViews[id] {
       view = known
     } else {
       var inner = self
       inner.usedFacts = []
       let result = Result<any Sendable, Diagnostic> { () throws(Diagnostic) in try make(&inner) }
       view = View(result: result, usedFacts: inner.usedFacts)
-      (views, cachedViewsHost) = (inner.views, inner.cachedViewsHost)
+      (cachedViews, cachedViewsHost) = (inner.cachedViews, inner.cachedViewsHost)
       (parsedFacts, parsedFactsHost) = (inner.parsedFacts, inner.parsedFactsHost)
-      views[id] = view
+      cachedViews[id] = view
     }
     usedFacts.formUnion(view.usedFacts)
     guard let value = try view.result.get() as? Shared else {

@@ -91,10 +91,10 @@ package struct ServerLock: Hashable, Sendable {
     self.state = state
     highestRunNumber = max(
       values.number("highest"), values.number("fence"), values.number("number"))
-    holder = state == .free ? nil : Self.holder(values)
+    holder = state == .free ? nil : Self.parseHolder(values)
   }
 
-  private static func holder(_ values: [String: String]) -> LockHolder {
+  private static func parseHolder(_ values: [String: String]) -> LockHolder {
     func word(_ key: String) -> String { values[key].map(sanitizedLine) ?? "unknown" }
     let uptime = values.number("uptime")
     let isSameBoot = values["boot"] == values["now-boot"]

@@ -215,15 +215,15 @@ extension ClaimCheck {
     let others = held.filter { $0.state != .running }
     var message = ""
     if !running.isEmpty {
-      message += "; a step is in progress on \(names(of: running))"
+      message += "; a step is in progress on \(claimNames(of: running))"
     }
     if !others.isEmpty {
-      message += "; a failed step may still stop \(names(of: others))"
+      message += "; a failed step may still stop \(claimNames(of: others))"
     }
     return message
   }
 
-  private func names(of held: [QuorumTracker.GrantedClaim]) -> String {
+  private func claimNames(of held: [QuorumTracker.GrantedClaim]) -> String {
     held.map { $0.claim.subject?.rawValue ?? "one of the servers" }.joined(separator: " and ")
   }
 }

@@ -88,7 +88,7 @@ package struct QuorumTracker: Sendable {
   let servers: [QuorumCheck.Server]
   /// The voting members according to the latest reading.
   package private(set) var votes = Votes()
-  private var streaks: [HostName: Streak] = [:]
+  private var healthStreaks: [HostName: Streak] = [:]
   private var now = Duration.zero
 
   package init(servers: [QuorumCheck.Server]) { self.servers = servers }
@@ -99,14 +99,14 @@ package struct QuorumTracker: Sendable {
     self.now = now
     for server in servers {
       let isHealthy = statuses[server.host] == nil ? nil : votes.healthyVoters.contains(server.node)
-      if var streak = streaks[server.host], streak.isHealthy == isHealthy,
+      if var streak = healthStreaks[server.host], streak.isHealthy == isHealthy,
         now - streak.lastReadingTime <= Self.maximumReadingGap
       {
         streak.lastReadingTime = now
         streak.readingCount += 1
-        streaks[server.host] = streak
+        healthStreaks[server.host] = streak
       } else {
-        streaks[server.host] = Streak(isHealthy: isHealthy, startTime: now, lastReadingTime: now)
+        healthStreaks[server.host] = Streak(isHealthy: isHealthy, startTime: now, lastReadingTime: now)
       }
     }
   }
@@ -115,8 +115,8 @@ package struct QuorumTracker: Sendable {
   ///
   /// If `host` is nil, discards the history of all servers.
   package mutating func resetHistory(_ host: HostName?) {
-    guard let host else { return streaks = [:] }
-    streaks[host] = nil
+    guard let host else { return healthStreaks = [:] }
+    healthStreaks[host] = nil
   }
 
   /// Updates the members as if the step had succeeded.
@@ -137,7 +137,7 @@ package struct QuorumTracker: Sendable {
 
   /// Returns whether a server has been consistently healthy, or consistently unhealthy, for `stabilityPeriod`.
   func isConsistently(healthy: Bool, _ host: HostName) -> Bool {
-    guard let streak = streaks[host] else { return false }
+    guard let streak = healthStreaks[host] else { return false }
     return streak.isHealthy == healthy && now - streak.startTime >= Self.stabilityPeriod
       && streak.readingCount >= Self.minimumReadings
   }

@@ -9,10 +9,10 @@ package struct StepGraph: Hashable, Sendable {
 
   /// - Throws: a diagnostic for each duplicate step, missing dependency or cycle. Cycles are checked last.
   package init(_ steps: [Step]) throws(Diagnostics) {
-    let problems = Self.duplicates(in: steps) + Self.missingDependencies(in: steps)
+    let problems = Self.duplicateIDErrors(in: steps) + Self.missingDependencies(in: steps)
     guard problems.isEmpty else { throw Diagnostics(problems) }
-    let (ordered, blocked) = Self.sort(steps)
-    guard blocked.isEmpty else { throw Diagnostics(Self.cycles(in: blocked)) }
+    let (ordered, blocked) = Self.sortTopologically(steps)
+    guard blocked.isEmpty else { throw Diagnostics(Self.cycleErrors(in: blocked)) }
     self.steps = ordered
   }
 
@@ -20,7 +20,7 @@ package struct StepGraph: Hashable, Sendable {
 }
 
 extension StepGraph {
-  private static func duplicates(in steps: [Step]) -> [Diagnostic] {
+  private static func duplicateIDErrors(in steps: [Step]) -> [Diagnostic] {
     var seen: Set<StepID> = []
     seen.reserveCapacity(steps.count)
     var problems: [Diagnostic] = []
@@ -50,7 +50,7 @@ extension StepGraph {
   }
 
   /// Sorts topologically with Kahn's algorithm; steps that become ready together keep their input order.
-  private static func sort(_ steps: [Step]) -> (ordered: [Step], blocked: [Step]) {
+  private static func sortTopologically(_ steps: [Step]) -> (ordered: [Step], blocked: [Step]) {
     var links = steps.dependencyLinks()
     var ready = steps.indices.filter { links.dependencyCounts[$0] == 0 }
     var next = 0
@@ -68,7 +68,7 @@ extension StepGraph {
   /// Returns one diagnostic per cycle.
   ///
   /// Each cycle is listed starting at its smallest step ID, so that the message is deterministic.
-  private static func cycles(in blocked: [Step]) -> [Diagnostic] {
+  private static func cycleErrors(in blocked: [Step]) -> [Diagnostic] {
     let byID = Dictionary(blocked.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
     var visited: Set<StepID> = []
     var problems: [Diagnostic] = []

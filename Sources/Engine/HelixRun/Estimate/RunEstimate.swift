@@ -26,12 +26,12 @@ package struct RunEstimate: Sendable {
     let work = { (step: Step) in times.measuredSeconds(step) ?? StepTimes.defaultSeconds(step) }
     let total = { (step: Step) in work(step) + Double(step.watch ?? 0) }
     durations = Dictionary(graph.steps.map { ($0.id, total($0)) }) { first, _ in first }
-    seconds = graph.duration(parallelism, total)
-    let measured = graph.duration(parallelism) { times.measuredSeconds($0) ?? 0 }
+    seconds = graph.simulatedSeconds(parallelism, total)
+    let measured = graph.simulatedSeconds(parallelism) { times.measuredSeconds($0) ?? 0 }
     // The estimate counts as measured even if a few short steps have no recorded duration.
     basis =
       measured == 0
-      ? .defaults : measured >= 0.9 * graph.duration(parallelism, work) ? .earlierRuns : .both
+      ? .defaults : measured >= 0.9 * graph.simulatedSeconds(parallelism, work) ? .earlierRuns : .both
   }
 
   /// Returns the expected duration of a step in seconds.
@@ -41,7 +41,7 @@ package struct RunEstimate: Sendable {
   ///
   /// `running` maps each running step to its elapsed seconds.
   package func remainingSeconds(ended: Set<StepID>, running: [StepID: Double]) -> Double {
-    graph.duration(parallelism) { step in
+    graph.simulatedSeconds(parallelism) { step in
       ended.contains(step.id) ? 0 : max(0, seconds(of: step.id) - (running[step.id] ?? 0))
     }
   }
@@ -49,7 +49,7 @@ package struct RunEstimate: Sendable {
 
 extension StepGraph {
   /// Returns the simulated duration of the graph in seconds, assuming that every step succeeds.
-  fileprivate func duration(_ parallelism: Int, _ seconds: (Step) -> Double) -> Double {
+  fileprivate func simulatedSeconds(_ parallelism: Int, _ seconds: (Step) -> Double) -> Double {
     var walk = GraphWalk(self)
     var now = 0.0
     var running: [(step: StepID, end: Double)] = []

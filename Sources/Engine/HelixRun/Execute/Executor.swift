@@ -106,8 +106,8 @@ extension Executor {
     var mayBegin: Bool { !stop.isRequested && !Task.isCancelled }
     let batch = walk.begin(atMost: mayBegin ? parallelism : 0, now: context.clock.now)
     await reportWaiting(batch.waiting, state)
-    for (step, failure) in batch.rollbacks { undo(step, failure, runner, &group) }
-    for step in batch.started { await begin(step, runner, &state, &group) }
+    for (step, failure) in batch.rollbacks { startRollback(step, failure, runner, &group) }
+    for step in batch.started { await startStep(step, runner, &state, &group) }
     if batch.needsQuorumCheck, let quorumQuery {
       group.addTask { .quorumChecked(await quorumQuery.etcdStatuses()) }
     }
@@ -120,8 +120,8 @@ extension Executor {
       let result = walk.applyQuorumCheck(answers, now: context.clock.now, mayBegin: mayBegin)
       // Report finished steps first, because the next step may have been waiting for them.
       await report(result, &state)
-      if let (step, failure) = result.rollback { undo(step, failure, runner, &group) }
-      if let step = result.started { await begin(step, runner, &state, &group) }
+      if let (step, failure) = result.rollback { startRollback(step, failure, runner, &group) }
+      if let step = result.started { await startStep(step, runner, &state, &group) }
     case .quorumCheckDue: state.timerDeadline = nil
     case .stopRequested:
       guard walk.stop(.afterRunning) else { return true }
@@ -136,7 +136,7 @@ extension Executor {
     return true
   }
 
-  private func begin(
+  private func startStep(
     _ step: Step, _ runner: StepRunner, _ state: inout LoopState,
     _ group: inout TaskGroup<LoopEvent>
   ) async {
@@ -150,7 +150,7 @@ extension Executor {
     group.addTask { .ended(step, await runner.run(step)) }
   }
 
-  private func undo(
+  private func startRollback(
     _ step: Step, _ failure: Diagnostic, _ runner: StepRunner,
     _ group: inout TaskGroup<LoopEvent>
   ) {

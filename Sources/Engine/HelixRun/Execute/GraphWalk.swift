@@ -28,7 +28,7 @@ struct GraphWalk {
   /// The dependents of each step, and whether they require the step to succeed.
   private var dependents: [[(position: Int, needsSuccess: Bool)]]
   /// The number of unfinished dependencies of each step.
-  private var pendingCounts: [Int]
+  private var pendingDependencyCounts: [Int]
   /// The sorted positions of the steps whose dependencies have finished.
   private var readyPositions: [Int] = []
   /// The positions of the steps that await rollback, in order of failure.
@@ -42,19 +42,19 @@ struct GraphWalk {
     scheduler = QuorumScheduler(quorum)
     states = steps.map { _ in .waiting }
     dependents = steps.map { _ in [] }
-    pendingCounts = steps.map { _ in 0 }
+    pendingDependencyCounts = steps.map { _ in 0 }
     for (position, step) in steps.enumerated() { positions[step.id] = position }
     for (position, step) in steps.enumerated() {
       add(step.after, to: position, needsSuccess: true)
       add(step.follows, to: position, needsSuccess: false)
     }
-    readyPositions = steps.indices.filter { pendingCounts[$0] == 0 }
+    readyPositions = steps.indices.filter { pendingDependencyCounts[$0] == 0 }
   }
 
   private mutating func add(_ waits: [StepID], to position: Int, needsSuccess: Bool) {
     for dependency in waits.compactMap({ positions[$0] }) {
       dependents[dependency].append((position, needsSuccess))
-      pendingCounts[position] += 1
+      pendingDependencyCounts[position] += 1
     }
   }
 }
@@ -255,15 +255,15 @@ extension GraphWalk {
     var queue = [start]
     while let position = queue.popLast() {
       for (dependent, needsSuccess) in dependents[position] {
-        pendingCounts[dependent] -= 1
+        pendingDependencyCounts[dependent] -= 1
         guard case .waiting = states[dependent] else { continue }
-        if needsSuccess, let blame = blame(for: position),
+        if needsSuccess, let blame = blockingStepID(for: position),
           !toleratesDeferral(dependent, position, blame)
         {
           states[dependent] = .ended(.skipped(blame: blame))
           skipped.append((steps[dependent], blame))
           queue.append(dependent)
-        } else if pendingCounts[dependent] == 0 {
+        } else if pendingDependencyCounts[dependent] == 0 {
           insertReady(dependent)
         }
       }
@@ -282,7 +282,7 @@ extension GraphWalk {
   /// Returns the failed step that causes this step's dependents to be skipped, if there is one.
   ///
   /// The dependents of an interrupted step are not skipped: the run is stopping, so they never start.
-  private func blame(for position: Int) -> StepID? {
+  private func blockingStepID(for position: Int) -> StepID? {
     guard case .ended(let outcome) = states[position] else { return nil }
     switch outcome {
     case .failed: return steps[position].id
@@ -326,7 +326,7 @@ extension GraphWalk {
         case .waits, .waitForCheck: continue
         }
       }
-      if let rollback = undo(position) { batch.rollbacks.append(rollback) }
+      if let rollback = beginRollback(position) { batch.rollbacks.append(rollback) }
     }
   }
 
@@ -336,7 +336,7 @@ extension GraphWalk {
     for position in awaitingRollback where result.rollback == nil {
       guard let claim = QuorumTracker.Claim(steps[position]) else { continue }
       switch scheduler.decide(claim, at: position, now: now, isIdle: isIdle) {
-      case .granted: result.rollback = undo(position)
+      case .granted: result.rollback = beginRollback(position)
       case .waits(let reason):
         guard scheduler.updateWaitReason(reason, of: position) else { continue }
         result.waiting.append(
@@ -350,7 +350,7 @@ extension GraphWalk {
     }
   }
 
-  private mutating func undo(_ position: Int) -> (step: Step, failure: Diagnostic)? {
+  private mutating func beginRollback(_ position: Int) -> (step: Step, failure: Diagnostic)? {
     guard case .awaitingRollback(let failure) = states[position] else { return nil }
     awaitingRollback.removeAll { $0 == position }
     states[position] = .rollingBack(failure)

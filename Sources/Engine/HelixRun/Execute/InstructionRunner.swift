@@ -24,7 +24,7 @@ struct InstructionRunner: Sendable {
   /// The first lines of a script: the fence check for root, or `cd /` for other users.
   ///
   /// Other users may have no access to the login user's home directory.
-  private var prologue: String { step.user == nil ? fence : "cd /\n" }
+  private var scriptPrologue: String { step.user == nil ? fence : "cd /\n" }
 
   /// Checks the fence in a separate command, because only root can access the fence file.
   private func checkFenceAsRoot() async throws {
@@ -42,7 +42,7 @@ struct InstructionRunner: Sendable {
     case .run(let script): try await run(script)
     case .launch(let launch): try await self.launch(launch)
     case .reboot(let reboot): try await self.reboot(reboot)
-    case .feed(let feed): try await self.feed(feed)
+    case .feed(let feed): try await self.runStdinScript(feed)
     case .write(let file): try await write(file)
     case .install(let install): try await self.install(install)
     case .upload(let upload):
@@ -50,7 +50,7 @@ struct InstructionRunner: Sendable {
     case .download(let download): try await self.download(download)
     case .replicate(let replica): try await replicate(replica)
     case .wait(let wait): try await self.wait(wait)
-    case .learn(let name, let script): try await learn(name, from: script)
+    case .learn(let name, let script): try await storeLearnedValue(name, from: script)
     case .fetch(let fetch): try await self.fetch(fetch)
     case .provider(let change): try await apply(change)
     }
@@ -81,7 +81,7 @@ struct InstructionRunner: Sendable {
 extension InstructionRunner {
   func run(_ script: String) async throws {
     var command = Command.script(
-      ShellScript(script, .stopsOnFailure, fence: prologue), .change, become: become,
+      ShellScript(script, .stopsOnFailure, fence: scriptPrologue), .change, become: become,
       timeout: remainingTime)
     let (notes, continuation) = AsyncStream.makeStream(of: String.self)
     command.onNote = { continuation.yield($0) }
@@ -117,7 +117,7 @@ extension InstructionRunner {
     }
   }
 
-  private func feed(_ feed: StdinScript) async throws {
+  private func runStdinScript(_ feed: StdinScript) async throws {
     let content = try await resolve(feed.input, for: feed.title)
     let output = try await execute(
       .inline(
@@ -147,7 +147,7 @@ extension InstructionRunner {
     let size = content.reveal().count
     try await execute(
       .inline(
-        prologue + HostScripts.write,
+        scriptPrologue + HostScripts.write,
         [
           file.path, file.mode, file.owner, file.group, String(size), context.nonce(),
           (file.keeping ?? []).map(\.rawValue).joined(separator: " "), file.validation ?? "",
@@ -157,7 +157,7 @@ extension InstructionRunner {
       orFail: "failed to write \(file.path)")
   }
 
-  private func learn(_ name: LearnedName, from script: String) async throws {
+  private func storeLearnedValue(_ name: LearnedName, from script: String) async throws {
     // The value may be a token, so a failure shows only stderr.
     let output = try await execute(
       .script(ShellScript(script, .stopsOnFailure), .query, become: become, timeout: remainingTime),
@@ -224,7 +224,7 @@ extension InstructionRunner {
   }
 
   func failure(_ summary: String, status: Int, _ lastLines: [String]) -> Diagnostic {
-    let meaning = meaning(ofStatus: status, on: host) ?? FullDisk.diagnosis(lastLines, on: host)
+    let meaning = exitStatusExplanation(ofStatus: status, on: host) ?? FullDisk.diagnosis(lastLines, on: host)
     // Add the logs command here. The script cannot print it, because the script lacks the inventory host name.
     let advice =
       lastLines.contains { $0.hasSuffix("see the k3s journal") }
@@ -245,7 +245,7 @@ extension Instruction {
   /// A description of the instruction, for events and errors.
   package var summary: String {
     switch self {
-    case .run(let script): comment(of: script) ?? "run \(firstLine(of: script))"
+    case .run(let script): leadingComment(of: script) ?? "run \(firstLine(of: script))"
     case .launch(let launch): launch.title
     case .reboot: "reboot"
     case .feed(let feed): feed.title
@@ -264,13 +264,13 @@ extension Instruction {
 
 /// Returns a script's leading comment, or else its first non-empty line, with an ellipsis if more lines follow.
 private func firstLine(of script: String) -> String {
-  if let comment = comment(of: script) { return comment }
+  if let comment = leadingComment(of: script) { return comment }
   let lines = titleLines(of: script)
   guard let first = lines.first else { return "an empty script" }
   return lines.count > 1 ? "\(first) …" : first
 }
 
-private func comment(of script: String) -> String? {
+private func leadingComment(of script: String) -> String? {
   titleLines(of: script).first.flatMap { $0.hasPrefix("# ") ? String($0.dropFirst(2)) : nil }
 }
 
@@ -282,7 +282,7 @@ private func titleLines(of script: String) -> [String] {
 }
 
 /// Returns the reason and the fix for a well-known exit status.
-private func meaning(ofStatus status: Int, on host: HostName) -> (reason: String, remedy: String?)?
+private func exitStatusExplanation(ofStatus status: Int, on host: HostName) -> (reason: String, remedy: String?)?
 {
   switch status {
   case 126: ("a command is not executable", nil)

@@ -44,18 +44,18 @@ struct LaunchScripts {
         "keeps_result": launch.keepsResult, "timeout": launch.timeout,
         "script": "\(ShellScript.environment)\nset -eu\n\(waited)\(launch.script)",
         "runner": runner,
-      ], using: [record])
+      ], using: [recordLibrary])
   }
 
   /// Returns a read-only script that waits up to `seconds` for the step to finish, then prints its state.
   func attach(waiting seconds: Int) -> String {
-    renderScript(PackageResources.step_attach_sh, ["seconds": seconds], using: [record])
+    renderScript(PackageResources.step_attach_sh, ["seconds": seconds], using: [recordLibrary])
   }
 
   /// A script that marks the step's result as acknowledged, so that later runs do not reuse it.
   var acknowledge: String { ": >\(shellQuoted("\(directory)/acknowledged"))" }
 
-  private var record: ScriptLibrary {
+  private var recordLibrary: ScriptLibrary {
     ScriptLibrary(
       "step-record.sh", PackageResources.step_record_sh, ["key": key], using: [.bootClock])
   }

@@ -21,7 +21,7 @@ extension InstructionRunner {
     var awaited = scripts
     var reported = ReportedOutput()
     do {
-      var state = try await begin(scripts)
+      var state = try await startOrAttach(scripts)
       await report(state)
       while true {
         awaited.key = state.earlierKey ?? scripts.key
@@ -29,7 +29,7 @@ extension InstructionRunner {
           try await awaitEarlierLaunch(awaited)
           scripts.hasWaitedForEarlierLaunch = true
           awaited = scripts
-          state = try await begin(scripts)
+          state = try await startOrAttach(scripts)
           await report(state)
         } else {
           guard let next = try await handleLaunchState(state, scripts, &reported) else { return }
@@ -54,7 +54,7 @@ extension InstructionRunner {
   /// Throws if the earlier launch rolled back: the plan predates the rollback, so the user has not approved a retry.
   private func awaitEarlierLaunch(_ earlier: LaunchScripts) async throws {
     var reported = ReportedOutput()
-    let state = try await watch(earlier, &reported)
+    let state = try await pollUntilFinished(earlier, &reported)
     let rolledBack = BackgroundScript.rolledBackStatus
     if state.status == rolledBack, earlier.launch.failures?[rolledBack] != nil {
       throw launchFailure(state, earlier)
@@ -63,7 +63,7 @@ extension InstructionRunner {
   }
 
   /// Starts the step; retries are safe, because the script never starts a step that is already running.
-  private func begin(_ scripts: LaunchScripts) async throws -> LaunchState {
+  private func startOrAttach(_ scripts: LaunchScripts) async throws -> LaunchState {
     let command = Command.script(
       ShellScript(scripts.begin, .stopsOnFailure, fence: fence), .change, become: become,
       timeout: max(.seconds(1), min(.seconds(60), remainingTime)))
@@ -128,11 +128,11 @@ extension InstructionRunner {
   ) async throws -> LaunchState? {
     if state.phase == .finished { await reportOutput(of: state, scripts.launch, after: &reported) }
     switch state.phase {
-    case .begun, .starting, .running: return try await watch(scripts, &reported)
+    case .begun, .starting, .running: return try await pollUntilFinished(scripts, &reported)
     case .rebooted:
       await note("the host rebooted during the step; restarting the step")
       reported = ReportedOutput()
-      return try await begin(scripts)
+      return try await startOrAttach(scripts)
     case .finished where state.status == 0:
       try await acknowledge(scripts)
       return nil
@@ -141,7 +141,7 @@ extension InstructionRunner {
   }
 
   /// Polls until the step stops running, and reports its output in the meantime.
-  private func watch(
+  private func pollUntilFinished(
     _ scripts: LaunchScripts, _ reported: inout ReportedOutput
   ) async throws -> LaunchState {
     var polls = 0

@@ -27,19 +27,19 @@ struct OperatorFile {
     guard let bits = mode_t(mode, radix: 8) else {
       throw Diagnostic("invalid file mode \"\(mode)\"")
     }
-    let target = target
-    if let slash = target.lastIndex(of: "/"), slash != target.startIndex {
-      try StateDirectory.make(String(target[..<slash]))
+    let resolvedPath = resolvedPath
+    if let slash = resolvedPath.lastIndex(of: "/"), slash != resolvedPath.startIndex {
+      try StateDirectory.make(String(resolvedPath[..<slash]))
     }
     do {
-      try LocalFile.replace(target, with: text.utf8, mode: bits)
+      try LocalFile.replace(resolvedPath, with: text.utf8, mode: bits)
     } catch {
       throw error.diagnostic("cannot write \(path)")
     }
   }
 
   /// The path with symlinks resolved, or unchanged if the file does not exist yet.
-  private var target: String {
+  private var resolvedPath: String {
     guard let real = realpath(path, nil) else { return path }
     defer { free(real) }
     return String(cString: real)

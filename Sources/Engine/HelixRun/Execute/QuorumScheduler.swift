@@ -98,7 +98,7 @@ extension QuorumScheduler {
     _ claim: QuorumTracker.Claim, at position: Int, now: Duration, isIdle: Bool
   ) -> Verdict {
     let own = runningClaims[position].map { QuorumTracker.GrantedClaim($0) }
-    let held = union(heldAtCheckStart ?? [], heldClaims).filter { $0 != own }
+    let held = mergedClaims(heldAtCheckStart ?? [], heldClaims).filter { $0 != own }
     let unresolved = failedClaims.filter { $0.state == .outcomeUnknown }
     guard case .refused(let reason) = tracker.decide(claim, held: held) else {
       return .granted
@@ -118,7 +118,7 @@ extension QuorumScheduler {
     return .failed(reason, timeout: timeout)
   }
 
-  private func union(
+  private func mergedClaims(
     _ before: [QuorumTracker.GrantedClaim], _ now: [QuorumTracker.GrantedClaim]
   ) -> [QuorumTracker.GrantedClaim] {
     before + now.filter { held in !before.contains { $0.claim == held.claim } }

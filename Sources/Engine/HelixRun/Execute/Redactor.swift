@@ -21,7 +21,7 @@ package struct Redactor: Sendable {
   /// If `prefixLength` is set, a truncated secret is also redacted if at least that many bytes remain.
   package init(values: [(name: String, value: SecretValue)], prefixLength: Int = .max) {
     let forms = values.flatMap { name, value in
-      Self.forms(of: value.reveal()).map {
+      Self.redactablePatterns(of: value.reveal()).map {
         SecretPattern(bytes: Array($0.utf8), replacement: "‹secret \(name)›")
       }
     }
@@ -88,7 +88,7 @@ package struct Redactor: Sendable {
   }
 
   /// Returns the value and each of its lines, both plain and in the encodings that are common in logs.
-  private static func forms(of bytes: [UInt8]) -> Set<String> {
+  private static func redactablePatterns(of bytes: [UInt8]) -> Set<String> {
     let text = String(decoding: bytes, as: UTF8.self)
     let lines = text.split(whereSeparator: \.isNewline).map(String.init)
     var forms = Set(base64Forms(of: bytes))

@@ -14,26 +14,26 @@ extension InstructionRunner {
       try Task.checkCancellation()
       // The cleanup must fit in the grace period of `StepRunner`.
       _ = try? await withTimeout(.seconds(10), clock: context.clock) {
-        try await receive(["discard"], of: replica)
+        try await runOnDestination(["discard"], of: replica)
       }
       let warning = "warning: failed to \(replica.title), continuing without the copy: "
-      await note(await redactor().redacted(warning + cause(of: error, replica)))
+      await note(await redactor().redacted(warning + failureReason(of: error, replica)))
     }
   }
 
   private func transfer(_ replica: FileReplica) async throws {
     let file = try await describeFile(foundBy: replica.script)
-    try await receive(["begin", String(file.size)], of: replica)
+    try await runOnDestination(["begin", String(file.size)], of: replica)
     for offset in stride(from: 0, to: file.size, by: Self.chunkSize) {
       // Every status is written to the run record.
       if offset.isMultiple(of: 16 * Self.chunkSize) {
         await report(status: "\(replica.title): \(offset * 100 / file.size)%")
       }
       let chunk = try await readChunk(of: file.path, at: offset)
-      try await receive(["append"], of: replica, input: .secret(SecretValue(chunk)))
+      try await runOnDestination(["append"], of: replica, input: .secret(SecretValue(chunk)))
     }
     let name = file.path.split(separator: "/").last.map(String.init) ?? file.path
-    try await receive(["finish", name, file.sha256, file.time], of: replica)
+    try await runOnDestination(["finish", name, file.sha256, file.time], of: replica)
   }
 
   private func describeFile(
@@ -52,7 +52,7 @@ extension InstructionRunner {
   }
 
   /// Runs an action of replica-file.sh on the destination host.
-  private func receive(
+  private func runOnDestination(
     _ action: [String], of replica: FileReplica, input: CommandInput = .nothing
   ) async throws {
     let receiver = InstructionRunner(
@@ -66,7 +66,7 @@ extension InstructionRunner {
   }
 
   /// Describes an error on one line, without the secret address of either host.
-  private func cause(of error: any Error, _ replica: FileReplica) -> String {
+  private func failureReason(of error: any Error, _ replica: FileReplica) -> String {
     if error is TimeLimitReached { return "timed out after \(replica.timeout) s" }
     let shells = context.shells
     let problem = shells.connectionError(

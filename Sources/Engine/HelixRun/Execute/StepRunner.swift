@@ -98,7 +98,7 @@ extension StepRunner {
       do {
         try await perform(instruction, of: step, deadline: deadline)
       } catch {
-        let why = Task.isCancelled ? "the run was stopped" : await message(error, instruction, step)
+        let why = Task.isCancelled ? "the run was stopped" : await failureMessage(error, instruction, step)
         await events.report(.note(.init(step: step.id, text: "rollback failed: \(why)")))
         return failure.notRolledBack(
           Array(step.undo[index...]), "the rollback also failed: \(why)", on: step.host)
@@ -108,7 +108,7 @@ extension StepRunner {
   }
 
   /// Returns an error's summary and reason on one line.
-  private func message(
+  private func failureMessage(
     _ error: any Error, _ instruction: Instruction, _ step: Step
   ) async -> String {
     let diagnostic = await diagnostic(error, instruction, step)

@@ -29,12 +29,12 @@ struct LocalBecome {
   ///
   /// On stderr, it marks the start of the command's output. On stdin, it separates the password from the command's
   /// input.
-  private let marker: String
+  private let successMarker: String
 
   init(_ escalation: PrivilegeEscalation, nonce: String = randomNonce()) {
     self.escalation = escalation
     prompt = "password-\(nonce):"
-    marker = "helix-\(nonce)"
+    successMarker = "helix-\(nonce)"
   }
 
   private static let newline = UInt8(ascii: "\n")
@@ -47,7 +47,7 @@ struct LocalBecome {
   var passwordCheck: LocalCall {
     let password = escalation.withholdsPassword ? nil : escalation.password
     return LocalCall(
-      ["/bin/sh", "-c", "cat | {\n\(launcher(escalation))\n} <>/dev/stdin", "sh"]
+      ["/bin/sh", "-c", "cat | {\n\(launcherScript(escalation))\n} <>/dev/stdin", "sh"]
         + escalationArguments(escalation, running: ":"),
       input: password.map { $0.reveal() + [Self.newline] } ?? [])
   }
@@ -67,27 +67,27 @@ struct LocalBecome {
     let arguments = ["sh", command.line, call.file ?? ""]
     if let password = escalation.password {
       script = """
-        while IFS= read -r line && [ "$line" != \(marker) ]; do :; done; unset line
+        while IFS= read -r line && [ "$line" != \(successMarker) ]; do :; done; unset line
         if [ -n "$2" ]; then \(script) <"$2"; else \(script); fi
         """
       call.file = nil
-      call.input = password.reveal() + Array("\n\(marker)\n".utf8) + call.input
+      call.input = password.reveal() + Array("\n\(successMarker)\n".utf8) + call.input
     }
     call.arguments =
-      ["/bin/sh", "-c", launcher(escalation), "sh"]
+      ["/bin/sh", "-c", launcherScript(escalation), "sh"]
       + escalationArguments(escalation, running: script) + arguments
     return call
   }
 
   /// Returns the wrapped command's output, or the reason that privilege escalation failed.
   func result(_ output: CommandOutput) -> Result<CommandOutput, BecomeProblem> {
-    if let start = output.errors.firstRange(of: "\(marker)\n") {
+    if let start = output.errors.firstRange(of: "\(successMarker)\n") {
       var own = output
       own.errors = String(output.errors[start.upperBound...])
       return .success(own)
     }
     // Cut the message at the marker, because a denial from sudo quotes the whole wrapped command.
-    let end = output.errors.firstRange(of: marker)?.lowerBound ?? output.errors.endIndex
+    let end = output.errors.firstRange(of: successMarker)?.lowerBound ?? output.errors.endIndex
     let lines = plainLines(String(output.errors[..<end]))
     return .failure(
       BecomeProblem(
@@ -95,14 +95,14 @@ struct LocalBecome {
         prompts: lines.count { $0.contains(prompt) }, escalation))
   }
 
-  private func launcher(_ escalation: PrivilegeEscalation) -> String {
-    escalation.launcher(prompt: prompt, marker: marker)
+  private func launcherScript(_ escalation: PrivilegeEscalation) -> String {
+    escalation.launcher(prompt: prompt, marker: successMarker)
   }
 
   private func escalationArguments(_ escalation: PrivilegeEscalation, running script: String)
     -> [String]
   {
     escalation.commandPrefix(prompt: prompt)
-      + ["/bin/sh", "-c", "echo \(marker) >&2\n\(PrivilegeEscalation.restoreLanguage)\n\(script)"]
+      + ["/bin/sh", "-c", "echo \(successMarker) >&2\n\(PrivilegeEscalation.restoreLanguage)\n\(script)"]
   }
 }

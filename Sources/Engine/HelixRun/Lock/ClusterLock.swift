@@ -45,9 +45,9 @@ package struct ClusterLock: Sendable {
   /// - Throws: An `AcquireError` if the lock is held or too few servers are available.
   package func acquire() async throws -> HeldLock {
     for _ in 1..<Self.maxAttempts {
-      if let held = try await attempt() { return held }
+      if let held = try await attemptAcquisition() { return held }
     }
-    guard let held = try await attempt() else {
+    guard let held = try await attemptAcquisition() else {
       throw AcquireError.taken(
         Diagnostic(
           "other runs are competing for the lock on cluster \(service.cluster)",
@@ -57,7 +57,7 @@ package struct ClusterLock: Sendable {
   }
 
   /// Tries once to acquire the lock; returns nil if another run took the run number first.
-  private func attempt() async throws -> HeldLock? {
+  private func attemptAcquisition() async throws -> HeldLock? {
     let lockState = try await service.readState()
     let reachable = service.servers.filter { lockState.locks[$0] != nil }
     guard reachable.count >= service.majority else {

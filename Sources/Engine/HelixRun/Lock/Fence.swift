@@ -17,7 +17,7 @@ package struct Fence: Hashable, Sendable {
   static let rejectedStatus = 87
 
   /// The prefix of the output line that reports the newer run's number and owner.
-  private static let marker = "helix-fence"
+  private static let rejectionMarker = "helix-fence"
 
   /// Returns the path of a host's fence file.
   ///
@@ -32,18 +32,18 @@ package struct Fence: Hashable, Sendable {
   /// Prepend it to every script that may change the host.
   func prefix(on host: HostName) -> String {
     """
-    \(Self.function)
+    \(Self.shellFunction)
     helix_fence \(number) \(shellQuoted(runOwner)) \(path(on: host)) </dev/null || exit $?
 
     """
   }
 
-  private static let function = renderScript(PackageResources.fence_sh, using: [.atomicWrite])
+  private static let shellFunction = renderScript(PackageResources.fence_sh, using: [.atomicWrite])
 
   /// Returns the diagnostic for a command that the fence rejected; nil for any other failure.
   func refusal(_ output: CommandOutput, by host: HostName) -> Diagnostic? {
     guard output.status == Self.rejectedStatus,
-      let line = plainLines(output.errors).last(where: { $0.hasPrefix(Self.marker) })
+      let line = plainLines(output.errors).last(where: { $0.hasPrefix(Self.rejectionMarker) })
     else { return nil }
     let words = line.split(separator: " ", maxSplits: 2).map(String.init)
     guard words.count > 1, let seen = Int(words[1]) else { return nil }

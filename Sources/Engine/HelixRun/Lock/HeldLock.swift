@@ -18,7 +18,7 @@ package actor HeldLock {
   /// The last time at which this process was known to be running.
   private var lastHeartbeat: Duration
   /// The period during which this process was suspended; cleared by the next successful renewal.
-  private var suspension: Range<Duration>?
+  private var suspendedInterval: Range<Duration>?
   private var renewalTask: Task<Void, Never>?
   private var lossHandlers: [@Sendable () -> Void] = []
 
@@ -53,7 +53,7 @@ package actor HeldLock {
   /// The next scheduled renewal would come after the run has ended. If the lock was lost during a suspension, this
   /// looks up the current holder instead.
   package func recheck(after failures: [Diagnostic]) async {
-    if suspension != nil, lossReason != nil { return await findSuccessor() }
+    if suspendedInterval != nil, lossReason != nil { return await findSuccessor() }
     guard lossReason == nil,
       failures.contains(where: { $0.evidence?.status == Fence.rejectedStatus })
     else {
@@ -118,8 +118,8 @@ extension HeldLock {
       if answer.verdict == .renewed {
         renewedAt[server] = requestedAt
         newHolders[server] = nil
-        if lossReason == nil, let suspension, requestedAt >= suspension.upperBound {
-          self.suspension = nil
+        if lossReason == nil, let suspendedInterval, requestedAt >= suspendedInterval.upperBound {
+          self.suspendedInterval = nil
         }
       } else {
         renewedAt[server] = nil
@@ -131,8 +131,8 @@ extension HeldLock {
 
   /// Detects the expiry of the lock, even while renewals hang without a result.
   private func watchExpiry() async {
-    while lossReason == nil, let expiry {
-      let rest = max(.zero, expiry - service.clock.now)
+    while lossReason == nil, let majorityExpiry {
+      let rest = max(.zero, majorityExpiry - service.clock.now)
       do { try await service.clock.sleep(for: min(Self.renewalInterval, rest)) } catch { return }
       checkMajority()
     }
@@ -140,7 +140,7 @@ extension HeldLock {
 
   /// Records a heartbeat, and detects a suspension since the previous one.
   private func recordHeartbeat(at now: Duration) {
-    if now - lastHeartbeat > Self.maxHeartbeatGap { suspension = lastHeartbeat..<now }
+    if now - lastHeartbeat > Self.maxHeartbeatGap { suspendedInterval = lastHeartbeat..<now }
     lastHeartbeat = now
   }
 
@@ -160,7 +160,7 @@ extension HeldLock {
   }
 
   /// The time at which the lock expires unless it is renewed; nil if no majority is held.
-  private var expiry: Duration? {
+  private var majorityExpiry: Duration? {
     let newest = renewedAt.values.sorted(by: >)
     return newest.count < service.majority ? nil : newest[service.majority - 1] + Self.leaseDuration
   }
@@ -176,7 +176,7 @@ extension HeldLock {
     guard ours.count < service.majority else { return }
     lossReason = service.lossDiagnostic(
       kept: ours, to: newHolders.values.compactMap(\.self).first, taken: newHolders.keys.sorted(),
-      after: suspension.map { $0.upperBound - $0.lowerBound })
+      after: suspendedInterval.map { $0.upperBound - $0.lowerBound })
     for handler in lossHandlers { handler() }
     lossHandlers = []
   }

@@ -11,7 +11,7 @@ enum LockScripts {
     renderScript(
       PackageResources.lock_take_sh,
       [
-        "run_number": number, "holder": holder(number, run),
+        "run_number": number, "holder": holderFields(number, run),
         "overridden": overriding.joined(separator: " "),
       ], using: [library])
   }
@@ -22,7 +22,7 @@ enum LockScripts {
       PackageResources.lock_renew_sh,
       [
         "run_id": run.id, "run_number": number, "run_owner": run.userAndHost,
-        "holder": holder(number, run),
+        "holder": holderFields(number, run),
       ],
       using: [library])
   }
@@ -49,7 +49,7 @@ enum LockScripts {
   }
 
   /// Returns the contents of the holder file, except for the lines that depend on the server's clock.
-  private static func holder(_ number: Int, _ run: RunIdentity) -> String {
+  private static func holderFields(_ number: Int, _ run: RunIdentity) -> String {
     [
       "run \(run.id)", "number \(number)", "user \(run.user)", "host \(run.host)",
       "pid \(run.pid)", "command \(run.command)", "started \(run.started)",

@@ -139,12 +139,12 @@ extension AppliedState {
     await withTaskGroup(of: Void.self) { group in
       for (host, record) in records
       where record != recordedDigests[host] && !hostsWithoutRoot.contains(host) {
-        group.addTask { await replace(by: record, on: host, shells, fence: fence) }
+        group.addTask { await replaceRecords(by: record, on: host, shells, fence: fence) }
       }
     }
   }
 
-  private func replace(
+  private func replaceRecords(
     by all: [String: String], on host: HostName, _ shells: HostShells, fence: Fence?
   ) async {
     let become = shells.become(on: host)

@@ -44,7 +44,7 @@ package struct ClusterHistory: Sendable {
   ) async {
     var run = run
     run.redact(with: redacted)
-    guard let summary = Self.json(run) else { return }
+    guard let summary = Self.encodedJSON(run) else { return }
     let script = renderScript(
       PackageResources.history_store_sh,
       [
@@ -79,7 +79,7 @@ package struct ClusterHistory: Sendable {
       case .ended(let output) where output.status != 0:
         reading.problems.append(unreadableHistoryError(output, on: answer.host))
       case .ended(let output):
-        let entries = output.output.split(separator: "\n").map(Self.entry)
+        let entries = output.output.split(separator: "\n").map(Self.parseEntry)
         copies.append(entries.compactMap(\.self))
         if entries.contains(where: { $0 == nil }) {
           reading.problems.append(invalidEntriesError(on: answer.host))
@@ -111,7 +111,7 @@ package struct ClusterHistory: Sendable {
     return answers.sorted { $0.host < $1.host }
   }
 
-  private static func json(_ run: RunExcerpt) -> String? {
+  private static func encodedJSON(_ run: RunExcerpt) -> String? {
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
     var run = run
@@ -122,7 +122,7 @@ package struct ClusterHistory: Sendable {
     return nil
   }
 
-  private static func entry(_ line: Substring) -> (id: String, run: RunExcerpt)? {
+  private static func parseEntry(_ line: Substring) -> (id: String, run: RunExcerpt)? {
     let halves = line.split(separator: " ", maxSplits: 1)
     guard halves.count == 2, halves[1].utf8.count <= maxBytes,
       let run = try? JSONDecoder().decode(RunExcerpt.self, from: Data(halves[1].utf8))

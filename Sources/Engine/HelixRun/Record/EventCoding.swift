@@ -20,7 +20,7 @@ extension Event: Codable {
     case runEnded = "run-ended"
   }
 
-  private var parts: (name: Name, payload: any Encodable) {
+  private var nameAndPayload: (name: Name, payload: any Encodable) {
     switch self {
     case .factGatheringStarted(let payload): (.factGatheringStarted, payload)
     case .factGatheringFinished(let payload): (.factGatheringFinished, payload)
@@ -39,7 +39,7 @@ extension Event: Codable {
 
   package func encode(to encoder: any Encoder) throws {
     var container = encoder.container(keyedBy: Key.self)
-    let (name, payload) = parts
+    let (name, payload) = nameAndPayload
     try container.encode(name, forKey: .event)
     try payload.encode(to: encoder)
   }

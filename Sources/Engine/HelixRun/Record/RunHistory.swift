@@ -94,7 +94,7 @@ package enum RunHistory {
     var lines: [RunRecord.Line] = []
     for (index, row) in rows.enumerated() {
       do {
-        lines.append(try line(Data(row)))
+        lines.append(try decodeLine(Data(row)))
       } catch {
         if lacksFinalNewline, index == rows.count - 1 {
           return Contents(lines: lines, isTruncated: true)
@@ -105,7 +105,7 @@ package enum RunHistory {
     return Contents(lines: lines, isTruncated: false)
   }
 
-  private static func line(_ row: Data) throws -> RunRecord.Line {
+  private static func decodeLine(_ row: Data) throws -> RunRecord.Line {
     struct Version: Decodable { let version: Int }
     let decoder = JSONDecoder()
     let version = try decoder.decode(Version.self, from: row).version

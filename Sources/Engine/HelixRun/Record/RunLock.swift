@@ -22,7 +22,7 @@ package enum RunLock {
     package let diagnostic: Diagnostic
   }
 
-  private static let file = "lock"
+  private static let lockFileName = "lock"
 
   /// Runs `work` while holding the directory's lock for `cluster`.
   ///
@@ -35,7 +35,7 @@ package enum RunLock {
     _ work: () async throws -> Value
   ) async throws -> Value {
     try StateDirectory.prepare(folder)
-    let path = "\(folder)/\(file)" + (cluster.map { "-\($0)" } ?? "")
+    let path = "\(folder)/\(lockFileName)" + (cluster.map { "-\($0)" } ?? "")
     do {
       let value = try await FileLock.withLock(path) { file in
         let holder = Holder(

@@ -86,12 +86,12 @@ package struct RunTimeline: Sendable {
       quorumWaits[step.step] = quorumWaits[step.step] ?? (seconds, step)
       recordVoters(step.voters)
     case .stepStarted(let step):
-      add(step.step, step.title, step.host, start: seconds, after: step.after)
+      addSpan(step.step, step.title, step.host, start: seconds, after: step.after)
       recordVoters(step.voters)
     case .note(let note):
       if let index = spanIndices[note.step] { spans[index].notes.append((seconds, note.text)) }
     case .stepEnded(let step):
-      finish(step)
+      finishSpan(step)
       recordVoters(step.voters)
     case .runEnded(let run): if run.isPhase != true { end = run }
     case .factGatheringStarted, .factGatheringFinished, .factGatheringFailed, .instructionStarted,
@@ -100,7 +100,7 @@ package struct RunTimeline: Sendable {
     }
   }
 
-  private mutating func add(
+  private mutating func addSpan(
     _ step: StepID, _ title: String, _ host: HostName?, start: Double, after: [StepID]?
   ) {
     hasDependencies = hasDependencies || after != nil
@@ -110,11 +110,11 @@ package struct RunTimeline: Sendable {
       Span(step: step, title: title, host: host, start: start, end: seconds, predecessor: last))
   }
 
-  private mutating func finish(_ step: Event.StepEnded) {
+  private mutating func finishSpan(_ step: Event.StepEnded) {
     if case .skipped = step.outcome { return skippedSteps.append(step.step) }
     if spanIndices[step.step] == nil {
       let known = quorumWaits[step.step]
-      add(
+      addSpan(
         step.step, known?.event.title ?? step.step.description,
         known?.event.host ?? step.step.address.host ?? .controller,
         start: known?.since ?? seconds, after: known?.event.after)

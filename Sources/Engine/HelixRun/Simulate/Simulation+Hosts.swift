@@ -9,21 +9,21 @@ extension Simulation {
     let step = setup.graph.steps[position]
     let effect = setup.effects[position]
     if let host = step.host, lostHosts.contains(host) {
-      return finish(position, .unknown, after: random.number(5000...30_000))
+      return scheduleStepEnd(position, .unknown, after: random.number(5000...30_000))
     }
     let duration = random.number(effect == .none ? 500...60_000 : 10_000...240_000)
     switch stepFaults[position] {
-    case .fail: fail(position, effect, duration, isBroken: false)
-    case .broken: fail(position, effect, duration, isBroken: true)
+    case .fail: simulateFailure(position, effect, duration, isBroken: false)
+    case .broken: simulateFailure(position, effect, duration, isBroken: true)
     case .badChange: rollBack(position, effect, duration)
-    case .disconnect: disconnect(position, duration)
+    case .disconnect: simulateDisconnection(position, duration)
     default:
       scheduleEffects(position, duration)
-      finish(position, .done, after: duration)
+      scheduleStepEnd(position, .done, after: duration)
     }
   }
 
-  private mutating func finish(_ position: Int, _ end: EventQueue.StepResult, after duration: Int) {
+  private mutating func scheduleStepEnd(_ position: Int, _ end: EventQueue.StepResult, after duration: Int) {
     runningSteps[position] = queue.add(
       .ends(position, number: queue.count + 1, end), at: now + duration)
   }
@@ -48,7 +48,7 @@ extension Simulation {
   }
 
   /// Schedules the effects of a failing step; if `isBroken` is true, the step's server stays down.
-  private mutating func fail(
+  private mutating func simulateFailure(
     _ position: Int, _ effect: SimulationSetup.Effect, _ duration: Int, isBroken: Bool
   ) {
     let end = random.number(0...duration)
@@ -72,7 +72,7 @@ extension Simulation {
       if random.once(in: 2) { schedule(.stops(server, byRun: true), after: random.number(0...end)) }
       if random.once(in: 2) { schedule(.leaves(server), after: end) }
     }
-    finish(position, .failed, after: end)
+    scheduleStepEnd(position, .failed, after: end)
   }
 
   /// Simulates a restart that rolls itself back within the same step.
@@ -84,7 +84,7 @@ extension Simulation {
       schedule(.starts(server), after: random.number(stop...duration))
     }
     trace("the change fails its health check and is rolled back")
-    finish(position, .failed, after: duration)
+    scheduleStepEnd(position, .failed, after: duration)
   }
 
   /// Simulates a rollback, which stops the member again; the step stays failed whatever the result.
@@ -95,17 +95,17 @@ extension Simulation {
       schedule(.stops(server, byRun: true), after: stop)
       if !random.once(in: 4) { schedule(.starts(server), after: random.number(stop...duration)) }
     }
-    finish(position, failures[position] ?? .failed, after: duration)
+    scheduleStepEnd(position, failures[position] ?? .failed, after: duration)
   }
 
   /// Simulates a lost connection: the run either reconnects and gets the result, or gives up while the step continues.
-  private mutating func disconnect(_ position: Int, _ duration: Int) {
+  private mutating func simulateDisconnection(_ position: Int, _ duration: Int) {
     if random.once(in: 2) {
       scheduleEffects(position, duration)
-      finish(position, .done, after: duration + random.number(0...120_000))
+      scheduleStepEnd(position, .done, after: duration + random.number(0...120_000))
     } else {
       scheduleEffects(position, duration * 4)
-      finish(position, .unknown, after: random.number(0...duration))
+      scheduleStepEnd(position, .unknown, after: random.number(0...duration))
     }
     trace("the connection is lost during the step")
   }
@@ -198,7 +198,7 @@ extension Simulation {
       cluster.setUnreachable(server, true)
     }
     for position in runningSteps.keys.sorted() where setup.graph.steps[position].host == host {
-      finish(position, .unknown, after: random.number(1000...60_000))
+      scheduleStepEnd(position, .unknown, after: random.number(1000...60_000))
     }
   }
 }

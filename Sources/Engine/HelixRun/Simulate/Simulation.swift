@@ -100,8 +100,8 @@ extension Simulation {
   private mutating func beginSteps() {
     let batch = walk.begin(atMost: parallelism, now: time)
     for (step, reason) in batch.waiting { trace("\(step.title) is waiting: \(reason)") }
-    for (step, _) in batch.rollbacks { undo(step, checkedAt: now) }
-    for step in batch.started { begin(step, checkedAt: now) }
+    for (step, _) in batch.rollbacks { beginRollback(step, checkedAt: now) }
+    for step in batch.started { beginStep(step, checkedAt: now) }
     if batch.needsQuorumCheck { startQuorumCheck() }
     guard let next = walk.nextCheck(after: time) else { return }
     let wake = Int(next.inMilliseconds)
@@ -137,8 +137,8 @@ extension Simulation {
   private mutating func handle(_ answers: [HostName: EtcdStatus], _ since: Int) {
     let result = walk.applyQuorumCheck(answers, now: time)
     handle(result)
-    if let (step, _) = result.rollback { undo(step, checkedAt: since) }
-    if let step = result.started { begin(step, checkedAt: since) }
+    if let (step, _) = result.rollback { beginRollback(step, checkedAt: since) }
+    if let step = result.started { beginStep(step, checkedAt: since) }
   }
 
   private mutating func handle(_ result: GraphWalk.QuorumCheckResult) {
@@ -147,10 +147,10 @@ extension Simulation {
       trace("\(step.title) is abandoned: \(diagnostic.reason ?? diagnostic.summary)")
       setState(step.id, .failed)
     }
-    skip(result.skipped)
+    recordSkipped(result.skipped)
   }
 
-  private mutating func begin(_ step: Step, checkedAt checkTime: Int) {
+  private mutating func beginStep(_ step: Step, checkedAt checkTime: Int) {
     guard let position = setup.positions[step.id] else { return }
     trace("\(step.title) starts")
     checkStepStart(position, checkedAt: checkTime)
@@ -161,7 +161,7 @@ extension Simulation {
     }
   }
 
-  private mutating func undo(_ step: Step, checkedAt checkTime: Int) {
+  private mutating func beginRollback(_ step: Step, checkedAt checkTime: Int) {
     guard let position = setup.positions[step.id] else { return }
     trace("\(step.title) is being rolled back")
     checkRollbackStart(position, checkedAt: checkTime)
@@ -192,10 +192,10 @@ extension Simulation {
       return
     }
     setState(step.id, end == .done ? .done : end == .interrupted ? .interrupted : .failed)
-    skip(skipped)
+    recordSkipped(skipped)
   }
 
-  private mutating func skip(_ skipped: [(step: Step, blame: StepID)]) {
+  private mutating func recordSkipped(_ skipped: [(step: Step, blame: StepID)]) {
     for (step, blame) in skipped {
       trace("\(step.title) is skipped because \(blame) failed")
       setState(step.id, .skipped)

@@ -95,13 +95,13 @@ package actor SudoPasswords {
       let mustWait =
         isAcceptedByAnyHost(use.password)
         ? checksInProgress.contains(use) : checksInProgress.contains { $0.password == use.password }
-      if mustWait { try await waitForCheck() } else { try await perform(check, of: use) }
+      if mustWait { try await waitForCheck() } else { try await runCheck(check, of: use) }
     }
     return nil
   }
 
   /// Runs the check in a separate task, so that the result is recorded even if the caller is cancelled.
-  private func perform(_ check: @escaping Check, of use: HostPassword) async throws {
+  private func runCheck(_ check: @escaping Check, of use: HostPassword) async throws {
     checksInProgress.insert(use)
     let task = Task {
       defer {

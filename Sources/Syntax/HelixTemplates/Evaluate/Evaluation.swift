@@ -15,26 +15,26 @@ struct Evaluation {
     switch expression.form {
     case .literal(let value): return .value(value)
     case .variable(let name): return try variable(name, at: expression.span)
-    case .list(let elements): return .value(try list(elements))
-    case .mapping(let pairs): return .value(try mapping(pairs))
+    case .list(let elements): return .value(try evaluateList(elements))
+    case .mapping(let pairs): return .value(try evaluateMapping(pairs))
     case .member(let base, let name):
       return try member(name, of: operand(of: base), at: expression.span)
     case .item(let base, let key):
       return try item(value(of: key), of: operand(of: base), at: expression.span)
-    case .filter(let base, let call): return try filter(call, on: base)
+    case .filter(let base, let call): return try applyFilter(call, on: base)
     case .test(let base, let test, let negated):
-      return .value(.bool(try self.test(test, on: base) != negated))
+      return .value(.bool(try self.evaluateTest(test, on: base) != negated))
     case .conditional(let first, let condition, let otherwise):
       if try isTrue(condition) { return try operand(of: first) }
       return try otherwise.map { other throws(Diagnostic) in try operand(of: other) }
         ?? .value(.null)
-    default: return .value(try operation(expression))
+    default: return .value(try evaluateOperation(expression))
     }
   }
 
   // MARK: - Operators
 
-  private func operation(_ expression: Expression) throws(Diagnostic) -> Value {
+  private func evaluateOperation(_ expression: Expression) throws(Diagnostic) -> Value {
     let span = expression.span
     switch expression.form {
     case .not(let inner): return .bool(try !isTrue(inner))
@@ -60,12 +60,12 @@ struct Evaluation {
       }
       return try withLocation(span) { () throws(TemplateError) in try SecretText.joined(texts) }
     case .comparison(let first, let rest):
-      return .bool(try comparison(first, rest, at: span))
+      return .bool(try evaluateComparison(first, rest, at: span))
     default: return try value(of: expression)
     }
   }
 
-  private func comparison(
+  private func evaluateComparison(
     _ first: Expression, _ rest: [(Comparison, Expression)], at span: Span
   ) throws(Diagnostic) -> Bool {
     var left = try value(of: first)
@@ -95,11 +95,11 @@ struct Evaluation {
 
   // MARK: - Collections
 
-  private func list(_ elements: [Expression]) throws(Diagnostic) -> Value {
+  private func evaluateList(_ elements: [Expression]) throws(Diagnostic) -> Value {
     .list(try elements.map { element throws(Diagnostic) in try node(value(of: element)) })
   }
 
-  private func mapping(_ pairs: [Expression.Pair]) throws(Diagnostic) -> Value {
+  private func evaluateMapping(_ pairs: [Expression.Pair]) throws(Diagnostic) -> Value {
     var mapping = Mapping()
     for pair in pairs {
       let written = try value(of: pair.key)
@@ -122,7 +122,7 @@ struct Evaluation {
 
   // MARK: - Filters and tests
 
-  private func filter(
+  private func applyFilter(
     _ call: Expression.FilterCall, on base: Expression
   ) throws(Diagnostic) -> Operand {
     // Only `default` accepts an undefined input.
@@ -153,7 +153,7 @@ struct Evaluation {
     return try self.operand(of: other)
   }
 
-  private func test(_ test: ValueTest, on base: Expression) throws(Diagnostic) -> Bool {
+  private func evaluateTest(_ test: ValueTest, on base: Expression) throws(Diagnostic) -> Bool {
     let operand = try operand(of: base)
     if case .undefined = operand {
       guard test == .none else { return test == .undefined }

@@ -87,16 +87,16 @@ package final class Renderer {
   func value(of template: Template, in scope: any VariableScope) throws(Diagnostic) -> Value {
     for warning in template.warnings where !warnings.contains(warning) { warnings.append(warning) }
     guard template.variables.isSubset(of: scope.sharedNames) else {
-      return try evaluated(template, in: scope)
+      return try uncachedValue(template, in: scope)
     }
     let key = Key(text: template.source.text, location: template.origin.start)
     if let known = sharedResults[key] { return known }
-    let value = try evaluated(template, in: scope)
+    let value = try uncachedValue(template, in: scope)
     sharedResults[key] = value
     return value
   }
 
-  private func evaluated(
+  private func uncachedValue(
     _ template: Template, in scope: any VariableScope
   ) throws(Diagnostic) -> Value {
     let evaluation = Evaluation(source: template.source, scope: scope, renderer: self)

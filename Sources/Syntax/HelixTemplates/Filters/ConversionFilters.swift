@@ -13,18 +13,18 @@ extension Filter {
       return wholeNumber(use.value, base: base) ?? use.arguments[0] ?? .integer(0)
     },
     Filter("float", ["default"]) { use throws(TemplateError) in
-      number(use.value).map(Value.number) ?? use.arguments[0] ?? .number(0)
+      floatValue(use.value).map(Value.number) ?? use.arguments[0] ?? .number(0)
     },
-    Filter("bool") { use throws(TemplateError) in try boolean(use.value) },
+    Filter("bool") { use throws(TemplateError) in try booleanValue(use.value) },
     Filter("to_json", takesSecrets: true) { use throws(TemplateError) in
       try SecretText.joined(PythonJSON.fragments(of: use.value))
     },
-    coding(.encodedInBase64), coding(.decodedFromBase64), coding(.encodedForURLs),
-    coding(.quotedForShell),
+    codingFilter(.encodedInBase64), codingFilter(.decodedFromBase64), codingFilter(.encodedForURLs),
+    codingFilter(.quotedForShell),
   ]
 
   /// Returns an encoding filter that also accepts secrets.
-  private static func coding(_ coding: SecretName.Coding) -> Filter {
+  private static func codingFilter(_ coding: SecretName.Coding) -> Filter {
     Filter(coding.rawValue, takesSecrets: true) { use throws(TemplateError) in
       if coding == .encodedForURLs { try rejectCollection(use.value) }
       let isEmpty = coding == .quotedForShell && use.value == .null
@@ -56,7 +56,7 @@ extension Filter {
     case .number(let number): return Int(exactly: number.rounded(.towardZero)).map(Value.integer)
     case .text(let text):
       if let whole = parseInteger(text, base: base) { return .integer(whole) }
-      guard let number = number(value) else { return nil }
+      guard let number = floatValue(value) else { return nil }
       return Int(exactly: number.rounded(.towardZero)).map(Value.integer)
     default: return nil
     }
@@ -75,7 +75,7 @@ extension Filter {
     return Int(sign + body.filter { $0 != "_" }, radix: base)
   }
 
-  private static func number(_ value: Value) -> Double? {
+  private static func floatValue(_ value: Value) -> Double? {
     switch value {
     case .bool(let flag): return flag ? 1 : 0
     case .integer(let number): return Double(number)
@@ -88,7 +88,7 @@ extension Filter {
     }
   }
 
-  private static func boolean(_ value: Value) throws(TemplateError) -> Value {
+  private static func booleanValue(_ value: Value) throws(TemplateError) -> Value {
     let word = PythonText.string(of: value).lowercased()
     if ["yes", "on", "1", "true", "t", "y", "1.0"].contains(word) { return .bool(true) }
     if ["no", "off", "0", "false", "f", "n", "0.0"].contains(word) { return .bool(false) }

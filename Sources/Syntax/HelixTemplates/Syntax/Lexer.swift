@@ -48,14 +48,14 @@ struct Lexer {
       return Token(form: .end, span: Span(start: start, end: end))
     }
     let scalar = scalars[position]
-    if scalar == "'" || scalar == "\"" { return try string(quote: scalar) }
-    if isDigit(scalar) { return try number() }
+    if scalar == "'" || scalar == "\"" { return try scanString(quote: scalar) }
+    if isDigit(scalar) { return try scanNumber() }
     if scalar == "_" || scalar.properties.isXIDStart {
       while position < scalars.count, scalars[position].properties.isXIDContinue { position += 1 }
       let span = Span(start: start, end: position)
-      return Token(form: .name(slice(span)), span: span)
+      return Token(form: .name(sourceText(span)), span: span)
     }
-    return try symbol()
+    return try scanSymbol()
   }
 
   /// Returns the index after the closing delimiter, or nil if there is none at the current position.
@@ -73,7 +73,7 @@ struct Lexer {
       && scalars[position..<position + wanted.count].elementsEqual(wanted)
   }
 
-  private mutating func symbol() throws(TemplateError) -> Token {
+  private mutating func scanSymbol() throws(TemplateError) -> Token {
     let rest = scalars[position...]
     guard let found = Self.symbols.first(where: { rest.starts(with: $0) }) else {
       throw TemplateError(
@@ -82,7 +82,7 @@ struct Lexer {
         at: Span(start: position, end: position + 1))
     }
     let span = Span(start: position, end: position + found.count)
-    let token = Token(form: .symbol(slice(span)), span: span)
+    let token = Token(form: .symbol(sourceText(span)), span: span)
     try trackBrackets(token)
     position = span.end
     return token
@@ -107,7 +107,7 @@ struct Lexer {
 
   private func isDigit(_ scalar: Unicode.Scalar) -> Bool { ("0"..."9").contains(scalar) }
 
-  private func slice(_ span: Span) -> String {
+  private func sourceText(_ span: Span) -> String {
     var text = String.UnicodeScalarView()
     text.append(contentsOf: scalars[span.start..<span.end])
     return String(text)
@@ -115,10 +115,10 @@ struct Lexer {
 }
 
 extension Lexer {
-  private mutating func number() throws(TemplateError) -> Token {
+  private mutating func scanNumber() throws(TemplateError) -> Token {
     let start = position
     if let base = skipPrefixedDigits() {
-      return try integer(slice(Span(start: start, end: position)).dropFirst(2), base, start)
+      return try integerToken(sourceText(Span(start: start, end: position)).dropFirst(2), base, start)
     }
     position = endOfDigits(position)
     if let end = fractionEnd(),
@@ -127,7 +127,7 @@ extension Lexer {
       position = end
       return Token(form: .number(value), span: Span(start: start, end: end))
     }
-    return try integer(slice(Span(start: start, end: position))[...], 10, start)
+    return try integerToken(sourceText(Span(start: start, end: position))[...], 10, start)
   }
 
   /// Consumes a prefixed number such as `0x1f` and returns its base, or nil if there is no prefix.
@@ -165,22 +165,22 @@ extension Lexer {
     return end == position ? nil : end
   }
 
-  private func integer(
+  private func integerToken(
     _ digits: Substring, _ base: Int, _ start: Int
   ) throws(TemplateError) -> Token {
     let span = Span(start: start, end: position)
     let bare = digits.filter { $0 != "_" }
     guard let value = Int(bare, radix: base) else {
       throw TemplateError(
-        "\(slice(span)) is not a valid 64-bit integer",
+        "\(sourceText(span)) is not a valid 64-bit integer",
         remedy: "quote it to use it as a string", at: span)
     }
     return Token(form: .integer(value), span: span)
   }
 
-  private func textWithoutUnderscores(_ span: Span) -> String { slice(span).filter { $0 != "_" } }
+  private func textWithoutUnderscores(_ span: Span) -> String { sourceText(span).filter { $0 != "_" } }
 
-  private mutating func string(quote: Unicode.Scalar) throws(TemplateError) -> Token {
+  private mutating func scanString(quote: Unicode.Scalar) throws(TemplateError) -> Token {
     let start = position
     var text = String.UnicodeScalarView()
     position += 1
@@ -236,7 +236,7 @@ extension Lexer {
   private mutating func numericEscape(_ letter: Unicode.Scalar) -> Unicode.Scalar? {
     let lengths: [Unicode.Scalar: Int] = ["x": 2, "u": 4, "U": 8]
     guard let length = lengths[letter], position + length <= scalars.count,
-      let code = UInt32(slice(Span(start: position, end: position + length)), radix: 16),
+      let code = UInt32(sourceText(Span(start: position, end: position + length)), radix: 16),
       let scalar = Unicode.Scalar(code)
     else { return nil }
     position += length
@@ -249,10 +249,10 @@ struct Token: Sendable {
   enum Form: Hashable, Sendable {
     case name(String)
     case text(String)
-    case integer(Int)
-    case number(Double)
+    case integerToken(Int)
+    case scanNumber(Double)
     /// An operator or a bracket, as written.
-    case symbol(String)
+    case scanSymbol(String)
     /// The closing `}}`.
     case end
   }

@@ -7,16 +7,16 @@ extension Parser {
     let token = current
     switch token.form {
     case .name(let name): return try variableOrConstant(name, token)
-    case .text: return text()
+    case .text: return parseStringLiteral()
     case .integer(let number):
       advance()
       return Expression(form: .literal(.integer(number)), span: token.span)
     case .number(let number):
       advance()
       return Expression(form: .literal(.number(number)), span: token.span)
-    case .symbol("("): return try parenthesised()
-    case .symbol("["): return try list()
-    case .symbol("{"): return try mapping()
+    case .symbol("("): return try parseParenthesised()
+    case .symbol("["): return try parseList()
+    case .symbol("{"): return try parseMapping()
     case .symbol("."):
       throw TemplateError(
         "\".\" is not expected here", reason: "a leading dot is Go template syntax, not Jinja2",
@@ -43,7 +43,7 @@ extension Parser {
   }
 
   /// Parses and concatenates adjacent string literals.
-  private mutating func text() -> Expression {
+  private mutating func parseStringLiteral() -> Expression {
     let start = current.span
     var end = start
     var whole = ""
@@ -55,7 +55,7 @@ extension Parser {
     return Expression(form: .literal(.text(whole)), span: start...end)
   }
 
-  private mutating func parenthesised() throws(TemplateError) -> Expression {
+  private mutating func parseParenthesised() throws(TemplateError) -> Expression {
     let start = current
     advance()
     guard !isSymbol(")") else { throw unsupportedTupleError(start.span...current.span) }
@@ -72,7 +72,7 @@ extension Parser {
     ).delegated()
   }
 
-  private mutating func list() throws(TemplateError) -> Expression {
+  private mutating func parseList() throws(TemplateError) -> Expression {
     let start = current.span
     advance()
     var elements: [Expression] = []
@@ -88,7 +88,7 @@ extension Parser {
     return Expression(form: .list(elements), span: start...end)
   }
 
-  private mutating func mapping() throws(TemplateError) -> Expression {
+  private mutating func parseMapping() throws(TemplateError) -> Expression {
     let start = current.span
     advance()
     var pairs: [Expression.Pair] = []
@@ -112,9 +112,9 @@ extension Parser {
     var expression = expression
     while true {
       if skip(".") {
-        expression = try member(of: expression)
+        expression = try parseMemberAccess(of: expression)
       } else if skip("[") {
-        expression = try item(of: expression)
+        expression = try parseSubscript(of: expression)
       } else if isSymbol("(") {
         throw unsupportedCallError(of: expression)
       } else {
@@ -123,7 +123,7 @@ extension Parser {
     }
   }
 
-  private mutating func member(of base: Expression) throws(TemplateError) -> Expression {
+  private mutating func parseMemberAccess(of base: Expression) throws(TemplateError) -> Expression {
     let token = current
     advance()
     switch token.form {
@@ -139,7 +139,7 @@ extension Parser {
     }
   }
 
-  private mutating func item(of base: Expression) throws(TemplateError) -> Expression {
+  private mutating func parseSubscript(of base: Expression) throws(TemplateError) -> Expression {
     guard !isSymbol(":") else { throw unsupportedSliceError() }
     let key = try conditional()
     guard !isSymbol(":") else { throw unsupportedSliceError() }
@@ -177,10 +177,10 @@ extension Parser {
     var expression = expression
     while true {
       if skip("|") {
-        expression = try filter(on: expression)
+        expression = try parseFilterCall(on: expression)
       } else if isWord("is") {
         advance()
-        expression = try test(on: expression)
+        expression = try parseTest(on: expression)
       } else if isSymbol("(") {
         throw unsupportedCallError(of: expression)
       } else {
@@ -205,18 +205,18 @@ extension Parser {
     return (parts.joined(separator: "."), start...end)
   }
 
-  private mutating func filter(on base: Expression) throws(TemplateError) -> Expression {
+  private mutating func parseFilterCall(on base: Expression) throws(TemplateError) -> Expression {
     let (name, span) = try dottedName()
     guard let filter = Filter.named(name) else { throw Filter.unknownFilterError(name, at: span) }
     var end = span
     var arguments = CallArguments()
-    if skip("(") { (arguments, end) = try self.arguments() }
+    if skip("(") { (arguments, end) = try self.parseArguments() }
     let bound = try filter.bind(arguments, at: span)
     let call = Expression.FilterCall(filter: filter, arguments: bound, span: span)
     return Expression(form: .filter(base, call), span: base.span...end)
   }
 
-  private mutating func arguments() throws(TemplateError) -> (CallArguments, Span) {
+  private mutating func parseArguments() throws(TemplateError) -> (CallArguments, Span) {
     var arguments = CallArguments()
     while !isSymbol(")") {
       if !arguments.isEmpty {
@@ -243,7 +243,7 @@ extension Parser {
     return nil
   }
 
-  private mutating func test(on base: Expression) throws(TemplateError) -> Expression {
+  private mutating func parseTest(on base: Expression) throws(TemplateError) -> Expression {
     let negated = isWord("not")
     if negated { advance() }
     let (name, span) = try dottedName()

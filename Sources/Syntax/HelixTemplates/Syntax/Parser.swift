@@ -64,10 +64,10 @@ struct Parser {
         "this expression is nested too deeply", remedy: "compute parts of it in vars",
         at: current.span)
     }
-    var expression = try disjunction()
+    var expression = try parseDisjunction()
     while isWord("if") {
       advance()
-      let condition = try disjunction()
+      let condition = try parseDisjunction()
       var otherwise: Expression?
       if isWord("else") {
         advance()
@@ -80,44 +80,44 @@ struct Parser {
     return expression
   }
 
-  private mutating func disjunction() throws(TemplateError) -> Expression {
-    var left = try conjunction()
+  private mutating func parseDisjunction() throws(TemplateError) -> Expression {
+    var left = try parseConjunction()
     while isWord("or") {
       advance()
-      let right = try conjunction()
+      let right = try parseConjunction()
       left = Expression(form: .or(left, right), span: left.span...right.span)
     }
     return left
   }
 
-  private mutating func conjunction() throws(TemplateError) -> Expression {
-    var left = try negation()
+  private mutating func parseConjunction() throws(TemplateError) -> Expression {
+    var left = try parseNegation()
     while isWord("and") {
       advance()
-      let right = try negation()
+      let right = try parseNegation()
       left = Expression(form: .and(left, right), span: left.span...right.span)
     }
     return left
   }
 
-  private mutating func negation() throws(TemplateError) -> Expression {
+  private mutating func parseNegation() throws(TemplateError) -> Expression {
     var starts: [Span] = []
     while isWord("not") {
       starts.append(current.span)
       advance()
     }
-    var expression = try comparison()
+    var expression = try parseComparison()
     for start in starts.reversed() {
       expression = Expression(form: .not(expression), span: start...expression.span)
     }
     return expression
   }
 
-  private mutating func comparison() throws(TemplateError) -> Expression {
-    let first = try sum()
+  private mutating func parseComparison() throws(TemplateError) -> Expression {
+    let first = try parseSum()
     var rest: [(Comparison, Expression)] = []
     while let operation = comparisonOperator() {
-      rest.append((operation, try sum()))
+      rest.append((operation, try parseSum()))
     }
     guard let last = rest.last else { return first }
     return Expression(form: .comparison(first, rest), span: first.span...last.1.span)
@@ -137,28 +137,28 @@ struct Parser {
     return operation
   }
 
-  private mutating func sum() throws(TemplateError) -> Expression {
-    try arithmetic(["+", "-"]) { parser throws(TemplateError) in try parser.concatenation() }
+  private mutating func parseSum() throws(TemplateError) -> Expression {
+    try parseArithmetic(["+", "-"]) { parser throws(TemplateError) in try parser.parseConcatenation() }
   }
 
-  private mutating func concatenation() throws(TemplateError) -> Expression {
-    let first = try product()
+  private mutating func parseConcatenation() throws(TemplateError) -> Expression {
+    let first = try parseProduct()
     var parts = [first]
-    while skip("~") { parts.append(try product()) }
+    while skip("~") { parts.append(try parseProduct()) }
     guard let last = parts.last, parts.count > 1 else { return first }
     return Expression(form: .concatenation(parts), span: first.span...last.span)
   }
 
-  private mutating func product() throws(TemplateError) -> Expression {
-    try arithmetic(["*", "/", "//", "%"]) { parser throws(TemplateError) in try parser.power() }
+  private mutating func parseProduct() throws(TemplateError) -> Expression {
+    try parseArithmetic(["*", "/", "//", "%"]) { parser throws(TemplateError) in try parser.parsePower() }
   }
 
-  private mutating func power() throws(TemplateError) -> Expression {
-    try arithmetic(["**"]) { parser throws(TemplateError) in try parser.unary() }
+  private mutating func parsePower() throws(TemplateError) -> Expression {
+    try parseArithmetic(["**"]) { parser throws(TemplateError) in try parser.parseUnary() }
   }
 
   /// Parses a left-associative chain of operators with equal precedence.
-  private mutating func arithmetic(
+  private mutating func parseArithmetic(
     _ symbols: [String], operand: (inout Parser) throws(TemplateError) -> Expression
   ) throws(TemplateError) -> Expression {
     var left = try operand(&self)
@@ -176,7 +176,7 @@ struct Parser {
     return Arithmetic(rawValue: symbol)
   }
 
-  private mutating func unary() throws(TemplateError) -> Expression {
+  private mutating func parseUnary() throws(TemplateError) -> Expression {
     var signs: [Token] = []
     while isSymbol("-") || isSymbol("+") {
       signs.append(current)

@@ -40,7 +40,7 @@ struct Scanner {
       {
         end = min(end, indentStart(before: position, from: start))
       }
-      append(start, end)
+      appendText(start, end)
       guard position < scalars.count else { break }
       switch scalars[position + 1] {
       case "#": skipComment()
@@ -103,7 +103,7 @@ struct Scanner {
     return end
   }
 
-  private mutating func append(_ start: Int, _ end: Int) {
+  private mutating func appendText(_ start: Int, _ end: Int) {
     guard start < end else { return }
     var text = String.UnicodeScalarView()
     for index in start..<end {
