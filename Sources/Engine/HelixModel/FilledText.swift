@@ -1,7 +1,7 @@
-/// A `TemplateText` with its secrets and learned values (see `LearnedName`) resolved, ready to be written.
+/// A `TemplateText` with its secrets and apply-time values (see `LearnedName`) resolved, ready to be written.
 package struct FilledText: Sendable {
   package var value: SecretValue
-  /// The name of the first learned value that is still unknown.
+  /// The name of the first apply-time value that is still unknown.
   ///
   /// Unknown values are omitted from `value`.
   package var firstMissingName: LearnedName?
@@ -10,7 +10,7 @@ package struct FilledText: Sendable {
 extension SecretStore {
   /// Resolves the secrets of a template, and the values that are known only during apply.
   ///
-  /// All secrets are looked up even if a learned value is missing, so that an unknown secret is reported at plan time.
+  /// Looks up all secrets even if an apply-time value is missing, so that an unknown secret is reported at plan time.
   ///
   /// - Throws: a `Diagnostic` if a secret is unknown, or is not valid input for a filter applied to it.
   package func fill(

@@ -26,14 +26,14 @@ package struct SecretName: Hashable, Sendable, Codable, RawRepresentable {
   }
 }
 
-/// The name of a learned value, which is unknown at plan time and is read by a step during apply.
+/// The name of an apply-time (learned) value, which is unknown at plan time and is read by a step during apply.
 package struct LearnedName: Hashable, Sendable, Codable, RawRepresentable {
   package let rawValue: String
   package init(rawValue: String) { self.rawValue = rawValue }
   package init(_ name: String) { rawValue = name }
 }
 
-/// Text with placeholders for secrets and learned values, which are resolved only when it is written.
+/// Text with placeholders for secrets and apply-time values, which are resolved only when it is written.
 ///
 /// `"token: \(secret: name)"` stores the name, never the value, so it is safe in plans and logs.
 package struct TemplateText: Hashable, Sendable {

@@ -55,7 +55,7 @@ package struct Program {
     var lineStart = 0
     var streams = try Streams(input)
     do throws(SystemError) {
-      streams.process = try ProcessLauncher(
+      streams.processID = try ProcessLauncher(
         program: arguments[0], arguments: arguments, environment: environment,
         streams: streams.childDescriptors.map { .descriptor($0) }, hasOwnSession: hasOwnSession
       ).run()
@@ -96,7 +96,7 @@ private struct Streams: ~Copyable {
   /// The grace period between SIGTERM and SIGKILL.
   private static let terminationTimeout: Duration = .seconds(2)
 
-  var process: Int32 = 0
+  var processID: Int32 = 0
   private(set) var childDescriptors: [Int32] = []
   private var input: Int32 = -1
   private var unsentInput: ArraySlice<UInt8> = []
@@ -183,14 +183,14 @@ private struct Streams: ~Copyable {
   /// Reaps the program and returns its exit status; nil if it is still running.
   func reapIfExited() -> Int? {
     var status: Int32 = 0
-    return waitpid(process, &status, WNOHANG) == process ? exitStatus(status) : nil
+    return waitpid(processID, &status, WNOHANG) == processID ? exitStatus(status) : nil
   }
 
   /// Terminates the program with SIGTERM and then SIGKILL.
   ///
   /// If the program runs in a separate session, its whole process group is terminated.
   func terminate(_ hasOwnSession: Bool, _ failure: Program.Failure) -> Program.Failure {
-    let target = hasOwnSession ? -process : process
+    let target = hasOwnSession ? -processID : processID
     let deadline = ContinuousClock.now + Self.terminationTimeout
     _ = kill(target, SIGTERM)
     while reapIfExited() == nil {

@@ -53,7 +53,7 @@ struct EarlierLaunchTests {
     let performing = Task { try await run.perform(launchInstruction()) }
     await waitUntilAttached(run, to: machine)
     #expect(machine.text(of: "state/events") == Self.startedLog)
-    try machine.put("\(status)\n", in: "state/exit-status")
+    try machine.writeFile("\(status)\n", in: "state/exit-status")
     try await performing.value
     #expect(machine.text(of: "state/events") == Self.endedLog + "new\n")
     #expect(
@@ -72,7 +72,7 @@ struct EarlierLaunchTests {
     let run = TestRun(shells: [machine], clock: SystemClock())
     let performing = Task { try await run.perform(script) }
     await waitUntilAttached(run, to: machine)
-    try machine.put("0\n", in: "state/exit-status")
+    try machine.writeFile("0\n", in: "state/exit-status")
     try await performing.value
     try await TestRun(shells: [machine], identity: runIdentity("run-2")).perform(script)
     #expect(machine.text(of: "state/events") == Self.endedLog + "true\nno\n")
@@ -85,7 +85,7 @@ struct EarlierLaunchTests {
     let run = TestRun(shells: [machine], clock: SystemClock())
     let performing = Task { try await run.perform(launchInstruction(Self.releasedScript)) }
     await waitUntilAttached(run, to: machine)
-    try machine.put("0\n", in: "state/exit-status")
+    try machine.writeFile("0\n", in: "state/exit-status")
     try await performing.value
     #expect(machine.text(of: "state/events") == Self.endedLog)
   }
@@ -97,7 +97,7 @@ struct EarlierLaunchTests {
     let run = TestRun(shells: [machine], clock: SystemClock())
     let performing = Task { try await run.perform(launchInstruction()) }
     await waitUntilAttached(run, to: machine)
-    try machine.put("81\n", in: "state/exit-status")
+    try machine.writeFile("81\n", in: "state/exit-status")
     let error = await #expect(throws: Diagnostic.self) { try await performing.value }
     #expect(error?.summary == "the change was rolled back")
     #expect(machine.text(of: "state/events") == Self.endedLog)
@@ -119,7 +119,7 @@ struct EarlierLaunchTests {
       error?.remedy
         == "check it with: helix-infra exec --become web-1 -- systemctl status helix-step-\(name)")
     #expect(machine.text(of: "state/events") == Self.startedLog)
-    try machine.put("0\n", in: "state/exit-status")
+    try machine.writeFile("0\n", in: "state/exit-status")
     #expect(await eventually { machine.text(of: "state/steps/\(name)/status") != nil })
     try await run.perform(launchInstruction())
     #expect(machine.text(of: "state/events") == Self.endedLog + "new\n")
@@ -135,13 +135,13 @@ struct EarlierLaunchTests {
       BackgroundScript("other", script: Self.releasedScript, timeout: 60), of: id(name),
       run: runIdentity("run-0"))
     _ = try await machine.run(
-      Command("sh -s", input: .text(ShellScript(other.begin, .stopsOnFailure).text)))
+      Command("sh -s", input: .text(ShellScript(other.beginScript, .stopsOnFailure).text)))
     try #require(await eventually { machine.text(of: "state/events") == Self.startedLog })
     let run = TestRun(shells: [machine], clock: SystemClock())
     let performing = Task { try await run.perform(launchInstruction()) }
     if isAwaited { await waitUntilAttached(run, to: machine) } else { try await performing.value }
     #expect(machine.text(of: "state/events") == Self.startedLog + (isAwaited ? "" : "new\n"))
-    try machine.put("0\n", in: "state/exit-status")
+    try machine.writeFile("0\n", in: "state/exit-status")
     try await performing.value
     #expect(await eventually { machine.text(of: "state/steps/\(other.key)/status") != nil })
   }

@@ -99,7 +99,7 @@ struct InstructionTests {
     #expect(scratch.names == ["file"])
   }
 
-  @Test("write: fails if a learned value is still unknown")
+  @Test("write: fails if a value that an earlier step should have read is still unknown")
   func missingValue() async throws {
     let error = await #expect(throws: Diagnostic.self) {
       try await TestRun(shells: [ScriptedShell()]).perform(

@@ -33,7 +33,7 @@ struct LaunchTests {
     return "state/steps/\(names.first ?? "none")"
   }
 
-  @Test("runs a script without exposing it in argv, and only root can read its record")
+  @Test("runs a script without exposing it in argv, and only root can read its state directory")
   func runsToCompletion() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -131,7 +131,7 @@ struct LaunchTests {
     try scratch.write("", to: "go")
     let status = "\(machine.folder)/\(recordDirectory(machine))/status"
     #expect(await eventually { access(status, F_OK) == 0 })
-    try machine.boot("boot-1", uptime: 1040)
+    try machine.simulateBoot("boot-1", uptime: 1040)
     let second = run(machine, "run-2")
     try await second.perform(long)
     let expectedNote =
@@ -171,8 +171,8 @@ struct LaunchTests {
     try await run(machine).perform(launchInstruction(script, keepsResult: true))
     for (uptime, boot, count) in [(4000, "boot-1", 1), (4601, "boot-1", 2), (20, "boot-2", 3)] {
       unlink("\(machine.folder)/\(recordDirectory(machine))/acknowledged")
-      try machine.put("0 1000\n", in: "\(recordDirectory(machine))/status")
-      try machine.boot(boot, uptime: uptime)
+      try machine.writeFile("0 1000\n", in: "\(recordDirectory(machine))/status")
+      try machine.simulateBoot(boot, uptime: uptime)
       try await run(machine, "run-\(uptime)").perform(launchInstruction(script, keepsResult: true))
       #expect(try scratch.textIfPresent(of: "count")?.count == 2 * count, "\(uptime)")
     }
@@ -188,7 +188,7 @@ struct LaunchTests {
     try await run(machine, "run-2").perform(launchInstruction(script))
     #expect(try scratch.textIfPresent(of: "count") == "x\nx\n")
     unlink("\(machine.folder)/\(recordDirectory(machine))/status")
-    try machine.boot("boot-2", uptime: 20)
+    try machine.simulateBoot("boot-2", uptime: 20)
     try await run(machine, "run-3").perform(launchInstruction(script))
     #expect(try scratch.textIfPresent(of: "count") == "x\nx\nx\n")
   }
@@ -205,12 +205,12 @@ struct LaunchTests {
       kill -9 $PPID
       fi
       """
-    try machine.put("#!/bin/sh\nshift 3; exec \"$@\"\n", in: "bin/timeout", mode: "0755")
+    try machine.writeFile("#!/bin/sh\nshift 3; exec \"$@\"\n", in: "bin/timeout", mode: "0755")
     let run = run(machine)
     let performing = Task { try await run.perform(launchInstruction(script)) }
     #expect(await eventually { (try? scratch.textIfPresent(of: "again")) == "" })
     // Simulate a reboot: the boot ID changes, and the step's processes exit.
-    try machine.boot("boot-2", uptime: 20)
+    try machine.simulateBoot("boot-2", uptime: 20)
     try scratch.write("", to: "go")
     try await performing.value
     #expect(run.log.notes.contains("the host rebooted during the step; restarting the step"))
@@ -292,7 +292,7 @@ struct LaunchTests {
   func prunesOldRecords() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
-    for number in 10..<40 { try machine.put("0 1\n", in: "state/steps/old-\(number)/status") }
+    for number in 10..<40 { try machine.writeFile("0 1\n", in: "state/steps/old-\(number)/status") }
     try await run(machine).perform(launchInstruction("true"))
     let names = LocalFile.names(in: "\(machine.folder)/state/steps").filter { $0.contains("-") }
     #expect((20...21).contains(names.count), "\(names.sorted())")
@@ -327,7 +327,7 @@ struct RebootTests {
   private func rebootableHost(_ scratch: ScratchFolder) throws -> FakeHost {
     let machine = try FakeHost("web-1", in: scratch)
     for program in ["setsid", "systemd-run", "systemctl", "reboot"] {
-      try machine.put(
+      try machine.writeFile(
         "#!/bin/sh\necho reboot >>\(machine.folder)/orders\n", in: "bin/\(program)", mode: "0755")
     }
     return machine
@@ -358,7 +358,7 @@ struct RebootTests {
     await advance(clock, until: 3, commandsOn: machine)
     machine.isDisconnected = false
     await advance(clock, until: 5, commandsOn: machine)
-    try machine.boot("boot-2", uptime: 12)
+    try machine.simulateBoot("boot-2", uptime: 12)
     #expect(
       await eventually {
         clock.advance(by: .milliseconds(200))
@@ -413,7 +413,7 @@ private final class DisconnectingShell: Shell {
       return first
     }
     guard isFirst else { return output }
-    try machine.boot("boot-2", uptime: 5)
+    try machine.simulateBoot("boot-2", uptime: 5)
     throw Diagnostic("the connection was lost")
   }
 

@@ -61,7 +61,7 @@ struct QuorumSchedulingTests {
     let gauge = ConcurrencyCounter()
     let barrier = Barrier(of: 2)
     let first: ScriptedShell.Answer = { _ in
-      await barrier.join()
+      await barrier.arriveAndWait()
       await gauge.simulateWork()
       return CommandOutput(status: 0)
     }

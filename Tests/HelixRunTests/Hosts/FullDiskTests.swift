@@ -10,7 +10,7 @@ import Testing
 struct FullDiskTests {
   /// Makes every write to a file in the host's state directory fail with ENOSPC.
   private func simulateFullDisk(_ name: String, on machine: FakeHost) throws {
-    try machine.put("", in: "state/lock/highest")
+    try machine.writeFile("", in: "state/lock/highest")
     try #require(symlink("/dev/full", "\(machine.folder)/state/\(name)") == 0)
   }
 

@@ -103,12 +103,12 @@ struct LocalShellTests {
       (.text("a\nb"), "a\nb"), (.file(path: scratch.file("file")), "in a file"), (.nothing, ""),
     ]
     for (input, expected) in cases {
-      let call = escalation.call(Command("cat; exit 3", input: input))
+      let call = escalation.escalatedCall(Command("cat; exit 3", input: input))
       let words = ["env", "PATH=\(programs.path):/usr/bin:/bin"] + call.arguments
       let output = try await run(
         words.map(shellQuoted).joined(separator: " "),
         input: .text(String(decoding: call.input, as: UTF8.self)))
-      #expect(escalation.result(output) == .success(CommandOutput(status: 3, output: expected)))
+      #expect(escalation.unwrapOutput(output) == .success(CommandOutput(status: 3, output: expected)))
     }
   }
 

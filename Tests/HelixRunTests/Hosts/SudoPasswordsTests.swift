@@ -66,7 +66,7 @@ struct SudoPasswordsTests {
       Command(
         "PATH=\(folder.path):$PATH \(words)",
         input: .secret(SecretValue(become.passwordCheck.input)), become: .never))
-    #expect(become.result(output) == .failure(withholds ? .passwordNeeded : .passwordRefused))
+    #expect(become.unwrapOutput(output) == .failure(withholds ? .passwordNeeded : .passwordRefused))
     #expect(folder.text(of: "failures") == (withholds ? "" : "\n"))
   }
 
@@ -100,6 +100,6 @@ struct SudoPasswordsTests {
     var escalation = Self.escalation
     if !hasPassword { escalation.password = nil }
     let output = CommandOutput(status: 1, errors: errors.replacing("P\n", with: "password-x:\n"))
-    #expect(LocalBecome(escalation, nonce: "x").result(output) == .failure(problem))
+    #expect(LocalBecome(escalation, nonce: "x").unwrapOutput(output) == .failure(problem))
   }
 }

@@ -93,7 +93,7 @@ struct ClusterLockTests {
     #expect(taken.holder?.heldSeconds == 59 && taken.highestRunNumber == held.fence.number)
     try servers.setElapsedTime(61)
     #expect(try await ask().state == .expired)
-    try machine.boot("boot-2", uptime: 5)
+    try machine.simulateBoot("boot-2", uptime: 5)
     #expect(try await ask().state == .expired)
     await held.release()
     #expect(try await ask().state == .free)
@@ -113,12 +113,12 @@ struct ClusterLockTests {
     let servers = try LockServers(3)
     let clock = ManualClock()
     let held = try await servers.acquire(runIdentity("first"), clock: clock)
-    try servers.machines[0].boot("boot-2", uptime: 5)
+    try servers.machines[0].simulateBoot("boot-2", uptime: 5)
     let refused = await expectAcquireError {
       _ = try await servers.lock(runIdentity("second")).acquire()
     }
     #expect(refused?.isTaken == true)
-    await servers.tick(clock)
+    await servers.advanceOneRenewal(clock)
     #expect(servers.machines[0].text(of: "state/lock/holder")?.contains("boot boot-2") == true)
     #expect(
       servers.machines[0].text(of: "state/lock/holder")?.contains(
@@ -239,11 +239,11 @@ struct ClusterLockTests {
   @Test("tries the next server if a server cannot write the lock file")
   func unwritableServer() async throws {
     let servers = try LockServers(3)
-    try servers.machines[0].put("", in: "state")
+    try servers.machines[0].writeFile("", in: "state")
     let held = try await servers.lock(runIdentity("first")).acquire()
     #expect(servers.holders() == [nil, "first", "first"])
     await held.release()
-    try servers.machines[1].put("", in: "state/lock/highest.new/nothing")
+    try servers.machines[1].writeFile("", in: "state/lock/highest.new/nothing")
     let refused = await expectAcquireError {
       _ = try await servers.lock(runIdentity("second")).acquire()
     }
@@ -255,8 +255,8 @@ struct ClusterLockTests {
   func runNumberSelection() async throws {
     let servers = try LockServers(3)
     let agent = try FakeHost("worker-1", in: servers.scratch)
-    try agent.put("41 bob on desk\n", in: "state/fence")
-    try servers.machines[2].put("7\n", in: "state/lock/highest")
+    try agent.writeFile("41 bob on desk\n", in: "state/fence")
+    try servers.machines[2].writeFile("7\n", in: "state/lock/highest")
     let held = try await servers.lock(runIdentity("first"), agents: [agent]).acquire()
     #expect(held.fence.number == 42)
     #expect(agent.text(of: "state/lock/holder") == nil)

@@ -39,7 +39,7 @@ struct FenceTests {
   func otherUser() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
-    try machine.put("14 bob on desk\n", in: "state/fence")
+    try machine.writeFile("14 bob on desk\n", in: "state/fence")
     var late = step("late", instructions: [.run(script: "echo late >>\(scratch.file("done"))")])
     late.user = StepUser(name: nil, isFenced: true)
     let summary = try await run(machine, 13).apply([late])
@@ -55,7 +55,7 @@ struct FenceTests {
     var run = run(machine, 13)
     run.artifacts = FixedArtifacts(path: scratch.file("artifact"))
     run.home = scratch.path
-    try machine.put("14 bob on desk\n", in: "state/fence")
+    try machine.writeFile("14 bob on desk\n", in: "state/fence")
     let changes: [Instruction] = [
       .run(script: "echo >\(scratch.file("a"))"),
       .feed(StdinScript("feed", script: "cat >\(scratch.file("b"))", input: "text")),
@@ -84,7 +84,7 @@ struct FenceTests {
   func cannotStoreNumber() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
-    try machine.put("#!/bin/sh\nexit 1\n", in: "bin/flock", mode: "0755")
+    try machine.writeFile("#!/bin/sh\nexit 1\n", in: "bin/flock", mode: "0755")
     let summary = try await run(machine, 12).apply([
       step("deed", instructions: [.run(script: "echo >\(scratch.file("done"))")])
     ])
@@ -126,12 +126,12 @@ struct FenceTests {
   func nonMemberHost() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-2", in: scratch)
-    try machine.put("99 bob on desk\n", in: "state/fence")
+    try machine.writeFile("99 bob on desk\n", in: "state/fence")
     try await run(machine, 3).perform(.run(script: "true"))
     #expect(machine.text(of: "state/fence") == "99 bob on desk\n")
     let own = fence(3).path(on: "web-2").split(separator: "/").last.map(String.init) ?? ""
     #expect(machine.text(of: "state/\(own)") == "3 alice on laptop\n")
-    try machine.put("\u{0}\n", in: "state/\(own)")
+    try machine.writeFile("\u{0}\n", in: "state/\(own)")
     try await run(machine, 4).perform(.run(script: "true"))
     #expect(machine.text(of: "state/\(own)") == "4 alice on laptop\n")
   }

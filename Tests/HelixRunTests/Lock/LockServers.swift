@@ -51,13 +51,13 @@ final class LockServers: Sendable {
   }
 
   /// Advances the clock by one renewal interval.
-  func tick(_ clock: ManualClock) async {
+  func advanceOneRenewal(_ clock: ManualClock) async {
     clock.advance(by: .seconds(10))
     await waitForRenewals(clock)
   }
 
   func setElapsedTime(_ seconds: Int) throws {
-    for machine in machines { try machine.boot("boot-1", uptime: 1000 + seconds) }
+    for machine in machines { try machine.simulateBoot("boot-1", uptime: 1000 + seconds) }
   }
 
   /// Returns the run ID of the lock holder on each server.

@@ -19,7 +19,7 @@ struct LostLockTests {
     try servers.setElapsedTime(61)
     let second = try await servers.acquire(runIdentity("second", user: "bob"))
     #expect(!stop.isRequested)
-    await servers.tick(clock)
+    await servers.advanceOneRenewal(clock)
     #expect(stop.isRequested)
     let loss = await held.lossReason
     #expect(loss?.summary == "lost the lock on cluster helix; no further steps were started")
@@ -60,10 +60,10 @@ struct LostLockTests {
     let stop = StopRequest()
     await held.onLoss { stop.request() }
     servers.machines[0].isDisconnected = true
-    for _ in 1...8 { await servers.tick(clock) }
+    for _ in 1...8 { await servers.advanceOneRenewal(clock) }
     #expect(await held.lossReason == nil)
     servers.machines[1].isDisconnected = true
-    for _ in 1...5 { await servers.tick(clock) }
+    for _ in 1...5 { await servers.advanceOneRenewal(clock) }
     #expect(await held.lossReason == nil)
     // The loss is detected at the expiry time, before the next renewal.
     clock.advance(by: .seconds(5))
@@ -92,7 +92,7 @@ struct LostLockTests {
     let held = try await servers.acquire(runIdentity("first"), clock: clock)
     try await forceUnlock(servers)
     #expect(servers.machines[0].text(of: "state/fence") == "9 bob on laptop, who unlocked\n")
-    await servers.tick(clock)
+    await servers.advanceOneRenewal(clock)
     #expect(await held.lossReason?.reason?.hasPrefix("the lock was removed on master-") == true)
     let next = try await servers.lock(runIdentity("next")).acquire()
     #expect(next.fence.number == 10)

@@ -104,7 +104,7 @@ struct ObserverTests {
           (
             "sh -s",
             { _ in
-              await barrier.join()
+              await barrier.arriveAndWait()
               return CommandOutput(status: 0)
             }
           )

@@ -18,7 +18,7 @@ final class ClusterHistoryTests {
     self.scratch = scratch
     for server in servers {
       mkdir("\(server.folder)/state", 0o700)
-      try server.put("", in: "state/k3s")
+      try server.writeFile("", in: "state/k3s")
     }
   }
 
@@ -109,7 +109,7 @@ final class ClusterHistoryTests {
 
   @Test("stores a redacted, size-limited history readable only by its owner")
   func sizeLimits() async throws {
-    try servers[0].put(String(repeating: "damaged\n", count: 300), in: "state/history")
+    try servers[0].writeFile(String(repeating: "damaged\n", count: 300), in: "state/history")
     let line = String(repeating: ".", count: 390) + "hunter2-hunter2"
     let why = Diagnostic("no", evidence: .init(command: "", status: 1, lastLines: [line]))
     let step = StepID(ResourceAddress(host: "a", kind: "k"), "s")

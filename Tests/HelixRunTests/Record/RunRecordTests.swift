@@ -133,7 +133,7 @@ struct RunRecordTests {
     #expect(diagnostic.place == .host("master-1", address: "10.77.0.11"))
   }
 
-  @Test("rejects a record with a newer format version")
+  @Test("rejects a run record with a newer format version")
   func newerFormat() throws {
     let scratch = try ScratchFolder()
     try scratch.write(#"{"version":2,"time":"x","event":"new"}"# + "\n", to: "new.jsonl")

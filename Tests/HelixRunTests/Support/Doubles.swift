@@ -117,7 +117,7 @@ actor Barrier {
 
   init(of count: Int) { remainingCount = count }
 
-  func join() async {
+  func arriveAndWait() async {
     remainingCount -= 1
     guard remainingCount == 0 else { return await withCheckedContinuation { waiters.append($0) } }
     for continuation in waiters { continuation.resume() }

@@ -21,16 +21,16 @@ final class FakeHost: Shell {
     guard mkdir(folder, 0o700) == 0 else {
       throw Diagnostic("cannot create the directory for \(host)")
     }
-    try boot("boot-1", uptime: 1000)
+    try simulateBoot("boot-1", uptime: 1000)
   }
 
   /// Sets the boot ID and the uptime.
-  func boot(_ name: String, uptime: Int) throws {
-    try put("\(uptime).37 4711.00\n", in: "uptime")
-    try put("\(name)\n", in: "boot_id")
+  func simulateBoot(_ name: String, uptime: Int) throws {
+    try writeFile("\(uptime).37 4711.00\n", in: "uptime")
+    try writeFile("\(name)\n", in: "boot_id")
   }
 
-  func put(_ text: String, in name: String, mode: String = "0644") throws {
+  func writeFile(_ text: String, in name: String, mode: String = "0644") throws {
     try OperatorFile("\(folder)/\(name)", home: "").write(text, mode: mode)
   }
 

@@ -42,7 +42,7 @@ extension SecretStore {
 package protocol Fingerprinter: Sendable {
   /// The fingerprint key, which is sent to hosts only on stdin.
   var key: SecretValue { get }
-  /// Returns the fingerprint of a template with its secrets resolved; nil if a learned value is not known yet.
+  /// Returns the fingerprint of a template with its secrets resolved; nil if an apply-time value is not known yet.
   ///
   /// - Throws: a `Diagnostic` if a secret is unknown.
   func fingerprint(of text: TemplateText) throws(Diagnostic) -> String?

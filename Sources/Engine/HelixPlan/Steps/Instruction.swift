@@ -22,7 +22,7 @@ package enum Instruction: Hashable, Sendable {
   case replicate(FileReplica)
   /// Polls a read-only script until it succeeds.
   case wait(Wait)
-  /// Runs a read-only script, and stores its one line of output as a learned value for later steps.
+  /// Runs a read-only script, and stores its one line of output as an apply-time value for later steps.
   case learn(LearnedName, script: String)
   /// Runs a read-only script, and saves its output to a local file.
   case fetch(Fetch)

@@ -7,16 +7,16 @@ import HelixPlan
 enum HostScripts {
   static let write = renderScript(PackageResources.write_file_sh, using: [.selinuxLabel])
   static let install = renderScript(PackageResources.install_file_sh, using: [.selinuxLabel])
-  static let receive = renderScript(PackageResources.receive_file_sh)
-  static let replica = renderScript(PackageResources.replica_file_sh)
+  static let receiveFile = renderScript(PackageResources.receive_file_sh)
+  static let storeReplica = renderScript(PackageResources.replica_file_sh)
 
-  /// The exit status of `receive` when the content differs from what was sent.
+  /// The exit status of `receiveFile` when the content differs from what was sent.
   static let checksumMismatchStatus = 66
 
   /// Prints the SHA-256 of the file $1, or nothing if it does not exist.
   ///
   /// If the checksum is $3, it also sets the mode to $2 and removes partial uploads.
-  static let check = """
+  static let checkInstalledFile = """
     set -eu
     [ -f "$1" ] || exit 0
     sum=$(sha256sum <"$1")

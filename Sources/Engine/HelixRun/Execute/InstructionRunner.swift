@@ -199,7 +199,7 @@ extension InstructionRunner {
 }
 
 extension InstructionRunner {
-  /// Substitutes secrets and learned values into a text; the result is for immediate use and is not stored.
+  /// Substitutes secrets and apply-time values into a text; the result is for immediate use and is not stored.
   func resolve(_ text: TemplateText, for path: String) async throws -> SecretValue {
     let filled = try context.secrets.fill(text, learned: await learnedValues.values)
     if let name = filled.firstMissingName { throw missingValueError(name, path) }

@@ -32,7 +32,7 @@ struct LaunchScripts {
   var directory: String { "\(HostPaths.state)/steps/\(key)" }
 
   /// A script that prints the step's state, first starting the step unless it is running or has a reusable result.
-  var begin: String {
+  var beginScript: String {
     let runner = renderScript(
       PackageResources.step_runner_sh, ["step": directory, "timeout": launch.timeout],
       using: [.shellEnvironment])
@@ -48,12 +48,12 @@ struct LaunchScripts {
   }
 
   /// Returns a read-only script that waits up to `seconds` for the step to finish, then prints its state.
-  func attach(waiting seconds: Int) -> String {
+  func attachScript(waiting seconds: Int) -> String {
     renderScript(PackageResources.step_attach_sh, ["seconds": seconds], using: [recordLibrary])
   }
 
   /// A script that marks the step's result as acknowledged, so that later runs do not reuse it.
-  var acknowledge: String { ": >\(shellQuoted("\(directory)/acknowledged"))" }
+  var acknowledgeScript: String { ": >\(shellQuoted("\(directory)/acknowledged"))" }
 
   private var recordLibrary: ScriptLibrary {
     ScriptLibrary(
@@ -89,7 +89,7 @@ struct LaunchState: Hashable {
   /// The record key of an earlier launch of this step with a different script, if one was found.
   let earlierKey: String?
 
-  /// Parses the output of `begin` or `attach`; nil if it is invalid.
+  /// Parses the output of `beginScript` or `attachScript`; nil if it is invalid.
   init?(_ output: String) {
     let lines = plainLines(output)
     guard

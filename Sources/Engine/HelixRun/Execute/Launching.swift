@@ -65,7 +65,7 @@ extension InstructionRunner {
   /// Starts the step; retries are safe, because the script never starts a step that is already running.
   private func startOrAttach(_ scripts: LaunchScripts) async throws -> LaunchState {
     let command = Command.script(
-      ShellScript(scripts.begin, .stopsOnFailure, fence: fence), .change, become: become,
+      ShellScript(scripts.beginScript, .stopsOnFailure, fence: fence), .change, become: become,
       timeout: max(.seconds(1), min(.seconds(60), remainingTime)))
     return try await retrying {
       try await launchState(command, orFail: "failed to start \"\(scripts.launch.title)\"")
@@ -150,7 +150,7 @@ extension InstructionRunner {
       let longest = scripts.launch.diagnosis == nil ? Self.pollSeconds.count - 1 : 1
       let wait = Self.pollSeconds[min(polls, longest)]
       let command = Command.script(
-        ShellScript(scripts.attach(waiting: wait), .stopsOnFailure), .query, become: become,
+        ShellScript(scripts.attachScript(waiting: wait), .stopsOnFailure), .query, become: become,
         timeout: .seconds(wait + 30))
       // The step is still running, so reconnect until the step's timeout expires.
       let state = try await retrying(.max) {
@@ -169,7 +169,7 @@ extension InstructionRunner {
   /// Acknowledges a successful result, so that the next run executes the step instead of reusing the result.
   private func acknowledge(_ scripts: LaunchScripts) async throws {
     let command = Command.script(
-      ShellScript(scripts.acknowledge, .stopsOnFailure), .change, become: become,
+      ShellScript(scripts.acknowledgeScript, .stopsOnFailure), .change, become: become,
       timeout: .seconds(20))
     guard (try? await retrying { try await execute(command) })?.status != 0 else { return }
     try Task.checkCancellation()

@@ -3,7 +3,7 @@ package import HelixPlan
 
 /// Applies the changes of one provider.
 package struct ProviderHandler: Sendable {
-  /// Resolves the secrets and learned values in a template.
+  /// Resolves the secrets and apply-time values in a template.
   ///
   /// Error messages refer to the template by `name`.
   package typealias TemplateResolver =

@@ -139,7 +139,7 @@ extension StepRunner {
       remedy: "check the host's load and logs, then run apply again")
   }
 
-  /// Builds a redactor for the plan's secrets and learned values.
+  /// Builds a redactor for the plan's secrets and apply-time values.
   ///
   /// This is called only when there is output to show, so most steps avoid reading all secrets.
   private func redactor() async -> Redactor {

@@ -58,7 +58,7 @@ struct LocalBecome {
   ///
   /// The password is sent on stdin, but sudo leaves it unread if no password is required. The wrapper therefore
   /// discards stdin up to the marker.
-  func call(_ command: Command) -> LocalCall {
+  func escalatedCall(_ command: Command) -> LocalCall {
     var call = LocalCall(command)
     var escalation = escalation
     if escalation.withholdsPassword { escalation.password = nil }
@@ -80,7 +80,7 @@ struct LocalBecome {
   }
 
   /// Returns the wrapped command's output, or the reason that privilege escalation failed.
-  func result(_ output: CommandOutput) -> Result<CommandOutput, BecomeProblem> {
+  func unwrapOutput(_ output: CommandOutput) -> Result<CommandOutput, BecomeProblem> {
     if let start = output.errors.firstRange(of: "\(successMarker)\n") {
       var own = output
       own.errors = String(output.errors[start.upperBound...])

@@ -44,7 +44,7 @@ package struct LocalShell: Shell {
       attempt: { escalation in
         let become = LocalBecome(escalation)
         if let problem = try await checkPassword(become) { return .failure(problem) }
-        return become.result(try await run(become.call(command), command, until: deadline))
+        return become.unwrapOutput(try await run(become.escalatedCall(command), command, until: deadline))
       })
     return try result.mapError { problem in
       let login = getpwuid(getuid()).map { String(cString: $0.pointee.pw_name) }
@@ -58,7 +58,7 @@ package struct LocalShell: Shell {
     guard become.escalation.mayPrompt else { return nil }
     let check = Command(":")
     let output = try await run(become.passwordCheck, check, until: .now + check.timeout)
-    guard case .failure(let problem) = become.result(output) else { return nil }
+    guard case .failure(let problem) = become.unwrapOutput(output) else { return nil }
     return problem
   }
 
@@ -118,7 +118,7 @@ package struct LocalShell: Shell {
   package func send(_ transfer: FileTransfer) async throws {
     let output = try await run(
       .inline(
-        HostScripts.receive, [transfer.destination, transfer.sha256],
+        HostScripts.receiveFile, [transfer.destination, transfer.sha256],
         input: .file(path: transfer.source), become: transfer.become, timeout: transfer.timeout))
     guard output.status == 0 else { throw transferError(transfer, output) }
     let size = output.output.split(separator: "\n").last.flatMap { Int($0) } ?? 0

@@ -67,7 +67,7 @@ extension AppliedState {
     else { return nil }
     let hasSameFiles = known[Self.sourcesKey] == sources
     // Compare the build too, because a different build may derive a different desired state from the same files.
-    if hasSameFiles, known[Self.buildKey] == build { return .host }
+    if hasSameFiles, known[Self.buildKey] == buildID { return .host }
     let recorded = Self.fieldDigests(of: change, steps).filter { known[$0.key] != nil }
     guard !recorded.isEmpty else { return nil }
     if recorded.allSatisfy({ known[$0.key] == $0.value }) { return .host }

@@ -18,7 +18,7 @@ package struct AppliedState: Sendable {
   static let buildKey = "build"
 
   /// Identifies this build by the size of its executable, because different builds can have the same version.
-  let build: String = {
+  let buildID: String = {
     var status = stat()
     return stat("/proc/self/exe", &status) == 0 ? "\(status.st_size)" : "unknown"
   }()
@@ -124,7 +124,7 @@ extension AppliedState {
     guard let sources else { return records }
     for host in recordedDigests.keys {
       records[host]?[Self.sourcesKey] = sources
-      records[host]?[Self.buildKey] = build
+      records[host]?[Self.buildKey] = buildID
       records[host]?[Self.intentionalDriftKey] = nil
     }
     return records

@@ -16,7 +16,7 @@ package struct RunExcerpt: Hashable, Sendable, Codable {
 
   private static let maxFailures: Int = 3
 
-  /// The start time, as in the name of the record: `20261121T054532Z`.
+  /// The start time, as in the name of the run record: `20261121T054532Z`.
   package let started: String
   package private(set) var start: Event.RunStarted?
   /// The run's final event; nil if the run was killed or is still running.

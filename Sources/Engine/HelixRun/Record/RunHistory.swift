@@ -40,7 +40,7 @@ package enum RunHistory {
   /// The alias for the newest record.
   package static let last = "last"
 
-  /// Finds a record by path, file name, start time or the alias `last`.
+  /// Finds a run record by path, file name, start time or the alias `last`.
   ///
   /// - Throws: A `Diagnostic` unless exactly one record matches.
   package static func find(
@@ -84,7 +84,7 @@ package enum RunHistory {
 
   /// Parses a run record.
   ///
-  /// - Throws: A `Diagnostic` if the record does not exist or a complete line is invalid.
+  /// - Throws: A `Diagnostic` if the run record does not exist or a complete line is invalid.
   package static func read(_ path: String) throws(Diagnostic) -> Contents {
     guard let bytes = try contents(of: path) else {
       throw Diagnostic("run record \"\(path)\" does not exist")

@@ -13,7 +13,7 @@ package struct RunTimeline: Sendable {
     package let host: HostName?
     package let start: Double
     package fileprivate(set) var end: Double
-    /// The step's outcome; nil if the record ends while the step is running.
+    /// The step's outcome; nil if the run record ends while the step is running.
     package fileprivate(set) var outcome: StepOutcome?
     package fileprivate(set) var notes: [(time: Double, text: String)] = []
     package fileprivate(set) var isCritical = false

@@ -3,7 +3,7 @@ internal import HelixModel
 extension Parser {
   // MARK: - Values
 
-  mutating func primary() throws(TemplateError) -> Expression {
+  mutating func parsePrimary() throws(TemplateError) -> Expression {
     let token = current
     switch token.form {
     case .name(let name): return try variableOrConstant(name, token)
@@ -59,7 +59,7 @@ extension Parser {
     let start = current
     advance()
     guard !isSymbol(")") else { throw unsupportedTupleError(start.span...current.span) }
-    var inner = try conditional()
+    var inner = try parseConditional()
     guard !isSymbol(",") else { throw unsupportedTupleError(current.span) }
     inner.span = start.span...current.span
     try expect(")")
@@ -81,7 +81,7 @@ extension Parser {
         try expect(",")
         if isSymbol("]") { break }
       }
-      elements.append(try conditional())
+      elements.append(try parseConditional())
     }
     let end = current.span
     advance()
@@ -97,9 +97,9 @@ extension Parser {
         try expect(",")
         if isSymbol("}") { break }
       }
-      let key = try conditional()
+      let key = try parseConditional()
       try expect(":")
-      pairs.append(.init(key: key, value: try conditional()))
+      pairs.append(.init(key: key, value: try parseConditional()))
     }
     let end = current.span
     advance()
@@ -108,7 +108,7 @@ extension Parser {
 
   // MARK: - Postfix expressions
 
-  mutating func postfix(_ expression: Expression) throws(TemplateError) -> Expression {
+  mutating func parsePostfix(_ expression: Expression) throws(TemplateError) -> Expression {
     var expression = expression
     while true {
       if skip(".") {
@@ -141,7 +141,7 @@ extension Parser {
 
   private mutating func parseSubscript(of base: Expression) throws(TemplateError) -> Expression {
     guard !isSymbol(":") else { throw unsupportedSliceError() }
-    let key = try conditional()
+    let key = try parseConditional()
     guard !isSymbol(":") else { throw unsupportedSliceError() }
     guard !isSymbol(",") else { throw unsupportedTupleError(current.span) }
     let end = current.span
@@ -226,7 +226,7 @@ extension Parser {
       if case .name(let name) = current.form, let value = try keywordValue() {
         arguments.named.append((name, value))
       } else {
-        arguments.positional.append(try conditional())
+        arguments.positional.append(try parseConditional())
       }
     }
     let end = current.span
@@ -238,7 +238,7 @@ extension Parser {
   private mutating func keywordValue() throws(TemplateError) -> Expression? {
     let before = self
     advance()
-    if skip("=") { return try conditional() }
+    if skip("=") { return try parseConditional() }
     self = before
     return nil
   }

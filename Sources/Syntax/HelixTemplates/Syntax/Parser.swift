@@ -18,7 +18,7 @@ struct Parser {
         "empty expression between \"{{\" and \"}}\"", remedy: "add a variable or an expression",
         at: current.span)
     }
-    let expression = try conditional()
+    let expression = try parseConditional()
     guard current.form == .end else {
       throw unexpectedTokenError(wanted: "an operator or the end of the expression")
     }
@@ -56,7 +56,7 @@ struct Parser {
 
   // MARK: - Operators, lowest precedence first
 
-  mutating func conditional() throws(TemplateError) -> Expression {
+  mutating func parseConditional() throws(TemplateError) -> Expression {
     depth += 1
     defer { depth -= 1 }
     guard depth < Self.maxDepth else {
@@ -71,7 +71,7 @@ struct Parser {
       var otherwise: Expression?
       if isWord("else") {
         advance()
-        otherwise = try conditional()
+        otherwise = try parseConditional()
       }
       let span = expression.span...(otherwise ?? condition).span
       expression = Expression(
@@ -182,7 +182,7 @@ struct Parser {
       signs.append(current)
       advance()
     }
-    var expression = try postfix(primary())
+    var expression = try parsePostfix(parsePrimary())
     for sign in signs.reversed() {
       expression = Expression(
         form: .sign(expression, negative: sign.form == .symbol("-")),
