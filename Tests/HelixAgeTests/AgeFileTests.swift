@@ -10,7 +10,7 @@ struct AgeFileTests {
 
   @Test("round-trips plaintext in binary and armored form", arguments: sizes, [false, true])
   func roundTrip(size: Int, armored: Bool) throws {
-    let (plain, pair) = (pseudorandomBytes(size), try pair(.x25519))
+    let (plain, pair) = (pseudorandomBytes(size), try makeKeyPair(.x25519))
     let file = try AgeFile.encrypt(plain, to: [pair.recipient], armored: armored)
     #expect(try AgeFile.decrypt(file, with: [pair.identity]) == plain)
     #expect(file.starts(with: armored ? Armor.begin : AgeHeader.versionLine))
@@ -22,25 +22,25 @@ struct AgeFileTests {
     let file = try AgeFile.encrypt([1, 2, 3], to: [recipient])
     #expect(try AgeFile.decrypt(file, with: try keys.identities(key)) == [1, 2, 3])
     #expect(throws: AgeProblem.noMatch) {
-      try AgeFile.decrypt(file, with: [try pair(.x25519).identity])
+      try AgeFile.decrypt(file, with: [try makeKeyPair(.x25519).identity])
     }
   }
 
   @Test("encrypts for post-quantum recipients")
   func encryptsForHybridRecipients() throws {
-    let (first, second) = (try pair(.hybrid), try pair(.hybrid))
+    let (first, second) = (try makeKeyPair(.hybrid), try makeKeyPair(.hybrid))
     let file = try AgeFile.encrypt([1, 2, 3], to: [first.recipient, second.recipient])
     for identity in [first.identity, second.identity] {
       #expect(try AgeFile.decrypt(file, with: [identity]) == [1, 2, 3])
     }
     #expect(throws: AgeProblem.noMatch) {
-      try AgeFile.decrypt(file, with: [try pair(.hybrid).identity])
+      try AgeFile.decrypt(file, with: [try makeKeyPair(.hybrid).identity])
     }
   }
 
   @Test("rejects incompatible recipients and an empty recipient list")
   func rejectsIncompatibleRecipients() throws {
-    let (classic, quantum) = (try pair(.x25519).recipient, try pair(.hybrid).recipient)
+    let (classic, quantum) = (try makeKeyPair(.x25519).recipient, try makeKeyPair(.hybrid).recipient)
     let word = try PassphraseRecipient(SecretValue("open sesame"), logN: 1)
     let other = try PassphraseRecipient(SecretValue("open sesame"), logN: 1)
     for recipients in [
@@ -64,7 +64,7 @@ struct AgeFileTests {
 
   @Test("rejects a file in which any byte is modified")
   func rejectsModifiedBytes() throws {
-    let pair = try pair(.x25519)
+    let pair = try makeKeyPair(.x25519)
     let file = try AgeFile.encrypt(pseudorandomBytes(20), to: [pair.recipient])
     for index in file.indices {
       var damaged = file
@@ -77,7 +77,7 @@ struct AgeFileTests {
 
   @Test("outputs only the chunks before a corrupt chunk")
   func outputsChunksBeforeCorruption() throws {
-    let (plain, pair) = (pseudorandomBytes(40 * 65_536), try pair(.x25519))
+    let (plain, pair) = (pseudorandomBytes(40 * 65_536), try makeKeyPair(.x25519))
     var file = try AgeFile.encrypt(plain, to: [pair.recipient])
     let head = file.count - 40 * 65_552
     file[head + 33 * 65_552 + 7] ^= 1
@@ -97,7 +97,7 @@ struct AgeFileTests {
   @Test("propagates errors from the source and the sink")
   func propagatesStreamErrors() throws {
     struct Broken: Error {}
-    let pair = try pair(.x25519)
+    let pair = try makeKeyPair(.x25519)
     #expect(throws: Broken.self) {
       try AgeFile.encrypt(from: { _ in throw Broken() }, to: { _ in }, for: [pair.recipient])
     }
@@ -118,7 +118,7 @@ struct AgeFileTests {
     let identity: any AgeIdentity
   }
 
-  private func pair(_ keyType: AgeKeyPair.KeyType) throws -> Pair {
+  private func makeKeyPair(_ keyType: AgeKeyPair.KeyType) throws -> Pair {
     var generator = SystemRandomNumberGenerator()
     let made = try AgeKeyPair(keyType, using: &generator)
     return Pair(

@@ -9,7 +9,7 @@ struct HeaderTests {
   @Test("stanzas of unknown types are ignored")
   func ignoresUnknownStanzas() throws {
     for grease in ["-> joint 1 ~!@#\n\n", "-> x\n\(fullBodyLine)\n\n", "-> x25519 a\nAAAA\n"] {
-      #expect(try open(try file(inserting: grease)) == plain)
+      #expect(try decryptFile(try file(inserting: grease)) == plain)
     }
   }
 
@@ -28,7 +28,7 @@ struct HeaderTests {
     ])
   func rejectsMalformedStanza(stanza: String) throws {
     let file = try file(inserting: stanza)
-    let problem = try #require(throws: AgeProblem.self) { try open(file) }
+    let problem = try #require(throws: AgeProblem.self) { try decryptFile(file) }
     guard case .header = problem else {
       Issue.record("\(problem)")
       return
@@ -43,16 +43,16 @@ struct HeaderTests {
   func rejectsMalformedMACLine(right: String, wrong: String) throws {
     let text =
       String(decoding: AgeHeader.versionLine, as: UTF8.self) + "-> x\n\n--- \(zeroBytesBase64)\n"
-    #expect(throws: AgeProblem.noMatch) { try open(Array(text.utf8)) }
+    #expect(throws: AgeProblem.noMatch) { try decryptFile(Array(text.utf8)) }
     let broken = text.replacing(right, with: wrong)
-    let problem = try #require(throws: AgeProblem.self) { try open(Array(broken.utf8)) }
+    let problem = try #require(throws: AgeProblem.self) { try decryptFile(Array(broken.utf8)) }
     #expect(problem != .noMatch)
   }
 
   @Test("rejects a truncated payload and trailing data")
   func rejectsWrongPayloadLength() throws {
     let size = Payload.chunkSize
-    let sealed = try sealed(pseudorandomBytes(2 * size))
+    let sealed = try encryptedFile(pseudorandomBytes(2 * size))
     let head = sealed.count - 2 * Payload.encryptedChunkSize
     let first = Array(pseudorandomBytes(2 * size)[..<size])
     try expectPayloadError(sealed, cutTo: head + Payload.encryptedChunkSize, releases: first)
@@ -64,7 +64,7 @@ struct HeaderTests {
     try expectPayloadError(
       sealed + sealed[head...], cutTo: sealed.count + 2 * Payload.encryptedChunkSize,
       releases: pseudorandomBytes(2 * size))
-    let problem = try #require(throws: AgeProblem.self) { try open(Array(sealed[..<(head - 1)])) }
+    let problem = try #require(throws: AgeProblem.self) { try decryptFile(Array(sealed[..<(head - 1)])) }
     #expect(problem == .header("the file is truncated before the payload"))
   }
 
@@ -109,12 +109,12 @@ struct HeaderTests {
 
   private func identity() throws -> any AgeIdentity { try keys.identities("classic.txt")[0] }
 
-  private func open(_ file: [UInt8]) throws(AgeProblem) -> [UInt8] {
+  private func decryptFile(_ file: [UInt8]) throws(AgeProblem) -> [UInt8] {
     guard let identity = try? identity() else { throw .key("the fixture is missing") }
     return try AgeFile.decrypt(file, with: [identity])
   }
 
-  private func sealed(_ plain: [UInt8]) throws -> [UInt8] {
+  private func encryptedFile(_ plain: [UInt8]) throws -> [UInt8] {
     try AgeFile.encrypt(plain, to: [keys.recipient(try identity().recipients[0])])
   }
 

@@ -19,10 +19,10 @@ struct LargeFileTests {
   func usesConstantMemory() throws {
     let folder = try Folder()
     let pair = try keys.identities("classic.txt")[0].recipients[0]
-    try write(to: folder.path("plain"))
-    let sealed = try Self.ageSpeed(
+    try writeLargeFile(to: folder.path("plain"))
+    let sealed = try Self.peakMemoryOfAgeSpeed(
       ["encrypt", pair, folder.path("plain"), folder.path("sealed")])
-    let opened = try Self.ageSpeed(
+    let opened = try Self.peakMemoryOfAgeSpeed(
       [
         "decrypt", fixtures.appendingPathComponent("classic.txt").path, folder.path("sealed"),
         folder.path("opened"),
@@ -34,13 +34,13 @@ struct LargeFileTests {
   }
 
   /// Runs age-speed and returns its peak memory use in KiB.
-  private static func ageSpeed(_ arguments: [String]) throws -> Int {
+  private static func peakMemoryOfAgeSpeed(_ arguments: [String]) throws -> Int {
     let result = try run(builtProgram("age-speed"), arguments)
     try #require(result.status == 0, "\(result.all)")
     return try #require(Int(result.output.split(separator: " ")[1]))
   }
 
-  private func write(to path: String) throws {
+  private func writeLargeFile(to path: String) throws {
     try Data().write(to: URL(fileURLWithPath: path))
     let file = try #require(FileHandle(forWritingAtPath: path))
     defer { try? file.close() }

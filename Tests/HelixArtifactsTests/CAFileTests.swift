@@ -32,7 +32,7 @@ struct CAFileTests {
 
   init() throws {
     scratch = try ScratchFolder()
-    try scratch.write(list(), to: "\(k3s.release)/\(k3s.checksums)")
+    try scratch.write(checksumListText(), to: "\(k3s.release)/\(k3s.checksums)")
     try scratch.write(binary, to: "\(k3s.release)/\(k3s.file)")
     let made = try run(
       script: """

@@ -18,7 +18,7 @@ struct FolderOriginTests {
   @Test("verifies local files and uses them without copying")
   func usedInPlace() async throws {
     let file = try scratch.write(binary, to: "airgap/v1.29.1+k3s2/k3s")
-    try scratch.write(list(), to: "airgap/v1.29.1+k3s2/sha256sum-amd64.txt")
+    try scratch.write(checksumListText(), to: "airgap/v1.29.1+k3s2/sha256sum-amd64.txt")
     #expect(try await store.checksum(of: k3s) == sha256(binary))
     #expect(try await store.file(of: k3s) == file)
     #expect(!FileManager.default.fileExists(atPath: "\(scratch.path)/cache"))
@@ -28,7 +28,7 @@ struct FolderOriginTests {
   func missingFile() async throws {
     let noList = try await requireDownloadError { try await store.file(of: k3s) }
     #expect(noList.summary.hasSuffix("airgap/v1.29.1+k3s2/sha256sum-amd64.txt does not exist"))
-    try scratch.write(list(), to: "airgap/v1.29.1+k3s2/sha256sum-amd64.txt")
+    try scratch.write(checksumListText(), to: "airgap/v1.29.1+k3s2/sha256sum-amd64.txt")
     let noFile = try await requireDownloadError { try await store.file(of: k3s) }
     #expect(noFile.summary.hasSuffix("airgap/v1.29.1+k3s2/k3s does not exist"))
   }
@@ -36,7 +36,7 @@ struct FolderOriginTests {
   @Test("rejects a file with the wrong checksum without deleting it")
   func checksumMismatch() async throws {
     let file = try scratch.write("evil", to: "airgap/v1.29.1+k3s2/k3s")
-    try scratch.write(list(), to: "airgap/v1.29.1+k3s2/sha256sum-amd64.txt")
+    try scratch.write(checksumListText(), to: "airgap/v1.29.1+k3s2/sha256sum-amd64.txt")
     let problem = try await requireDownloadError { try await store.file(of: k3s) }
     #expect(problem.reason == "expected sha256 \(sha256(binary)), got \(sha256("evil"))")
     #expect(FileManager.default.fileExists(atPath: file))

@@ -19,7 +19,7 @@ func sha256(_ text: String) -> String {
 }
 
 /// Returns a checksum list for a `k3s` file with the given content.
-func list(_ text: String = binary) -> String { "\(sha256(text))  k3s\n" }
+func checksumListText(_ text: String = binary) -> String { "\(sha256(text))  k3s\n" }
 
 /// Requires `work` to throw a diagnostic, and returns that diagnostic.
 func requireDownloadError(

@@ -21,7 +21,7 @@ struct LinodeClientTests {
       environment: ["LINODE_URL": linode.address], token: SecretValue(FakeLinode.token))
   }
 
-  private func create(_ name: String, cluster: String? = nil) async throws {
+  private func createMachine(_ name: String, cluster: String? = nil) async throws {
     try await client.create(
       name, from: template, cluster: cluster ?? caHash, userData: SecretValue("#!/bin/sh\n"))
   }
@@ -29,7 +29,7 @@ struct LinodeClientTests {
   @Test("creates, lists and deletes a machine, and tolerates a repeated deletion")
   func machineLifecycle() async throws {
     try await client.write(LinodeFirewall(label: "helix-helix", networks: ["10.0.0.1/32"]))
-    try await create("burst-1")
+    try await createMachine("burst-1")
     let (machines, others) = try await client.machines(cluster: "helix", pools: ["burst"])
     let machine = try #require(machines.first)
     #expect(machines.count == 1 && others.isEmpty)
@@ -68,7 +68,7 @@ struct LinodeClientTests {
     ])
   func createdOnce(faults: [String]) async throws {
     try linode.injectFaults(faults)
-    try await create("burst-1")
+    try await createMachine("burst-1")
     #expect(linode.machines == ["burst-1"])
     let left = try String(contentsOf: linode.state.appending(path: "faults"), encoding: .utf8)
     #expect(left.isEmpty, "\(left)")
@@ -99,8 +99,8 @@ struct LinodeClientTests {
 
   @Test("does not adopt another cluster's machine with the same label")
   func labelInUse() async throws {
-    try await create("burst-1", cluster: String(repeating: "cd", count: 32))
-    let why = await #expect(throws: Diagnostic.self) { try await create("burst-1") }
+    try await createMachine("burst-1", cluster: String(repeating: "cd", count: 32))
+    let why = await #expect(throws: Diagnostic.self) { try await createMachine("burst-1") }
     #expect(why?.summary == "Linode label burst-1 is already in use")
   }
 
@@ -155,14 +155,14 @@ struct LinodeClientTests {
     ])
   func interfaces(setting: String, generation: String) async throws {
     try linode.setInterfaces(setting)
-    try await create("burst-1")
+    try await createMachine("burst-1")
     #expect(linode.interfaces == ["burst-1 \(generation) helix-helix"])
   }
 
   @Test("does not retry with another interface type after an unrelated error")
   func unrelatedRejection() async throws {
     try linode.injectFaults(["POST linode/instances 400"])
-    await #expect(throws: Diagnostic.self) { try await create("burst-1") }
+    await #expect(throws: Diagnostic.self) { try await createMachine("burst-1") }
     #expect(linode.requests.count { $0.hasPrefix("POST") } == 1)
   }
 
@@ -220,7 +220,7 @@ struct LinodeClientTests {
   @Test("distinguishes a missing scope from an invalid token")
   func missingScope() async throws {
     try Data("linodes:read_write".utf8).write(to: linode.state.appending(path: "scopes"))
-    let why = await #expect(throws: Diagnostic.self) { try await create("burst-1") }
+    let why = await #expect(throws: Diagnostic.self) { try await createMachine("burst-1") }
     #expect(why?.reason?.contains("required: firewall:read_only") == true)
     #expect(why?.remedy?.contains("firewall:read_write") == true)
   }
@@ -231,13 +231,13 @@ struct LinodeClientTests {
       "burst-1", from: template, cluster: caHash, userData: SecretValue("#!/bin/sh\n"))
     try await client.deleteMachine(id)
     #expect(linode.requests.count { $0.hasPrefix("DELETE") } == 2, "the machine was not busy")
-    try await create("burst-1")
+    try await createMachine("burst-1")
     #expect(linode.machines == ["burst-1"])
   }
 
   @Test("waits and retries when machine creation hits the rate limit")
   func rateLimit() async throws {
-    for number in 1...11 { try await create("burst-\(number)") }
+    for number in 1...11 { try await createMachine("burst-\(number)") }
     #expect(linode.machines.count == 11)
     #expect(linode.requests.count { $0.hasPrefix("POST") } == 12)
   }

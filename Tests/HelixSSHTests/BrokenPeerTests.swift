@@ -8,7 +8,7 @@ import Testing
 
 @Suite("broken, unresponsive and non-SSH peers", .timeLimit(.minutes(2)))
 struct BrokenPeerTests {
-  private func failure(_ settings: SSHSettings) async throws -> SSHError {
+  private func requireLoginError(_ settings: SSHSettings) async throws -> SSHError {
     let link = peerLink(settings)
     let error = await #expect(throws: SSHError.self) { _ = try await link.liveSession() }
     return try #require(error)
@@ -21,7 +21,7 @@ struct BrokenPeerTests {
     }
     defer { listener.stop() }
     #expect(
-      try await failure(peerSettings(port: listener.port))
+      try await requireLoginError(peerSettings(port: listener.port))
         == .notSSH(serverMessage: "HTTP/1.1 400 Bad Request")
     )
   }
@@ -33,7 +33,7 @@ struct BrokenPeerTests {
     }
     defer { listener.stop() }
     #expect(
-      try await failure(peerSettings(port: listener.port))
+      try await requireLoginError(peerSettings(port: listener.port))
         == .notSSH(serverMessage: "\u{FFFD}[2Jblah blah")
     )
   }
@@ -44,7 +44,7 @@ struct BrokenPeerTests {
     defer { listener.stop() }
     let limit = Duration.milliseconds(400)
     #expect(
-      try await failure(peerSettings(port: listener.port, login: limit))
+      try await requireLoginError(peerSettings(port: listener.port, login: limit))
         == .timedOut(.greet, after: limit))
   }
 
@@ -57,7 +57,7 @@ struct BrokenPeerTests {
     defer { listener.stop() }
     let limit = Duration.milliseconds(400)
     #expect(
-      try await failure(peerSettings(port: listener.port, login: limit))
+      try await requireLoginError(peerSettings(port: listener.port, login: limit))
         == .timedOut(.exchangeKeys, after: limit))
   }
 
@@ -66,7 +66,7 @@ struct BrokenPeerTests {
     let listener = try Listener { _ in }
     defer { listener.stop() }
     #expect(
-      try await failure(peerSettings(port: listener.port))
+      try await requireLoginError(peerSettings(port: listener.port))
         == .disconnected(.greet, serverMessage: nil))
   }
 
@@ -79,7 +79,7 @@ struct BrokenPeerTests {
       sendText(String(repeating: "\u{7F}x\u{0}", count: count), to: peer)
     }
     defer { listener.stop() }
-    _ = try await failure(peerSettings(port: listener.port, login: .seconds(5)))
+    _ = try await requireLoginError(peerSettings(port: listener.port, login: .seconds(5)))
   }
 
   @Test("connections to 64 unresponsive peers time out concurrently")
@@ -120,7 +120,7 @@ struct BrokenPeerTests {
     let listener = try Listener { sendText("hello\n", to: $0) }
     defer { listener.stop() }
     let port = listener.port
-    try await concurrently(0..<20) { _ in _ = try await failure(peerSettings(port: port)) }
+    try await concurrently(0..<20) { _ in _ = try await requireLoginError(peerSettings(port: port)) }
     let ends = try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").filter { name in
       guard let number = Int32(name) else { return false }
       return peerPort(of: number) == port

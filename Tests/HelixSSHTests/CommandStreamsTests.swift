@@ -6,7 +6,7 @@ import Testing
 
 @Suite("command streams and sudo prompts")
 struct CommandStreamsTests {
-  private func streams(password: String?) -> CommandStreams {
+  private func makeStreams(password: String?) -> CommandStreams {
     let escalation = PrivilegeEscalation(
       method: .sudo, user: "root", password: password.map { SecretValue($0) })
     return CommandStreams(
@@ -19,12 +19,12 @@ struct CommandStreamsTests {
 
   @Test("allows input immediately when no password is set")
   func withoutPassword() {
-    #expect(streams(password: nil).mayWriteInput)
+    #expect(makeStreams(password: nil).mayWriteInput)
   }
 
   @Test("sends the password once at the prompt, and withholds input until the command starts")
   func password() {
-    var streams = streams(password: "secret")
+    var streams = makeStreams(password: "secret")
     #expect(!streams.mayWriteInput)
     #expect(streams.takePassword() == nil)
     feed("We trust you have received the usual lecture\npass") { streams.errors.take($0) }
@@ -41,7 +41,7 @@ struct CommandStreamsTests {
 
   @Test("does not answer a second sudo prompt, which follows a wrong password")
   func wrongPassword() {
-    var streams = streams(password: "secret")
+    var streams = makeStreams(password: "secret")
     feed("password-x:") { streams.errors.take($0) }
     _ = streams.takePassword()
     #expect(!streams.isPromptUnanswered)
@@ -53,7 +53,7 @@ struct CommandStreamsTests {
 
   @Test("requires the end marker before reporting success")
   func endMarker() throws {
-    var streams = streams(password: nil)
+    var streams = makeStreams(password: nil)
     feed("helix-x 42\nout\n") { streams.output.take($0) }
     feed("helix-x\nerr\n") { streams.errors.take($0) }
     #expect(throws: SSHError.missingExitStatus) { try streams.result(status: 0) }
@@ -67,7 +67,7 @@ struct CommandStreamsTests {
 
   @Test("the password does not appear in the command line")
   func passwordNotInCommandLine() {
-    let streams = streams(password: "hunter2")
+    let streams = makeStreams(password: "hunter2")
     #expect(!streams.script.line.contains("hunter2"))
     #expect(streams.script.line.contains("sudo -S -p \u{2}password-x:\u{4}\u{2} -u root -- sh -c "))
   }

@@ -24,12 +24,12 @@ struct ConnectionFaultTests {
 
   init() throws { server = try SSHServer(config: ["MaxStartups 1000", "LogLevel QUIET"]) }
 
-  private func relay(_ fault: FaultRelay.Fault) throws -> FaultRelay {
+  private func startRelay(_ fault: FaultRelay.Fault) throws -> FaultRelay {
     try FaultRelay(to: server.address, port: server.port, fault)
   }
 
-  private func offsets() async throws -> StageOffsets {
-    let relay = try relay(.none)
+  private func measureStageOffsets() async throws -> StageOffsets {
+    let relay = try startRelay(.none)
     let link = peerLink(try server.settings(through: relay.port))
     _ = try await link.liveSession()
     // Wait for the additional messages that sshd sends right after the login.
@@ -63,8 +63,8 @@ struct ConnectionFaultTests {
   }
 
   /// Logs in through a faulty connection; returns the error, or nil on success.
-  private func login(_ fault: FaultRelay.Fault, limit: Duration) async throws -> SSHError? {
-    let relay = try relay(fault)
+  private func loginError(_ fault: FaultRelay.Fault, limit: Duration) async throws -> SSHError? {
+    let relay = try startRelay(fault)
     let link = peerLink(try server.settings(through: relay.port, login: limit))
     do {
       _ = try await link.liveSession()
@@ -80,7 +80,7 @@ struct ConnectionFaultTests {
   private func run(
     _ fault: FaultRelay.Fault, limit: Duration = .seconds(30), isQuery: Bool = false
   ) async throws -> Result<RemoteResult, SSHError> {
-    let relay = try relay(fault)
+    let relay = try startRelay(fault)
     let link = peerLink(try server.settings(through: relay.port, login: limit))
     do {
       let result = try await link.run(request(limit: limit, isQuery: isQuery))
@@ -99,10 +99,10 @@ struct ConnectionFaultTests {
 
   @Test("a disconnect at any point of the login reports the correct stage")
   func disconnectDuringLogin() async throws {
-    let offsets = try await offsets()
+    let offsets = try await measureStageOffsets()
     let outcomes = Lock<[Int: SSHError?]>([:])
     try await concurrently((0..<280).map { offsets.loginEnd * $0 / 280 }, atOnce: 32) { offset in
-      let error = try await login(.cut(.toClient, after: offset), limit: .seconds(60))
+      let error = try await loginError(.cut(.toClient, after: offset), limit: .seconds(60))
       outcomes.withLock { $0[offset] = .some(error) }
     }
     try expectStages(outcomes.withLock { $0 }, offsets, atLeast: 200) { disconnectStage($0) }
@@ -146,7 +146,7 @@ struct ConnectionFaultTests {
 
   @Test("a disconnect during a command never returns partial output as success")
   func disconnectDuringCommand() async throws {
-    let offsets = try await offsets()
+    let offsets = try await measureStageOffsets()
     let rest = offsets.end - offsets.loginEnd
     let losses = Lock(0)
     try await concurrently(0..<200, atOnce: 32) { index in
@@ -165,7 +165,7 @@ struct ConnectionFaultTests {
 
   @Test("detects a disconnect while sending to the server")
   func disconnectWhileSending() async throws {
-    let offsets = try await offsets()
+    let offsets = try await measureStageOffsets()
     try await concurrently((0..<60).map { offsets.clientByteCount * $0 / 60 }, atOnce: 32) {
       offset in
       switch try await run(.cut(.toServer, after: offset)) {
@@ -178,11 +178,11 @@ struct ConnectionFaultTests {
 
   @Test("a stall at any point of the login times out and reports the correct stage")
   func stallDuringLogin() async throws {
-    let offsets = try await offsets()
+    let offsets = try await measureStageOffsets()
     let limit = Duration.seconds(10)
     let outcomes = Lock<[Int: SSHError?]>([:])
     try await concurrently((0..<80).map { offsets.loginEnd * $0 / 80 }, atOnce: 80) { offset in
-      let error = try await login(.stall(.toClient, after: offset), limit: limit)
+      let error = try await loginError(.stall(.toClient, after: offset), limit: limit)
       outcomes.withLock { $0[offset] = .some(error) }
     }
     try expectStages(outcomes.withLock { $0 }, offsets, atLeast: 50) { error in
@@ -192,7 +192,7 @@ struct ConnectionFaultTests {
 
   @Test("a stall during a command triggers the command timeout")
   func stallDuringCommand() async throws {
-    let offsets = try await offsets()
+    let offsets = try await measureStageOffsets()
     let rest = offsets.end - offsets.loginEnd
     let limit = Duration.seconds(10)
     try await concurrently((0..<32).map { offsets.loginEnd + rest * $0 / 32 }, atOnce: 32) {
@@ -209,7 +209,7 @@ struct ConnectionFaultTests {
     "a flipped bit never produces a wrong result",
     arguments: [FaultRelay.Direction.toClient, .toServer])
   func corruption(_ direction: FaultRelay.Direction) async throws {
-    let offsets = try await offsets()
+    let offsets = try await measureStageOffsets()
     let end = direction == .toClient ? offsets.end : offsets.clientByteCount
     try await concurrently((0..<80).map { end * $0 / 80 }, atOnce: 80) { offset in
       let outcome = try await run(.corrupt(direction, at: offset), limit: .seconds(10))
@@ -221,7 +221,7 @@ struct ConnectionFaultTests {
   @Test("the login times out when the server sends one byte at a time")
   func byteByByteLogin() async throws {
     let limit = Duration.seconds(2)
-    let error = try await login(.trickle(every: .milliseconds(20)), limit: limit)
+    let error = try await loginError(.trickle(every: .milliseconds(20)), limit: limit)
     guard case .timedOut(_, limit) = error else {
       Issue.record("\(error as Any)")
       return

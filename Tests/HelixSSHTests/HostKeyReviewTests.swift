@@ -26,7 +26,7 @@ struct HostKeyReviewTests {
 
   private var knownHostsContents: String { server.folder.text(of: "reviewed") }
 
-  private func entry(_ server: SSHServer) -> String {
+  private func knownHostsEntry(_ server: SSHServer) -> String {
     "[127.0.0.1]:\(server.port) \(server.publicKey())\n"
   }
 
@@ -62,7 +62,7 @@ struct HostKeyReviewTests {
     ])
     #expect(outcome.prompts == [[fingerprint(server), fingerprint(other)]])
     #expect(outcome.unconfirmedHosts.isEmpty && outcome.errors.isEmpty, "\(outcome)")
-    #expect(knownHostsContents == entry(server) + entry(other))
+    #expect(knownHostsContents == knownHostsEntry(server) + knownHostsEntry(other))
   }
 
   @Test(
@@ -81,7 +81,7 @@ struct HostKeyReviewTests {
       server.stop()
       return true
     }
-    #expect(knownHostsContents == entry(server))
+    #expect(knownHostsContents == knownHostsEntry(server))
   }
 
   @Test(
@@ -96,7 +96,7 @@ struct HostKeyReviewTests {
   @Test("never prompts to accept a changed or revoked key", arguments: TransportChoice.both)
   func changedOrRevokedKey(transport: TransportChoice) async throws {
     let changed = "[127.0.0.1]:\(server.port) \(server.folder.text(of: "user.pub"))"
-    for known in [changed, "@revoked " + entry(server)] {
+    for known in [changed, "@revoked " + knownHostsEntry(server)] {
       try server.folder.write(known, to: "reviewed")
       let outcome = try await review([server.host(knownHosts: file, transport: transport)])
       #expect(
@@ -134,7 +134,7 @@ struct HostKeyReviewTests {
     #expect(
       outcome.prompts == [[fingerprint(bastion)], [fingerprint(server), fingerprint(server)]])
     #expect(outcome.errors.isEmpty, "\(outcome)")
-    #expect(knownHostsContents == entry(bastion) + entry(server))
+    #expect(knownHostsContents == knownHostsEntry(bastion) + knownHostsEntry(server))
   }
 
   @Test("reports access denied for login failures but not for connection failures")

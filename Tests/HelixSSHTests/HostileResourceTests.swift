@@ -50,7 +50,7 @@ struct HostileResourceTests {
       let relay = try FaultRelay(to: server.address, port: server.port)
       let link = peerLink(try server.settings(through: relay.port))
       _ = try await link.liveSession()
-      let before = Footprint.peak
+      let before = Footprint.peakResidentBytes
       let result = try await link.run(RemoteRequest(command: "echo in", limit: .seconds(120)))
       #expect(result.output.text == "in\n")
       #expect(relay.traffic.toClient > 80_000_000)
@@ -71,7 +71,7 @@ struct HostileResourceTests {
       #expect(after.descriptors <= before.descriptors)
       #expect(after.threads <= before.threads + 4)
       // A libssh2 session takes 60 KB, so leaking all 200 sessions would add 12 MB.
-      #expect(after.resident - before.resident < 6_000_000)
+      #expect(after.residentBytes - before.residentBytes < 6_000_000)
     }
   }
 }
@@ -92,14 +92,14 @@ func expectBoundedMemory(_ scenario: String) async throws {
 
 /// Expects peak memory use to have grown by less than `limit` bytes.
 func expectGrowth(since before: Int, below limit: Int) {
-  let growth = Footprint.peak - before
+  let growth = Footprint.peakResidentBytes - before
   #expect(growth < limit, "\(growth / 1_000_000) MB")
 }
 
 /// Runs a warm-up command and returns the peak memory use as a baseline.
 func baselineMemory(_ link: HostLink) async throws -> Int {
   _ = try await link.run(RemoteRequest(command: "true", limit: .seconds(60)))
-  return Footprint.peak
+  return Footprint.peakResidentBytes
 }
 
 /// Opens `count` connections that fail, cycling through the failure scenarios.

@@ -18,7 +18,7 @@ struct LiveConfigTests {
       variables: Mapping(), location: place)
   }
 
-  private func configure(_ server: SSHServer, _ lines: [String]) throws {
+  private func writeSSHConfig(_ server: SSHServer, _ lines: [String]) throws {
     try runLocally("/bin/mkdir", "-p", "-m", "700", server.folder.file(".ssh"))
     let known = try server.knownHosts()
     let all = [
@@ -44,7 +44,7 @@ struct LiveConfigTests {
   @Test("connects with the key, port and known_hosts file from ssh_config")
   func connectsUsingConfig() async throws {
     let server = try SSHServer()
-    try configure(server, ["IdentityFile \(server.userKey)"])
+    try writeSSHConfig(server, ["IdentityFile \(server.userKey)"])
     #expect(try await runEchoCommand(server, host("there")) == "reached\n")
     let error = await #expect(throws: Diagnostic.self) {
       try await runEchoCommand(server, host("elsewhere.invalid"))
@@ -55,7 +55,7 @@ struct LiveConfigTests {
   @Test("a key file must exist if set in the inventory, but is optional in ssh_config")
   func missingKeys() async throws {
     let server = try SSHServer()
-    try configure(server, ["IdentityFile ~/nowhere", "IdentityFile \(server.userKey)"])
+    try writeSSHConfig(server, ["IdentityFile ~/nowhere", "IdentityFile \(server.userKey)"])
     #expect(try await runEchoCommand(server, host("there")) == "reached\n")
     let named = Connection(address: "there", privateKeyFile: server.folder.file("nowhere"))
     let error = await #expect(throws: Diagnostic.self) {
@@ -67,7 +67,7 @@ struct LiveConfigTests {
   @Test("offers only the algorithms that ssh_config allows")
   func algorithms() async throws {
     let server = try SSHServer(config: ["Ciphers aes128-ctr"])
-    try configure(server, ["IdentityFile \(server.userKey)", "Ciphers aes256-ctr,aes192-ctr"])
+    try writeSSHConfig(server, ["IdentityFile \(server.userKey)", "Ciphers aes256-ctr,aes192-ctr"])
     var settings = try SSHSettings(host("there"), local: server.local, policy: .strict)
     settings.transport = .libssh2
     let link = HostLink(
@@ -80,14 +80,14 @@ struct LiveConfigTests {
     }
     #expect(mismatch.clientAlgorithms == ["aes256-ctr", "aes192-ctr"])
     #expect(mismatch.serverAlgorithms == ["aes128-ctr"])
-    try configure(server, ["IdentityFile \(server.userKey)", "Ciphers ^aes128-*"])
+    try writeSSHConfig(server, ["IdentityFile \(server.userKey)", "Ciphers ^aes128-*"])
     #expect(try await runEchoCommand(server, host("there")) == "reached\n")
   }
 
   @Test("an invalid configuration is reported before any connection is opened")
   func invalidConfig() async throws {
     let server = try SSHServer()
-    try configure(server, ["Prot 22"])
+    try writeSSHConfig(server, ["Prot 22"])
     let error = await #expect(throws: Diagnostics.self) {
       try await runEchoCommand(server, host("there"))
     }

@@ -17,7 +17,7 @@ struct LiveLoginTests {
     bench = LoginBench(server)
   }
 
-  private func key(
+  private func generateKey(
     _ name: String, _ type: String = "ed25519", bits: String? = nil, passphrase: String = "",
     form: String? = nil
   ) async throws -> String {
@@ -40,7 +40,7 @@ struct LiveLoginTests {
     ])
   func keyFormats(type: String, bits: String) async throws {
     for form in ["RFC4716", "PEM", "PKCS8"] {
-      let key = try await key(form, type, bits: bits, form: form)
+      let key = try await generateKey(form, type, bits: bits, form: form)
       try bench.authorize(key)
       #expect(try await bench.logIn(key: key) == "in\n")
       try FileManager.default.removeItem(atPath: key + ".pub")
@@ -81,8 +81,8 @@ struct LiveLoginTests {
   @Test("lists the rejected keys when RSA retries exceed MaxAuthTries")
   func rsaRetriesExceedMaxAuthTries() async throws {
     let keys = [
-      try await key("r1", "rsa"), try await key("r2", "rsa"), try await key("r3", "rsa"),
-      try await key("e1"),
+      try await generateKey("r1", "rsa"), try await generateKey("r2", "rsa"), try await generateKey("r3", "rsa"),
+      try await generateKey("e1"),
     ]
     let error = try await bench.loginError(bench.settings { $0.identityFiles = keys })
     guard case .loginRefused(let attempts) = error else {
@@ -101,7 +101,7 @@ struct LiveLoginTests {
   func sharedPrompt() async throws {
     let prompter = ScriptedPrompter(["wrong", "secret"], delay: .milliseconds(100))
     let bench = LoginBench(server, prompter: prompter)
-    let key = try await key("locked", "ecdsa", passphrase: "secret", form: "PKCS8")
+    let key = try await generateKey("locked", "ecdsa", passphrase: "secret", form: "PKCS8")
     try bench.authorize(key)
     let settings = try bench.settings { $0.identityFiles = [key] }
     try await withThrowingTaskGroup(of: String.self) { group in
@@ -118,7 +118,7 @@ struct LiveLoginTests {
   func noPromptForRejectedKey() async throws {
     let prompter = ScriptedPrompter(["secret"])
     let bench = LoginBench(server, prompter: prompter)
-    let key = try await key("locked", passphrase: "secret")
+    let key = try await generateKey("locked", passphrase: "secret")
     let error = try await bench.loginError(bench.settings { $0.identityFiles = [key] })
     guard case .loginRefused(let attempts) = error else {
       Issue.record("\(String(describing: error))")
@@ -133,7 +133,7 @@ struct LiveLoginTests {
   func wrongPassphrases() async throws {
     let prompter = ScriptedPrompter(["1", "2", "3", "secret"])
     let bench = LoginBench(server, prompter: prompter)
-    let key = try await key("locked", passphrase: "secret")
+    let key = try await generateKey("locked", passphrase: "secret")
     try bench.authorize(key)
     let settings = try bench.settings { $0.identityFiles = [key] }
     for _ in 0..<2 {
@@ -154,7 +154,7 @@ struct LiveLoginTests {
     let prompter = ScriptedPrompter(["secret"])
     let bench = LoginBench(server, prompter: prompter)
     let (locked, plain) = (
-      try await key("first", passphrase: "secret"), try await key("second")
+      try await generateKey("first", passphrase: "secret"), try await generateKey("second")
     )
     try server.folder.write(
       server.folder.text(of: "first.pub") + server.folder.text(of: "second.pub"),
@@ -171,7 +171,7 @@ struct LiveLoginTests {
   func slowPrompt() async throws {
     let prompter = ScriptedPrompter(["secret"], delay: .seconds(8))
     let bench = LoginBench(server, prompter: prompter)
-    let key = try await key("locked", passphrase: "secret")
+    let key = try await generateKey("locked", passphrase: "secret")
     try bench.authorize(key)
     let settings = try bench.settings {
       $0.identityFiles = [key]
@@ -228,7 +228,7 @@ struct LiveLoginTests {
   func cancelledLogin() async throws {
     let prompter = ScriptedPrompter(["secret"], delay: .seconds(100))
     let bench = LoginBench(server, prompter: prompter)
-    let key = try await key("locked", passphrase: "secret")
+    let key = try await generateKey("locked", passphrase: "secret")
     try bench.authorize(key)
     let settings = try bench.settings { $0.identityFiles = [key] }
     let link = HostLink(
@@ -246,7 +246,7 @@ struct LiveLoginTests {
   @Test("reads the passphrase from a terminal or from SSH_ASKPASS")
   func realPrompts() async throws {
     let terminal = try PseudoTerminal()
-    let key = try await key("locked", passphrase: "pass word")
+    let key = try await generateKey("locked", passphrase: "pass word")
     try bench.authorize(key)
     let typed = LoginBench(
       server, prompter: TerminalPrompter(terminal: terminal.path, askpass: AskPass { _ in nil }))

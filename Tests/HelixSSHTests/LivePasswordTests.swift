@@ -19,7 +19,7 @@ struct LivePasswordTests {
 
   init() async throws { user = try await runBlocking { try TemporaryUser() } }
 
-  private func bench(_ config: [String]) async throws -> LoginBench {
+  private func makeBench(_ config: [String]) async throws -> LoginBench {
     let server = try await runBlocking { try SSHServer(config: config) }
     // Make authorized_keys readable, because sshd reads the file as the login user.
     chmod(server.folder.path, 0o711)
@@ -41,14 +41,14 @@ struct LivePasswordTests {
     "logs in with password or keyboard-interactive authentication",
     arguments: [Self.passwordConfig, Self.pamConfig, Self.pamConfig + Self.passwordConfig])
   func correctPassword(config: [String]) async throws {
-    let bench = try await bench(config)
+    let bench = try await makeBench(config)
     #expect(try await bench.logIn(settings(bench, password: user.password)) == "in\n")
   }
 
   @Test("reports a wrong password without revealing it")
   func wrongPassword() async throws {
     for config in [Self.passwordConfig, Self.pamConfig] {
-      let bench = try await bench(config)
+      let bench = try await makeBench(config)
       let settings = try settings(bench, password: "not-the-Secret") {
         $0.identityFiles = [bench.server.userKey]
         $0.user = user.name
@@ -70,7 +70,7 @@ struct LivePasswordTests {
 
   @Test("suggests --ask-pass when a password is needed but not set")
   func missingPassword() async throws {
-    let bench = try await bench(Self.passwordConfig)
+    let bench = try await makeBench(Self.passwordConfig)
     let settings = try settings(bench, password: nil)
     guard let error = try await bench.loginError(settings), case .noKeys(let attempts) = error
     else {
@@ -88,7 +88,7 @@ struct LivePasswordTests {
       "keyboard-interactive,publickey",
     ])
   func twoRequiredMethods(methods: String) async throws {
-    let bench = try await bench(
+    let bench = try await makeBench(
       Self.pamConfig + Self.passwordConfig + ["AuthenticationMethods \(methods)"])
     var settings = try settings(bench, password: user.password) {
       $0.identityFiles = [bench.server.userKey]
@@ -115,7 +115,7 @@ struct LivePasswordTests {
 
   @Test("logs in to a server that requires two keys")
   func twoKeys() async throws {
-    let bench = try await bench(["AuthenticationMethods publickey,publickey"])
+    let bench = try await makeBench(["AuthenticationMethods publickey,publickey"])
     let folder = bench.server.folder
     let second = try makeKey(in: folder, "second", type: "ecdsa")
     try folder.write(
@@ -129,7 +129,7 @@ struct LivePasswordTests {
 
   @Test("tries only the configured authentication methods, in order")
   func methodOrder() async throws {
-    let bench = try await bench(Self.passwordConfig)
+    let bench = try await makeBench(Self.passwordConfig)
     let settings = try settings(bench, password: user.password) {
       $0.identityFiles = [bench.server.userKey]
       $0.methods = [.password, .publicKey]
@@ -148,7 +148,7 @@ struct LivePasswordTests {
   @Test("reports an expired password")
   func expiredPassword() async throws {
     try runLocally("/usr/bin/chage", "-d", "0", user.name)
-    let bench = try await bench(Self.pamConfig)
+    let bench = try await makeBench(Self.pamConfig)
     let settings = try settings(bench, password: user.password)
     #expect(try await bench.loginError(settings) == .passwordExpired)
   }

@@ -17,7 +17,7 @@ struct PersistentCommandTests {
     runs = try PersistentRuns()
   }
 
-  private func finish(_ run: SSHShellProvider) async throws {
+  private func closeRunAndConnections(_ run: SSHShellProvider) async throws {
     await run.closeAll()
     try await runs.connections().closeAll()
   }
@@ -43,7 +43,7 @@ struct PersistentCommandTests {
     other.cancel()
     #expect(try await spared.waitUntilExited(second))
     #expect(runs.events.logins == 1)
-    try await finish(staying)
+    try await closeRunAndConnections(staying)
   }
 
   @Test("leaves a background process running after its command completes")
@@ -52,7 +52,7 @@ struct PersistentCommandTests {
     let mark = server.folder.file("survived")
     let command = Command("(sleep 2; touch \(mark)) >/dev/null 2>&1 &", become: .never)
     #expect(try await run.shell(to: server.host()).run(command).status == 0)
-    try await finish(run)
+    try await closeRunAndConnections(run)
     #expect(await eventually { FileManager.default.fileExists(atPath: mark) })
   }
 
@@ -73,7 +73,7 @@ struct PersistentCommandTests {
     let fixture = try UploadFixture(Data(text.utf8))
     try await shell.send(fixture.transfer())
     #expect(fixture.destinationContents == Data(text.utf8))
-    try await finish(run)
+    try await closeRunAndConnections(run)
   }
 
   @Test("sends the sudo password before the command's input", arguments: ["hunter2", "wrong"])
@@ -101,7 +101,7 @@ struct PersistentCommandTests {
         #expect(error.summary.hasPrefix("sudo refused the password") && password == "wrong")
       }
     }
-    try await finish(run)
+    try await closeRunAndConnections(run)
   }
 
   @Test("a command waits while another run uses all of the master's sessions")
@@ -115,6 +115,6 @@ struct PersistentCommandTests {
     #expect(await eventually { FileManager.default.fileExists(atPath: mark) })
     #expect(try await runs.complete(runs.start(server), on: host) == 0)
     #expect(try await slow.status == 0)
-    try await finish(run)
+    try await closeRunAndConnections(run)
   }
 }

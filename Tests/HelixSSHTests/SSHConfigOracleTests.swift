@@ -15,7 +15,7 @@ struct SSHConfigOracleTests {
     let config = try testCase.write(to: folder)
     #expect(!testCase.calls.isEmpty)
     for call in testCase.calls {
-      try compare(try testCase.words(call, folder, config: config), "ssh \(call)")
+      try expectSameConfigAsOpenSSH(try testCase.words(call, folder, config: config), "ssh \(call)")
     }
   }
 
@@ -32,7 +32,7 @@ struct SSHConfigOracleTests {
     for _ in 0..<tries(120) {
       let value = (0..<8).map { _ in pieces.randomElement(using: &random) ?? "" }.joined()
       let config = try folder.write("Port 2222\nUser \(value)\n", to: "config")
-      try compare(["-F", config, "web-1"], "User \(value)")
+      try expectSameConfigAsOpenSSH(["-F", config, "web-1"], "User \(value)")
     }
   }
 
@@ -43,12 +43,12 @@ struct SSHConfigOracleTests {
     for _ in 0..<tries(120) {
       let text = (0..<12).map { _ in RandomConfig.line(&random) }.joined(separator: "\n") + "\n"
       let config = try folder.write(text, to: "config")
-      try compare(
+      try expectSameConfigAsOpenSSH(
         ["-F", config, ["web-1", "db-2", "Web-3"].randomElement(using: &random) ?? ""], text)
     }
   }
 
-  private func compare(_ words: [String], _ comment: String) throws {
+  private func expectSameConfigAsOpenSSH(_ words: [String], _ comment: String) throws {
     let theirs = try SSHClient.effectiveConfig(words)
     let ours = try ResolvedConfig(words)?.values
     #expect(

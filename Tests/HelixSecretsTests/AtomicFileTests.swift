@@ -18,7 +18,7 @@ struct AtomicFileTests {
     return try AtomicFile(reading: path(name))
   }
 
-  private func text(_ name: String) throws -> String {
+  private func fileContents(_ name: String) throws -> String {
     try String(contentsOfFile: path(name), encoding: .utf8)
   }
 
@@ -33,7 +33,7 @@ struct AtomicFileTests {
     try FileManager.default.createSymbolicLink(
       atPath: path("link"), withDestinationPath: path("a"))
     try AtomicFile(reading: path("link")).replace(with: Array("new".utf8))
-    #expect(try text("a") == "new")
+    #expect(try fileContents("a") == "new")
     let attributes = try FileManager.default.attributesOfItem(atPath: path("a"))
     #expect(attributes[.posixPermissions] as? Int == 0o640)
     #expect(try FileManager.default.destinationOfSymbolicLink(atPath: path("link")) == path("a"))
@@ -46,7 +46,7 @@ struct AtomicFileTests {
     _ = try write("theirs", to: "a")
     let error = #expect(throws: Diagnostic.self) { try file.replace(with: Array("ours".utf8)) }
     #expect(error?.summary.hasSuffix("changed after it was read") == true)
-    #expect(try text("a") == "theirs")
+    #expect(try fileContents("a") == "theirs")
     #expect(fileNames == ["a"])
   }
 
@@ -60,10 +60,10 @@ struct AtomicFileTests {
     #expect(throws: Diagnostic.self) {
       try AtomicFile.replaceAll([(files[0], [65]), (files[1], [66]), (last, [67])])
     }
-    #expect(try [text("a"), text("b")] == ["1", "2"])
+    #expect(try [fileContents("a"), fileContents("b")] == ["1", "2"])
     #expect(fileNames == ["a", "b", "c"])
     try AtomicFile.replaceAll([(files[0], [65]), (files[1], [66])])
-    #expect(try [text("a"), text("b")] == ["A", "B"])
+    #expect(try [fileContents("a"), fileContents("b")] == ["A", "B"])
     #expect(fileNames == ["a", "b", "c"])
   }
 
@@ -78,7 +78,7 @@ struct AtomicFileTests {
       }
     }
     #expect(error?.reason == "Is a directory")
-    #expect(try [text("a"), text("b")] == ["1", "2"])
+    #expect(try [fileContents("a"), fileContents("b")] == ["1", "2"])
     #expect(fileNames == ["a", "b", "c"])
   }
 
@@ -86,7 +86,7 @@ struct AtomicFileTests {
   func newFile() throws {
     try NewFile.write([65], to: path("a"))
     #expect(throws: Diagnostic.self) { try NewFile.write([66], to: path("a")) }
-    #expect(try text("a") == "A")
+    #expect(try fileContents("a") == "A")
     let attributes = try FileManager.default.attributesOfItem(atPath: path("a"))
     #expect(attributes[.posixPermissions] as? Int == 0o600)
   }

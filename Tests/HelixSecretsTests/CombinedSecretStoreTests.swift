@@ -30,7 +30,7 @@ struct CombinedSecretStoreTests {
     return path
   }
 
-  private func store(_ files: [String]) throws -> CombinedSecretStore {
+  private func makeStore(_ files: [String]) throws -> CombinedSecretStore {
     let identity = try AgeKeys().identity(String(decoding: pair.identity.reveal(), as: UTF8.self))
     let finding = IdentityFinding(
       source: "test", identities: [identity], problem: nil, isFromEnvironment: false,
@@ -42,7 +42,7 @@ struct CombinedSecretStoreTests {
       identities: ClusterAgeIdentities([finding]))
   }
 
-  private func text(_ value: SecretValue) -> String {
+  private func revealedText(_ value: SecretValue) -> String {
     String(decoding: value.reveal(), as: UTF8.self)
   }
 
@@ -52,17 +52,17 @@ struct CombinedSecretStoreTests {
       "k3s-token: abc\nstringData: { \"tls.crt\": pem }\n---\nstringData: { a: second }\n",
       as: "cluster.sops.yaml")
     try NewFile.write(Array("from a folder\n".utf8), to: "\(scratch.path)/plain/own")
-    let store = try store([file])
-    #expect(text(try store.value(of: SecretName("k3s-token"))) == "abc")
-    #expect(text(try store.value(of: SecretName("own"))) == "from a folder")
+    let store = try makeStore([file])
+    #expect(revealedText(try store.value(of: SecretName("k3s-token"))) == "abc")
+    #expect(revealedText(try store.value(of: SecretName("own"))) == "from a folder")
     for (name, isMissing) in [("k3s-token", false), ("own", false), ("other", true)] {
       #expect(store.isMissing(SecretName(name)) == isMissing)
     }
     let place = SecretName(place: file, ["stringData", "tls.crt"])
-    #expect(text(try store.value(of: place)) == "pem")
+    #expect(revealedText(try store.value(of: place)) == "pem")
     #expect(
-      text(try store.value(of: SecretName(place: "\(file)#2", ["stringData", "a"]))) == "second")
-    #expect(text(try store.value(of: .ageIdentities)).contains("# public key: \(pair.recipient)\n"))
+      revealedText(try store.value(of: SecretName(place: "\(file)#2", ["stringData", "a"]))) == "second")
+    #expect(revealedText(try store.value(of: .ageIdentities)).contains("# public key: \(pair.recipient)\n"))
   }
 
   @Test("reports duplicate secrets, missing secrets and unreadable files")
@@ -70,17 +70,17 @@ struct CombinedSecretStoreTests {
     let file = try writeEncryptedFile("twice: abc\n", as: "cluster.sops.yaml")
     try NewFile.write([65], to: "\(scratch.path)/plain/twice")
     let twice = #expect(throws: Diagnostic.self) {
-      try store([file]).value(of: SecretName("twice"))
+      try makeStore([file]).value(of: SecretName("twice"))
     }
     #expect(twice?.summary == "the secret \"twice\" is defined in two places")
     let nowhere = #expect(throws: Diagnostic.self) {
-      try store([file]).value(of: SecretName("none"))
+      try makeStore([file]).value(of: SecretName("none"))
     }
     #expect(nowhere?.remedy?.hasSuffix("helix-infra secrets edit \(file)") == true)
     #expect(nowhere?.remedy?.contains("generate") == false)
     let broken = "\(scratch.path)/broken.sops.yaml"
     try NewFile.write(Array("sops: [\n".utf8), to: broken)
     // The unreadable file may define the secret, so the lookup must not fall back to another source.
-    #expect(throws: Diagnostic.self) { try store([broken, file]).value(of: SecretName("twice")) }
+    #expect(throws: Diagnostic.self) { try makeStore([broken, file]).value(of: SecretName("twice")) }
   }
 }

@@ -8,7 +8,7 @@ import Testing
   "temporary files for the editor", .serialized,
   .enabled(if: FileManager.default.isWritableFile(atPath: "/dev/shm"), "/dev/shm is not writable"))
 struct EditorTempFileTests {
-  private func folder() throws -> String {
+  private func makeEditDirectory() throws -> String {
     let path = "/dev/shm/helix-edit-test-\(UUID().uuidString)"
     try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: false)
     return path
@@ -18,7 +18,7 @@ struct EditorTempFileTests {
   func removesStaleFiles() throws {
     let scratch = try ScratchFolder()
     let elsewhere = try scratch.write("not ours to wipe", to: "elsewhere")
-    let left = try folder()
+    let left = try makeEditDirectory()
     try FileManager.default.createSymbolicLink(
       atPath: "\(left)/link", withDestinationPath: elsewhere)
     try "plain".write(toFile: "\(left)/a.yaml", atomically: false, encoding: .utf8)

@@ -15,17 +15,17 @@ struct IdentitySourcesTests {
     try scratch.folder(".config/sops/age")
   }
 
-  private func key() throws -> AgeKeyPair {
+  private func makeKeyPair() throws -> AgeKeyPair {
     var random = SystemRandomNumberGenerator()
     return try AgeKeyPair(.x25519, using: &random)
   }
 
-  private func text(_ pair: AgeKeyPair) -> String {
+  private func identityText(_ pair: AgeKeyPair) -> String {
     String(decoding: pair.identity.reveal(), as: UTF8.self)
   }
 
-  private func file(_ name: String, _ pair: AgeKeyPair) throws -> String {
-    try scratch.write(text(pair) + "\n", to: name)
+  private func writeKeyFile(_ name: String, _ pair: AgeKeyPair) throws -> String {
+    try scratch.write(identityText(pair) + "\n", to: name)
   }
 
   private func sources(
@@ -39,14 +39,14 @@ struct IdentitySourcesTests {
 
   @Test("loads the cluster.yaml identity first, then all other sources in SOPS order")
   func loadsSourcesInOrder() throws {
-    let keys = try (0..<6).map { _ in try key() }
-    let printed = text(keys[4])
-    let configured = try file("configured.key", keys[0])
-    _ = try file(".config/sops/age/keys.txt", keys[5])
+    let keys = try (0..<6).map { _ in try makeKeyPair() }
+    let printed = identityText(keys[4])
+    let configured = try writeKeyFile("configured.key", keys[0])
+    _ = try writeKeyFile(".config/sops/age/keys.txt", keys[5])
     let found = sources(
       [
-        "SOPS_AGE_KEY": "\(text(keys[1])) \(text(keys[2]))",
-        "SOPS_AGE_KEY_FILE": try file("env.key", keys[3]),
+        "SOPS_AGE_KEY": "\(identityText(keys[1])) \(identityText(keys[2]))",
+        "SOPS_AGE_KEY_FILE": try writeKeyFile("env.key", keys[3]),
         "SOPS_AGE_KEY_CMD": "pass 'my key' a\\ b",
       ], configured: configured
     ) { program throws(Diagnostic) in
@@ -61,10 +61,10 @@ struct IdentitySourcesTests {
 
   @Test("reports an unreadable source and still loads the remaining sources")
   func continuesAfterUnreadableSource() throws {
-    let pair = try key()
+    let pair = try makeKeyPair()
     let found = sources(
       ["SOPS_AGE_KEY_FILE": "/none", "SOPS_AGE_KEY": "AGE-SECRET-KEY-1BROKEN"],
-      configured: try file("configured.key", pair)
+      configured: try writeKeyFile("configured.key", pair)
     ).findings()
     #expect(found.flatMap(\.recipients) == [pair.recipient])
     #expect(found.compactMap(\.problem).count == 2)
@@ -73,11 +73,11 @@ struct IdentitySourcesTests {
 
   @Test("does not fall back to a personal key when Flux cannot use the project key")
   func unusableProjectKey() throws {
-    let pair = try key()
+    let pair = try makeKeyPair()
     let configured = IdentityFinding(
       source: "cluster.yaml", identities: [], problem: nil, isFromEnvironment: false,
       isConfigured: true)
-    let found = [configured] + sources(["SOPS_AGE_KEY": text(pair)]).findings()
+    let found = [configured] + sources(["SOPS_AGE_KEY": identityText(pair)]).findings()
     let cluster = ClusterAgeIdentities(found, named: [pair.recipient])
     #expect(cluster.source == nil)
     #expect(throws: Diagnostic.self) { try cluster.text() }
@@ -85,15 +85,15 @@ struct IdentitySourcesTests {
 
   @Test("formats the configured identities as a key file for the cluster")
   func formatsClusterKeyFile() throws {
-    let pair = try key()
+    let pair = try makeKeyPair()
     let found = sources(
-      ["SOPS_AGE_KEY": text(try key())], configured: try file("configured.key", pair)
+      ["SOPS_AGE_KEY": identityText(try makeKeyPair())], configured: try writeKeyFile("configured.key", pair)
     ).findings()
     let keyFile = try ClusterAgeIdentities(found).text()
     #expect(
       String(decoding: keyFile.reveal(), as: UTF8.self)
-        == "# public key: \(pair.recipient)\n\(text(pair))\n")
-    let broken = sources(["SOPS_AGE_KEY": text(try key())], configured: "/none").findings()
+        == "# public key: \(pair.recipient)\n\(identityText(pair))\n")
+    let broken = sources(["SOPS_AGE_KEY": identityText(try makeKeyPair())], configured: "/none").findings()
     #expect(throws: Diagnostic.self, "a missing configured file must be an error") {
       try ClusterAgeIdentities(broken).text()
     }

@@ -77,7 +77,7 @@ extension AgeFile {
   ) throws {
     let content = try content(of: reader, form)
     let header = try AgeHeader(content)
-    let key = try key(of: header, with: identities)
+    let key = try unwrapFileKey(of: header, with: identities)
     guard key.isValidMAC(header.mac, over: header.authenticatedBytes) else {
       throw AgeProblem.hmac
     }
@@ -103,7 +103,7 @@ extension AgeFile {
     return isArmored ? BufferedReader(capacity: 1 << 12, ArmorReader(reader).read) : reader
   }
 
-  private static func key(
+  private static func unwrapFileKey(
     of header: AgeHeader, with identities: [any AgeIdentity]
   ) throws(AgeProblem) -> AgeFileKey {
     // Require a passphrase to be the only recipient. A passphrase also authenticates the sender, and a second recipient

@@ -9,18 +9,18 @@ struct ArtifactCache: Sendable {
   let folder: String
 
   /// Returns the path of a verified file.
-  func file(_ sum: String) -> String { "\(folder)/sha256/\(sum)" }
+  func filePath(_ sum: String) -> String { "\(folder)/sha256/\(sum)" }
 
   /// Returns the path of a partial download.
-  func partialPath(_ sum: String) -> String { file(sum) + ".part" }
+  func partialPath(_ sum: String) -> String { filePath(sum) + ".part" }
 
   /// Returns the path of the lock that prevents concurrent downloads of a file.
-  func lock(_ sum: String) -> String { "\(folder)/locks/\(sum)" }
+  func lockPath(_ sum: String) -> String { "\(folder)/locks/\(sum)" }
 
   /// Returns the path of a release's checksum list.
   ///
   /// Lists are cached per mirror, because two mirrors may serve different builds under the same tag.
-  func list(_ name: String, release: String, mirror: String) -> String {
+  func checksumListPath(_ name: String, release: String, mirror: String) -> String {
     "\(folder)/releases/\(percentEncoded(mirror))/\(release)/\(name)"
   }
 
@@ -39,7 +39,7 @@ struct ArtifactCache: Sendable {
   ///
   /// Deletes the file if it is corrupt.
   func verifiedPath(_ sum: String) async -> String? {
-    let path = file(sum)
+    let path = filePath(sum)
     guard let found = await blocking({ fileDigest(path) }) else { return nil }
     if found == sum { return path }
     unlink(path)

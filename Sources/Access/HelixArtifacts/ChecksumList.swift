@@ -23,7 +23,7 @@ struct ChecksumList: Sendable, Equatable {
     }
     var sums: [String: String] = [:]
     for (index, line) in lines.enumerated() {
-      guard let (name, sum) = Self.entry(line), sums[name] == nil || sums[name] == sum else {
+      guard let (name, sum) = Self.parseEntry(line), sums[name] == nil || sums[name] == sum else {
         throw ParseError(line: index + 1)
       }
       sums[name] = sum
@@ -38,7 +38,7 @@ struct ChecksumList: Sendable, Equatable {
   var files: [String] { sums.keys.sorted() }
 
   /// Parses one line: 64 hex digits, a space, a second space or `*` for binary mode, and a file name.
-  private static func entry(_ line: Substring) -> (name: String, sum: String)? {
+  private static func parseEntry(_ line: Substring) -> (name: String, sum: String)? {
     let bytes = Array(line.utf8)
     guard bytes.count > 66, bytes[..<64].allSatisfy("0123456789abcdef".utf8.contains),
       bytes[64] == 0x20, bytes[65] == 0x20 || bytes[65] == 0x2A

@@ -12,7 +12,7 @@ struct Download: Sendable {
   /// The number of seconds to wait for data before a request times out.
   let idleTimeout: Int
   /// The path of the cached checksum list, shown in the error for a checksum mismatch.
-  let list: String
+  let checksumListPath: String
 
   /// The download size limit, which prevents an endless response from filling the disk.
   ///
@@ -30,7 +30,7 @@ struct Download: Sendable {
   ///
   /// If several processes need the same file, only the lock holder downloads it. The rest use the cached copy.
   func run() async throws -> String {
-    let (file, part, lock) = (cache.file(sum), cache.partialPath(sum), cache.lock(sum))
+    let (file, part, lock) = (cache.filePath(sum), cache.partialPath(sum), cache.lockPath(sum))
     for path in [file, lock] { try cache.createParentFolder(for: path) }
     do {
       let fetched = try await FileLock.withLock(lock, mode: 0o644, within: Self.lockTimeout) { _ in
@@ -59,7 +59,7 @@ struct Download: Sendable {
     }
     guard found == sum else {
       unlink(part)
-      throw Problem.checksumMismatch(artifact, from: source, expected: sum, got: found, list: list)
+      throw Problem.checksumMismatch(artifact, from: source, expected: sum, got: found, list: checksumListPath)
     }
   }
 

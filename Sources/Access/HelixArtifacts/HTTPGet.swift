@@ -80,7 +80,7 @@ struct HTTPGet {
       curl_multi_poll(multi, nil, 0, 50, nil)
     }
     let result = curl_multi_info_read(multi, &count)?.pointee.data.result ?? CURLE_FAILED_INIT
-    guard result == CURLE_OK else { throw failure(result, receiver.head) }
+    guard result == CURLE_OK else { throw transferFailure(result, receiver.head) }
     try receive(receiver.head, [])
   }
 
@@ -114,7 +114,7 @@ struct HTTPGet {
     }
   }
 
-  private func failure(_ result: CURLcode, _ head: ResponseHead) -> TransferFailure {
+  private func transferFailure(_ result: CURLcode, _ head: ResponseHead) -> TransferFailure {
     if result == CURLE_SSL_CACERT_BADFILE, let caFile { return .badCAFile(caFile) }
     let isRefusedRedirect = [CURLE_UNSUPPORTED_PROTOCOL, CURLE_TOO_MANY_REDIRECTS].contains(result)
     // The status may also come from a proxy's response to CONNECT.

@@ -42,18 +42,18 @@ package struct ReleaseArtifactStore: ArtifactStore {
   package static func defaultCache(environment: [String: String]) -> String {
     let named = environment["XDG_CACHE_HOME"] ?? ""
     // The specification requires relative paths to be ignored.
-    let base = named.hasPrefix("/") ? named : "\(home(environment))/.cache"
+    let base = named.hasPrefix("/") ? named : "\(homeDirectory(environment))/.cache"
     return "\(base)/helix-infra/artifacts"
   }
 
-  private static func home(_ environment: [String: String]) -> String {
+  private static func homeDirectory(_ environment: [String: String]) -> String {
     let named = environment["HOME"] ?? ""
     return named.isEmpty ? HomeDirectory.path : named
   }
 
   package func checksum(of artifact: ArtifactReference) async throws -> String {
     try checkNames(artifact)
-    return try await checksumTasks.value(key(artifact)) {
+    return try await checksumTasks.value(sharedWorkKey(artifact)) {
       switch origin {
       case .mirror(let mirror): try await checksumFromMirror(artifact, mirror)
       case .folder(let folder): try checksumFromFolder(artifact, folder)
@@ -68,16 +68,16 @@ package struct ReleaseArtifactStore: ArtifactStore {
       let download = Download(
         artifact: artifact, source: try mirror.address(of: artifact.file, in: artifact.release),
         sum: sum, cache: cache, caFile: caFile, idleTimeout: idleTimeout,
-        list: listPath(artifact, mirror))
+        checksumListPath: listPath(artifact, mirror))
       return try await fileTasks.value(sum) { try await download.run() }
     case .folder(let folder):
-      return try await fileTasks.value(key(artifact)) {
+      return try await fileTasks.value(sharedWorkKey(artifact)) {
         try await verifiedLocalFile(artifact, folder, sum: sum)
       }
     }
   }
 
-  private func key(_ artifact: ArtifactReference) -> String {
+  private func sharedWorkKey(_ artifact: ArtifactReference) -> String {
     "\(artifact.release)/\(artifact.checksums)/\(artifact.file)"
   }
 
@@ -95,7 +95,7 @@ package struct ReleaseArtifactStore: ArtifactStore {
 
 extension ReleaseArtifactStore {
   private func listPath(_ artifact: ArtifactReference, _ mirror: ReleaseMirror) -> String {
-    cache.list(artifact.checksums, release: artifact.release, mirror: mirror.displayURL)
+    cache.checksumListPath(artifact.checksums, release: artifact.release, mirror: mirror.displayURL)
   }
 
   /// Returns an artifact's checksum from the cached checksum list.

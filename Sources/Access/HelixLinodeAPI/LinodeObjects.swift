@@ -41,16 +41,16 @@ struct Tags {
 
   static func cluster(_ name: String) -> String { String("helix-cluster:\(name)".prefix(50)) }
 
-  var caHash: String? { value("helix-ca:") }
-  var pool: String? { value("helix-pool:") }
-  var template: String? { value("helix-template:") }
+  var caHash: String? { tagValue("helix-ca:") }
+  var pool: String? { tagValue("helix-pool:") }
+  var template: String? { tagValue("helix-template:") }
 
   func hasSameClusterAndPool(as other: [String]) -> Bool {
     let other = Tags(other)
     return caHash == other.caHash && pool == other.pool
   }
 
-  private func value(_ key: String) -> String? {
+  private func tagValue(_ key: String) -> String? {
     texts.first { $0.hasPrefix(key) }.map { String($0.dropFirst(key.utf8.count)) }
   }
 }
@@ -152,13 +152,13 @@ struct FirewallRules: Codable {
   private var outbound_policy: String?
 
   init(_ firewall: LinodeFirewall) {
-    inbound = Self.inbound(from: firewall.networks)
+    inbound = Self.inboundRules(from: firewall.networks)
     inbound_policy = "DROP"
     outbound = []
     outbound_policy = "ACCEPT"
   }
 
-  private static func inbound(from networks: [String]) -> [Rule] {
+  private static func inboundRules(from networks: [String]) -> [Rule] {
     stride(from: 0, to: networks.count, by: maximumAddresses).flatMap { start in
       let some = networks[start...].prefix(maximumAddresses)
       let six = some.filter { $0.contains(":") }

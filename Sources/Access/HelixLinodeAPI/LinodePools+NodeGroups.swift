@@ -7,7 +7,7 @@ extension LinodePools {
   ///
   /// cluster-autoscaler calls this method before every iteration.
   public func refresh() async throws(NodeGroupError) {
-    try await serialized { (pools) throws(NodeGroupError) in try await pools.read() }
+    try await serialized { (pools) throws(NodeGroupError) in try await pools.reloadMachines() }
     do throws(NodeGroupError) {
       try await savePriorities()
     } catch {

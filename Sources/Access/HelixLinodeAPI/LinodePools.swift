@@ -105,7 +105,7 @@ extension LinodePools {
   func waitForFirstRead() async throws(NodeGroupError) {
     guard knownMachines == nil else { return }
     try await serialized { (pools) throws(NodeGroupError) in
-      if pools.knownMachines == nil { try await pools.read() }
+      if pools.knownMachines == nil { try await pools.reloadMachines() }
     }
   }
 
@@ -135,7 +135,7 @@ extension LinodePools {
     return try await task.value.get()
   }
 
-  func read() async throws(NodeGroupError) {
+  func reloadMachines() async throws(NodeGroupError) {
     let pools = configuration.pools
     guard let first = pools.first else { return }
     // List nodes before machines. Otherwise, a node that joins in between would appear to have no machine, and its name

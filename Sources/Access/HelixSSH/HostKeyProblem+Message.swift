@@ -29,7 +29,7 @@ extension HostKeyProblem {
         summary: "the known host key of \(name) cannot be verified",
         reason:
           "\(SigningKey.libraryVersion) can only verify ed25519 and ecdsa keys, but known_hosts has"
-          + " \(Self.list(known))",
+          + " \(Self.describeKeys(known))",
         remedy: "remove transport: libssh2 to use the OpenSSH client, or add the host's"
           + " ed25519 key to known_hosts, after verifying its fingerprint with ssh-keygen -lf on"
           + " the host")
@@ -69,7 +69,7 @@ extension HostKeyProblem {
   ) -> SSHError.Message {
     .init(
       summary: "the host key of \(name) has changed",
-      reason: "the host presented \(shown), but known_hosts has \(list(known));"
+      reason: "the host presented \(shown), but known_hosts has \(describeKeys(known));"
         + " another machine may be impersonating it",
       remedy: "if the host was reinstalled, remove the old key with: \(removalCommand(name, known))"
     )
@@ -93,7 +93,7 @@ extension HostKeyProblem {
       remedy: "generate a new host key")
   }
 
-  private static func list(_ known: [KnownHosts.KnownKey]) -> String {
+  private static func describeKeys(_ known: [KnownHosts.KnownKey]) -> String {
     known.map { "\($0.key.typeName) \($0.key.fingerprint) (\($0.place))" }.joined(separator: ", ")
   }
 
@@ -116,7 +116,7 @@ extension HostKeyProblem {
       "\(name) is known only through the @cert-authority line at \(place), and"
         + " \(SigningKey.libraryVersion) cannot verify host certificates"
     case .onlyUnsupported(let name, let known):
-      "\(SigningKey.libraryVersion) cannot verify the known host key of \(name): \(Self.list(known))"
+      "\(SigningKey.libraryVersion) cannot verify the known host key of \(name): \(Self.describeKeys(known))"
     case .pinUnsupported(let pinned, let name):
       "\(SigningKey.libraryVersion) cannot verify the pinned host key of \(name): \(pinned.typeName)"
         + " \(pinned.fingerprint)"

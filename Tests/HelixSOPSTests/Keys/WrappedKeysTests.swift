@@ -9,19 +9,19 @@ private let folder = PublicData.sops.directory.appendingPathComponent("agekeys")
 
 @Suite("data keys wrapped by SOPS", .needsPublicData(.sops))
 struct WrappedKeysTests {
-  private func text(_ name: String) throws -> String {
+  private func fixtureText(_ name: String) throws -> String {
     try String(contentsOf: folder.appendingPathComponent(name), encoding: .utf8)
   }
 
   private func identity(_ name: String) throws -> any AgeIdentity {
-    let lines = try text(name).split(separator: "\n")
+    let lines = try fixtureText(name).split(separator: "\n")
     return try AgeKeys().identity(String(try #require(lines.first { $0.hasPrefix("AGE-") })))
   }
 
   @Test("unwraps a data key only with the matching identity")
   func unwrapsWithMatchingIdentity() throws {
-    let recipient = try text("recipient-x25519.txt").trimmingCharacters(in: .newlines)
-    let entry = SOPSMetadata.Entry.age(recipient, wrapped: try text("enc-x25519.age"))
+    let recipient = try fixtureText("recipient-x25519.txt").trimmingCharacters(in: .newlines)
+    let entry = SOPSMetadata.Entry.age(recipient, wrapped: try fixtureText("enc-x25519.age"))
     let opened = Keyring().unwrap(
       entry, length: 4, identities: [try identity("identity-x25519.txt")])
     #expect(opened.part == Array("data".utf8))

@@ -13,10 +13,10 @@ struct GeneratedText {
   static func make(_ format: SOPSFormat, seed: UInt64) -> String {
     var made = GeneratedText(random: SplitMixGenerator(seed: seed))
     switch format {
-    case .yaml: made.yaml()
-    case .json: made.text = made.json(depth: 0) + "\n"
-    case .dotenv: made.dotenv()
-    case .ini: made.ini()
+    case .yaml: made.appendYAML()
+    case .json: made.text = made.randomJSON(depth: 0) + "\n"
+    case .dotenv: made.appendDotenv()
+    case .ini: made.appendINI()
     case .binary: made.text = made.random.bytes(9).map { "\($0)\r\n" }.joined()
     }
     return made.text
@@ -26,26 +26,26 @@ struct GeneratedText {
     choices[Int(random.next() % UInt64(choices.count))]
   }
 
-  private mutating func key() -> String {
+  private mutating func randomKey() -> String {
     pick(["a", "data", "key_unencrypted", "secret", "Token", "x.y", "b-c"])
       + "\(random.next() % 1000)"
       + pick(["", "", "_unencrypted", "_secret"])
   }
 
-  private mutating func yaml() {
+  private mutating func appendYAML() {
     if pick([true, false]) { text += "# at the top\n" }
-    map(indent: 0, depth: 0)
+    appendMapping(indent: 0, depth: 0)
     if pick([true, false, false]) {
       text += "---\n"
-      map(indent: 0, depth: 2)
+      appendMapping(indent: 0, depth: 2)
     }
   }
 
-  private mutating func map(indent: Int, depth: Int) {
+  private mutating func appendMapping(indent: Int, depth: Int) {
     let blanks = String(repeating: " ", count: indent)
     var keys: Set<String> = []
     for _ in 0..<pick([1, 2, 4]) {
-      let key = key()
+      let key = randomKey()
       guard keys.insert(key).inserted else { continue }
       if pick([true, false, false]) { text += "\(blanks)# about \(key)\n" }
       if pick([true, false, false, false, false]) { text += "\n" }
@@ -53,16 +53,16 @@ struct GeneratedText {
       switch pick(depth < 3 ? [0, 0, 0, 1, 2] : [0]) {
       case 1:
         text += "\n"
-        map(indent: indent + pick([2, 4]), depth: depth + 1)
+        appendMapping(indent: indent + pick([2, 4]), depth: depth + 1)
       case 2:
         text += "\n"
-        for _ in 0..<pick([1, 3]) { text += "\(blanks)  - \(scalar())\n" }
-      default: text += " \(scalar())\(pick(["", "", "  # beside"]))\n"
+        for _ in 0..<pick([1, 3]) { text += "\(blanks)  - \(randomScalar())\n" }
+      default: text += " \(randomScalar())\(pick(["", "", "  # beside"]))\n"
       }
     }
   }
 
-  private mutating func scalar() -> String {
+  private mutating func randomScalar() -> String {
     pick([
       "word", "two words", "\"quoted \\\" text\"", "'single ''quote'''", "7", "-3", "0.5", "true",
       "false", "~", "null", "\"\"", "''", "\"1\"", "'true'", "\"öäü ✓\"", "1.2.3",
@@ -70,16 +70,16 @@ struct GeneratedText {
     ])
   }
 
-  private mutating func json(depth: Int) -> String {
+  private mutating func randomJSON(depth: Int) -> String {
     let blanks = String(repeating: "  ", count: depth + 1)
     var keys: Set<String> = []
     var fields: [String] = []
     for _ in 0..<pick([1, 2, 4]) {
-      let key = key()
+      let key = randomKey()
       guard keys.insert(key).inserted else { continue }
       let value =
         switch pick(depth < 3 ? [0, 0, 1, 2] : [0]) {
-        case 1: json(depth: depth + 1)
+        case 1: randomJSON(depth: depth + 1)
         case 2: "[1, \"x\", {\"in\": true}, []]"
         default: pick(["\"text\"", "\"é\\n\"", "7", "0.5", "true", "null", "\"\"", "-12"])
         }
@@ -88,19 +88,19 @@ struct GeneratedText {
     return "{\n" + fields.joined(separator: ",\n") + "\n" + blanks.dropLast(2) + "}"
   }
 
-  private mutating func dotenv() {
+  private mutating func appendDotenv() {
     for _ in 0..<pick([2, 5]) {
       if pick([true, false]) { text += "# words\n" }
-      text += "\(key())=\(pick(["", "one", "\"kept\"", "a=b # c", "two\\nlines", " blank "]))\n"
+      text += "\(randomKey())=\(pick(["", "one", "\"kept\"", "a=b # c", "two\\nlines", " blank "]))\n"
       if pick([true, false, false]) { text += "\n" }
     }
   }
 
-  private mutating func ini() {
+  private mutating func appendINI() {
     for number in 0..<pick([1, 3]) {
       text += "[section\(number)]\n"
       if pick([true, false]) { text += "; words\n" }
-      for _ in 0..<pick([1, 3]) { text += "\(key()) = \(pick(["one", "two words", "7"]))\n" }
+      for _ in 0..<pick([1, 3]) { text += "\(randomKey()) = \(pick(["one", "two words", "7"]))\n" }
     }
   }
 }

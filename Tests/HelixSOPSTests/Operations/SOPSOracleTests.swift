@@ -35,8 +35,8 @@ private struct CommentedYAML {
   static func make(seed: UInt64) -> String {
     var maker = CommentedYAML(
       random: SeededGenerator(seed: seed), blankLines: [3, 8, 1000][Int(seed % 3)])
-    maker.map(indent: 0, depth: 0)
-    maker.comments(0)
+    maker.appendMapping(indent: 0, depth: 0)
+    maker.appendComments(0)
     return seed % 5 == 4 ? maker.text.replacing("\n", with: "\r\n") : maker.text
   }
 
@@ -49,57 +49,57 @@ private struct CommentedYAML {
     Int.random(in: 0..<oneIn, using: &random) == 0
   }
 
-  private mutating func number() -> Int {
+  private mutating func nextNumber() -> Int {
     count += 1
     return count
   }
 
-  private mutating func line(_ indent: Int, _ words: String) {
+  private mutating func appendLine(_ indent: Int, _ words: String) {
     text += String(repeating: " ", count: indent) + words + "\n"
   }
 
-  private mutating func comments(_ indent: Int) {
+  private mutating func appendComments(_ indent: Int) {
     while chance(4) {
       if chance(blankLines) { text += "\n" }
-      line(indent, "# c\(number())")
+      appendLine(indent, "# c\(nextNumber())")
     }
     if chance(blankLines) { text += "\n" }
   }
 
-  private mutating func map(indent: Int, depth: Int, first: String? = nil) {
+  private mutating func appendMapping(indent: Int, depth: Int, first: String? = nil) {
     for index in 0..<Int.random(in: 1...3, using: &random) {
-      if index > 0 || first == nil { comments(indent) }
-      let key = "k\(number()):"
+      if index > 0 || first == nil { appendComments(indent) }
+      let key = "k\(nextNumber()):"
       let start = index == 0 ? first.map { $0 + key } : nil
-      value(indent: indent, depth: depth, start ?? key, at: start == nil ? indent : indent - 2)
+      appendValue(indent: indent, depth: depth, start ?? key, at: start == nil ? indent : indent - 2)
     }
-    if chance(2) { comments(indent) }
+    if chance(2) { appendComments(indent) }
   }
 
-  private mutating func value(indent: Int, depth: Int, _ key: String, at column: Int) {
+  private mutating func appendValue(indent: Int, depth: Int, _ key: String, at column: Int) {
     switch depth < 4 ? Int.random(in: 0..<5, using: &random) : 4 {
     case 0:
-      line(column, key)
-      map(indent: indent + 2, depth: depth + 1)
+      appendLine(column, key)
+      appendMapping(indent: indent + 2, depth: depth + 1)
     case 1:
-      line(column, key)
-      list(indent: indent + (chance(2) ? 2 : 0), depth: depth + 1)
+      appendLine(column, key)
+      appendList(indent: indent + (chance(2) ? 2 : 0), depth: depth + 1)
     default:
       let scalars = ["x", "7", "1.5", "\"q\"", "true", "null", "[a, b]", "{x: 1}", "two # beside"]
-      line(column, "\(key) \(scalars.randomElement(using: &random) ?? "")")
+      appendLine(column, "\(key) \(scalars.randomElement(using: &random) ?? "")")
     }
   }
 
-  private mutating func list(indent: Int, depth: Int) {
+  private mutating func appendList(indent: Int, depth: Int) {
     for _ in 0..<Int.random(in: 1...3, using: &random) {
-      comments(indent)
+      appendComments(indent)
       if depth < 4, chance(2) {
-        map(indent: indent + 2, depth: depth + 1, first: "- ")
+        appendMapping(indent: indent + 2, depth: depth + 1, first: "- ")
       } else {
-        line(indent, "- item\(number())")
+        appendLine(indent, "- item\(nextNumber())")
       }
     }
-    if chance(2) { comments(indent) }
+    if chance(2) { appendComments(indent) }
   }
 }
 

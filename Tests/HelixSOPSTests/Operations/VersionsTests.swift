@@ -10,12 +10,12 @@ private let folder = repository.appendingPathComponent("Tests/HelixSOPSTests/Fix
 /// Loads the expected values of the fixtures.
 ///
 /// Reference/make_versions.py generates the fixtures for each SOPS version.
-private func values() throws -> [String: [[String]]] {
+private func expectedValuesByFile() throws -> [String: [[String]]] {
   let data = try Data(contentsOf: folder.appendingPathComponent("values.json"))
   return try JSONDecoder().decode([String: [[String]]].self, from: data)
 }
 
-private func document(_ name: String) throws -> SOPSDocument {
+private func openFixture(_ name: String) throws -> SOPSDocument {
   let text = try String(contentsOf: folder.appendingPathComponent("key.txt"), encoding: .utf8)
   let identity = try AgeKeys().identity(text.trimmingCharacters(in: .newlines))
   let bytes = Array(try Data(contentsOf: folder.appendingPathComponent(name)))
@@ -37,8 +37,8 @@ struct VersionsTests {
 
   @Test("decrypts to the expected values", arguments: fixtureNames)
   func values(name: String) throws {
-    let expected = try #require(try HelixSOPSTests.values()[name])
-    let leaves = try document(name).leaves.filter { leaf in
+    let expected = try #require(try expectedValuesByFile()[name])
+    let leaves = try openFixture(name).leaves.filter { leaf in
       // The expected values exclude empty values and unencrypted comments.
       leaf.isEncrypted || !leaf.value.isComment && leaf.value.canonicalBytes?.isEmpty == false
     }
@@ -55,7 +55,7 @@ struct VersionsTests {
 
   @Test("the decrypted text parses to the same values", arguments: fixtureNames)
   func decryptedTextRoundTrips(name: String) throws {
-    let document = try document(name)
+    let document = try openFixture(name)
     let plain = try SOPSText.parse(
       try document.decrypted(), format: SOPSFormat(path: name), file: name)
     #expect(plain.metadata == nil)
@@ -64,7 +64,7 @@ struct VersionsTests {
 
   @Test("supports setting a value and rotating to other recipients", arguments: fixtureNames)
   func setsValueAndRotates(name: String) throws {
-    let document = try document(name)
+    let document = try openFixture(name)
     let tools = EncryptionTools(now: Timestamp(secondsSince1970: 1_800_000_000))
     var random = SplitMixGenerator()
     let other = try TestKey(seed: 5)
@@ -90,7 +90,7 @@ struct VersionsTests {
   /// The list in `3.12.yaml` starts with a comment, which SOPS stores as a separate list item.
   @Test("list indices skip encrypted comments when reading and writing")
   func indicesSkipEncryptedComments() throws {
-    var document = try document("3.12.yaml")
+    var document = try openFixture("3.12.yaml")
     let tools = EncryptionTools(now: Timestamp(secondsSince1970: 1_800_000_000))
     var random = SplitMixGenerator()
     for (index, text) in ["uno", "due"].enumerated() {
@@ -112,7 +112,7 @@ struct VersionsTests {
     "preserves the formatting and order of the sops block when a value is edited",
     arguments: ["3.8.env", "3.9.json", "3.9-mac-only.yaml", "3.13.yaml"])
   func editPreservesMetadataLayout(name: String) throws {
-    let document = try document(name)
+    let document = try openFixture(name)
     let tools = EncryptionTools(now: Timestamp(secondsSince1970: 1_800_000_000))
     var random = SplitMixGenerator()
     let edited = String(decoding: try document.decrypted(), as: UTF8.self)

@@ -11,7 +11,7 @@ struct TextPathTests {
     String(decoding: try SOPSText.parse(text, format).excerpt(at: path), as: UTF8.self)
   }
 
-  private func set(
+  private func textAfterSetting(
     _ text: String, _ path: [PathStep], _ json: String, _ format: SOPSFormat = .yaml
   ) throws -> String {
     let value = try SOPSTree(json: Array(json.utf8), file: "value")
@@ -62,45 +62,45 @@ struct TextPathTests {
       ("a: |\n  x\n  y\nb: 2\n", "{}", "a: {}\nb: 2\n"),
     ])
   func replacesExistingValue(before: String, value: String, after: String) throws {
-    #expect(try set(before, [.key("a")], value) == after)
+    #expect(try textAfterSetting(before, [.key("a")], value) == after)
   }
 
   @Test("missing keys are added after existing ones")
   func appendsMissingKeys() throws {
     #expect(
-      try set("a: 1\n\n# end\n", [.key("b"), .key("c")], "2") == "a: 1\nb:\n    c: 2\n\n# end\n")
+      try textAfterSetting("a: 1\n\n# end\n", [.key("b"), .key("c")], "2") == "a: 1\nb:\n    c: 2\n\n# end\n")
     #expect(
-      try set("a:\n  b: 1\nc: 2\n", [.key("a"), .key("d")], "\"x: y\"")
+      try textAfterSetting("a:\n  b: 1\nc: 2\n", [.key("a"), .key("d")], "\"x: y\"")
         == "a:\n  b: 1\n  d: \"x: y\"\nc: 2\n")
     #expect(
-      try set("a:\n- 1\nc: 2\n", [.key("a"), .index(9)], "{\"d\": 3}") == "a:\n- 1\n- d: 3\nc: 2\n")
-    #expect(try set("a: 1\nsops:\n  mac: x\n", [.key("b")], "2") == "a: 1\nb: 2\nsops:\n  mac: x\n")
-    #expect(try set("sops:\n  mac: x\n", [.key("b")], "2") == "b: 2\nsops:\n  mac: x\n")
-    #expect(try set("a: |+\n  x\n\nc: 2\n", [.key("d")], "1") == "a: |+\n  x\n\nc: 2\nd: 1\n")
-    #expect(try set("a: |+\n  x\n\n", [.key("d")], "1") == "a: |+\n  x\n\nd: 1\n")
-    #expect(try set("{a: 1}\n", [.key("b")], "[1]") == "{a: 1, \"b\": [1]}\n")
-    #expect(try set("a: []\n", [.key("a"), .index(0)], "1") == "a: [1]\n")
-    #expect(throws: Diagnostic.self) { try set("", [.key("a")], "1") }
-    #expect(try set("---\n", [.key("a")], "1") == "---\na: 1\n")
-    #expect(try set("A=1\nsops_v=1\n", [.key("B")], "\"x\"", .dotenv) == "A=1\nB=x\nsops_v=1\n")
+      try textAfterSetting("a:\n- 1\nc: 2\n", [.key("a"), .index(9)], "{\"d\": 3}") == "a:\n- 1\n- d: 3\nc: 2\n")
+    #expect(try textAfterSetting("a: 1\nsops:\n  mac: x\n", [.key("b")], "2") == "a: 1\nb: 2\nsops:\n  mac: x\n")
+    #expect(try textAfterSetting("sops:\n  mac: x\n", [.key("b")], "2") == "b: 2\nsops:\n  mac: x\n")
+    #expect(try textAfterSetting("a: |+\n  x\n\nc: 2\n", [.key("d")], "1") == "a: |+\n  x\n\nc: 2\nd: 1\n")
+    #expect(try textAfterSetting("a: |+\n  x\n\n", [.key("d")], "1") == "a: |+\n  x\n\nd: 1\n")
+    #expect(try textAfterSetting("{a: 1}\n", [.key("b")], "[1]") == "{a: 1, \"b\": [1]}\n")
+    #expect(try textAfterSetting("a: []\n", [.key("a"), .index(0)], "1") == "a: [1]\n")
+    #expect(throws: Diagnostic.self) { try textAfterSetting("", [.key("a")], "1") }
+    #expect(try textAfterSetting("---\n", [.key("a")], "1") == "---\na: 1\n")
+    #expect(try textAfterSetting("A=1\nsops_v=1\n", [.key("B")], "\"x\"", .dotenv) == "A=1\nB=x\nsops_v=1\n")
     #expect(
-      try set("[s]\na = 1\n\n[t]\nb = 2\n", [.key("s"), .key("c")], "\"x;y\"", .ini)
+      try textAfterSetting("[s]\na = 1\n\n[t]\nb = 2\n", [.key("s"), .key("c")], "\"x;y\"", .ini)
         == "[s]\na = 1\nc = `x;y`\n\n[t]\nb = 2\n")
-    #expect(try set("a = 1\n", [.key("u"), .key("c")], "\"x\"", .ini) == "a = 1\n[u]\nc = x\n")
+    #expect(try textAfterSetting("a = 1\n", [.key("u"), .key("c")], "\"x\"", .ini) == "a = 1\n[u]\nc = x\n")
   }
 
   @Test("preserves JSON formatting when setting a value")
   func preservesJSONFormatting() throws {
     #expect(
-      try set("{\n\t\"a\": 1\n}\n", [.key("b")], "{\"c\": 1}", .json)
+      try textAfterSetting("{\n\t\"a\": 1\n}\n", [.key("b")], "{\"c\": 1}", .json)
         == "{\n\t\"a\": 1,\n\t\"b\": {\n\t\t\"c\": 1\n\t}\n}\n")
     #expect(
-      try set("{\n\t\"a\": {\n\t\t\"b\": 1\n\t}\n}\n", [.key("a"), .key("c")], "2", .json)
+      try textAfterSetting("{\n\t\"a\": {\n\t\t\"b\": 1\n\t}\n}\n", [.key("a"), .key("c")], "2", .json)
         == "{\n\t\"a\": {\n\t\t\"b\": 1,\n\t\t\"c\": 2\n\t}\n}\n")
-    #expect(try set("{\"a\": []}", [.key("a"), .index(0)], "1", .json) == "{\"a\": [1]}")
-    #expect(try set("{\"sops\": {}}", [.key("a")], "1", .json) == "{\"a\": 1,\"sops\": {}}")
+    #expect(try textAfterSetting("{\"a\": []}", [.key("a"), .index(0)], "1", .json) == "{\"a\": [1]}")
+    #expect(try textAfterSetting("{\"sops\": {}}", [.key("a")], "1", .json) == "{\"a\": 1,\"sops\": {}}")
     #expect(
-      try set("{\"a\": \"x\"}", [.key("a")], "[1, {\"b\": 2}]", .json) == "{\"a\": [1, {\"b\": 2}]}"
+      try textAfterSetting("{\"a\": \"x\"}", [.key("a")], "[1, {\"b\": 2}]", .json) == "{\"a\": [1, {\"b\": 2}]}"
     )
   }
 
@@ -114,6 +114,6 @@ struct TextPathTests {
     ])
   func rejectsInvalidPaths(path: [PathStep], format: SOPSFormat) {
     let text = format == .yaml ? "a: 1\n" : "a=1\n"
-    #expect(throws: Diagnostic.self) { try set(text, path, "1", format) }
+    #expect(throws: Diagnostic.self) { try textAfterSetting(text, path, "1", format) }
   }
 }

@@ -32,11 +32,11 @@ struct TextReplacingTests {
   func roundTrip(block: Int) throws {
     for number in 0..<60 {
       let seed = UInt64(200_000 + block * 1000 + number)
-      try roundTrip(YAMLGenerator.make(seed: seed), "seed \(seed)")
+      try expectRoundTrip(YAMLGenerator.make(seed: seed), "seed \(seed)")
     }
   }
 
-  private func roundTrip(_ text: String, _ name: String) throws {
+  private func expectRoundTrip(_ text: String, _ name: String) throws {
     let plain = try SOPSText.parse(text)
     #expect(try plain.replacing([:], metadata: nil) == Array(text.utf8), "\(name)")
     var edits: [Int: Replacement] = [:]

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("in-place YAML editing")
 struct YAMLSpliceTests {
-  private func edit(
+  private func editedText(
     _ text: String, _ edits: [Int: Replacement], _ metadata: MetadataValue? = nil
   ) throws -> String {
     try SOPSText.parse(text).replacing(edits, keeping: metadata)
@@ -35,18 +35,18 @@ struct YAMLSpliceTests {
       ("a: x # c\n", "a: x #ENC[x,data:y]\n", 0),
     ])
   func insertsCiphertext(before: String, after: String, item: Int) throws {
-    #expect(try edit(before, [item: sampleCiphertext]) == after)
+    #expect(try editedText(before, [item: sampleCiphertext]) == after)
   }
 
   @Test("expands a scalar alias when its anchor changes")
   func expandsScalarAliases() throws {
     let text = "a: &n x\nb: *n\nc: [*n]\nd: x\n"
     #expect(
-      try edit(text, [0: sampleCiphertext]) == "a: &n ENC[x,data:y]\nb: x\nc: [x]\nd: x\n")
+      try editedText(text, [0: sampleCiphertext]) == "a: &n ENC[x,data:y]\nb: x\nc: [x]\nd: x\n")
     #expect(
-      try edit(text, [1: sampleCiphertext, 2: sampleCiphertext])
+      try editedText(text, [1: sampleCiphertext, 2: sampleCiphertext])
         == "a: &n x\nb: ENC[x,data:y]\nc: ['ENC[x,data:y]']\nd: x\n")
-    #expect(try edit(text, [:]) == text)
+    #expect(try editedText(text, [:]) == text)
   }
 
   @Test("rejects changes to a map that has an alias")
@@ -54,9 +54,9 @@ struct YAMLSpliceTests {
     let text = "a: &n\n  x: 1\nb: *n\nc: 2\n"
     #expect(
       try SOPSText.parse(text).items.map(\.path).map(\.last) == [.key("x"), .key("x"), .key("c")])
-    #expect(throws: Diagnostic.self) { try edit(text, [0: sampleCiphertext]) }
-    #expect(throws: Diagnostic.self) { try edit(text, [1: sampleCiphertext]) }
-    #expect(try edit(text, [2: sampleCiphertext]) == "a: &n\n  x: 1\nb: *n\nc: ENC[x,data:y]\n")
+    #expect(throws: Diagnostic.self) { try editedText(text, [0: sampleCiphertext]) }
+    #expect(throws: Diagnostic.self) { try editedText(text, [1: sampleCiphertext]) }
+    #expect(try editedText(text, [2: sampleCiphertext]) == "a: &n\n  x: 1\nb: *n\nc: ENC[x,data:y]\n")
   }
 
   @Test("preserves the type of each written value")
@@ -65,8 +65,8 @@ struct YAMLSpliceTests {
     let edits: [Int: Replacement] = [
       0: self.text("true"), 1: self.text("it's"), 2: self.text("a\nb"), 3: .value(.integer(5)),
     ]
-    #expect(try edit(text, edits) == "a: \"true\"\nb: 'it''s'\nc: \"a\\nb\"\nd: [5]\n")
-    #expect(try edit("a: ENC[1]\n", [0: .value(.number(1))]) == "a: 1\n")
+    #expect(try editedText(text, edits) == "a: \"true\"\nb: 'it''s'\nc: \"a\\nb\"\nd: [5]\n")
+    #expect(try editedText("a: ENC[1]\n", [0: .value(.number(1))]) == "a: 1\n")
   }
 
   @Test(
@@ -86,20 +86,20 @@ struct YAMLSpliceTests {
     ])
   func writesBlockScalars(before: String, value: String, after: String) throws {
     let index = try #require(try SOPSText.parse(before).items.firstIndex { !$0.isComment })
-    #expect(try edit(before, [index: text(value)]) == after)
+    #expect(try editedText(before, [index: text(value)]) == after)
   }
 
   @Test("restores comments that were encrypted as list items")
   func listComments() throws {
     let comment = Replacement.value(.comment(Array(" note".utf8)))
     #expect(
-      try edit("a:\n    - ENC[1]\n    - ENC[2]\nb: 1\n", [0: comment, 1: text("x")])
+      try editedText("a:\n    - ENC[1]\n    - ENC[2]\nb: 1\n", [0: comment, 1: text("x")])
         == "a:\n    # note\n    - x\nb: 1\n")
-    #expect(try edit("a:\n- ENC[1]\n", [0: comment]) == "a:\n# note\n []\n")
+    #expect(try editedText("a:\n- ENC[1]\n", [0: comment]) == "a:\n# note\n []\n")
     let emptied = try SOPSText.parse("a:\n  # note\n   []\nb: 1\n")
     #expect(emptied.items.count == 2)
-    #expect(throws: Diagnostic.self) { try edit("a: [\"ENC[1]\"]\n", [0: comment]) }
-    #expect(throws: Diagnostic.self) { try edit("a:\n- - ENC[1]\n", [0: comment]) }
+    #expect(throws: Diagnostic.self) { try editedText("a: [\"ENC[1]\"]\n", [0: comment]) }
+    #expect(throws: Diagnostic.self) { try editedText("a:\n- - ENC[1]\n", [0: comment]) }
   }
 
   static let sampleMetadata = MetadataValue.fields([
@@ -139,26 +139,26 @@ struct YAMLSpliceTests {
 
   @Test("appends metadata to every document in the SOPS 3.13 layout")
   func appendsMetadata() throws {
-    #expect(try edit("a: 1\n", [:], Self.sampleMetadata) == "a: 1\n" + Self.serializedMetadata)
+    #expect(try editedText("a: 1\n", [:], Self.sampleMetadata) == "a: 1\n" + Self.serializedMetadata)
     #expect(
-      try edit("a: 1\n---\nb: 1\n# end\n", [:], Self.sampleMetadata)
+      try editedText("a: 1\n---\nb: 1\n# end\n", [:], Self.sampleMetadata)
         == "a: 1\n" + Self.serializedMetadata + "---\nb: 1\n# end\n" + Self.serializedMetadata)
     #expect(
-      try edit("---\n...\n", [:], Self.sampleMetadata) == "---\n" + Self.serializedMetadata
+      try editedText("---\n...\n", [:], Self.sampleMetadata) == "---\n" + Self.serializedMetadata
         + "...\n")
     #expect(
-      try edit("a: 1\r\n", [:], Self.sampleMetadata)
+      try editedText("a: 1\r\n", [:], Self.sampleMetadata)
         == "a: 1\r\n" + Self.serializedMetadata.replacing("\n", with: "\r\n"))
     #expect(
-      try edit("a: 1", [:], Self.sampleMetadata) == "a: 1\n" + Self.serializedMetadata.dropLast())
+      try editedText("a: 1", [:], Self.sampleMetadata) == "a: 1\n" + Self.serializedMetadata.dropLast())
     #expect(
-      try edit("a: |\n  x", [:], Self.sampleMetadata) == "a: |-\n  x\n"
+      try editedText("a: |\n  x", [:], Self.sampleMetadata) == "a: |-\n  x\n"
         + Self.serializedMetadata.dropLast())
     #expect(
-      try edit("  a: 1\n  b: 2\n", [:], .fields([.init("mac", .text("x"))]))
+      try editedText("  a: 1\n  b: 2\n", [:], .fields([.init("mac", .text("x"))]))
         == "  a: 1\n  b: 2\n  sops:\n      mac: x\n")
     #expect(
-      try edit("{a: 1}\n", [:], .fields([.init("mac", .text("x"))]))
+      try editedText("{a: 1}\n", [:], .fields([.init("mac", .text("x"))]))
         == "{a: 1, \"sops\": {\"mac\": \"x\"}}\n")
   }
 
@@ -170,9 +170,9 @@ struct YAMLSpliceTests {
       "a: 1\n---\nb: 2\n", "---\na: 1\n...\n---\nb:\n- c\n", "  a: 1\n",
     ])
   func removesMetadata(_ text: String) throws {
-    let with = try edit(text, [:], Self.sampleMetadata)
+    let with = try editedText(text, [:], Self.sampleMetadata)
     #expect(try SOPSText.parse(with).metadata == Self.sampleMetadata.sorted)
-    #expect(try edit(with, [:]) == text)
+    #expect(try editedText(with, [:]) == text)
   }
 
   @Test("rewrites only the changed values if the metadata fields are the same")
@@ -185,7 +185,7 @@ struct YAMLSpliceTests {
       .init("lastmodified", .text("2027-01-02T03:04:05Z")), .init("mac", .text("y")),
     ])
     #expect(
-      try edit(text, [:], block)
+      try editedText(text, [:], block)
         == "a: 1\nsops: # ours\n  mac: 'y'\n  # note\n  age:\n  - recipient: r\n    enc: |\n      c\n      d\n  lastmodified: \"2027-01-02T03:04:05Z\"\n"
     )
   }
@@ -194,13 +194,13 @@ struct YAMLSpliceTests {
   func rewritesMetadataBlock() throws {
     let text = "a: 1\nsops:\n  mac: x\n  pgp: []\nb: 2\n"
     #expect(
-      try edit(text, [:], .fields([.init("mac", .text("z"))]))
+      try editedText(text, [:], .fields([.init("mac", .text("z"))]))
         == "a: 1\nsops:\n    mac: z\nb: 2\n")
-    #expect(try edit(text, [:]) == "a: 1\nb: 2\n")
+    #expect(try editedText(text, [:]) == "a: 1\nb: 2\n")
   }
 
   @Test("refuses to add metadata to a null document")
   func rejectsNullDocument() {
-    #expect(throws: Diagnostic.self) { try edit("--- null\n", [:], Self.sampleMetadata) }
+    #expect(throws: Diagnostic.self) { try editedText("--- null\n", [:], Self.sampleMetadata) }
   }
 }

@@ -157,7 +157,7 @@ private final class FaultRelayWorker: @unchecked Sendable {
       let now = ContinuousClock.now
       streamPairs = streamPairs.compactMap { serve($0, now, tally) }
     }
-    for pair in streamPairs { end(pair) }
+    for pair in streamPairs { closeSockets(pair) }
     listener.stop()
   }
 
@@ -211,7 +211,7 @@ private final class FaultRelayWorker: @unchecked Sendable {
       isOpen = passed && isOpen
     }
     if isOpen { return pair }
-    end(pair)
+    closeSockets(pair)
     return nil
   }
 
@@ -225,7 +225,7 @@ private final class FaultRelayWorker: @unchecked Sendable {
     return true
   }
 
-  private func end(_ pair: [RelayStream]) {
+  private func closeSockets(_ pair: [RelayStream]) {
     for lane in pair {
       // Shut down explicitly, because a child process may have inherited the descriptor.
       shutdown(lane.source, Int32(SHUT_RDWR))

@@ -5,7 +5,7 @@ struct Footprint: Sendable {
   var descriptors = 0
   var threads = 0
   /// Memory in use, in bytes.
-  var resident = 0
+  var residentBytes = 0
 
   static var now: Footprint {
     let files = FileManager.default
@@ -13,12 +13,12 @@ struct Footprint: Sendable {
     return Footprint(
       descriptors: (try? files.contentsOfDirectory(atPath: "/proc/self/fd").count) ?? 0,
       threads: (try? files.contentsOfDirectory(atPath: "/proc/self/task").count) ?? 0,
-      resident: (pages.split(separator: " ").dropFirst().first.flatMap { Int($0) } ?? 0)
+      residentBytes: (pages.split(separator: " ").dropFirst().first.flatMap { Int($0) } ?? 0)
         * Int(sysconf(Int32(_SC_PAGESIZE))))
   }
 
   /// The peak resident memory of this process, in bytes.
-  static var peak: Int {
+  static var peakResidentBytes: Int {
     let status = (try? String(contentsOfFile: "/proc/self/status", encoding: .utf8)) ?? ""
     let line = status.split(separator: "\n").first { $0.hasPrefix("VmHWM:") }
     return (line?.split(separator: " ").compactMap { Int($0) }.first ?? 0) * 1024

@@ -13,7 +13,7 @@ import HelixModel
 final class LocalProcess: Sendable {
   private let id: pid_t
   private let hasEnded = Lock(false)
-  private let end = DispatchSemaphore(value: 0)
+  private let exitSemaphore = DispatchSemaphore(value: 0)
 
   /// - Parameters:
   ///   - command: The program's path and its arguments.
@@ -44,7 +44,7 @@ final class LocalProcess: Sendable {
     let code = posix_spawn(&id, command[0], &actions, &attributes, &arguments, environ)
     guard code == 0 else { throw Diagnostic("cannot start \(command[0]): error \(code)") }
     self.id = id
-    Thread.detachNewThread { [id, hasEnded, end] in
+    Thread.detachNewThread { [id, hasEnded, exitSemaphore] in
       var info = siginfo_t()
       while waitid(P_PID, id_t(id), &info, WEXITED | WNOWAIT) != 0, errno == EINTR {}
       hasEnded.withLock { hasEnded in
@@ -52,7 +52,7 @@ final class LocalProcess: Sendable {
         waitpid(id, &status, 0)
         hasEnded = true
       }
-      end.signal()
+      exitSemaphore.signal()
     }
   }
 
@@ -67,7 +67,7 @@ final class LocalProcess: Sendable {
 
   /// Blocks until the process exits.
   func wait() {
-    end.wait()
-    end.signal()
+    exitSemaphore.wait()
+    exitSemaphore.signal()
   }
 }

@@ -9,18 +9,18 @@ struct MarkedSleep {
 
   /// Waits for the process to start; returns false on timeout.
   func waitUntilRunning(_ shell: any Shell) async throws -> Bool {
-    try await find("^[s]leep.\(mark)", shell) { $0 }
+    try await waitForProcessState("^[s]leep.\(mark)", shell) { $0 }
   }
 
   /// Waits for the process and its parent shells to exit; returns false on timeout.
   func waitUntilExited(_ shell: any Shell) async throws -> Bool {
-    try await find("[s]leep.\(mark)", shell) { !$0 }
+    try await waitForProcessState("[s]leep.\(mark)", shell) { !$0 }
   }
 
   /// Polls the process list until the condition holds.
   ///
   /// The brackets in `pattern` keep the search command from matching itself.
-  private func find(
+  private func waitForProcessState(
     _ pattern: String, _ shell: any Shell, _ isRight: (Bool) -> Bool
   ) async throws -> Bool {
     let search = Command("grep -lsa '\(pattern)' /proc/[0-9]*/cmdline", become: .never)

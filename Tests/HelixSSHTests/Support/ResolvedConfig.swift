@@ -68,8 +68,8 @@ struct ResolvedConfig {
     let files = options.identityFiles.map(\.path.value)
     values["identityfile"] = files.isEmpty ? Self.defaults?["identityfile"] : files
     values["certificatefile"] = options.certificateFiles.map(\.value)
-    values["userknownhostsfile"] = [Self.list(settings.userKnownHostsFiles)]
-    values["globalknownhostsfile"] = [Self.list(settings.globalKnownHostsFiles)]
+    values["userknownhostsfile"] = [Self.joinedPaths(settings.userKnownHostsFiles)]
+    values["globalknownhostsfile"] = [Self.joinedPaths(settings.globalKnownHostsFiles)]
     guard let agent = options.identityAgent?.value else { return }
     // ssh prints special values and variable names unexpanded.
     values["identityagent"] =
@@ -110,7 +110,7 @@ struct ResolvedConfig {
     duration.map { String($0.components.seconds) }
   }
 
-  private static func list(_ paths: [String]) -> String {
+  private static func joinedPaths(_ paths: [String]) -> String {
     paths.isEmpty ? "none" : paths.joined(separator: " ")
   }
 }

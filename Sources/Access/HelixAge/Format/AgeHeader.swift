@@ -40,9 +40,9 @@ struct AgeHeader: Sendable {
       guard stanzas.count < Self.maxStanzas else {
         throw AgeProblem.header("the header has too many recipients")
       }
-      stanzas.append(try stanza(reader))
+      stanzas.append(try readStanza(reader))
     }
-    let last = try line(reader) { Array($0) }
+    let last = try readHeaderLine(reader) { Array($0) }
     authenticatedBytes += Self.footer
     guard last.starts(with: Array("--- ".utf8)),
       let mac = last.withUnsafeBytes({
@@ -52,7 +52,7 @@ struct AgeHeader: Sendable {
     self.mac = mac
   }
 
-  private mutating func stanza(_ reader: BufferedReader) throws -> AgeStanza {
+  private mutating func readStanza(_ reader: BufferedReader) throws -> AgeStanza {
     guard var stanza = try readAuthenticatedLine(reader, { AgeStanza(opening: $0) }) else {
       throw AgeProblem.header("a recipient's first line is malformed")
     }
@@ -74,7 +74,7 @@ struct AgeHeader: Sendable {
     _ reader: BufferedReader, _ read: (UnsafeRawBufferPointer) -> Result
   ) throws -> Result {
     var line: [UInt8] = []
-    let result = try self.line(reader) { bytes in
+    let result = try self.readHeaderLine(reader) { bytes in
       line = Array(bytes)
       return read(bytes)
     }
@@ -83,7 +83,7 @@ struct AgeHeader: Sendable {
     return result
   }
 
-  private func line<Result>(
+  private func readHeaderLine<Result>(
     _ reader: BufferedReader, _ read: (UnsafeRawBufferPointer) -> Result
   ) throws -> Result {
     let tooLong = AgeProblem.header("the header is too long")

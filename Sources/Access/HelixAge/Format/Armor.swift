@@ -33,7 +33,7 @@ final class ArmorReader {
 
   /// Decodes into the buffer and returns the byte count, or 0 at the end of the input.
   func read(_ memory: UnsafeMutableRawBufferPointer) throws -> Int {
-    if state == .start { try begin() }
+    if state == .start { try readBeginLine() }
     if !rest.isEmpty {
       let count = min(rest.count, memory.count)
       memory.copyBytes(from: rest.prefix(count))
@@ -54,7 +54,7 @@ final class ArmorReader {
     return count
   }
 
-  private func begin() throws {
+  private func readBeginLine() throws {
     var blanks = 0
     while state == .start {
       try takeLine { line in

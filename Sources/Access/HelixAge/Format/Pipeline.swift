@@ -72,13 +72,13 @@ final class Pipeline: @unchecked Sendable {
   /// - Throws: the first error in input order, after all earlier output has been written.
   func run() throws {
     withBatchBuffer { memory in
-      guard let first = read(memory) else { return }
-      guard case .more = first.inputState else { return handle(first) }
+      guard let first = readBatch(memory) else { return }
+      guard case .more = first.inputState else { return processBatch(first) }
       Self.raiseMmapThreshold()
       // A worker may never get a thread. In that case, the remaining workers process all batches.
       DispatchQueue.concurrentPerform(iterations: Self.workerCount) { worker in
         guard worker == 0 else { return withBatchBuffer { processRemainingBatches($0) } }
-        handle(first)
+        processBatch(first)
         processRemainingBatches(first.memory)
       }
     }
@@ -105,10 +105,10 @@ final class Pipeline: @unchecked Sendable {
   }
 
   private func processRemainingBatches(_ memory: UnsafeMutableRawBufferPointer) {
-    while let batch = read(memory) { handle(batch) }
+    while let batch = readBatch(memory) { processBatch(batch) }
   }
 
-  private func read(_ memory: UnsafeMutableRawBufferPointer) -> Batch? {
+  private func readBatch(_ memory: UnsafeMutableRawBufferPointer) -> Batch? {
     readLock.lock()
     defer { readLock.unlock() }
     guard !isAtEnd else { return nil }
@@ -137,7 +137,7 @@ final class Pipeline: @unchecked Sendable {
       ticket: nextTicket)
   }
 
-  private func handle(_ batch: Batch) {
+  private func processBatch(_ batch: Batch) {
     var outcome = work(batch)
     guard waitToWrite(batch.ticket) else { return }
     do {

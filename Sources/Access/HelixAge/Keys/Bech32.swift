@@ -14,8 +14,8 @@ enum Bech32 {
 
   static func encode(prefix: String, _ bytes: [UInt8]) -> String {
     let low = Array(prefix.lowercased().utf8)
-    var values = regroup(bytes, from: 8, to: 5) ?? []
-    let sum = polynomial(expand(low) + values + [UInt8](repeating: 0, count: checksumLength)) ^ 1
+    var values = regroupBits(bytes, from: 8, to: 5) ?? []
+    let sum = checksumPolynomial(expandPrefix(low) + values + [UInt8](repeating: 0, count: checksumLength)) ^ 1
     values += (0..<checksumLength).map { UInt8(sum >> UInt32(5 * (5 - $0)) & 31) }
     let text = String(
       decoding: low + [separator] + values.map { alphabet[Int($0)] }, as: UTF8.self)
@@ -41,21 +41,21 @@ enum Bech32 {
       throw .key("the key is truncated or contains an invalid character")
     }
     let values = positions.map { UInt8($0 ?? 0) }
-    guard polynomial(expand(low[..<separatorIndex]) + values) == 1 else {
+    guard checksumPolynomial(expandPrefix(low[..<separatorIndex]) + values) == 1 else {
       throw .key("invalid key checksum: a character is missing or mistyped")
     }
-    guard let content = regroup(values.dropLast(checksumLength), from: 5, to: 8) else {
+    guard let content = regroupBits(values.dropLast(checksumLength), from: 5, to: 8) else {
       throw .key("the key ends in invalid padding bits")
     }
     return Decoded(
       prefix: String(decoding: bytes[..<separatorIndex], as: UTF8.self), bytes: content)
   }
 
-  private static func expand(_ prefix: some Collection<UInt8>) -> [UInt8] {
+  private static func expandPrefix(_ prefix: some Collection<UInt8>) -> [UInt8] {
     prefix.map { $0 >> 5 } + [0] + prefix.map { $0 & 31 }
   }
 
-  private static func polynomial(_ values: [UInt8]) -> UInt32 {
+  private static func checksumPolynomial(_ values: [UInt8]) -> UInt32 {
     let generator: [UInt32] = [0x3b6a_57b2, 0x2650_8e6d, 0x1ea1_19fa, 0x3d42_33dd, 0x2a14_62b3]
     var sum: UInt32 = 1
     for value in values {
@@ -71,7 +71,7 @@ enum Bech32 {
   /// Converts between bit group sizes; returns nil if the padding is invalid.
   ///
   /// When converting to a smaller size, the last group is padded with zeros.
-  private static func regroup(
+  private static func regroupBits(
     _ values: some Collection<UInt8>, from: Int, to: Int
   ) -> [UInt8]? {
     var groups: [UInt8] = []

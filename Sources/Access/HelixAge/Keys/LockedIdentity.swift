@@ -49,13 +49,13 @@ final class LockedIdentity: AgeIdentity, @unchecked Sendable {
 
   func unwrap(_ stanzas: [AgeStanza]) throws(AgeProblem) -> AgeFileKey? {
     guard canMatch(stanzas) else { return nil }
-    for identity in try identities().get() {
+    for identity in try unlockedIdentities().get() {
       if let key = try identity.unwrap(stanzas) { return key }
     }
     return nil
   }
 
-  private func identities() -> Result<[any AgeIdentity], AgeProblem> {
+  private func unlockedIdentities() -> Result<[any AgeIdentity], AgeProblem> {
     lock.lock()
     defer { lock.unlock() }
     if let cachedResult { return cachedResult }

@@ -36,7 +36,7 @@ package struct PassphraseRecipient: AgeRecipient {
   package func wrap(_ fileKey: AgeFileKey) throws(AgeProblem) -> AgeStanza {
     var salt = [UInt8](repeating: 0, count: 16)
     salt.withUnsafeMutableBytes { AgeFileKey.fillWithRandomBytes($0) }
-    guard let key = Self.key(passphrase, salt: salt, logN: logN) else {
+    guard let key = Self.scryptKey(passphrase, salt: salt, logN: logN) else {
       throw .key("not enough memory to derive a key from the passphrase")
     }
     return AgeStanza(
@@ -44,7 +44,7 @@ package struct PassphraseRecipient: AgeRecipient {
       body: try fileKey.sealed(under: key))
   }
 
-  fileprivate static func key(
+  fileprivate static func scryptKey(
     _ passphrase: SecretValue, salt: [UInt8], logN: Int
   ) -> SymmetricKey? {
     try? KDF.Scrypt.deriveKey(
@@ -76,7 +76,7 @@ package struct PassphraseIdentity: AgeIdentity {
       throw .header("the scrypt work factor of the passphrase is too high")
     }
     guard !passphrase.reveal().isEmpty else { return nil }
-    guard let key = PassphraseRecipient.key(passphrase, salt: salt, logN: logN) else {
+    guard let key = PassphraseRecipient.scryptKey(passphrase, salt: salt, logN: logN) else {
       throw .header("not enough memory to derive a key from the passphrase")
     }
     return AgeFileKey(opening: stanza.body, under: key)

@@ -35,12 +35,12 @@ struct DataKeyRecovery {
   private mutating func run() throws(DataKeyProblem) -> DataKey {
     let nonInteractive = keyring.identities.filter { !$0.mayPrompt }
     let localKeys = Set(nonInteractive.flatMap(\.recipients).map { MasterKey.age($0).canonical })
-    attempt(nonInteractive) { localKeys.contains($0.canonical) }
-    attempt(nonInteractive) { $0.kind == "age" }
-    attempt(keyring.identities.filter(\.mayPrompt)) { $0.kind == "age" }
+    tryMasterKeys(nonInteractive) { localKeys.contains($0.canonical) }
+    tryMasterKeys(nonInteractive) { $0.kind == "age" }
+    tryMasterKeys(keyring.identities.filter(\.mayPrompt)) { $0.kind == "age" }
     attemptByRecipient()
-    attempt { $0.kind == "pgp" }
-    attempt { _ in true }
+    tryMasterKeys { $0.kind == "pgp" }
+    tryMasterKeys { _ in true }
     guard decryptedGroupCount >= requiredGroupCount, var key = combinedShares(),
       let dataKey = DataKey(wiping: &key)
     else {
@@ -55,12 +55,12 @@ struct DataKeyRecovery {
     guard let identities = keyring.identitiesOfRecipient else { return }
     for entry in groups.joined() where decryptedGroupCount < requiredGroupCount {
       guard case .age(let recipient) = entry.key else { continue }
-      attempt(identities(recipient)) { $0 == entry.key }
+      tryMasterKeys(identities(recipient)) { $0 == entry.key }
     }
   }
 
   /// Tries the candidate keys of each remaining group until enough groups are decrypted.
-  private mutating func attempt(
+  private mutating func tryMasterKeys(
     _ identities: [any AgeIdentity] = [], _ isCandidate: (MasterKey) -> Bool
   ) {
     for group in groups.indices {

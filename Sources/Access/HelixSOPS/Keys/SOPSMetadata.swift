@@ -47,17 +47,17 @@ extension SOPSMetadata {
       throw .field("lastmodified")
     }
     lastModified = timestamp
-    mac = try Self.read(fields, "mac") { $0.text }.flatMap { $0.isEmpty ? nil : $0 }
-    macOnlyEncrypted = try Self.read(fields, "mac_only_encrypted") { $0.boolean } ?? false
-    threshold = try Self.read(fields, "shamir_threshold") { $0.number }.flatMap {
+    mac = try Self.optionalField(fields, "mac") { $0.text }.flatMap { $0.isEmpty ? nil : $0 }
+    macOnlyEncrypted = try Self.optionalField(fields, "mac_only_encrypted") { $0.boolean } ?? false
+    threshold = try Self.optionalField(fields, "shamir_threshold") { $0.number }.flatMap {
       $0 == 0 ? nil : $0
     }
-    rule = try Self.rule(fields)
-    groups = try Self.groups(fields)
+    rule = try Self.parseSelectionRule(fields)
+    groups = try Self.parseKeyGroups(fields)
   }
 
   /// A field's value; nil when the field is missing or null.
-  private static func read<Value>(
+  private static func optionalField<Value>(
     _ fields: [MetadataValue.Field], _ name: String, as convert: (MetadataValue) -> Value?
   ) throws(MetadataProblem) -> Value? {
     guard let value = fields[name], value != .null else { return nil }
@@ -65,25 +65,25 @@ extension SOPSMetadata {
     return converted
   }
 
-  private static func rule(
+  private static func parseSelectionRule(
     _ fields: [MetadataValue.Field]
   ) throws(MetadataProblem) -> SelectionRule {
     var rules: [SelectionRule] = []
     for kind in SelectionRule.Kind.allCases {
-      let text = try read(fields, kind.rawValue) { $0.text }
+      let text = try optionalField(fields, kind.rawValue) { $0.text }
       if let text, !text.isEmpty { rules.append(SelectionRule(kind, text)) }
     }
     guard rules.count <= 1 else { throw .severalRules(rules.map(\.fieldName)) }
     return rules.first ?? .standard
   }
 
-  private static func groups(
+  private static func parseKeyGroups(
     _ fields: [MetadataValue.Field]
   ) throws(MetadataProblem) -> [[Entry]] {
     // As in SOPS, top-level keys take precedence over `key_groups`.
     let top = try entries(of: fields)
     if !top.isEmpty { return [top] }
-    let listed = try read(fields, "key_groups") { $0.list } ?? []
+    let listed = try optionalField(fields, "key_groups") { $0.list } ?? []
     var groups: [[Entry]] = []
     for group in listed {
       guard let lists = group.fields else { throw .field("key_groups") }

@@ -37,14 +37,14 @@ enum Shamir {
     guard Set(xCoordinates).count == xCoordinates.count, !xCoordinates.contains(0) else {
       return nil
     }
-    let weights = xCoordinates.map { weight(of: $0, among: xCoordinates) }
+    let weights = xCoordinates.map { lagrangeWeight(of: $0, among: xCoordinates) }
     return (0..<length - 1).map { index in
       zip(shares, weights).reduce(UInt8(0)) { $0 ^ product($1.0[index], $1.1) }
     }
   }
 
   /// Returns a share's Lagrange coefficient at x = 0.
-  private static func weight(of x: UInt8, among xCoordinates: [UInt8]) -> UInt8 {
+  private static func lagrangeWeight(of x: UInt8, among xCoordinates: [UInt8]) -> UInt8 {
     xCoordinates.filter { $0 != x }.reduce(UInt8(1)) { weight, other in
       product(weight, product(other, inverse(other ^ x)))
     }

@@ -94,7 +94,7 @@ private struct DocumentDecryptor {
     leaves.reserveCapacity(encrypted.text.items.count)
     for item in encrypted.text.items {
       guard selection.selects(item) || isEncryptedComment(item), item.value != .null else {
-        leaves.append(leaf(item, isSelected: false, item.value))
+        leaves.append(makeLeaf(item, isSelected: false, item.value))
         continue
       }
       switch item.value {
@@ -113,7 +113,7 @@ private struct DocumentDecryptor {
     if case .comment(let text) = item.value { CipherText.hasCiphertextPrefix(text) } else { false }
   }
 
-  private func leaf(
+  private func makeLeaf(
     _ item: SOPSItem, isSelected: Bool = true, _ value: SOPSValue, opened: Int? = nil
   ) -> SOPSDocument.Leaf {
     let isEmpty = value.textBytes?.isEmpty ?? false
@@ -126,7 +126,7 @@ private struct DocumentDecryptor {
     _ text: [UInt8], of item: SOPSItem
   ) throws(SOPSProblem) -> SOPSDocument.Leaf {
     do throws(ValueProblem) {
-      return leaf(item, try cipher.open(text, at: item.additionalData), opened: 0)
+      return makeLeaf(item, try cipher.open(text, at: item.additionalData), opened: 0)
     } catch {
       throw .value(error, item.valueLocation)
     }
@@ -138,10 +138,10 @@ private struct DocumentDecryptor {
   private mutating func open(comment text: [UInt8], of item: SOPSItem) {
     for (index, binding) in item.additionalDataCandidates.enumerated() {
       guard let bytes = (try? cipher.open(text, at: binding))?.textBytes else { continue }
-      return leaves.append(leaf(item, .comment(bytes), opened: index))
+      return leaves.append(makeLeaf(item, .comment(bytes), opened: index))
     }
     undecryptedComments.append(item.location)
-    leaves.append(leaf(item, item.value))
+    leaves.append(makeLeaf(item, item.value))
   }
 
   func checkMAC() throws(SOPSProblem) {
@@ -151,7 +151,7 @@ private struct DocumentDecryptor {
       let expected = opened.textBytes
     else { throw .macNotAuthentic(file: encrypted.file) }
     func matchesMAC(_ convert: (SOPSValue) -> SOPSValue) -> Bool {
-      mac(convert).utf8.elementsEqual(expected)
+      computeMAC(convert).utf8.elementsEqual(expected)
     }
     if matchesMAC({ $0 }) { return }
     // Retry with integers converted to floats. SOPS before 3.13.2 parsed every JSON number as a float, which rounds
@@ -160,7 +160,7 @@ private struct DocumentDecryptor {
     throw .macMismatch(file: encrypted.file)
   }
 
-  private func mac(_ convert: (SOPSValue) -> SOPSValue) -> String {
+  private func computeMAC(_ convert: (SOPSValue) -> SOPSValue) -> String {
     var mac = DocumentMAC(coversOnlyEncrypted: encrypted.metadata.macOnlyEncrypted)
     for leaf in leaves {
       mac.add(leaf.isEncrypted ? leaf.value : convert(leaf.value), isEncrypted: leaf.isSelected)

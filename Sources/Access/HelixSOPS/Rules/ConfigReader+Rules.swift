@@ -38,7 +38,7 @@ extension SOPSConfigReader {
     }
     return CreationRule(
       number: number, location: node.location, pathPattern: pattern, keyGroups: keys.groups,
-      keyLocations: keys.keyLocations, shamirThreshold: threshold, selection: selection(in: fields),
+      keyLocations: keys.keyLocations, shamirThreshold: threshold, selection: selectionRule(in: fields),
       macOnlyEncrypted: macOnlyEncrypted)
   }
 
@@ -55,7 +55,7 @@ extension SOPSConfigReader {
     }
   }
 
-  private mutating func selection(in fields: [Field]) -> SelectionRule? {
+  private mutating func selectionRule(in fields: [Field]) -> SelectionRule? {
     var found: [(field: Field, rule: SelectionRule)] = []
     for field in fields {
       guard let kind = SelectionRule.Kind(rawValue: field.key), let text = text(field) else {

@@ -22,7 +22,7 @@ struct SOPSConfigReader {
 
   /// The creation rules; nil when the file has none.
   mutating func rules() -> [CreationRule]? {
-    guard let root = root(), let top = entries(root, of: "the file") else { return nil }
+    guard let root = parseRoot(), let top = entries(root, of: "the file") else { return nil }
     guard let field = top.first(where: { $0.key == "creation_rules" }), field.value.value != .null
     else {
       warnAboutMisspelling(in: top)
@@ -49,7 +49,7 @@ struct SOPSConfigReader {
   }
 
   /// Parses the first document; SOPS ignores any others.
-  private mutating func root() -> YAMLNode? {
+  private mutating func parseRoot() -> YAMLNode? {
     do {
       return try YAMLReader.read(text, file: file, onlyFirst: true).first
     } catch {

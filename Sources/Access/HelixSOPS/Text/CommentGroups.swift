@@ -45,7 +45,7 @@ struct CommentGroups {
   /// Nil means that the parent is the outer block, which continues after the comments.
   func parentBlocks(of comments: [Comment]) -> [Int?] {
     let groups = groups(of: comments)
-    let owners = owners(of: groups, comments)
+    let owners = owningBlocks(of: groups, comments)
     return comments.indices.map { index in
       groups.lastIndex { $0.start <= index }.flatMap { owners[$0] }
     }
@@ -85,7 +85,7 @@ struct CommentGroups {
   }
 
   /// Returns the index of the block that owns each group.
-  private func owners(of groups: [Group], _ comments: [Comment]) -> [Int?] {
+  private func owningBlocks(of groups: [Group], _ comments: [Comment]) -> [Int?] {
     var owners: [Int?] = groups.map { _ in nil }
     // Find where each block ends. If a comment group is aligned with the block, the block ends before the first such
     // group. Otherwise, the block ends at the same position as its nested block.

@@ -9,8 +9,8 @@ extension TreeEdit {
       let key = body.metadataKeys[number]
       switch (metadata, key) {
       case (nil, nil): break
-      case (nil, let key?): remove(key, document)
-      case (let metadata?, nil): try append(metadata, document)
+      case (nil, let key?): removeMetadata(key, document)
+      case (let metadata?, nil): try appendMetadata(metadata, document)
       case (let metadata?, let key?):
         let value = tree.nodes[key].next
         if hasShape(of: metadata, value) {
@@ -19,10 +19,10 @@ extension TreeEdit {
           let start = tree.nodes[key].start
           splices.replace(
             start..<tree.nodes[value].end,
-            with: writer(document).member(Self.field(metadata), level: 1))
+            with: writer(document).member(Self.metadataField(metadata), level: 1))
         } else {
           let start = layout.lineStart(tree.nodes[key].start)
-          let text = block(metadata, document)
+          let text = yamlMetadataBlock(metadata, document)
           let end = layout.lineEnd(tree.nodes[value].end)
           splices.replace(start..<end, with: Array(text.dropLast(layout.lineBreak.count)))
         }
@@ -30,7 +30,7 @@ extension TreeEdit {
     }
   }
 
-  private static func field(_ metadata: MetadataValue) -> SOPSTree.Field {
+  private static func metadataField(_ metadata: MetadataValue) -> SOPSTree.Field {
     SOPSTree.Field("sops", metadata.sorted.tree)
   }
 
@@ -88,14 +88,14 @@ extension TreeEdit {
   // MARK: Whole blocks
 
   /// Serializes the block as SOPS 3.13 does, with a trailing line break.
-  private func block(_ metadata: MetadataValue, _ document: TextTree.Document) -> [UInt8] {
+  private func yamlMetadataBlock(_ metadata: MetadataValue, _ document: TextTree.Document) -> [UInt8] {
     let root = tree.nodes[document.root]
     let writer = YAMLBlockWriter(
       lineBreak: layout.lineBreak, baseColumn: root.kind == .map ? root.column : 0)
-    return writer.lines([Self.field(metadata)])
+    return writer.lines([Self.metadataField(metadata)])
   }
 
-  private mutating func append(
+  private mutating func appendMetadata(
     _ metadata: MetadataValue, _ document: TextTree.Document
   ) throws(Diagnostic) {
     let root = tree.nodes[document.root]
@@ -109,7 +109,7 @@ extension TreeEdit {
         at: .start(of: source.file))
     }
     if isFlowStyle(document) { return insertIntoFlowMapping(metadata, document) }
-    let text = block(metadata, document)
+    let text = yamlMetadataBlock(metadata, document)
     let end = document.end
     if end == layout.bytes.count, layout.lacksTrailingNewline {
       addStripIndicator(document)
@@ -150,7 +150,7 @@ extension TreeEdit {
     return last
   }
 
-  private mutating func remove(_ key: Int, _ document: TextTree.Document) {
+  private mutating func removeMetadata(_ key: Int, _ document: TextTree.Document) {
     let value = tree.nodes[tree.nodes[key].next]
     if isFlowStyle(document) { return removeFromFlowMapping(key, document) }
     let start = layout.lineStart(tree.nodes[key].start)
@@ -187,7 +187,7 @@ extension TreeEdit {
   ) {
     let root = tree.nodes[document.root]
     let writer = writer(document)
-    let member = writer.lineBreakAndIndent(1) + writer.member(Self.field(metadata), level: 1)
+    let member = writer.lineBreakAndIndent(1) + writer.member(Self.metadataField(metadata), level: 1)
     guard root.next > document.root + 1 else {
       let inside = (root.start + 1)..<(root.end - 1)
       return splices.replace(inside, with: member + writer.lineBreakAndIndent(0))

@@ -119,7 +119,7 @@ struct ScalarResolver {
 
   private func typedValue(_ bytes: [UInt8], _ node: Int) -> SOPSValue? {
     let isPlain = tree.nodes[node].style == .plain
-    if scalar.isJSON { return isPlain ? json(bytes) : .text(bytes) }
+    if scalar.isJSON { return isPlain ? jsonValue(bytes) : .text(bytes) }
     guard let meaning = tree.extras[node]?.expandedTag, meaning != "!" else {
       return isPlain ? YAMLResolver.resolve(bytes) : .text(bytes)
     }
@@ -150,7 +150,7 @@ extension ScalarResolver {
   /// Parses a JSON literal or number.
   ///
   /// As in SOPS 3.13.2 and later, an integer that fits in Int64 is not converted to a float.
-  private func json(_ bytes: [UInt8]) -> SOPSValue? {
+  private func jsonValue(_ bytes: [UInt8]) -> SOPSValue? {
     switch bytes.first {
     case UInt8(ascii: "t"): return .boolean(true)
     case UInt8(ascii: "f"): return .boolean(false)

@@ -82,7 +82,7 @@ struct TreeWalk {
       if root.kind == .map {
         checkSupported(tagOf: place.root)
         openFrame(place.root, path: nil, alias: nil)
-        while !frames.isEmpty { try step() }
+        while !frames.isEmpty { try visitNextChild() }
       } else {
         guard format == .yaml, root.kind == .scalar, root.style == .plain,
           values.value(of: place.root) == .null
@@ -110,7 +110,7 @@ struct TreeWalk {
         alias: alias))
   }
 
-  private mutating func step() throws(ParseError) {
+  private mutating func visitNextChild() throws(ParseError) {
     stepCount += 1
     guard
       stepCount <= tree.nodes.count
@@ -218,13 +218,13 @@ struct TreeWalk {
   private mutating func visitScalar(_ node: Int, _ source: Int, _ step: PathStep) {
     let frame = frames[frames.count - 1]
     if let alias = frame.alias {
-      return append(source, step, at: .alias(alias), location: location(tree.nodes[alias].start))
+      return appendItem(source, step, at: .alias(alias), location: location(tree.nodes[alias].start))
     }
     flushComments(before: tree.nodes[node].start, next: frames.count - 1)
     let place = location(tree.nodes[node].start)
     addInlineComment(of: node, before: nextNodeOffset(of: node))
     checkSupported(tagOf: node)
-    append(source, step, at: .node(node), location: place)
+    appendItem(source, step, at: .node(node), location: place)
   }
 
   private func nextNodeOffset(of node: Int) -> Int {
@@ -234,7 +234,7 @@ struct TreeWalk {
     return max(tree.nodes[following].start, tree.nodes[node].end)
   }
 
-  private mutating func append(
+  private mutating func appendItem(
     _ source: Int, _ step: PathStep, at itemPosition: ItemPosition, location: SourceLocation
   ) {
     let frame = frames[frames.count - 1]

@@ -47,7 +47,7 @@ struct ValueCipher {
   func open(_ text: [UInt8], at place: [UInt8]) throws(ValueProblem) -> SOPSValue {
     guard !text.isEmpty else { return .text([]) }
     guard let cipher = CipherText(text) else { throw .notEncrypted }
-    return try Self.value(try open(cipher, at: place), type: cipher.type)
+    return try Self.parseValue(try open(cipher, at: place), type: cipher.type)
   }
 
   private func open(_ cipher: CipherText, at place: [UInt8]) throws(ValueProblem) -> [UInt8] {
@@ -59,7 +59,7 @@ struct ValueCipher {
     return Array(plain)
   }
 
-  private static func value(
+  private static func parseValue(
     _ bytes: [UInt8], type: String
   ) throws(ValueProblem) -> SOPSValue {
     // Only numbers, Booleans and times must be valid UTF-8.
@@ -69,8 +69,8 @@ struct ValueCipher {
     case "str", "bytes": value = .text(bytes)
     case "comment": value = .comment(bytes)
     case "int": value = Int64(text).map { .integer($0) }
-    case "float": value = number(text).map { .number($0) }
-    case "bool": value = boolean(text).map { .boolean($0) }
+    case "float": value = parseFloat(text).map { .number($0) }
+    case "bool": value = parseBoolean(text).map { .boolean($0) }
     case "time": value = Timestamp(text).map { .time($0.rfc3339Nano) }
     default: throw .unknownType(type)
     }
@@ -78,14 +78,14 @@ struct ValueCipher {
     return value
   }
 
-  private static func number(_ text: String) -> Double? {
+  private static func parseFloat(_ text: String) -> Double? {
     guard let number = Double(text) else { return nil }
     // Reject overflow, but accept an explicit infinity.
     if number.isInfinite, !text.lowercased().contains("inf") { return nil }
     return number
   }
 
-  private static func boolean(_ text: String) -> Bool? {
+  private static func parseBoolean(_ text: String) -> Bool? {
     switch text {
     case "1", "t", "T", "true", "TRUE", "True": true
     case "0", "f", "F", "false", "FALSE", "False": false

@@ -94,7 +94,7 @@ struct ConfigFileReader {
       number += 1
       guard let line = read(line, .line(number, file: path)) else { continue }
       do throws(Diagnostic) {
-        if let statement = try statement(line, depth) { statements.append(statement) }
+        if let statement = try parseStatement(line, depth) { statements.append(statement) }
       } catch {
         problems.append(error)
       }
@@ -113,23 +113,23 @@ struct ConfigFileReader {
     }
   }
 
-  private mutating func statement(
+  private mutating func parseStatement(
     _ line: ConfigLine, _ depth: Int
   ) throws(Diagnostic) -> SSHConfigFile.Statement? {
     guard let keyword = ConfigKeyword.named(line.keyword.value) else {
       return .unknown(line.keyword)
     }
     switch keyword.kind {
-    case .host: return .host(try names(line).map(\.value))
+    case .host: return .host(try patternArguments(line).map(\.value))
     case .match: return .match(try MatchRule(line))
-    case .include: return .include(try names(line).flatMap { include($0, depth) })
+    case .include: return .include(try patternArguments(line).flatMap { readIncludedFiles($0, depth) })
     default:
       return try SSHConfigSetting(keyword: keyword, line: line, origin: .file).effect()
         .map { .set($0) }
     }
   }
 
-  private func names(_ line: ConfigLine) throws(Diagnostic) -> [Located<String>] {
+  private func patternArguments(_ line: ConfigLine) throws(Diagnostic) -> [Located<String>] {
     guard line.words.allSatisfy({ !$0.value.isEmpty }) else {
       throw Diagnostic(
         "\(line.keyword.value) has an empty name", reason: "OpenSSH also rejects this file",
@@ -142,7 +142,7 @@ struct ConfigFileReader {
 // MARK: - Included files
 
 extension ConfigFileReader {
-  private mutating func include(_ pattern: Located<String>, _ depth: Int) -> [SSHConfigFile] {
+  private mutating func readIncludedFiles(_ pattern: Located<String>, _ depth: Int) -> [SSHConfigFile] {
     guard owner == .user || !pattern.value.hasPrefix("~") else {
       problems.append(
         Diagnostic(

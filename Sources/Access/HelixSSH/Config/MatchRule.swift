@@ -74,7 +74,7 @@ extension MatchRule {
     var criteria: [Criterion] = []
     while let word = words.popFirst() {
       guard let word else {
-        throw Self.malformed("has an unclosed quotation mark", line)
+        throw Self.malformedMatchError("has an unclosed quotation mark", line)
       }
       guard !word.value.isEmpty else { break }
       guard !word.value.hasPrefix("#") else { break }
@@ -94,7 +94,7 @@ extension MatchRule {
         break
       }
     }
-    guard !criteria.isEmpty else { throw Self.malformed("has no criterion", line) }
+    guard !criteria.isEmpty else { throw Self.malformedMatchError("has no criterion", line) }
     self.init(criteria: criteria, location: line.keyword.location)
   }
 
@@ -122,7 +122,7 @@ extension MatchRule {
       remedy: "remove either this criterion or the others", at: word.location)
   }
 
-  private static func malformed(_ what: String, _ line: ConfigLine) -> Diagnostic {
+  private static func malformedMatchError(_ what: String, _ line: ConfigLine) -> Diagnostic {
     Diagnostic(
       "Match \(what)", reason: "OpenSSH also rejects this file",
       remedy: "use the form Match host *.example.org", at: line.keyword.location)

@@ -32,7 +32,7 @@ struct ProxyJump: Hashable, Sendable {
         var name = rest[..<at]
         if isURI { name = name.prefix { $0 != ";" } }
         guard !name.isEmpty else { return nil }
-        user = isURI ? Self.decoded(name) : String(name)
+        user = isURI ? Self.percentDecoded(name) : String(name)
         guard user != nil else { return nil }
         rest = rest[rest.index(after: at)...]
       }
@@ -56,7 +56,7 @@ struct ProxyJump: Hashable, Sendable {
     }
 
     /// Percent-decodes the user name of a URI.
-    private static func decoded(_ name: Substring) -> String? {
+    private static func percentDecoded(_ name: Substring) -> String? {
       var bytes: [UInt8] = []
       var rest = name.utf8[...]
       while let byte = rest.popFirst() {

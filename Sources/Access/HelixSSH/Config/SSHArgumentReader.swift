@@ -17,13 +17,13 @@ struct SSHArgumentReader {
   private mutating func read(_ argument: Located<String>) {
     let text = argument.value
     guard text.hasPrefix("-"), let letter = text.dropFirst().first else {
-      return refuse(
+      return reportInvalidArgument(
         "\"\(text)\" is not an ssh option", reason: "only options are allowed here",
         remedy: "use the form -o Name=value", argument)
     }
     if Self.keywordsByFlag[letter] != nil || letter == "o" || letter == "F" {
       guard let value = value(of: argument) else { return }
-      return take(letter, value)
+      return applyOption(letter, value)
     }
     switch letter {
     case "4", "6": options.family = letter == "4" ? .v4 : .v6
@@ -32,7 +32,7 @@ struct SSHArgumentReader {
         SSHOptions.OpenSSHOnlyOption(keyword: "-\(letter)", reason: "the argument -\(letter)"))
     case "C", "q", "T", "x", "a", "n", "k", "v": break
     default:
-      return refuse(
+      return reportInvalidArgument(
         "the ssh option \"\(text)\" is not supported",
         reason: "the option conflicts with the commands that helix-infra runs over SSH",
         remedy: "use a supported option: -o Name=value, -b, -B, -c, -F, -i, -I, -J, -l, -m, -p,"
@@ -50,7 +50,7 @@ struct SSHArgumentReader {
     "I": "PKCS11Provider", "J": "ProxyJump", "l": "User", "m": "MACs", "p": "Port",
   ]
 
-  private mutating func take(_ letter: Unicode.Scalar, _ value: Located<String>) {
+  private mutating func applyOption(_ letter: Unicode.Scalar, _ value: Located<String>) {
     switch letter {
     case "o": set(value.value, of: value)
     case "F": options.setIfUnset(\.configFile, value)
@@ -67,13 +67,13 @@ struct SSHArgumentReader {
     let attached = argument.value.dropFirst(2)
     if !attached.isEmpty { return Located(String(attached), at: argument.location) }
     if let next = remainingArguments.popFirst() { return next }
-    refuse(
+    reportInvalidArgument(
       "the ssh option \"\(argument.value)\" has no value", reason: "it is the last argument",
       remedy: "add a value after the option", argument)
     return nil
   }
 
-  private mutating func refuse(
+  private mutating func reportInvalidArgument(
     _ summary: String, reason: String, remedy: String?, _ argument: Located<String>
   ) {
     problems.append(Diagnostic(summary, reason: reason, remedy: remedy, at: argument.location))
@@ -87,14 +87,14 @@ extension SSHArgumentReader {
   private mutating func set(_ text: String, of argument: Located<String>) {
     do throws(ConfigLine.Problem) {
       guard let line = try ConfigLine.read(text.utf8, at: .fixed(argument.location)) else {
-        return refuseEmpty(argument)
+        return reportEmptyOption(argument)
       }
-      try take(line, argument)
+      try applyOption(line, argument)
     } catch {
       switch error {
-      case .noValue: refuseEmpty(argument)
+      case .noValue: reportEmptyOption(argument)
       case .openQuote:
-        refuse(
+        reportInvalidArgument(
           "the ssh option \"\(argument.value)\" has an unclosed quotation mark",
           reason: "OpenSSH also rejects this value", remedy: "add the closing quotation mark",
           argument)
@@ -102,14 +102,14 @@ extension SSHArgumentReader {
     }
   }
 
-  private mutating func take(
+  private mutating func applyOption(
     _ line: ConfigLine, _ argument: Located<String>
   ) throws(ConfigLine.Problem) {
     let name = line.keyword.value
-    guard let keyword = ConfigKeyword.named(name) else { return refuseUnknown(name, argument) }
+    guard let keyword = ConfigKeyword.named(name) else { return reportUnknownOption(name, argument) }
     switch keyword.kind {
     case .host, .match, .include:
-      return refuse(
+      return reportInvalidArgument(
         "\(keyword.name) cannot be given as an argument",
         reason: "ssh accepts this keyword only in config files",
         remedy: "put it in a config file and pass the file with -F", argument)
@@ -123,15 +123,15 @@ extension SSHArgumentReader {
     }
   }
 
-  private mutating func refuseEmpty(_ argument: Located<String>) {
-    refuse(
+  private mutating func reportEmptyOption(_ argument: Located<String>) {
+    reportInvalidArgument(
       "the ssh option \"\(argument.value)\" has no value",
       reason: "an option needs a name and a value", remedy: "use the form -o Name=value", argument)
   }
 
-  private mutating func refuseUnknown(_ name: String, _ argument: Located<String>) {
+  private mutating func reportUnknownOption(_ name: String, _ argument: Located<String>) {
     guard !options.ignores(name) else { return }
-    refuse(
+    reportInvalidArgument(
       "unknown ssh option \"\(name)\"", reason: "helix-infra does not recognize this option",
       remedy: nearestName(to: name, among: ConfigKeyword.names).map { "did you mean \"\($0)\"?" }
         ?? "see man 5 ssh_config for valid options", argument)

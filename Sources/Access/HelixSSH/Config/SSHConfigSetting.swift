@@ -25,32 +25,32 @@ struct SSHConfigSetting {
     case .locatedText(let path): return set(path, try singleArgument())
     case .flag(let path):
       return set(
-        path, try value(SSHConfigValue.flag, "is not a valid value", "expected yes or no"))
+        path, try parsedArgument(SSHConfigValue.flag, "is not a valid value", "expected yes or no"))
     case .time(let path):
       if try singleArgument().value == "none" { return nil }
       return set(
         path,
-        try value(
+        try parsedArgument(
           SSHConfigValue.time, "is not a valid duration", "expected a value such as 90 or 1m30s"))
-    case .count(let path, let minimum): return set(path, try count(minimum))
-    case .files(let path): return set(path, try files())
-    case .algorithms(let purpose): return set(\.algorithms[purpose], try algorithms())
+    case .count(let path, let minimum): return set(path, try integerArgument(minimum))
+    case .files(let path): return set(path, try fileArguments())
+    case .algorithms(let purpose): return set(\.algorithms[purpose], try algorithmListArgument())
     case .alias: return set(\.hostKeyAlias, try singleArgument().value.lowercased())
     case .port:
       return set(
         \.port,
-        try value(SSHConfigValue.port, "is not a valid port", "it must be a number from 1 to 65535")
+        try parsedArgument(SSHConfigValue.port, "is not a valid port", "it must be a number from 1 to 65535")
       )
     case .family:
       return set(
         \.family,
-        try value(
+        try parsedArgument(
           { AddressFamily(rawValue: $0.lowercased()) }, "is not an address family",
           "ssh accepts any, inet and inet6"))
     case .pubkeyAuthentication:
       return set(
         \.pubkeyAuthentication,
-        try value(
+        try parsedArgument(
           SSHConfigValue.pubkeyAuthentication, "is not a valid value", "expected yes or no")
       )
     case .strictHostKeyChecking: return set(\.strictHostKeyChecking, try hostKeyChecking())
@@ -68,7 +68,7 @@ struct SSHConfigSetting {
     case .proxyJump: return set(\.proxy, try proxyJump())
     case .pubkeyAcceptedAlgorithms: return try pubkeyAcceptedAlgorithms()
     case .requiredRSASize:
-      let bits = try count(0)
+      let bits = try integerArgument(0)
       return openSSHOnly(String(bits), if: bits > 2048)
     case .openSSHOnly(let exceptions): return openSSHOnly(unless: exceptions)
     case .openSSHOnlyIfArgument:
@@ -103,7 +103,7 @@ struct SSHConfigSetting {
     return word
   }
 
-  private func value<Value>(
+  private func parsedArgument<Value>(
     _ read: (String) -> Value?, _ problem: String, _ reason: String
   ) throws(Diagnostic) -> Value {
     let word = try singleArgument()
@@ -111,17 +111,17 @@ struct SSHConfigSetting {
     throw Diagnostic("\"\(word.value)\" \(problem)", reason: reason, at: word.location)
   }
 
-  private func count(_ minimum: Int) throws(Diagnostic) -> Int {
-    try value(
+  private func integerArgument(_ minimum: Int) throws(Diagnostic) -> Int {
+    try parsedArgument(
       { SSHConfigValue.number($0).flatMap { $0 >= minimum && $0 < 1 << 31 ? $0 : nil } },
       "is not a valid count", "it must be an integer of at least \(minimum)")
   }
 
-  private func algorithms() throws(Diagnostic) -> AlgorithmList {
-    try value(AlgorithmList.init, "lists no algorithms", "ssh needs at least one")
+  private func algorithmListArgument() throws(Diagnostic) -> AlgorithmList {
+    try parsedArgument(AlgorithmList.init, "lists no algorithms", "ssh needs at least one")
   }
 
-  private func files() throws(Diagnostic) -> [Located<String>] {
+  private func fileArguments() throws(Diagnostic) -> [Located<String>] {
     guard let first = line.words.first, line.words.allSatisfy({ !$0.value.isEmpty }) else {
       throw Diagnostic(
         "\(keyword.name) has an empty file name", reason: "OpenSSH also rejects this value",
@@ -156,12 +156,12 @@ struct SSHConfigSetting {
   // MARK: - Proxies
 
   /// Returns the raw text after the keyword, leaving quotes for the shell to interpret.
-  private func command() -> Located<String> {
+  private func commandArgument() -> Located<String> {
     Located(String(line.rest.value.drop { " \t\r\n=".contains($0) }), at: line.rest.location)
   }
 
   private func proxyCommand() -> Effect {
-    let command = command()
+    let command = commandArgument()
     let proxy: SSHOptions.Proxy =
       command.value.lowercased() == "none" ? .none : .command(command)
     return { options in
@@ -170,7 +170,7 @@ struct SSHConfigSetting {
   }
 
   private func proxyJump() throws(Diagnostic) -> SSHOptions.Proxy {
-    let text = command().value.prefix { $0 != "#" }
+    let text = commandArgument().value.prefix { $0 != "#" }
     let hosts = String(text.dropLast { $0.isWhitespace })
     if hosts.lowercased() == "none" { return .noJump }
     if let route = ProxyJump(hosts) { return .jump(Located(route, at: line.rest.location)) }
@@ -183,7 +183,7 @@ struct SSHConfigSetting {
   // MARK: - Options that require OpenSSH
 
   private func openSSHOnly(unless exceptions: Set<String>) -> Effect {
-    let value = command().value
+    let value = commandArgument().value
     return openSSHOnly(value, if: !exceptions.contains(value.lowercased()))
   }
 
@@ -198,7 +198,7 @@ struct SSHConfigSetting {
   /// OpenSSH is required only if the list disables an algorithm that helix-infra uses. The lists shipped by Linux
   /// distributions usually keep these algorithms enabled.
   private func pubkeyAcceptedAlgorithms() throws(Diagnostic) -> Effect {
-    let list = try algorithms()
+    let list = try algorithmListArgument()
     let ours = [
       "ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521",
       "rsa-sha2-512", "rsa-sha2-256",
@@ -207,7 +207,7 @@ struct SSHConfigSetting {
   }
 
   private func rejectSessionOption() throws(Diagnostic) {
-    guard !["none", "no", "false"].contains(command().value.lowercased()) else { return }
+    guard !["none", "no", "false"].contains(commandArgument().value.lowercased()) else { return }
     throw Diagnostic(
       "the ssh option \(keyword.name) is not supported",
       reason: "the option conflicts with the commands that helix-infra runs over SSH",

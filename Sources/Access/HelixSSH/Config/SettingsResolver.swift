@@ -39,7 +39,7 @@ struct SettingsResolver {
   ) throws(Diagnostic) -> SSHSettings {
     var settings = SSHSettings(
       host: name, address: address, port: options.port ?? 22, user: options.user ?? local.name)
-    fill(&settings, options)
+    fillConnectionOptions(&settings, options)
     try fillFiles(&settings, options, call)
     settings.transport = transport
     settings.openSSHArguments = call.arguments + ["--", call.destination]
@@ -86,10 +86,10 @@ func asDiagnostics<Value>(_ body: () throws(Diagnostic) -> Value) throws(Diagnos
 // MARK: - Values
 
 extension SettingsResolver {
-  private func fill(_ settings: inout SSHSettings, _ options: SSHOptions) {
+  private func fillConnectionOptions(_ settings: inout SSHSettings, _ options: SSHOptions) {
     settings.family = options.family ?? .any
     settings.hostKeyAlias = options.hostKeyAlias
-    settings.hostKeyPolicy = policy(options.strictHostKeyChecking)
+    settings.hostKeyPolicy = effectiveHostKeyPolicy(options.strictHostKeyChecking)
     // ssh_config(5): BatchMode disables "host key confirmation requests".
     settings.allowsHostKeyPrompt =
       options.strictHostKeyChecking != .yes && options.batchMode != true
@@ -109,7 +109,7 @@ extension SettingsResolver {
   /// Returns the host key policy for a `StrictHostKeyChecking` value.
   ///
   /// Config files cannot disable host key checking, so `no` and `ask` use the policy from the command line.
-  private func policy(_ checking: SSHOptions.StrictHostKeyChecking?) -> HostKeyPolicy {
+  private func effectiveHostKeyPolicy(_ checking: SSHOptions.StrictHostKeyChecking?) -> HostKeyPolicy {
     switch checking {
     case .yes: .strict
     case .acceptNew: .acceptNew
@@ -167,13 +167,13 @@ extension SettingsResolver {
     settings.globalKnownHostsFiles =
       options.globalKnownHostsFiles?.map { local.expand($0.value) }
       ?? ["/etc/ssh/ssh_known_hosts", "/etc/ssh/ssh_known_hosts2"]
-    settings.agentSocket = try agent(options.identityAgent, file)
+    settings.agentSocket = try agentSocketPath(options.identityAgent, file)
     if case .command(let command) = options.proxy {
       settings.proxyCommand = try tokens.expand(command, .proxyCommand)
     }
   }
 
-  private func agent(
+  private func agentSocketPath(
     _ option: Located<String>?, _ file: (Located<String>) throws(Diagnostic) -> String
   ) throws(Diagnostic) -> String? {
     guard let option else { return local.agentSocket }

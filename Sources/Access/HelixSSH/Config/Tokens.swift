@@ -47,7 +47,7 @@ struct Tokens {
     var rest = text.value[...]
     while let letter = rest.popFirst() {
       if letter == "$", allowed == .files, rest.first == "{" {
-        filled += try variable(&rest, text)
+        filled += try expandEnvironmentVariable(&rest, text)
       } else if letter == "%" {
         let token = rest.popFirst()
         if token == "%" {
@@ -64,7 +64,7 @@ struct Tokens {
     return filled
   }
 
-  private static func variable(
+  private static func expandEnvironmentVariable(
     _ rest: inout Substring, _ text: Located<String>
   ) throws(Diagnostic) -> String {
     guard let end = rest.firstIndex(of: "}"), rest.index(after: rest.startIndex) < end else {

@@ -231,7 +231,7 @@ extension EventLoop {
   /// The shared event loops.
   ///
   /// Handshakes are CPU-bound, so there is one loop per core, up to four.
-  private static let all: [EventLoop] = {
+  private static let sharedLoops: [EventLoop] = {
     raiseOpenFileLimit()
     helix_share_heap()
     let cores = sysconf(Int32(_SC_NPROCESSORS_ONLN))
@@ -256,6 +256,6 @@ extension EventLoop {
       counter &+= 1
       return counter
     }
-    return all[abs(counter % all.count)]
+    return sharedLoops[abs(counter % sharedLoops.count)]
   }
 }

@@ -19,13 +19,13 @@ final class SharedTask<Value: Sendable> {
     if task == nil {
       task = Task {
         _ = isolation
-        await finish(make)
+        await runAndNotifyWaiters(make)
       }
     }
     return try await answer.value()
   }
 
-  private func finish(_ make: () async throws -> Value) async {
+  private func runAndNotifyWaiters(_ make: () async throws -> Value) async {
     let result: Result<Value, any Error>
     do {
       result = .success(try await make())

@@ -52,25 +52,25 @@ final class Transport {
     helix_set_transport(
       session, Unmanaged.passUnretained(self).toOpaque(),
       { descriptor, bytes, count, _, context in
-        guard let bytes, let transport = Transport.from(context, descriptor) else {
+        guard let bytes, let transport = Transport.fromContext(context, descriptor) else {
           return -Int(EBADF)
         }
         return transport.send(UnsafeRawBufferPointer(start: bytes, count: count))
       },
       { descriptor, bytes, count, _, context in
-        guard let bytes, let transport = Transport.from(context, descriptor) else {
+        guard let bytes, let transport = Transport.fromContext(context, descriptor) else {
           return -Int(EBADF)
         }
         return transport.receive(UnsafeMutableRawBufferPointer(start: bytes, count: count))
       },
       { _, _, message, count, _, _, context in
-        guard let message, count > 0, let transport = Transport.from(context, nil) else { return }
+        guard let message, count > 0, let transport = Transport.fromContext(context, nil) else { return }
         let bytes = UnsafeRawBufferPointer(start: message, count: Int(count))
         transport.disconnectMessage = printable(bytes)
       })
   }
 
-  private static func from(
+  private static func fromContext(
     _ context: UnsafeMutablePointer<UnsafeMutableRawPointer?>?, _ descriptor: Int32?
   ) -> Transport? {
     guard let object = context?.pointee else { return nil }

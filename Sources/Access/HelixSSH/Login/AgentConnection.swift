@@ -71,19 +71,19 @@ actor AgentConnection {
 
   /// Closes the connection; pending requests fail.
   nonisolated func abort() {
-    loop.execute { self.assumeIsolated { $0.end() } }
+    loop.execute { self.assumeIsolated { $0.abortConnection() } }
   }
 
-  private func end() {
+  private func abortConnection() {
     isAborted = true
     if let watch { loop.unwatch(descriptor, watch) }
     watch = nil
     if descriptor >= 0 { Glibc.close(descriptor) }
     descriptor = -1
-    wake()
+    resumeWaiter()
   }
 
-  private func wake() {
+  private func resumeWaiter() {
     waiter?.resume()
     waiter = nil
   }
@@ -115,14 +115,14 @@ extension AgentConnection {
     for _ in 0..<500 {
       if isAborted { throw agentError("the login was aborted") }
       if address.connect(descriptor) == 0 {
-        watch = loop.watch(descriptor) { _ in self.assumeIsolated { $0.wake() } }
+        watch = loop.watch(descriptor) { _ in self.assumeIsolated { $0.resumeWaiter() } }
         return
       }
       guard errno == EAGAIN || errno == EINTR else {
         throw agentError(SystemError.current.reason)
       }
-      _ = loop.schedule(after: .milliseconds(10)) { self.assumeIsolated { $0.wake() } }
-      await pause()
+      _ = loop.schedule(after: .milliseconds(10)) { self.assumeIsolated { $0.resumeWaiter() } }
+      await waitForSocket()
     }
     throw agentError("ssh-agent is too busy to accept a connection")
   }
@@ -155,10 +155,10 @@ extension AgentConnection {
   private func waitIfWouldBlock() async throws(SSHError) {
     if errno == EINTR { return }
     guard errno == EAGAIN else { throw agentError(SystemError.current.reason) }
-    await pause()
+    await waitForSocket()
   }
 
-  private func pause() async {
+  private func waitForSocket() async {
     await withCheckedContinuation { waiter = $0 }
   }
 }

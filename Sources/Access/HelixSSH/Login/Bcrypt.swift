@@ -43,9 +43,9 @@ enum Bcrypt {
   }
 
   /// Blowfish's initial state: the first 33,344 bits of the fractional part of pi.
-  static let initialState = Base64.decode(pi) ?? []
+  static let initialState = Base64.decode(piDigitsBase64) ?? []
 
-  private static let pi = """
+  private static let piDigitsBase64 = """
     JD9qiIWjCNMTGYouA3BzRKQJOCIpnzHQCC76mOxObIlFKCHmONATd75UZs806QxswKwpt8l8UN0/hNW1tUcJF5IW1dmJ\
     efsb0TELppjftawv/XLb0Brft7jhr+1qJn6WunyQRfEsf5kkoZlHs5Fs9wgB8uKFjvwWY2kg2HFXTmmkWP6j9JM9fg2V\
     dI9yjrZYcYvNWIIVSu57VKQdwlpZtZww1Tkq8mATxdGwIyhghfDKQXkYuNs474553LBgOhgObJ4Oi7Aeij7XFXfBvTFL\

@@ -25,7 +25,7 @@ struct KeyText: Sendable {
   /// - Throws: a `KeyFileProblem` if the text is not a private key.
   init(_ text: SecretBuffer, path: String) throws(KeyFileProblem) {
     self.path = path
-    let body = text.withBytes { text in Self.body(of: text) }
+    let body = text.withBytes { text in Self.decodePEMBody(of: text) }
     switch body {
     case .openSSH(let bytes):
       guard let container = bytes.withBytes({ Container($0) }) else {
@@ -44,7 +44,7 @@ struct KeyText: Sendable {
   func key(passphrase: SecretValue?) throws(DecodingFailure) -> PrivateKey {
     let key: PrivateKey
     switch format {
-    case .openSSH(let container): key = try open(container, passphrase)
+    case .openSSH(let container): key = try decodePrivateKey(container, passphrase)
     case .pem: key = try openPEM(passphrase)
     }
     if let bits = key.publicKey.rsaBits, bits < PrivateKey.minimumRSABits {
@@ -63,7 +63,7 @@ struct KeyText: Sendable {
     }
   }
 
-  private func open(
+  private func decodePrivateKey(
     _ container: Container, _ passphrase: SecretValue?
   ) throws(DecodingFailure) -> PrivateKey {
     let algorithm = container.publicKey.algorithm
@@ -99,7 +99,7 @@ extension KeyText {
     case pem(isLocked: Bool)
   }
 
-  private static func body(of text: UnsafeRawBufferPointer) -> Body? {
+  private static func decodePEMBody(of text: UnsafeRawBufferPointer) -> Body? {
     let lines = text.split { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
     let begin = Array("-----BEGIN ".utf8)
     guard let start = lines.firstIndex(where: { $0.starts(with: begin) }) else { return nil }
@@ -195,11 +195,11 @@ extension KeyText {
           })
       else { return nil }
       return key.withBytes { key in
-        unlock(locked, cipher, key, tag: UnsafeRawBufferPointer(rebasing: tag))
+        decryptPrivateSection(locked, cipher, key, tag: UnsafeRawBufferPointer(rebasing: tag))
       }
     }
 
-    private func unlock(
+    private func decryptPrivateSection(
       _ locked: UnsafeRawBufferPointer, _ cipher: Cipher, _ key: UnsafeRawBufferPointer,
       tag: UnsafeRawBufferPointer
     ) -> SecretBuffer? {

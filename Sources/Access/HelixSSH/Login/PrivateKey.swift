@@ -25,7 +25,7 @@ final class PrivateKey: @unchecked Sendable {
 
   /// Signs data, and returns the signature blob without the algorithm name.
   func sign(_ data: [UInt8], as algorithm: String) -> [UInt8]? {
-    let digest = Self.digest(for: algorithm)
+    let digest = Self.digestName(for: algorithm)
     var count = Int(EVP_PKEY_get_size(handle))
     var signature = [UInt8](repeating: 0, count: count)
     guard helix_sign(handle, digest, data, data.count, &signature, &count) != 0 else { return nil }
@@ -62,7 +62,7 @@ final class PrivateKey: @unchecked Sendable {
   /// Whether signing with this key is too slow for a shared event loop, because it takes milliseconds.
   var isSlowToSign: Bool { !["ssh-ed25519", "ecdsa-sha2-nistp256"].contains(publicKey.algorithm) }
 
-  private static func digest(for algorithm: String) -> String? {
+  private static func digestName(for algorithm: String) -> String? {
     let name = algorithm.split(separator: "-cert-").first ?? ""
     switch name {
     case "ecdsa-sha2-nistp256", "rsa-sha2-256": return "SHA256"
@@ -164,19 +164,19 @@ extension PrivateKey {
   // MARK: Public keys
 
   private static func publicKey(of handle: OpaquePointer) -> HostKey? {
-    if EVP_PKEY_is_a(handle, "ED25519") != 0 { return ed25519(handle) }
-    if EVP_PKEY_is_a(handle, "EC") != 0 { return ecdsa(handle) }
-    return EVP_PKEY_is_a(handle, "RSA") != 0 ? rsa(handle) : nil
+    if EVP_PKEY_is_a(handle, "ED25519") != 0 { return ed25519PublicKey(handle) }
+    if EVP_PKEY_is_a(handle, "EC") != 0 { return ecdsaPublicKey(handle) }
+    return EVP_PKEY_is_a(handle, "RSA") != 0 ? rsaPublicKey(handle) : nil
   }
 
-  private static func ed25519(_ handle: OpaquePointer) -> HostKey? {
+  private static func ed25519PublicKey(_ handle: OpaquePointer) -> HostKey? {
     var count = 32
     var point = [UInt8](repeating: 0, count: count)
     guard EVP_PKEY_get_raw_public_key(handle, &point, &count) == 1 else { return nil }
     return HostKey(fields: ["ssh-ed25519".utf8.map { $0 }, point])
   }
 
-  private static func ecdsa(_ handle: OpaquePointer) -> HostKey? {
+  private static func ecdsaPublicKey(_ handle: OpaquePointer) -> HostKey? {
     var name = [CChar](repeating: 0, count: 64)
     var point = [UInt8](repeating: 0, count: 256)
     var count = 0
@@ -193,7 +193,7 @@ extension PrivateKey {
     )
   }
 
-  private static func rsa(_ handle: OpaquePointer) -> HostKey? {
+  private static func rsaPublicKey(_ handle: OpaquePointer) -> HostKey? {
     func number(_ name: String) -> [UInt8] {
       // An mpint needs a leading zero byte if its high bit is set.
       var bytes = [UInt8](repeating: 0, count: 2049)

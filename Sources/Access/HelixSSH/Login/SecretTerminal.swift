@@ -76,7 +76,7 @@ struct SecretTerminal: ~Copyable {
       case controlCharacter(VINTR), controlCharacter(VQUIT): return .interrupted
       case controlCharacter(VEOF):
         return line.isEmpty ? .endOfInput : .typed(SecretValue(Array(line)))
-      case controlCharacter(VERASE), 8, 127: removeLast(from: &line)
+      case controlCharacter(VERASE), 8, 127: removeLastCharacter(from: &line)
       case controlCharacter(VKILL): line.removeAll(keepingCapacity: true)
       default: if line.count < Self.lineLimit { line.append(byte) }
       }
@@ -90,7 +90,7 @@ struct SecretTerminal: ~Copyable {
   }
 
   /// Removes the last character, which may be several bytes in UTF-8.
-  private borrowing func removeLast(from line: inout [UInt8]) {
+  private borrowing func removeLastCharacter(from line: inout [UInt8]) {
     while let byte = line.popLast(), byte & 0xC0 == 0x80 {}
   }
 }

@@ -177,7 +177,7 @@ struct Certificate: Hashable, Sendable {
     let plain = String(algorithm.dropLast(Self.suffix.count))
     var reader = WireReader(shown.blob)
     guard reader.string() != nil, reader.string() != nil,
-      let key = Self.key(plain, from: &reader), reader.bytes(8) != nil, reader.number() == 1,
+      let key = Self.readCertifiedKey(plain, from: &reader), reader.bytes(8) != nil, reader.number() == 1,
       let id = reader.string(), reader.string() != nil, let start = reader.bytes(8),
       let end = reader.bytes(8)
     else { return nil }
@@ -187,7 +187,7 @@ struct Certificate: Hashable, Sendable {
     name = "certificate \"\(printable(id))\" (\(place)\(validity))"
   }
 
-  private static func key(_ plain: String, from reader: inout WireReader) -> HostKey? {
+  private static func readCertifiedKey(_ plain: String, from reader: inout WireReader) -> HostKey? {
     let count: Int
     switch plain {
     case "ssh-ed25519": count = 1

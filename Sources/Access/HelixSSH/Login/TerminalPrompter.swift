@@ -44,7 +44,7 @@ package final class TerminalPrompter: Prompter {
     let answer = await withTaskCancellationHandler {
       await withCheckedContinuation { continuation in
         queue.async {
-          continuation.resume(returning: self.answer(question, isHidden: isHidden, stop))
+          continuation.resume(returning: self.readAnswer(question, isHidden: isHidden, stop))
         }
       }
     } onCancel: {
@@ -56,10 +56,10 @@ package final class TerminalPrompter: Prompter {
   /// Prompts for a secret and blocks the calling thread; returns nil if there is no answer.
   package func askAndWait(_ question: String) -> SecretValue? {
     guard let stop = CancellationSignal() else { return nil }
-    return try? queue.sync { answer(question, isHidden: true, stop) }.get()
+    return try? queue.sync { readAnswer(question, isHidden: true, stop) }.get()
   }
 
-  private func answer(
+  private func readAnswer(
     _ question: String, isHidden: Bool, _ stop: CancellationSignal
   ) -> Result<SecretValue, PromptFailure> {
     guard !stop.isCancelled else { return .failure(.declined) }

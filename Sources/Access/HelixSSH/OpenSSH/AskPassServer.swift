@@ -12,7 +12,7 @@ final class AskPassServer {
   private let prompter: any Prompter
   private let promptPipe: Int32
   private let answerPipe: Int32
-  private var bytes: [UInt8] = []
+  private var unreadBytes: [UInt8] = []
 
   /// The program that ssh runs for each prompt.
   static let script = renderScript(PackageResources.ssh_askpass_sh)
@@ -39,14 +39,14 @@ final class AskPassServer {
     while true {
       let count = read(promptPipe, &buffer, buffer.count)
       guard count > 0 else { break }
-      bytes += buffer[..<count]
+      unreadBytes += buffer[..<count]
     }
     var lines: [String] = []
-    while let end = bytes.firstIndex(of: UInt8(ascii: "\n")) {
-      lines.append(printable(bytes[..<end]))
-      bytes.removeFirst(end + 1)
+    while let end = unreadBytes.firstIndex(of: UInt8(ascii: "\n")) {
+      lines.append(printable(unreadBytes[..<end]))
+      unreadBytes.removeFirst(end + 1)
     }
-    if bytes.count > Self.promptSizeLimit { bytes = [] }
+    if unreadBytes.count > Self.promptSizeLimit { unreadBytes = [] }
     return lines
   }
 

@@ -35,7 +35,7 @@ enum ControlProtocol {
     body.appendString([])
     body.appendString(command.utf8)
     for variable in variables { body.appendString(variable.utf8) }
-    return packets(newSession, body)
+    return helloAndRequest(newSession, body)
   }
 
   /// Encodes a request to forward stdio to another host.
@@ -46,13 +46,13 @@ enum ControlProtocol {
     body.appendString([])
     body.appendString(host.utf8)
     body.appendNumber(port)
-    return packets(newStdioForward, body)
+    return helloAndRequest(newStdioForward, body)
   }
 
   /// Encodes a request for the master to exit.
-  static func terminateRequest() -> [UInt8] { packets(terminate, []) }
+  static func terminateRequest() -> [UInt8] { helloAndRequest(terminate, []) }
 
-  private static func packets(_ kind: Int, _ body: [UInt8]) -> [UInt8] {
+  private static func helloAndRequest(_ kind: Int, _ body: [UInt8]) -> [UInt8] {
     packet(hello, version, []) + packet(kind, requestID, body)
   }
 
@@ -104,10 +104,10 @@ extension ControlProtocol {
       var reader = WireReader(bytes)
       guard let body = reader.string() else { return nil }
       bytes.removeFirst(4 + body.count)
-      return Self.reply(body)
+      return Self.parseReply(body)
     }
 
-    private static func reply(_ body: [UInt8]) -> Reply {
+    private static func parseReply(_ body: [UInt8]) -> Reply {
       var reader = WireReader(body)
       let kind = reader.number()
       // Do not check the request or session ID, because a connection has only one request and one session.

@@ -78,8 +78,8 @@ struct OpenSSHArguments: Sendable {
     let policy = settings.hostKeyPolicy == .acceptNew && !isPinned ? "accept-new" : "yes"
     var options = [
       ("StrictHostKeyChecking", policy),
-      ("UserKnownHostsFile", files(isPinned ? [folder.knownHosts] : settings.userKnownHostsFiles)),
-      ("GlobalKnownHostsFile", files(isPinned ? [] : settings.globalKnownHostsFiles)),
+      ("UserKnownHostsFile", quotedPathList(isPinned ? [folder.knownHosts] : settings.userKnownHostsFiles)),
+      ("GlobalKnownHostsFile", quotedPathList(isPinned ? [] : settings.globalKnownHostsFiles)),
       ("CheckHostIP", "no"), ("UpdateHostKeys", "no"), ("NoHostAuthenticationForLocalhost", "no"),
     ]
     if isPinned { options += [("KnownHostsCommand", "none"), ("VerifyHostKeyDNS", "no")] }
@@ -95,9 +95,9 @@ struct OpenSSHArguments: Sendable {
   }
 
   private var identityOptions: [(String, String)] {
-    var options = [("IdentityAgent", settings.agentSocket.map(path) ?? "none")]
-    options += settings.identityFiles.map { ("IdentityFile", path($0)) }
-    options += settings.certificateFiles.map { ("CertificateFile", path($0)) }
+    var options = [("IdentityAgent", settings.agentSocket.map(quotedPath) ?? "none")]
+    options += settings.identityFiles.map { ("IdentityFile", quotedPath($0)) }
+    options += settings.certificateFiles.map { ("CertificateFile", quotedPath($0)) }
     if settings.identitiesOnly { options.append(("IdentitiesOnly", "yes")) }
     return options
   }
@@ -126,12 +126,12 @@ struct OpenSSHArguments: Sendable {
   /// The name that `Host` patterns in ssh_config are matched against.
   private var destination: String { settings.openSSHArguments.last ?? settings.address }
 
-  private func files(_ paths: [String]) -> String {
-    paths.isEmpty ? "none" : paths.map(path).joined(separator: " ")
+  private func quotedPathList(_ paths: [String]) -> String {
+    paths.isEmpty ? "none" : paths.map(quotedPath).joined(separator: " ")
   }
 
   /// Quotes and escapes a path for use as an option value.
-  private func path(_ path: String) -> String { "\"\(Tokens.escaped(path))\"" }
+  private func quotedPath(_ path: String) -> String { "\"\(Tokens.escaped(path))\"" }
 }
 
 /// The inventory's `ssh` arguments, filtered to avoid conflicts with the mandatory options.

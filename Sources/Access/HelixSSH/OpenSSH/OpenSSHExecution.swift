@@ -56,7 +56,7 @@ final class OpenSSHExecution {
   }
 
   /// Suspends until the next call to `wake`.
-  func park() async {
+  func waitForWakeUp() async {
     await withCheckedContinuation { parkedTasks.append($0) }
   }
 
@@ -74,7 +74,7 @@ extension OpenSSHExecution {
     _ socket: ControlSocket, _ request: [UInt8], _ handler: @escaping @Sendable () -> Void
   ) throws(SystemError) {
     control.descriptor = socket.descriptor
-    let pipes = try Self.pipes()
+    let pipes = try Self.makePipes()
     defer { for end in [pipes[0].read, pipes[1].write, pipes[2].write] { Glibc.close(end) } }
     input.descriptor = pipes[0].write
     output.descriptor = pipes[1].read
@@ -88,7 +88,7 @@ extension OpenSSHExecution {
     }
   }
 
-  private static func pipes() throws(SystemError) -> [LocalPipe] {
+  private static func makePipes() throws(SystemError) -> [LocalPipe] {
     var pipes: [LocalPipe] = []
     do throws(SystemError) {
       for _ in 0..<3 { pipes.append(try LocalPipe()) }

@@ -64,7 +64,7 @@ struct OpenSSHLog: Sendable {
   }
 
   /// Whether ssh added a new key to known_hosts.
-  var hasAddedHostKey: Bool { find("Permanently added ") != nil }
+  var hasAddedHostKey: Bool { firstMessage("Permanently added ") != nil }
 
   /// The type and fingerprint of the key that the host presented.
   var hostKey: OpenSSHProblem.PresentedKey? {
@@ -106,7 +106,7 @@ extension OpenSSHLog {
     }
     guard !settings.jumps.isEmpty else { return directError(settings) }
     let jumpHost = settings.jumps[max(0, bannerCount - 1)]
-    guard let line = find("open failed: ") ?? find("stdio forwarding failed") else {
+    guard let line = firstMessage("open failed: ") ?? firstMessage("stdio forwarding failed") else {
       return .jumpHost(jumpHost, directError(jumpHost))
     }
     let next = bannerCount < settings.jumps.count ? settings.jumps[bannerCount] : settings
@@ -125,31 +125,31 @@ extension OpenSSHLog {
 
   /// Returns the error for the loss of an established connection.
   func disconnectError(_ settings: SSHSettings) -> SSHError {
-    if find("Timeout, server ") != nil {
+    if firstMessage("Timeout, server ") != nil {
       return .keepaliveTimeout(settings.serverAliveInterval * (settings.serverAliveCountMax + 1))
     }
     return .disconnected(.run, serverMessage: disconnectMessage)
   }
 
-  private func find(_ words: String) -> String? { messages.first { $0.contains(words) } }
+  private func firstMessage(_ words: String) -> String? { messages.first { $0.contains(words) } }
 
   private var hostKeyError: SSHError? {
-    if find("is marked as revoked") != nil || find("revoked by file") != nil {
+    if firstMessage("is marked as revoked") != nil || firstMessage("revoked by file") != nil {
       return .openSSH(.revokedKey(hostKey, place: nil))
     }
-    if find("REMOTE HOST IDENTIFICATION HAS CHANGED") != nil {
+    if firstMessage("REMOTE HOST IDENTIFICATION HAS CHANGED") != nil {
       return .openSSH(.changedKey(hostKey, known: []))
     }
-    if let line = find("Certificate invalid: ") {
+    if let line = firstMessage("Certificate invalid: ") {
       return .openSSH(.certificate(reason: Self.textAfterLastColon(of: line)))
     }
-    if find("host key is known for ") != nil { return .openSSH(.unknownKey(hostKey)) }
-    return find("Host key verification failed") == nil ? nil : .openSSH(.other(messages))
+    if firstMessage("host key is known for ") != nil { return .openSSH(.unknownKey(hostKey)) }
+    return firstMessage("Host key verification failed") == nil ? nil : .openSSH(.other(messages))
   }
 
   /// The error parsed from `Unable to negotiate with … port …: no matching cipher found. Their offer: …`.
   private var negotiationError: SSHError? {
-    guard let line = find("Unable to negotiate with "),
+    guard let line = firstMessage("Unable to negotiate with "),
       let start = line.firstRange(of: "no matching ")?.upperBound,
       let end = line[start...].firstRange(of: " found. Their offer: ")
     else { return nil }
@@ -168,11 +168,11 @@ extension OpenSSHLog {
   /// The error parsed from `user@host: Permission denied (publickey,password).`.
   private var loginError: SSHError? {
     var attempts = LoginAttempts(refused: offeredKeys, skipped: skippedKeys)
-    if let line = find("Too many authentication failures") {
+    if let line = firstMessage("Too many authentication failures") {
       attempts.disconnectMessage = line
       return .loginRefused(attempts)
     }
-    guard let line = find("Permission denied ("),
+    guard let line = firstMessage("Permission denied ("),
       let start = line.lastIndex(of: "("), let end = line.lastIndex(of: ")"), start < end
     else { return nil }
     attempts.allowedMethods =
@@ -190,10 +190,10 @@ extension OpenSSHLog {
   }
 
   private func connectionError(_ settings: SSHSettings) -> SSHError? {
-    if let line = find("Could not resolve hostname") {
+    if let line = firstMessage("Could not resolve hostname") {
       return .unresolvedHostname(reason: Self.textAfterLastColon(of: line).lowercased())
     }
-    if find("timed out during banner exchange") != nil {
+    if firstMessage("timed out during banner exchange") != nil {
       return .timedOut(.greet, after: settings.connectTimeout)
     }
     let attempts = debugLines.filter { $0.hasPrefix("connect to address ") }.uniqued().map { line in
@@ -202,14 +202,14 @@ extension OpenSSHLog {
         reason: Self.textAfterLastColon(of: line).lowercased())
     }
     if !attempts.isEmpty { return .unreachable(attempts) }
-    if let line = find("connect to host ") {
+    if let line = firstMessage("connect to host ") {
       return .unreachable([
         .init(address: settings.address, reason: Self.textAfterLastColon(of: line).lowercased())
       ])
     }
     if let banner = nonSSHGreeting { return .notSSH(serverMessage: banner) }
     let ends = ["Connection closed by", "Connection reset by", "kex_exchange_identification"]
-    guard disconnectMessage != nil || ends.contains(where: { find($0) != nil }) else { return nil }
+    guard disconnectMessage != nil || ends.contains(where: { firstMessage($0) != nil }) else { return nil }
     return .disconnected(stage, serverMessage: disconnectMessage)
   }
 
@@ -217,13 +217,13 @@ extension OpenSSHLog {
   private var nonSSHGreeting: String? {
     let line = debugLines.first { $0.contains("banner line 0: ") }
     if let line, bannerCount == 0 { return Self.textAfterLastColon(of: line) }
-    guard find("could not read protocol version") != nil else { return nil }
+    guard firstMessage("could not read protocol version") != nil else { return nil }
     return messages.first.map(Self.textAfterLastColon)
   }
 
   /// The reason parsed from `Received disconnect from 192.0.2.1 port 22:2: the reason`.
   private var disconnectMessage: String? {
-    find("Received disconnect from ").map(Self.textAfterLastColon)
+    firstMessage("Received disconnect from ").map(Self.textAfterLastColon)
   }
 
   private static func textAfterLastColon(of line: String) -> String {

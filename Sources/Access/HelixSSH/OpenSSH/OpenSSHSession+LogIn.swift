@@ -24,7 +24,7 @@ extension OpenSSHSession {
     startLoginTimer()
     defer { if let loginTimer { loop.cancel(loginTimer) } }
     do {
-      try await start(check, keyStore.keyFiles.prompter)
+      try await startMaster(check, keyStore.keyFiles.prompter)
       if persistence == nil { pollControlSocket() }
       try await withTaskCancellationHandler {
         try await login.value()
@@ -49,7 +49,7 @@ extension OpenSSHSession {
     return report
   }
 
-  private func start(
+  private func startMaster(
     _ check: HostKeyCheck, _ prompter: any Prompter
   ) async throws(SSHError) {
     let program = try await findProgram()

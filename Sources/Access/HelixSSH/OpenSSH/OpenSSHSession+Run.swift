@@ -110,7 +110,7 @@ extension OpenSSHSession {
       try await acquireSlot(for: execution)
       do throws(SSHError) {
         if !execution.wasRequestSent { onRequest() }
-        return try await request(execution)
+        return try await requestSession(execution)
       } catch {
         execution.close()
         releaseSlot()
@@ -142,7 +142,7 @@ extension OpenSSHSession {
   }
 
   /// Sends the command to the master and waits until the session is open.
-  private func request(_ execution: OpenSSHExecution) async throws(SSHError) {
+  private func requestSession(_ execution: OpenSSHExecution) async throws(SSHError) {
     guard let socketPath, let socket = ControlSocket(socketPath) else {
       await waitForMasterExit()
       throw failure ?? .channelRefused(detail: "the ssh ControlMaster process is not responding")
@@ -160,7 +160,7 @@ extension OpenSSHSession {
     while !execution.isOpened {
       if execution.readAvailable() == .ended { break }
       if let failure { throw failure }
-      if !execution.isOpened, execution.refusal == nil { await execution.park() }
+      if !execution.isOpened, execution.refusal == nil { await execution.waitForWakeUp() }
     }
     if let refusal = execution.takeRefusal() { throw .channelRefused(detail: refusal) }
   }
@@ -185,7 +185,7 @@ extension OpenSSHSession {
     while execution.streams.remotePID == nil, failure == nil {
       switch execution.readAvailable() {
       case .received: continue
-      case .wouldBlock: await execution.park()
+      case .wouldBlock: await execution.waitForWakeUp()
       case .ended: return
       }
     }
@@ -205,7 +205,7 @@ extension OpenSSHSession {
       releaseSlot()
     }
     // Ignore errors: if the connection is lost, cleanup is left to the host.
-    try? await request(killer)
+    try? await requestSession(killer)
     _ = try? await exchange(killer, InputSource(.nothing))
   }
 }
@@ -217,9 +217,9 @@ extension OpenSSHSession {
   private func exchange(
     _ execution: OpenSSHExecution, _ source: InputSource
   ) async throws(SSHError) -> Int {
-    let feeding = Task { await feed(execution, source) }
+    let feeding = Task { await sendInput(execution, source) }
     do throws(SSHError) {
-      try await drain(execution)
+      try await readUntilExit(execution)
     } catch {
       execution.isAbandoned = true
       execution.wake()
@@ -236,7 +236,7 @@ extension OpenSSHSession {
     return 128
   }
 
-  private func drain(_ execution: OpenSSHExecution) async throws(SSHError) {
+  private func readUntilExit(_ execution: OpenSSHExecution) async throws(SSHError) {
     while true {
       if let failure { throw failure }
       if execution.isAbandoned { throw .closed }
@@ -244,13 +244,13 @@ extension OpenSSHSession {
       case .received:
         execution.wake()
         await Task.yield()
-      case .wouldBlock: await execution.park()
+      case .wouldBlock: await execution.waitForWakeUp()
       case .ended: return
       }
     }
   }
 
-  private func feed(_ execution: OpenSSHExecution, _ source: InputSource) async {
+  private func sendInput(_ execution: OpenSSHExecution, _ source: InputSource) async {
     do throws(SSHError) {
       try await waitUntilInputAllowed(execution)
       var size = 0
@@ -276,7 +276,7 @@ extension OpenSSHSession {
       if let password = execution.streams.takePassword() {
         try await write(password, to: execution)
       } else {
-        await execution.park()
+        await execution.waitForWakeUp()
       }
     }
   }
@@ -287,7 +287,7 @@ extension OpenSSHSession {
       try checkCanWriteInput(of: execution)
       guard let count = execution.write(bytes, from: start) else { throw .closed }
       start += count
-      if start < bytes.count { await execution.park() }
+      if start < bytes.count { await execution.waitForWakeUp() }
     }
   }
 

@@ -55,7 +55,7 @@ extension OpenSSHSession {
       throw SSHError.tunnelRefused(to: target, detail: SystemError.current.reason)
     }
     do {
-      try await serve(OpenSSHTunnel(control), to: target)
+      try await monitorTunnel(OpenSSHTunnel(control), to: target)
       return near
     } catch {
       Glibc.close(near)
@@ -64,7 +64,7 @@ extension OpenSSHSession {
   }
 
   /// Waits for the master's reply, and closes the control connection when the tunnel closes.
-  private func serve(_ tunnel: OpenSSHTunnel, to target: String) async throws {
+  private func monitorTunnel(_ tunnel: OpenSSHTunnel, to target: String) async throws {
     let name = ObjectIdentifier(tunnel)
     tunnels[name] = tunnel
     tunnel.watch = loop.watch(tunnel.control.descriptor) { _ in

@@ -42,12 +42,12 @@ extension SSHSession {
 
   /// Updates the allowed methods; returns true if the server granted access without authentication.
   private func refreshAllowedMethods(_ login: inout Login) async throws(SSHError) -> Bool {
-    login.attempts.allowedMethods = try await methods(for: login.settings.user)
+    login.attempts.allowedMethods = try await requestAllowedMethods(for: login.settings.user)
     return stage == .run
   }
 
   /// Returns the authentication methods that the server allows, which may be an empty list.
-  private func methods(for user: String) async throws(SSHError) -> [String] {
+  private func requestAllowedMethods(for user: String) async throws(SSHError) -> [String] {
     try await drive("list the authentication methods") {
       handle throws(SSHError) -> Step<[String]> in
       if let text = libssh2_userauth_list(handle, user, UInt32(user.utf8.count)) {
@@ -62,7 +62,7 @@ extension SSHSession {
     }
   }
 
-  private static func step(_ code: Int32) -> Step<LoginOutcome> {
+  private static func loginStep(_ code: Int32) -> Step<LoginOutcome> {
     switch code {
     case 0: .done(.loggedIn)
     case LIBSSH2_ERROR_EAGAIN: .wouldBlock
@@ -132,7 +132,7 @@ extension SSHSession {
       if case .idle = signature.state, code == LIBSSH2_ERROR_PUBLICKEY_UNVERIFIED {
         return .failed(LIBSSH2_ERROR_SOCKET_DISCONNECT)
       }
-      return Self.step(code)
+      return Self.loginStep(code)
     }
   }
 
@@ -186,7 +186,7 @@ extension SSHSession {
     let outcome = try await drive("answer the server's authentication prompts") {
       handle throws(SSHError) -> Step<LoginOutcome> in
       let code = keyboardInteractive.run(handle, user: user)
-      return Self.step(code)
+      return Self.loginStep(code)
     }
     login.currentCredential = nil
     if outcome == .loggedIn { return true }
@@ -209,7 +209,7 @@ extension SSHSession {
         }
       }
       if code == LIBSSH2_ERROR_PASSWORD_EXPIRED { throw .passwordExpired }
-      return Self.step(code)
+      return Self.loginStep(code)
     }
     login.currentCredential = nil
     login.pendingCredential = "the password"

@@ -7,7 +7,7 @@ extension SSHSession {
   func exchange(
     _ execution: Execution, _ source: InputSource, initialInput: ArraySlice<UInt8>
   ) async throws(SSHError) -> Int {
-    let feeding = Task { await feed(execution, source, initialInput: initialInput) }
+    let feeding = Task { await sendInput(execution, source, initialInput: initialInput) }
     do throws(SSHError) {
       try await drain(execution)
     } catch {
@@ -92,7 +92,7 @@ extension SSHSession {
 // MARK: - Input
 
 extension SSHSession {
-  private func feed(
+  private func sendInput(
     _ execution: Execution, _ source: InputSource, initialInput: ArraySlice<UInt8>
   ) async {
     do throws(SSHError) {

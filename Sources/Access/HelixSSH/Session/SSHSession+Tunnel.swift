@@ -42,7 +42,7 @@ extension SSHSession {
     activeOperations += 1
     do throws(SSHError) {
       let channel = try await openTunnel(to: host, port: port)
-      Task { await serve(Tunnel(channel: channel.pointer, descriptor: far)) }
+      Task { await relayTraffic(Tunnel(channel: channel.pointer, descriptor: far)) }
       return near
     } catch {
       activeOperations -= 1
@@ -75,12 +75,12 @@ extension SSHSession {
   }
 
   /// Forwards data in both directions until either side closes.
-  private func serve(_ tunnel: Tunnel) async {
+  private func relayTraffic(_ tunnel: Tunnel) async {
     tunnel.watch = loop.watch(tunnel.descriptor) { _ in self.assumeIsolated { $0.wakeAll() } }
     try? await drive("forward data to the next host") { _ throws(SSHError) -> Step<Void> in
       while true {
-        let hasSent = send(tunnel)
-        let hasReceived = receive(tunnel)
+        let hasSent = forwardOutbound(tunnel)
+        let hasReceived = forwardInbound(tunnel)
         if let failure = tunnel.failure { return .failed(failure) }
         if hasSent || hasReceived { continue }
         if tunnel.isLocalClosed, tunnel.outbound.isEmpty { return .done(()) }
@@ -97,7 +97,7 @@ extension SSHSession {
   }
 
   /// Forwards data from the local socket to the channel; returns whether any bytes were written.
-  private func send(_ tunnel: Tunnel) -> Bool {
+  private func forwardOutbound(_ tunnel: Tunnel) -> Bool {
     if tunnel.outbound.isEmpty, !tunnel.isLocalClosed {
       var count = 0
       let bytes = [UInt8](unsafeUninitializedCapacity: Tunnel.chunkSize) { buffer, filled in
@@ -126,7 +126,7 @@ extension SSHSession {
   }
 
   /// Forwards data from the channel to the local socket; returns whether any bytes were written.
-  private func receive(_ tunnel: Tunnel) -> Bool {
+  private func forwardInbound(_ tunnel: Tunnel) -> Bool {
     if tunnel.inbound.isEmpty {
       let count = read(tunnel.channel, stream: 0) { tunnel.inbound = Array($0)[...] }
       guard count > 0 else {

@@ -119,7 +119,7 @@ extension SSHSession {
           fail(.flooded(bytes: transport.unconsumedBytes))
         }
         if transport.hasReceivedData { wakeAll() }
-        if transport.hasUnreadData { await Task.yield() } else { await park() }
+        if transport.hasUnreadData { await Task.yield() } else { await waitForWakeUp() }
       }
     }
   }
@@ -156,7 +156,7 @@ extension SSHSession {
     return handle
   }
 
-  private func park() async {
+  private func waitForWakeUp() async {
     await withCheckedContinuation { parkedTasks.append($0) }
   }
 
@@ -201,10 +201,10 @@ extension SSHSession {
       transport.flush()
     }
     fail(.closed)
-    release()
+    releaseResources()
   }
 
-  private func release() {
+  private func releaseResources() {
     if let watch { loop.unwatch(transport.descriptor, watch) }
     watch = nil
     if let handle {
@@ -257,7 +257,7 @@ final class AbandonedCommands {
   /// The maximum time to wait for cleanup.
   ///
   /// It is long enough for the host to kill a command that ignores SIGTERM.
-  private static let limit = Duration.seconds(8)
+  private static let gracePeriod = Duration.seconds(8)
 
   private var pendingCount = 0
   private var cleanupPromise: Promise<Void>?
@@ -271,12 +271,12 @@ final class AbandonedCommands {
     if pendingCount == 0 { cleanupPromise?.settle(.success(())) }
   }
 
-  /// Waits up to `limit` for all abandoned commands to be cleaned up.
+  /// Waits up to `gracePeriod` for all abandoned commands to be cleaned up.
   func wait(on loop: EventLoop) async {
     guard pendingCount > 0 else { return }
     let end = Promise<Void>()
     self.cleanupPromise = end
-    try? await end.value(within: Self.limit, on: loop, otherwise: .success(()))
+    try? await end.value(within: Self.gracePeriod, on: loop, otherwise: .success(()))
   }
 }
 

@@ -16,7 +16,7 @@ func loginShellLine(running script: String, arguments: [String]) -> String {
   }
   // The octal escapes are safe, because fish and tcsh preserve a backslash that precedes a digit.
   let decoder =
-    #"eval "$(printf %s "$1" | LC_ALL=C tr "\#(octal(placeholders))" "\#(octal(unsafeBytes))")""#
+    #"eval "$(printf %s "$1" | LC_ALL=C tr "\#(octalEscapes(placeholders))" "\#(octalEscapes(unsafeBytes))")""#
   return "sh -c '\(decoder)' sh '\(String(decoding: encoded, as: UTF8.self))'"
 }
 
@@ -24,7 +24,7 @@ private let unsafeBytes = Array("'\\\n!".utf8)
 /// The control characters that replace `unsafeBytes`; 0x01 is excluded because bash uses it internally.
 private let placeholders: ClosedRange<UInt8> = 2...5
 
-private func octal(_ bytes: some Sequence<UInt8>) -> String {
+private func octalEscapes(_ bytes: some Sequence<UInt8>) -> String {
   bytes.map { "\\" + String($0, radix: 8) }.joined()
 }
 
@@ -32,7 +32,7 @@ private func octal(_ bytes: some Sequence<UInt8>) -> String {
 private func quotedWithoutPlaceholders(_ word: String) -> String {
   // This relies on `shellQuoted` always single-quoting a word that contains a control character.
   let bytes = shellQuoted(word).utf8.flatMap { byte in
-    placeholders.contains(byte) ? Array(#"'"$(printf '\#(octal([byte]))')"'"#.utf8) : [byte]
+    placeholders.contains(byte) ? Array(#"'"$(printf '\#(octalEscapes([byte]))')"'"#.utf8) : [byte]
   }
   return String(decoding: bytes, as: UTF8.self)
 }

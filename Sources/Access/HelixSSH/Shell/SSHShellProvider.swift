@@ -97,7 +97,7 @@ package actor SSHShellProvider: ShellProvider {
     }.get()
   }
 
-  private func jumpHost(_ settings: SSHSettings) -> HostLink {
+  private func jumpHostLink(_ settings: SSHSettings) -> HostLink {
     link(with: settings, nil, in: &jumpHosts)
   }
 
@@ -110,7 +110,7 @@ package actor SSHShellProvider: ShellProvider {
       persistence: persistence,
       jumpHosts: { [weak self] in
         guard let self else { throw SSHError.closed }
-        return await self.jumpHost($0)
+        return await self.jumpHostLink($0)
       }, report: report)
     links[settings] = link
     return link

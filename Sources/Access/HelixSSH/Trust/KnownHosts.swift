@@ -50,7 +50,7 @@ struct KnownHosts: Sendable {
     var number = 0
     for line in text.split(separator: "\n", omittingEmptySubsequences: false) {
       number += 1
-      if let entry = Self.entry(line, at: Place(file: file, line: number)) { entries.append(entry) }
+      if let entry = Self.parseEntry(line, at: Place(file: file, line: number)) { entries.append(entry) }
     }
   }
 
@@ -82,7 +82,7 @@ struct KnownHosts: Sendable {
 // MARK: - Parsing
 
 extension KnownHosts {
-  private static func entry(_ line: Substring, at place: Place) -> Entry? {
+  private static func parseEntry(_ line: Substring, at place: Place) -> Entry? {
     var fields = line.split { $0 == " " || $0 == "\t" || $0 == "\r" }[...]
     guard var first = fields.popFirst(), !first.hasPrefix("#") else { return nil }
     var marker = Marker.none
@@ -96,14 +96,14 @@ extension KnownHosts {
       first = next
     }
     guard let algorithm = fields.popFirst(), let encoded = fields.popFirst(),
-      let names = names(first), let blob = Base64.decode(encoded)
+      let names = parseHostField(first), let blob = Base64.decode(encoded)
     else { return nil }
     let key = HostKey(blob: blob)
     guard key.algorithm == algorithm else { return nil }
     return Entry(marker: marker, names: names, known: KnownKey(key: key, place: place))
   }
 
-  private static func names(_ field: Substring) -> HostField? {
+  private static func parseHostField(_ field: Substring) -> HostField? {
     guard field.hasPrefix("|") else {
       return .patterns(field.split(separator: ",").map { $0.lowercased() })
     }

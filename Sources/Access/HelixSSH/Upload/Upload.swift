@@ -36,7 +36,7 @@ struct Upload {
   mutating func run() async throws {
     while true {
       do {
-        try await attempt()
+        try await attemptUpload()
         return meter.finish()
       } catch let error as SSHError {
         guard isRetryable(error), let pause = retryPolicy.nextDelay(), pause < remainingTime else {
@@ -58,7 +58,7 @@ struct Upload {
     }
   }
 
-  private mutating func attempt() async throws {
+  private mutating func attemptUpload() async throws {
     let state = try await readState()
     hasConnected = true
     var block = try await file.matchingBlockCount(with: state.blockChecksums)
@@ -67,7 +67,7 @@ struct Upload {
       retryPolicy.noteProgress(blocks: block)
       let feed = PieceFeed(
         file, from: block, level: level, mayCompress: state.decompressCommand != nil, meter: meter)
-      let reached = try await receive(feed, fromBlock: block, state)
+      let reached = try await runReceiveScript(feed, fromBlock: block, state)
       block = reached / SharedFile.blockSize
       level = await feed.nextLevel
       if reached == file.size { return }
@@ -77,14 +77,14 @@ struct Upload {
   private func readState() async throws -> UploadState {
     let script = UploadScripts.readState(of: transfer.destination, size: file.size)
     let output = try await run(script, isQuery: true)
-    guard output.status == 0 else { throw writeFailed(output) }
+    guard output.status == 0 else { throw writeError(output) }
     return UploadState(output.output)
   }
 }
 
 extension Upload {
   /// Runs the receive script from a given block, and returns the resulting size of the remote file.
-  private func receive(
+  private func runReceiveScript(
     _ feed: PieceFeed, fromBlock block: Int, _ state: UploadState
   ) async throws -> Int {
     let output: CommandOutput
@@ -118,10 +118,10 @@ extension Upload {
   /// The partial upload is not kept, because the disk may be full.
   private func discardAndReport(_ output: CommandOutput) async -> SSHError {
     _ = try? await run(UploadScripts.discard(transfer.destination))
-    return writeFailed(output)
+    return writeError(output)
   }
 
-  private func writeFailed(_ output: CommandOutput) -> SSHError {
+  private func writeError(_ output: CommandOutput) -> SSHError {
     let lines = output.errors.split(separator: "\n").suffix(5).map { printableLine($0.utf8) }
     return .upload(
       .writeFailed(

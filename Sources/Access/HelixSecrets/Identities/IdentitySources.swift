@@ -71,16 +71,16 @@ package struct IdentitySources: Sendable {
       configuredFile.map(loadConfiguredFile),
       loadFromVariable("SOPS_AGE_KEY"),
       variable("SOPS_AGE_KEY_FILE").map {
-        file($0, as: "SOPS_AGE_KEY_FILE (\($0))", isFromEnvironment: true)
+        findingFromFile($0, as: "SOPS_AGE_KEY_FILE (\($0))", isFromEnvironment: true)
       },
-      program("SOPS_AGE_KEY_CMD"),
-      existingPath(defaultKeyFile).map { file($0, as: $0) },
+      findingFromProgram("SOPS_AGE_KEY_CMD"),
+      existingPath(defaultKeyFile).map { findingFromFile($0, as: $0) },
       variable("SOPS_AGE_SSH_PRIVATE_KEY_FILE").map {
-        file($0, as: "SOPS_AGE_SSH_PRIVATE_KEY_FILE (\($0))", isFromEnvironment: true)
+        findingFromFile($0, as: "SOPS_AGE_SSH_PRIVATE_KEY_FILE (\($0))", isFromEnvironment: true)
       },
-      program("SOPS_AGE_SSH_PRIVATE_KEY_CMD"),
-      existingPath("\(home)/.ssh/id_ed25519").map { file($0, as: $0) },
-      existingPath("\(home)/.ssh/id_rsa").map { file($0, as: $0) },
+      findingFromProgram("SOPS_AGE_SSH_PRIVATE_KEY_CMD"),
+      existingPath("\(home)/.ssh/id_ed25519").map { findingFromFile($0, as: $0) },
+      existingPath("\(home)/.ssh/id_rsa").map { findingFromFile($0, as: $0) },
     ].compactMap { $0 }
   }
 
@@ -99,7 +99,7 @@ package struct IdentitySources: Sendable {
   }
 
   private func loadConfiguredFile(_ path: String) -> IdentityFinding {
-    var finding = file(path, as: "cluster.yaml (\(path))")
+    var finding = findingFromFile(path, as: "cluster.yaml (\(path))")
     finding.isConfigured = true
     finding.isConfiguredFileMissing = existingPath(path) == nil
     return finding
@@ -128,11 +128,11 @@ package struct IdentitySources: Sendable {
   package var identitiesOfRecipient: (@Sendable (_ recipient: String) -> [any AgeIdentity])? {
     guard Self.keyCommandVariables.contains(where: { variable($0) != nil }) else { return nil }
     return { recipient in
-      Self.keyCommandVariables.compactMap { self.program($0, for: recipient) }.flatMap(\.identities)
+      Self.keyCommandVariables.compactMap { self.findingFromProgram($0, for: recipient) }.flatMap(\.identities)
     }
   }
 
-  private func program(_ name: String, for recipient: String? = nil) -> IdentityFinding? {
+  private func findingFromProgram(_ name: String, for recipient: String? = nil) -> IdentityFinding? {
     guard let line = variable(name) else { return nil }
     return finding(as: name, isFromEnvironment: true) { () throws(Diagnostic) in
       let output = try run(
@@ -141,7 +141,7 @@ package struct IdentitySources: Sendable {
     }
   }
 
-  private func file(
+  private func findingFromFile(
     _ path: String, as source: String, isFromEnvironment: Bool = false
   ) -> IdentityFinding {
     finding(as: source, isFromEnvironment: isFromEnvironment) { () throws(Diagnostic) in

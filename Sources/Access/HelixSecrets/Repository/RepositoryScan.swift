@@ -115,7 +115,7 @@ private struct FileScanner: Sendable {
 
   func file(at bytes: [UInt8], of path: String, isStaged: Bool = false) -> RepositoryScan.File? {
     let decision = decision(for: path)
-    return content(of: bytes, path, decision?.rule).map {
+    return classifyContent(of: bytes, path, decision?.rule).map {
       RepositoryScan.File(path: path, decision: decision, content: $0, isStaged: isStaged)
     }
   }
@@ -151,7 +151,7 @@ private struct FileScanner: Sendable {
     return !Self.exemptNames.contains(name) && !name.hasSuffix(".md") && !name.hasSuffix(".j2")
   }
 
-  private func content(
+  private func classifyContent(
     of bytes: [UInt8], _ path: String, _ rule: CreationRule?
   ) -> RepositoryScan.Content? {
     let identities = detectsIdentities ? linesOfIdentities(in: bytes) : []
@@ -209,7 +209,7 @@ private struct FileScanner: Sendable {
     -> SOPSText
   {
     do throws(Diagnostic) {
-      return try SOPSText.parse(withoutExpressions(bytes), format: format, file: path)
+      return try SOPSText.parse(removingTemplateExpressions(bytes), format: format, file: path)
     } catch {
       guard let text = try? SOPSText.parse(bytes, format: format, file: path) else { throw error }
       return text
@@ -217,7 +217,7 @@ private struct FileScanner: Sendable {
   }
 
   /// Removes Jinja expressions, which only refer to values and are not secrets themselves.
-  private func withoutExpressions(_ bytes: [UInt8]) -> [UInt8] {
+  private func removingTemplateExpressions(_ bytes: [UInt8]) -> [UInt8] {
     guard containsText(bytes, "{{"), let text = String(validating: bytes, as: UTF8.self) else {
       return bytes
     }

@@ -43,7 +43,7 @@ package final class CombinedSecretStore: SecretStore {
   private func lookUp(_ name: SecretName) throws(Diagnostic) -> SecretValue {
     var found: [(file: String, value: SecretValue)] = []
     for file in files {
-      let place = place(of: name, in: file)
+      let place = secretLocation(of: name, in: file)
       if let value = try sopsSecrets.valueIfPresent(at: place) { found.append((file, value)) }
     }
     let isInFolder = try folder.names().contains(name)
@@ -56,7 +56,7 @@ package final class CombinedSecretStore: SecretStore {
 
   package func isMissing(_ name: SecretName) -> Bool {
     do throws(Diagnostic) {
-      for file in files where try sopsSecrets.valueIfPresent(at: place(of: name, in: file)) != nil {
+      for file in files where try sopsSecrets.valueIfPresent(at: secretLocation(of: name, in: file)) != nil {
         return false
       }
       return try !folder.names().contains(name)
@@ -71,7 +71,7 @@ package final class CombinedSecretStore: SecretStore {
     return ((try? folder.names()) ?? []) + keys
   }
 
-  private func place(of name: SecretName, in file: String) -> SOPSSecrets.SecretLocation {
+  private func secretLocation(of name: SecretName, in file: String) -> SOPSSecrets.SecretLocation {
     SOPSSecrets.SecretLocation(file: file, document: 0, steps: [.key(name.rawValue)])
   }
 

@@ -60,7 +60,7 @@ package final class AnsibleVault: Sendable {
       if let passwords { return passwords }
       var loaded: [Password] = []
       for source in sources {
-        loaded.append(Password(source: source, value: value(of: source, after: loaded)))
+        loaded.append(Password(source: source, value: loadPassword(of: source, after: loaded)))
       }
       passwords = loaded
       return loaded
@@ -79,7 +79,7 @@ package final class AnsibleVault: Sendable {
 
   private func withDefaultLabel(_ source: String) -> String { "\(settings.defaultLabel)@\(source)" }
 
-  private func value(
+  private func loadPassword(
     of source: VaultSource, after earlier: [Password]
   ) -> Result<SecretValue, Diagnostic> {
     do throws(Diagnostic) {

@@ -19,13 +19,13 @@ enum DotenvParser {
     var start = 0
     while start < bytes.count {
       let end = bytes[start...].firstIndex(of: 0x0A) ?? bytes.count
-      if start < end { try read(bytes, start..<end, &lines) }
+      if start < end { try parseLine(bytes, start..<end, &lines) }
       start = end + 1
     }
     return try SOPSText(lines, bytes: bytes, format: .dotenv, file: file)
   }
 
-  private static func read(
+  private static func parseLine(
     _ bytes: [UInt8], _ line: Range<Int>, _ lines: inout LineItemCollector
   ) throws(ParseError) {
     if bytes[line.lowerBound] == UInt8(ascii: "#") {

@@ -127,7 +127,7 @@ struct LinesEdit {
       let texts = Dictionary(fields.map { ($0.name, $0.text) }) { first, _ in first }
       for entry in body.metadata where texts[entry.name] != entry.text {
         splices.replace(
-          entry.value.range, with: encoded(texts[entry.name] ?? "", entry.value.quote))
+          entry.value.range, with: encodedMetadataValue(texts[entry.name] ?? "", entry.value.quote))
       }
       return
     }
@@ -143,7 +143,7 @@ struct LinesEdit {
     names.count == body.metadata.count && Set(names) == Set(body.metadata.map(\.name))
   }
 
-  private func encoded(_ text: String, _ quote: LinesBody.Quote) -> [UInt8] {
+  private func encodedMetadataValue(_ text: String, _ quote: LinesBody.Quote) -> [UInt8] {
     let flat = Array(FlatMetadata.escaped(text).utf8)
     guard source.format == .ini else { return flat }
     return INIScalarEncoder.encode(flat, quote: quote == .triple ? .none : quote) ?? flat
@@ -155,14 +155,14 @@ struct LinesEdit {
     if source.format == .dotenv {
       lines = fields.map { field in
         DotenvParser.metadataPrefix + Array(field.name.utf8) + [UInt8(ascii: "=")]
-          + encoded(field.text, .none)
+          + encodedMetadataValue(field.text, .none)
       }
     } else {
       let width = fields.map(\.name.utf8.count).max() ?? 0
       lines = fields.map { field in
         Array(field.name.utf8)
           + Array(repeating: 0x20, count: width - field.name.utf8.count) + Array(" = ".utf8)
-          + encoded(field.text, .none)
+          + encodedMetadataValue(field.text, .none)
       }
       lines.insert(Array("[sops]".utf8), at: 0)
     }

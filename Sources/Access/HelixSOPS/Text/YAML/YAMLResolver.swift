@@ -9,7 +9,7 @@ enum YAMLResolver {
     guard let first = bytes.first else { return .null }
     switch first {
     case UInt8(ascii: "+"), UInt8(ascii: "-"), UInt8(ascii: "0")...UInt8(ascii: "9"):
-      return number(bytes, first)
+      return resolveNumber(bytes, first)
     case UInt8(ascii: "."):
       let text = String(decoding: bytes, as: UTF8.self)
       return keywordValues[text] ?? GoNumber.float(text).map { .number($0) } ?? .text(bytes)
@@ -35,7 +35,7 @@ enum YAMLResolver {
     return table
   }()
 
-  private static func number(_ bytes: [UInt8], _ first: UInt8) -> SOPSValue? {
+  private static func resolveNumber(_ bytes: [UInt8], _ first: UInt8) -> SOPSValue? {
     let text = String(decoding: bytes, as: UTF8.self)
     if let word = keywordValues[text] { return word }
     if let time = GoTime.parse(bytes) { return .time(time) }

@@ -53,7 +53,7 @@ enum YAMLScalarEncoder {
     default: break
     }
     if isPlain(text, isInFlow: position.isInFlow) { return .inline(text) }
-    if text.contains(0x0A), let block = block(text, at: position) { return block }
+    if text.contains(0x0A), let block = blockScalar(text, at: position) { return block }
     let prefersSingle =
       (text.contains(UInt8(ascii: "\"")) || text.contains(UInt8(ascii: "\\")))
       && !text.contains(UInt8(ascii: "'")) && isPrintable(text)
@@ -116,7 +116,7 @@ enum YAMLScalarEncoder {
   /// go-yaml parses these values as strings, but quotes them in its output.
   private static func isYAML11Literal(_ text: [UInt8]) -> Bool {
     guard text.count <= 40, let first = text.first else { return false }
-    if let digit = Character(Unicode.Scalar(first)).wholeNumberValue ?? sign(first) {
+    if let digit = Character(Unicode.Scalar(first)).wholeNumberValue ?? zeroIfSign(first) {
       // Base 60, as in 12:30:45.
       return digit >= 0 && text.contains(UInt8(ascii: ":"))
         && text.dropFirst().allSatisfy {
@@ -129,14 +129,14 @@ enum YAMLScalarEncoder {
       String(decoding: text, as: UTF8.self).lowercased())
   }
 
-  private static func sign(_ byte: UInt8) -> Int? {
+  private static func zeroIfSign(_ byte: UInt8) -> Int? {
     byte == UInt8(ascii: "+") || byte == UInt8(ascii: "-") ? 0 : nil
   }
 
   // MARK: Block scalars
 
   /// Encodes multi-line text as a literal block scalar; returns nil if it would not parse back unchanged.
-  private static func block(_ text: [UInt8], at position: Position) -> Encoded? {
+  private static func blockScalar(_ text: [UInt8], at position: Position) -> Encoded? {
     guard let indent = position.contentIndent, !position.isInFlow else { return nil }
     let lines = text.split(separator: 0x0A, omittingEmptySubsequences: false)
     // Reject text with several trailing newlines, because its value would depend on the blank lines after the block.
