@@ -11,13 +11,13 @@ struct DriftOriginTests {
   private typealias Records = [HostName: [String: String]]
   private static let host: HostName = "master-1"
 
-  private func fixture(_ name: String) throws -> Plan {
+  private func fixturePlan(_ name: String) throws -> Plan {
     let fixture = try K3sCase(
       folder: fixtureDirectory(of: "HelixK3sTests").appending(path: "k3s/\(name)"))
     return try planCluster(fixture.cluster, fixture.observation())
   }
 
-  private func drift(_ plan: Plan) -> [String] {
+  private func driftLines(_ plan: Plan) -> [String] {
     plan.pendingChanges.map(\.address).filter { !plan.notes.triggeredChanges.contains($0) }.map {
       "\($0)"
     }
@@ -26,27 +26,27 @@ struct DriftOriginTests {
   @Test("does not count follow-up changes, such as hooks and restarts, as drift")
   func consequences() throws {
     #expect(
-      drift(try fixture("turns-around-agents")) == (1...3).map { "worker-\($0)/k3s-config" })
-    let upgrade = drift(try fixture("turns-around-an-upgrade"))
+      driftLines(try fixturePlan("turns-around-agents")) == (1...3).map { "worker-\($0)/k3s-config" })
+    let upgrade = driftLines(try fixturePlan("turns-around-an-upgrade"))
     #expect(!upgrade.isEmpty && upgrade.allSatisfy { $0.hasSuffix("/k3s-artifact") }, "\(upgrade)")
   }
 
   @Test("counts pending hooks and restarts as drift if no file changed")
   func pendingHooksAndRestarts() throws {
-    #expect(drift(try fixture("turns-owed")) == ["worker-1/after:restart", "cluster/after-all"])
-    #expect(drift(try fixture("restart-forgotten")).contains { $0.hasSuffix("/k3s-service") })
+    #expect(driftLines(try fixturePlan("turns-owed")) == ["worker-1/after:restart", "cluster/after-all"])
+    #expect(driftLines(try fixturePlan("restart-forgotten")).contains { $0.hasSuffix("/k3s-service") })
   }
 
   @Test("the plan records an unreachable host")
   func unreachableHost() throws {
-    let notes = try fixture("server-unreachable").notes
+    let notes = try fixturePlan("server-unreachable").notes
     #expect(Array(notes.unreachableHosts.keys) == ["master-2"])
   }
 
   // MARK: - Records
 
   /// Returns the applied state for a host whose state file contains `records`.
-  private func state(_ records: Records) -> AppliedState {
+  private func appliedState(_ records: Records) -> AppliedState {
     let text = (records[Self.host] ?? [:]).map { "\($0.value)\t\($0.key)\n" }.joined()
     return AppliedState(
       Observation(hosts: [
@@ -76,15 +76,15 @@ struct DriftOriginTests {
       ], graph: try StepGraph([step]))
   }
 
-  private func applying(_ plan: Plan, to records: Records = [:], sources: String?) -> Records {
-    state(records).records(
+  private func recordsAfterApplying(_ plan: Plan, to records: Records = [:], sources: String?) -> Records {
+    appliedState(records).records(
       after: plan, done: Set(plan.graph.steps.map(\.id)), sources: sources,
       settledBy: K3sService.kind)
   }
 
-  private func origin(_ plan: Plan, _ records: Records, sources: String) -> String {
+  private func driftOrigin(_ plan: Plan, _ records: Records, sources: String) -> String {
     var plan = plan
-    state(records).assignOrigins(&plan, sources: sources, except: [])
+    appliedState(records).assignOrigins(&plan, sources: sources, except: [])
     return plan.changes[0].origin?.rawValue ?? "unknown"
   }
 
@@ -103,23 +103,23 @@ struct DriftOriginTests {
     ])
   func rotatedSecret(field: FieldChange, expected: String) throws {
     let plan = try filePlan("a: \(secret: SecretName("a"))", shownAs: field)
-    let records = applying(plan, sources: "files")
-    #expect(origin(plan, records, sources: "files") == expected)
-    #expect(origin(plan, records, sources: "edited") == expected)
+    let records = recordsAfterApplying(plan, sources: "files")
+    #expect(driftOrigin(plan, records, sources: "files") == expected)
+    #expect(driftOrigin(plan, records, sources: "edited") == expected)
   }
 
   @Test(
     "does not mistake changes from a different helix-infra build for drift on the host",
     arguments: [true, false], ["1234", nil] as [String?])
   func newerVersion(asDiff: Bool, recordedBuild: String?) throws {
-    var records = applying(try filePlan("one", over: "", asDiff: asDiff), sources: "files")
+    var records = recordsAfterApplying(try filePlan("one", over: "", asDiff: asDiff), sources: "files")
     records[Self.host]?[AppliedState.buildKey] = recordedBuild
     let newer = try filePlan("two", over: "one", asDiff: asDiff)
-    #expect(origin(newer, records, sources: "files") == "unknown")
-    #expect(origin(newer, records, sources: "edited files") == "files")
+    #expect(driftOrigin(newer, records, sources: "files") == "unknown")
+    #expect(driftOrigin(newer, records, sources: "edited files") == "files")
     for sources in ["files", "edited files"] {
       let edited = try filePlan("one", over: "edited", asDiff: asDiff)
-      #expect(origin(edited, records, sources: sources) == "host")
+      #expect(driftOrigin(edited, records, sources: sources) == "host")
     }
   }
 
@@ -128,17 +128,17 @@ struct DriftOriginTests {
   func noRecord() throws {
     let added = try filePlan("one", over: "", asDiff: true)
     let earlier: Records = [Self.host: ["sources": "files"]]
-    #expect(origin(added, earlier, sources: "files") == "unknown")
-    let records = applying(try fixture("nothing-to-do"), to: earlier, sources: "files")
+    #expect(driftOrigin(added, earlier, sources: "files") == "unknown")
+    let records = recordsAfterApplying(try fixturePlan("nothing-to-do"), to: earlier, sources: "files")
     #expect(records[Self.host]?[AppliedState.buildKey].flatMap { Int($0) } != nil)
-    #expect(origin(added, records, sources: "files") == "host")
+    #expect(driftOrigin(added, records, sources: "files") == "host")
   }
 
   @Test("does not report a missing local kubeconfig as drift on the host")
   func kubeconfig() throws {
-    var plan = try fixture("fresh-three-servers-four-agents")
-    let records = applying(plan, sources: "files")
-    state(records).assignOrigins(&plan, sources: "files", except: Catalogue.selfDriftingTypes)
+    var plan = try fixturePlan("fresh-three-servers-four-agents")
+    let records = recordsAfterApplying(plan, sources: "files")
+    appliedState(records).assignOrigins(&plan, sources: "files", except: Catalogue.selfDriftingTypes)
     let change = try #require(plan.pendingChanges.first { $0.address == .kubeconfig })
     #expect(change.origin == nil)
   }
@@ -147,10 +147,10 @@ struct DriftOriginTests {
   func afterRestore() throws {
     let created = try filePlan("one", over: "", asDiff: true)
     let edited = try filePlan("one", over: "edited", asDiff: true)
-    let restored = state(applying(created, sources: "files")).intentionalDriftRecords
-    #expect(origin(edited, restored, sources: "files") == "unknown")
+    let restored = appliedState(recordsAfterApplying(created, sources: "files")).intentionalDriftRecords
+    #expect(driftOrigin(edited, restored, sources: "files") == "unknown")
     // Pass no source digest, like a key rotation or an apply of a single playbook.
-    let repaired = applying(try fixture("nothing-to-do"), to: restored, sources: nil)
-    #expect(origin(edited, repaired, sources: "edited files") == "host")
+    let repaired = recordsAfterApplying(try fixturePlan("nothing-to-do"), to: restored, sources: nil)
+    #expect(driftOrigin(edited, repaired, sources: "edited files") == "host")
   }
 }

@@ -189,7 +189,7 @@ struct AWSEscapingTests {
       ecs.services = [AWSSpec.Service(name: "no", image: text, port: nil)]
       written.append(template(ecs).template.text)
     }
-    let input = try folder.write(JSONText.write(.list(written.map(node))), to: "templates.json")
+    let input = try folder.write(JSONText.write(.list(written.map(textNode))), to: "templates.json")
     // The loader accepts CloudFormation's short-form tags, such as !Ref.
     let program = """
       import json, sys, yaml
@@ -214,5 +214,5 @@ struct AWSEscapingTests {
     #expect(found.map { ExactText($0) } == texts.flatMap { [$0, $0, $0] }.map { ExactText($0) })
   }
 
-  private func node(_ text: String) -> YAMLNode { YAMLNode(.text(text), at: Self.location) }
+  private func textNode(_ text: String) -> YAMLNode { YAMLNode(.text(text), at: Self.location) }
 }

@@ -17,7 +17,7 @@ struct ClaimReplacementTests {
     restore.pausedWorkloads = ["\(cluster.namespace)/operator"]
   }
 
-  private static func pod(_ claim: String?, image: String = "app", policy: String = "Always")
+  private static func podTemplate(_ claim: String?, image: String = "app", policy: String = "Always")
     -> String
   {
     let volumes = claim.map { "{ name: data, persistentVolumeClaim: { claimName: \($0) } }" } ?? ""
@@ -25,7 +25,7 @@ struct ClaimReplacementTests {
       "{ restartPolicy: \(policy), containers: [{ name: app, image: \(image) }], volumes: [\(volumes)] }"
   }
 
-  private static func workload(
+  private static func workloadManifest(
     _ kind: String, _ name: String, _ pod: String, _ fields: String = "replicas: 2"
   ) -> String {
     """
@@ -35,8 +35,8 @@ struct ClaimReplacementTests {
     """
   }
 
-  private static func job(_ name: String, _ claim: String?) -> String {
-    "{ apiVersion: batch/v1, kind: Job, metadata: { name: \(name) }, spec: { template: { spec: \(pod(claim, policy: "Never")) } } }"
+  private static func jobManifest(_ name: String, _ claim: String?) -> String {
+    "{ apiVersion: batch/v1, kind: Job, metadata: { name: \(name) }, spec: { template: { spec: \(podTemplate(claim, policy: "Never")) } } }"
   }
 
   private func workloads() throws -> [String] {
@@ -57,20 +57,20 @@ struct ClaimReplacementTests {
     try cluster.create(
       VolumeCluster.volume("uploads"), VolumeCluster.volume("data-db-0"),
       VolumeCluster.volume("cache"), VolumeCluster.volume("shared", .network),
-      Self.workload("Deployment", "shop", Self.pod("uploads")),
-      Self.workload("Deployment", "stopped", Self.pod("uploads"), "replicas: 0"),
-      Self.workload("Deployment", "cache", Self.pod("cache")),
-      Self.workload("Deployment", "media", Self.pod("shared")),
-      Self.workload("Deployment", "operator", Self.pod(nil)),
-      Self.workload("Deployment", "flux", Self.pod(nil, image: "ghcr.io/fluxcd/helm-controller")),
-      Self.workload("DaemonSet", "indexer", Self.pod("uploads"), "minReadySeconds: 0"),
-      Self.workload(
-        "StatefulSet", "db", Self.pod(nil),
+      Self.workloadManifest("Deployment", "shop", Self.podTemplate("uploads")),
+      Self.workloadManifest("Deployment", "stopped", Self.podTemplate("uploads"), "replicas: 0"),
+      Self.workloadManifest("Deployment", "cache", Self.podTemplate("cache")),
+      Self.workloadManifest("Deployment", "media", Self.podTemplate("shared")),
+      Self.workloadManifest("Deployment", "operator", Self.podTemplate(nil)),
+      Self.workloadManifest("Deployment", "flux", Self.podTemplate(nil, image: "ghcr.io/fluxcd/helm-controller")),
+      Self.workloadManifest("DaemonSet", "indexer", Self.podTemplate("uploads"), "minReadySeconds: 0"),
+      Self.workloadManifest(
+        "StatefulSet", "db", Self.podTemplate(nil),
         """
         replicas: 1, serviceName: db, persistentVolumeClaimRetentionPolicy: { whenScaled: Delete },
           volumeClaimTemplates: [{ metadata: { name: data },
             spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } } }]
-        """), Self.job("dump", nil))
+        """), Self.jobManifest("dump", nil))
     try cluster.api.kubectl("create cronjob backup --image restic --schedule '0 0 29 2 *'")
     let before = try workloads()
 
@@ -95,7 +95,7 @@ struct ClaimReplacementTests {
     try cluster.create(
       VolumeCluster.volume("uploads"), VolumeCluster.volume("logs", .hostPath),
       VolumeCluster.volume("cache"), VolumeCluster.volume("shared", .network),
-      Self.job("restore", "uploads"), Self.job("report", "shared"),
+      Self.jobManifest("restore", "uploads"), Self.jobManifest("report", "shared"),
       "{ apiVersion: v1, kind: ServiceAccount, metadata: { name: app } }",
       """
       { apiVersion: v1, kind: Pod, metadata: { name: user }, spec: { nodeName: gone, serviceAccountName: app,

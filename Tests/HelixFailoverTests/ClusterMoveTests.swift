@@ -5,7 +5,7 @@ import HelixPlan
 import TestSupport
 import Testing
 
-@Suite("cluster moves between sites")
+@Suite("cluster failover and failback")
 struct ClusterMoveTests {
   @Test(
     "keeps exactly one site serving after random commands, crashes and outages",
@@ -19,7 +19,7 @@ struct ClusterMoveTests {
     await simulation.disableFaults()
     try await simulation.repairIfFaulty()
     let home = SiteName.home
-    // A repair may have dropped a pending restore from the record. Run one extra move, which only adds it back.
+    // A repair may have dropped a pending restore from the cluster record. Run one extra move, which only adds it back.
     if await simulation.awaitsRestore(at: simulation.record?.place ?? home) {
       try? await simulation.move(to: simulation.record?.place ?? home)
     }
@@ -141,28 +141,28 @@ struct ClusterMoveTests {
     #expect(String(decoding: try encoder.encode(record), as: UTF8.self) == stored)
   }
 
-  @Test("trusts a record only if its generation is current and it accounts for all machines")
+  @Test("trusts a cluster record only if its generation is current and it accounts for all machines")
   func verifiesRecordAgainstEvidence() {
     var record = ClusterRecord(cluster: "c")
     record.number = 5
-    func fault(_ stored: ClusterRecord?, seen: Int?, machines: [SiteName] = []) -> RecordFault? {
+    func recordFault(_ stored: ClusterRecord?, seen: Int?, machines: [SiteName] = []) -> RecordFault? {
       let evidence = RecordEvidence(generations: [seen], targetsWithMachines: machines)
       guard case .failure(let fault) = evidence.verify(stored, initial: .init(cluster: "c"))
       else { return nil }
       return fault
     }
-    #expect(fault(nil, seen: nil) == nil)
-    #expect(fault(nil, seen: 0) == .missing)
-    #expect(fault(nil, seen: nil, machines: ["a"]) == .missing)
-    #expect(fault(record, seen: 5) == nil)
-    #expect(fault(record, seen: 6) == .outdated(generation: 5, seen: 6))
+    #expect(recordFault(nil, seen: nil) == nil)
+    #expect(recordFault(nil, seen: 0) == .missing)
+    #expect(recordFault(nil, seen: nil, machines: ["a"]) == .missing)
+    #expect(recordFault(record, seen: 5) == nil)
+    #expect(recordFault(record, seen: 6) == .outdated(generation: 5, seen: 6))
     record.drill = "a"
-    #expect(fault(record, seen: nil, machines: ["a", "b"]) == .unexplainedMachines(["b"]))
+    #expect(recordFault(record, seen: nil, machines: ["a", "b"]) == .unexplainedMachines(["b"]))
     record.destination = "b"
-    #expect(fault(record, seen: nil, machines: ["a", "b"]) == nil)
+    #expect(recordFault(record, seen: nil, machines: ["a", "b"]) == nil)
   }
 
-  @Test("a run that has lost the lock cannot start a step or change the record")
+  @Test("a run that has lost the lock cannot start a step or change the cluster record")
   func stopsAfterLockTakeover() async throws {
     let simulation = MoveSimulation(seed: 1)
     await simulation.disableFaults()

@@ -33,7 +33,7 @@ struct DeniedRequestTests: AWSShell {
   /// Installs a stub aws CLI that fails `command` with the given error code.
   ///
   /// The stub also lists one new machine.
-  private func deny(_ command: String, _ operation: String, code: String) throws {
+  private func stubAWSError(_ command: String, _ operation: String, code: String) throws {
     try folder.program(
       """
       #!/bin/sh
@@ -65,7 +65,7 @@ struct DeniedRequestTests: AWSShell {
   }
 
   /// Runs the diagnosis of a wait, and returns the known error in its output.
-  private func cause(of instruction: Instruction?) throws -> TimeoutDiagnosis.KnownError? {
+  private func diagnosedCause(of instruction: Instruction?) throws -> TimeoutDiagnosis.KnownError? {
     let diagnosis = MachineGroup.diagnosis
     guard case .wait(let wait)? = instruction, wait.diagnosis == diagnosis.name else {
       throw Diagnostic("the instruction is not a wait with a diagnosis")
@@ -82,7 +82,7 @@ struct DeniedRequestTests: AWSShell {
 
   @Test("lists machines when console access is denied, but refuses to wait for host keys")
   func deniedConsoleAccess() throws {
-    try deny("get-console-output", "GetConsoleOutput", code: "UnauthorizedOperation")
+    try stubAWSError("get-console-output", "GetConsoleOutput", code: "UnauthorizedOperation")
     let fact = target.machinesFact
     let machines = try fact.parse(try answer(fact.request))
     #expect(machines.all.map(\.id) == ["i-0a"])
@@ -96,24 +96,24 @@ struct DeniedRequestTests: AWSShell {
 
   @Test("keeps waiting for host keys when throttled, and fails when access is denied")
   func consoleWait() throws {
-    try deny("get-console-output", "GetConsoleOutput", code: "RequestLimitExceeded")
+    try stubAWSError("get-console-output", "GetConsoleOutput", code: "RequestLimitExceeded")
     let wait = try instructions(of: ConsoleHostKeys(target: target)).last
-    #expect(try cause(of: wait) == nil)
+    #expect(try diagnosedCause(of: wait) == nil)
     for command in ["get-console-output", "describe-instances"] {
-      try deny(command, "Any", code: "UnauthorizedOperation")
+      try stubAWSError(command, "Any", code: "UnauthorizedOperation")
       #expect(try shell(TargetMachines.hostKeyCheckScript(target.template)).status != 0)
-      #expect(try cause(of: wait)?.isFatal == true)
+      #expect(try diagnosedCause(of: wait)?.isFatal == true)
     }
   }
 
   @Test(
     "aborts a wait on a denied DescribeInstances, but tolerates a denied DescribeScalingActivities")
   func groupWait() throws {
-    try deny("describe-scaling-activities", "DescribeScalingActivities", code: "AccessDenied")
+    try stubAWSError("describe-scaling-activities", "DescribeScalingActivities", code: "AccessDenied")
     let wait = try instructions(of: group).last
-    #expect(try cause(of: wait)?.isFatal == false)
-    try deny("describe-instances", "DescribeInstances", code: "UnauthorizedOperation")
-    #expect(try cause(of: wait)?.isFatal == true)
+    #expect(try diagnosedCause(of: wait)?.isFatal == false)
+    try stubAWSError("describe-instances", "DescribeInstances", code: "UnauthorizedOperation")
+    #expect(try diagnosedCause(of: wait)?.isFatal == true)
   }
 
   @Test("suggests the policy command only when access is denied")
@@ -121,7 +121,7 @@ struct DeniedRequestTests: AWSShell {
     let record = DNSRecord(
       zone: "Z1", name: "example.org", addresses: ["192.0.2.1"], region: Self.region, location: nil)
     for code in ["AccessDenied", "Throttling"] {
-      try deny("change-resource-record-sets", "ChangeResourceRecordSets", code: code)
+      try stubAWSError("change-resource-record-sets", "ChangeResourceRecordSets", code: code)
       let result = try shell(record.updateScript)
       #expect(result.status == 254 && result.errors.contains(code), "\(result.all)")
       #expect(
@@ -131,7 +131,7 @@ struct DeniedRequestTests: AWSShell {
 
   @Test("suggests the policy command if CloudFormation lacks permission to create a resource")
   func suggestsPolicyOnDeniedDeployment() throws {
-    try deny("--no-fail-on-empty-changeset", "Deploy", code: "Failed")
+    try stubAWSError("--no-fail-on-empty-changeset", "Deploy", code: "Failed")
     let stack = CloudStack(
       template: target.template.template, ec2Template: nil, region: Self.region, account: nil,
       cluster: "home", location: nil)

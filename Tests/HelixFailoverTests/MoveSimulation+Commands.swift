@@ -27,23 +27,23 @@ extension MoveSimulation {
       ? .running : .down
   }
 
-  /// The verified record, or nil if a command would refuse the record as faulty.
+  /// The verified cluster record, or nil if a command would refuse it as faulty.
   private var trustedRecord: StoredRecord? {
     let verified = try? evidence.verify(record, initial: ClusterRecord(cluster: "c")).get()
     return verified.map { StoredRecord($0, version: currentVersion()) }
   }
 
-  /// Acquires the record; another operator may run a command during the approval prompt.
+  /// Acquires the cluster record; another operator may run a command during the approval prompt.
   private func acquire(
     _ seen: StoredRecord, _ edit: @Sendable (inout ClusterRecord) -> Void
   ) async throws -> HeldRecord {
-    await interleave()
+    await maybeRunConcurrentCommand()
     guard trustedRecord != nil else { throw Refusal() }
     runs += 1
     return try await HeldRecord(taking: seen, for: .named("\(runs)"), self, clock: clock, edit)
   }
 
-  private func interleave() async {
+  private func maybeRunConcurrentCommand() async {
     guard nestingDepth == 0, chance(percent: 12) else { return }
     nestingDepth += 1
     await runRandomCommand()
@@ -61,7 +61,7 @@ extension MoveSimulation {
     let held = try await HeldRecord(taking: seen, for: .named("\(runs)"), self, clock: clock) { _ in
     }
     log("run \(runs) repairs the record for \(site)")
-    try await finish(held) {
+    try await runAndRelease(held) {
       try await ClusterMove(Phases(simulation: self, held: held), held).completeRepair(
         stopping: others, target: "a")
     }
@@ -86,7 +86,7 @@ extension MoveSimulation {
     guard let origin else { return }
     let held = try await acquire(seen) { $0.destination = destination }
     log("run \(runs) moves the cluster to \(destination) from \(origin)")
-    try await finish(held) {
+    try await runAndRelease(held) {
       try await ClusterMove(Phases(simulation: self, held: held), held).run(
         to: destination, from: origin, backup: backup)
     }
@@ -103,12 +103,12 @@ extension MoveSimulation {
     else { return }
     let held = try await acquire(seen) { $0.drill = target }
     log("run \(runs) starts a drill at \(target)")
-    try await finish(held) {
+    try await runAndRelease(held) {
       try await ClusterMove(Phases(simulation: self, held: held), held).drill(newest, at: target)
     }
   }
 
-  private func finish(_ held: HeldRecord, _ work: () async throws -> Void) async throws {
+  private func runAndRelease(_ held: HeldRecord, _ work: () async throws -> Void) async throws {
     let run = await held.record.run?.id ?? ""
     activeRuns.insert(run)
     defer { activeRuns.remove(run) }
@@ -128,7 +128,7 @@ extension MoveSimulation {
   func step(
     _ held: HeldRecord, _ message: String, _ act: @Sendable (isolated MoveSimulation) throws -> Void
   ) async throws {
-    await interleave()
+    await maybeRunConcurrentCommand()
     if chance(percent: 5) { randomizePrimarySite() }
     if chance(percent: 5) { throw Crash() }
     try await held.check()

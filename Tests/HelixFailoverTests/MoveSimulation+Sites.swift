@@ -13,7 +13,7 @@ extension MoveSimulation {
     sites[name]?.hasMachines = true
     guard sites[name]?.areMachinesStopped == true else { return }
     sites[name]?.areMachinesStopped = false
-    // Restarted servers read the record before k3s starts.
+    // Restarted servers read the cluster record before k3s starts.
     guard var site = sites[name] else { return }
     readRecord(&site, at: name)
     site.isRunning = !site.isFenced && site.data != nil

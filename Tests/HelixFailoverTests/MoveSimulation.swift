@@ -29,7 +29,7 @@ actor MoveSimulation: ClusterRecordStore {
     var hasPassedChecks = false
     /// The time of the last write to the site's data.
     var data: Int?
-    /// The highest generation of the record that the site's servers have seen.
+    /// The highest generation of the cluster record that the site's servers have seen.
     var generation: Int?
     /// Whether the servers refuse to start k3s because another site is active.
     var isFenced = false
@@ -38,7 +38,7 @@ actor MoveSimulation: ClusterRecordStore {
     var volumes = Volumes()
   }
 
-  /// The run was killed, and could not release the record.
+  /// The run was killed, and could not release the cluster record.
   struct Crash: Error {}
   struct Refusal: Error {}
 
@@ -137,7 +137,7 @@ actor MoveSimulation: ClusterRecordStore {
   /// Whether the bucket has lost the latest record.
   var isRecordDamaged: Bool { record != history.last }
 
-  /// Simulates a user who deletes the record or restores an earlier version.
+  /// Simulates a user who deletes the cluster record or restores an earlier version.
   func damageRecord() {
     guard !history.isEmpty else { return }
     // Exclude versions written by active runs. Restoring such a version would hide a takeover from its run.
@@ -172,7 +172,7 @@ actor MoveSimulation: ClusterRecordStore {
 
   // MARK: - Background events
 
-  /// Advances time: servers read the record, and running sites write data.
+  /// Advances time: servers read the cluster record, and running sites write data.
   func tick() {
     time += 1
     let home = SiteName.home
@@ -203,8 +203,8 @@ actor MoveSimulation: ClusterRecordStore {
 
   func randomizePrimarySite() {
     let home = SiteName.home
-    // If the record is damaged and the markers are gone, leave the site unchanged. Its servers may hold the only
-    // evidence of the damage.
+    // If the cluster record is damaged and the markers are gone, leave the site unchanged. Its servers may hold the
+    // only evidence of the damage.
     guard var site = sites[home], !isRecordDamaged || !markers.isEmpty else { return }
     site.isReachable = Bool.random(using: &random)
     site.canReadRecord = Bool.random(using: &random)

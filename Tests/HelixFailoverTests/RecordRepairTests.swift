@@ -8,13 +8,13 @@ import Testing
 /// Tests how `--place` repairs a missing record, given the status of the primary site and of the target "aws".
 @Suite("repair of the cluster record")
 struct RecordRepairTests {
-  private func report(_ name: String) throws -> StatusReport {
+  private func statusReport(_ name: String) throws -> StatusReport {
     try #require(StatusCase.all.first { $0.testDescription == name }).report()
   }
 
   private func survey(home: String, target: String? = nil) throws -> SiteSurvey {
     SiteSurvey(
-      home: try report(home), targets: try target.map { ["aws": try report($0)] } ?? [:],
+      home: try statusReport(home), targets: try target.map { ["aws": try statusReport($0)] } ?? [:],
       machines: ["aws": .success(TargetMachines(stage: nil, all: []))],
       evidence: RecordEvidence(generations: [7], targetsWithMachines: target == nil ? [] : ["aws"]),
       record: .failure(Diagnostic("missing")), version: nil)

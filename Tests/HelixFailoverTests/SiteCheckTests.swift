@@ -17,7 +17,7 @@ struct SiteCheckTests {
   init() throws { folder = try ScratchFolder() }
 
   /// Runs the script against a cluster record with the given fields.
-  private func check(
+  private func runSiteCheck(
     _ place: String, stage: String = "serving", generation: Int = 5, status: String = "200",
     _ argument: String = ""
   ) throws -> ProcessResult {
@@ -62,12 +62,12 @@ struct SiteCheckTests {
 
   @Test("allows k3s to start if this site is active or the active site is unknown")
   func allowsStartAtActiveSite() throws {
-    #expect(try check("", status: "404").status == 0)
+    #expect(try runSiteCheck("", status: "404").status == 0)
     #expect(text("answer") == "here\n")
-    #expect(try check("home").status == 0)
+    #expect(try runSiteCheck("home").status == 0)
     #expect(text("answer") == "here\n")
     for status in ["000", "403", "500"] {
-      #expect(try check("frankfurt", status: status).status == 0)
+      #expect(try runSiteCheck("frankfurt", status: status).status == 0)
       #expect(text("answer")?.hasPrefix("unknown ") == true)
     }
     #expect(text("moved") == nil && text("calls") == nil)
@@ -84,38 +84,38 @@ struct SiteCheckTests {
     #expect(result.output == (signs ? "signs\n" : ""))
   }
 
-  @Test("prevents k3s from starting during and after a move to another site")
+  @Test("prevents k3s from starting during and after a failover to another site")
   func blocksStartAfterMove() throws {
-    let moved = try check("frankfurt")
+    let moved = try runSiteCheck("frankfurt")
     #expect(moved.status == 1 && moved.errors.contains("the cluster has moved to frankfurt"))
     #expect(text("moved") == "frankfurt\n")
     // The last known result applies while S3 is unreachable.
-    #expect(try check("", status: "000").status == 1)
-    #expect(try check("home", stage: "moving").status == 1)
+    #expect(try runSiteCheck("", status: "000").status == 1)
+    #expect(try runSiteCheck("home", stage: "moving").status == 1)
     #expect(text("calls") == nil)
-    #expect(try check("home").status == 0)
+    #expect(try runSiteCheck("home").status == 0)
     #expect(text("moved") == nil)
   }
 
-  @Test("keeps a server fenced if the record is missing, outdated or incomplete")
+  @Test("keeps a server fenced if the cluster record is missing, outdated or incomplete")
   func faultyRecordKeepsServerFenced() throws {
-    #expect(try check("frankfurt", generation: 1_798_000_000).status == 1)
-    #expect(try check("", status: "404").status == 1)
-    #expect(try check("home", generation: 1000).status == 1)
-    #expect(try check("home", stage: "", generation: 1_798_000_001).status == 1)
+    #expect(try runSiteCheck("frankfurt", generation: 1_798_000_000).status == 1)
+    #expect(try runSiteCheck("", status: "404").status == 1)
+    #expect(try runSiteCheck("home", generation: 1000).status == 1)
+    #expect(try runSiteCheck("home", stage: "", generation: 1_798_000_001).status == 1)
     #expect(text("moved") == "frankfurt\n")
-    #expect(try check("home", generation: 1_798_000_001).status == 0)
+    #expect(try runSiteCheck("home", generation: 1_798_000_001).status == 0)
     #expect(text("moved") == nil)
   }
 
   @Test("reports a missing, outdated or incomplete record without stopping the server")
   func faultyRecordKeepsServerRunning() throws {
-    #expect(try check("home", generation: 8, "leave").status == 0)
-    #expect(try check("frankfurt", generation: 7, "leave").status == 0)
+    #expect(try runSiteCheck("home", generation: 8, "leave").status == 0)
+    #expect(try runSiteCheck("frankfurt", generation: 7, "leave").status == 0)
     #expect(text("answer")?.contains("has generation 7, and this server has seen 8") == true)
-    #expect(try check("", status: "404", "leave").status == 0)
+    #expect(try runSiteCheck("", status: "404", "leave").status == 0)
     #expect(text("answer")?.hasPrefix("unknown the cluster record is missing") == true)
-    #expect(try check("home", stage: "", generation: 9, "leave").status == 0)
+    #expect(try runSiteCheck("home", stage: "", generation: 9, "leave").status == 0)
     #expect(text("answer")?.hasPrefix("unknown the cluster record cannot be decoded") == true)
     #expect(text("moved") == nil && text("calls") == nil)
     let fact = InstalledSiteCheck.fact
@@ -141,21 +141,21 @@ struct SiteCheckTests {
   @Test("keeps a server fenced if it was stopped before it read any record")
   func stoppedOverSSH() throws {
     try folder.write("frankfurt\n", to: "moved")
-    #expect(try check("", status: "404").status == 1)
+    #expect(try runSiteCheck("", status: "404").status == 1)
     _ = try run("\(ScriptLibrary.siteGeneration)\nremember 6\nremember 2")
-    #expect(try check("home", generation: 5).status == 1)
+    #expect(try runSiteCheck("home", generation: 5).status == 1)
     #expect(text("moved") == "frankfurt\n")
   }
 
   @Test("taints all nodes before it stops k3s, and removes the taint after a failback")
   func taintsBeforeStopping() throws {
-    #expect(try check("frankfurt", "leave").status == 0)
+    #expect(try runSiteCheck("frankfurt", "leave").status == 0)
     let calls = try #require(text("calls"))
     let taint = try #require(
       calls.range(of: "kubectl taint nodes master-1 helix.infra/moved=:NoExecute"))
     let stop = try #require(calls.range(of: "stop k3s.service"))
     #expect(taint.lowerBound < stop.lowerBound)
-    #expect(try check("home", "leave").status == 0)
+    #expect(try runSiteCheck("home", "leave").status == 0)
     #expect(text("calls")?.contains("taint nodes master-1 helix.infra/moved-") == true)
     #expect(text("answer") == "here\n")
   }

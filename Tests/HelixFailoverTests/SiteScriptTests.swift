@@ -12,7 +12,7 @@ struct SiteScriptTests {
   init() throws { folder = try ScratchFolder() }
 
   /// Installs a stub that logs its arguments.
-  private func stub(_ name: String, _ body: String) throws {
+  private func stubProgram(_ name: String, _ body: String) throws {
     _ = try folder.program("#!/bin/sh\necho \"$*\" >>\(folder.file("log"))\n\(body)\n", name)
   }
 
@@ -30,7 +30,7 @@ struct SiteScriptTests {
 
   @Test("disables k3s on a fenced host, and fails if k3s does not stop", arguments: [0, 1])
   func fence(stopStatus: Int) throws {
-    try stub(
+    try stubProgram(
       "systemctl", "case $* in 'cat k3s-agent.service') exit 1 ;; stop*) exit \(stopStatus) ;; esac"
     )
     let stop = K3sStop(host: "master-1", movedTo: "frankfurt").stop(activeSite: "frankfurt")
@@ -44,7 +44,7 @@ struct SiteScriptTests {
 
   @Test("stops only workloads with external side effects, and suspends jobs")
   func isolate() throws {
-    try stub(
+    try stubProgram(
       "k3s",
       """
       case $* in
@@ -67,7 +67,7 @@ struct SiteScriptTests {
 
   @Test("waits until a new machine has printed its host keys", arguments: [true, false])
   func hostKeys(arePrinted: Bool) throws {
-    try stub(
+    try stubProgram(
       "aws",
       """
       case $* in
@@ -87,7 +87,7 @@ struct SiteScriptTests {
 
   @Test("tolerates denied ECS access when listing the stacks of removed targets")
   func formerStacks() throws {
-    try stub("aws", "case $1 in ecs) echo AccessDenied >&2; exit 254 ;; *) echo '[]' ;; esac")
+    try stubProgram("aws", "case $1 in ecs) echo AccessDenied >&2; exit 254 ;; *) echo '[]' ;; esac")
     let stacks = RemovedTargetStacks(
       region: "eu-central-1", account: nil, cluster: "home", declared: [])
     let listed = try run(try #require(stacks.requiredFacts.last).request.command)

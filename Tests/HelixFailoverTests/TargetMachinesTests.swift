@@ -46,9 +46,9 @@ struct TargetMachinesTests: AWSShell {
       cluster: "home", location: nil)
   }
 
-  private func group(_ purpose: MachineGroup.Purpose) -> MachineGroup {
+  private func machineGroup(_ purpose: MachineGroup.Purpose) -> MachineGroup {
     MachineGroup(
-      name: template().group("servers"), region: Self.region, account: nil, purpose: purpose,
+      name: template().groupName("servers"), region: Self.region, account: nil, purpose: purpose,
       after: [], location: nil)
   }
 
@@ -100,7 +100,7 @@ struct TargetMachinesTests: AWSShell {
   /// Starts two servers and names their nodes.
   private func startServers() throws -> [TargetMachine] {
     try apply(stack())
-    try apply(group(.run(2)))
+    try apply(machineGroup(.run(2)))
     var found = try machines()
     for index in found.all.indices { found.all[index].hostKey = "ssh-ed25519 AAAA" }
     let naming = try found.assignNames("pilot", region: Self.region)
@@ -114,12 +114,12 @@ struct TargetMachinesTests: AWSShell {
   @Test("restarts stopped servers with new addresses, and preserves their order")
   func restart() throws {
     let before = try startServers()
-    try apply(group(.stop))
-    try apply(group(.run(2)))
+    try apply(machineGroup(.stop))
+    try apply(machineGroup(.run(2)))
     let after = try machines().all
     #expect(after.map(\.node) == before.map(\.node) && after.map(\.id) == before.map(\.id))
     #expect(Set(after.map(\.publicName)).isDisjoint(with: before.map(\.publicName)))
-    try apply(group(.terminate))
+    try apply(machineGroup(.terminate))
     #expect(try !machines().hasMachines)
   }
 
@@ -127,7 +127,7 @@ struct TargetMachinesTests: AWSShell {
   func countsMachinesInTransition() throws {
     _ = try startServers()
     for purpose in [MachineGroup.Purpose.stop, .run(2)] {
-      try apply(group(purpose), waits: false)
+      try apply(machineGroup(purpose), waits: false)
       for _ in 1...2 {
         let found = try machines()
         #expect(found.all.count + found.stoppedCount == 2, "\(purpose)")
@@ -138,7 +138,7 @@ struct TargetMachinesTests: AWSShell {
   @Test("does not shrink a group whose machines are stopped")
   func shrinkWhileStopped() throws {
     _ = try startServers()
-    try apply(group(.stop))
+    try apply(machineGroup(.stop))
     if case .deferred = try compare(stack(servers: 1)) { return }
     Issue.record("the smaller group would terminate a stopped server")
   }
@@ -148,7 +148,7 @@ struct TargetMachinesTests: AWSShell {
     let lost = try startServers()[1].id
     let aws = "STRICT_AWS_POLICY= aws --region \(Self.region)"
     try runSuccessfully("\(aws) ec2 terminate-instances --instance-ids \(lost)")
-    var servers = group(.run(2))
+    var servers = machineGroup(.run(2))
     servers.isServerGroup = true
     guard case .refused(let why) = try compare(servers) else {
       Issue.record("a new server cannot join without quorum")
@@ -163,11 +163,11 @@ struct TargetMachinesTests: AWSShell {
   @Test("stops a machine that is still pending")
   func stopPending() throws {
     try apply(stack())
-    try apply(group(.run(1)), waits: false)
+    try apply(machineGroup(.run(1)), waits: false)
     let states =
       "aws ec2 describe-instances --output text --query 'Reservations[].Instances[].State.Name'"
     #expect(try runSuccessfully(states).isEmpty, "EC2 lists a new machine with a delay")
-    try apply(group(.stop))
+    try apply(machineGroup(.stop))
     #expect(try runSuccessfully(states) == "stopped")
   }
 

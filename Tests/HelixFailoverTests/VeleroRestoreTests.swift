@@ -15,10 +15,10 @@ struct VeleroRestoreTests {
     cluster = try VolumeCluster()
     restore = AWSSpec.Restore(.velero(schedule: "daily", namespace: cluster.namespace))
     try cluster.create(
-      Self.object(
+      Self.manifest(
         "Schedule", "name: daily",
         "spec: { schedule: '0 2 * * *', template: { defaultVolumesToFsBackup: true } }"),
-      Self.object(
+      Self.manifest(
         "BackupStorageLocation", "name: s3",
         """
         spec: { provider: aws, objectStorage: { bucket: b }, default: true },
@@ -26,23 +26,23 @@ struct VeleroRestoreTests {
         """), VolumeCluster.volume("uploads"), VolumeCluster.volume("empty"))
   }
 
-  private static func object(_ kind: String, _ metadata: String, _ fields: String) -> String {
+  private static func manifest(_ kind: String, _ metadata: String, _ fields: String) -> String {
     "{ apiVersion: velero.io/v1, kind: \(kind), metadata: { \(metadata) }, \(fields) }"
   }
 
   /// Creates a backup; each volume is `NAME CLAIM PHASE SNAPSHOT`, with `-` for an absent value.
-  private func backup(
+  private func createBackup(
     _ name: String, day: Int, phase: String = "Completed", _ volumes: [String]
   ) throws {
     try cluster.create(
-      Self.object(
+      Self.manifest(
         "Backup", "name: \(name), labels: { velero.io/schedule-name: daily }",
         "spec: {}, status: { phase: \(phase), startTimestamp: '2026-01-0\(day)T02:00:00Z' }"))
-    let owner = try owner("Backup", name)
+    let owner = try ownerReferences("Backup", name)
     let objects = volumes.map { volume in
       let words = volume.split(separator: " ")
       let claim = words[1] == "-" ? "" : "velero.io/pvc-name: \(words[1])"
-      return Self.object(
+      return Self.manifest(
         "PodVolumeBackup", "generateName: \(name)-, annotations: { \(claim) }, \(owner)",
         """
         spec: { pod: { namespace: NS, name: shop.1 }, volume: \(words[0]), node: worker-1,
@@ -53,7 +53,7 @@ struct VeleroRestoreTests {
     try cluster.create(objects.joined(separator: "\n---\n"))
   }
 
-  private func owner(_ kind: String, _ name: String) throws -> String {
+  private func ownerReferences(_ kind: String, _ name: String) throws -> String {
     let uid = try cluster.get("\(kind.lowercased())s.velero.io \(name)", "{.metadata.uid}")
     return
       "ownerReferences: [{ apiVersion: velero.io/v1, kind: \(kind), name: \(name), uid: \(uid) }]"
@@ -64,7 +64,7 @@ struct VeleroRestoreTests {
     "tmp - Completed c3",
   ]
 
-  private func phases() throws -> VeleroPhases {
+  private func veleroPhases() throws -> VeleroPhases {
     let objects = try cluster.objects()
     return VeleroPhases(
       objects: objects, schedule: try #require(restore.veleroSchedule),
@@ -76,29 +76,29 @@ struct VeleroRestoreTests {
     func coverage(_ restore: AWSSpec.Restore?, _ backup: String? = nil) throws -> VolumeCoverage {
       VolumeCoverage(try cluster.objects(), cluster.target(restore), backup: backup)
     }
-    #expect(try coverage(restore).obstacle?.summary.hasSuffix("has no completed backup") == true)
-    try backup("monday", day: 1, Self.completedVolumeBackups)
-    try backup("tuesday", day: 2, ["files uploads Failed -", "spool empty Completed -"])
-    try backup("wednesday", day: 3, phase: "PartiallyFailed", Self.completedVolumeBackups)
+    #expect(try coverage(restore).restoreProblem?.summary.hasSuffix("has no completed backup") == true)
+    try createBackup("monday", day: 1, Self.completedVolumeBackups)
+    try createBackup("tuesday", day: 2, ["files uploads Failed -", "spool empty Completed -"])
+    try createBackup("wednesday", day: 3, phase: "PartiallyFailed", Self.completedVolumeBackups)
 
     let newest = try coverage(restore)
     #expect(newest.backup?.name == "tuesday" && newest.entries[0].status == .covered)
-    #expect(newest.obstacle?.reason?.contains("/uploads (no completed PodVolumeBackup") == true)
-    #expect(newest.obstacle?.remedy?.contains("--backup monday") == true)
-    #expect(try coverage(restore, "monday").obstacle == nil)
+    #expect(newest.restoreProblem?.reason?.contains("/uploads (no completed PodVolumeBackup") == true)
+    #expect(newest.restoreProblem?.remedy?.contains("--backup monday") == true)
+    #expect(try coverage(restore, "monday").restoreProblem == nil)
     #expect(
-      try coverage(restore, "wednesday").obstacle?.summary.contains("PartiallyFailed") == true)
+      try coverage(restore, "wednesday").restoreProblem?.summary.contains("PartiallyFailed") == true)
 
     try cluster.create(
       VolumeCluster.volume("logs", .hostPath), VolumeCluster.volume("manual", isManual: true))
-    let reason = try coverage(restore, "monday").obstacle?.reason ?? ""
+    let reason = try coverage(restore, "monday").restoreProblem?.reason ?? ""
     #expect(reason.contains("hostPath") && reason.contains("created manually"))
     var excluding = restore
     excluding.excludedClaims = ["logs", "manual"].map { "\(cluster.namespace)/\($0)" }
     excluding.pausedWorkloads = ["a/typo"]
     let excluded = try coverage(excluding, "monday")
     #expect(excluded.entries.map(\.status) == [.covered, .excluded, .excluded, .covered])
-    #expect(excluded.obstacle == nil && excluded.warnings.count == 1)
+    #expect(excluded.restoreProblem == nil && excluded.warnings.count == 1)
     #expect(try coverage(nil).entries.allSatisfy { $0.status == .unconfigured })
 
     try cluster.api.kubectl("create deployment velero --image velero/velero:v1.15.2")
@@ -114,20 +114,20 @@ struct VeleroRestoreTests {
     var restore = restore
     restore.namespaces = [cluster.namespace]
     var target = cluster.target(restore)
-    func obstacle(_ objects: ClusterObjects) -> String? {
+    func restoreProblemSummary(_ objects: ClusterObjects) -> String? {
       objects.namespaceRestoreProblem(of: target, in: "monday")?.summary
     }
-    try backup("monday", day: 1, Array(Self.completedVolumeBackups.prefix(2)))
-    #expect(try obstacle(cluster.objects()) == nil)
+    try createBackup("monday", day: 1, Array(Self.completedVolumeBackups.prefix(2)))
+    #expect(try restoreProblemSummary(cluster.objects()) == nil)
     let saved = try cluster.get(
       "podvolumebackups.velero.io", #"{.items[?(@.spec.volume=="files")].metadata.name}"#)
     try cluster.api.kubectl(
       #"patch podvolumebackups.velero.io \#(saved) --type merge -p '{"status":{"progress":{"totalBytes":1073741825}}}'"#
     )
     let objects = try cluster.objects()
-    #expect(obstacle(objects)?.hasSuffix("/uploads do not fit into the claim's size") == true)
+    #expect(restoreProblemSummary(objects)?.hasSuffix("/uploads do not fit into the claim's size") == true)
     target.storageClasses = ["fast"]
-    #expect(obstacle(objects)?.contains(#"has the storage class "local-path""#) == true)
+    #expect(restoreProblemSummary(objects)?.contains(#"has the storage class "local-path""#) == true)
   }
 
   @Test("warns if the node agent would not run on elastic nodes", .long)
@@ -153,7 +153,7 @@ struct VeleroRestoreTests {
 
   @Test("takes the final backup with the schedule's template, and waits for it to finish", .long)
   func finalBackup() throws {
-    let change = try phases().backup(named: "final")
+    let change = try veleroPhases().backup(named: "final")
     #expect(try cluster.run(change).count == 2)
     #expect(
       try cluster.get("backups.velero.io final", "{.spec}{.metadata.labels}")
@@ -179,7 +179,7 @@ struct VeleroRestoreTests {
     let listed = "Velero has listed the backups in location s3"
     try cluster.run(WorkloadPause(objects: cluster.objects()).initialPause(for: restore))
     #expect(try state() == "true ;ReadOnly ;")
-    #expect(try cluster.run(phases().readinessPhase(for: nil)).contains(listed))
+    #expect(try cluster.run(veleroPhases().readinessPhase(for: nil)).contains(listed))
     #expect(try WorkloadPause(objects: cluster.objects()).resume(.drill) == nil)
     try cluster.run(WorkloadPause(objects: cluster.objects()).resume(.all))
     #expect(try state() == "false true;ReadWrite ;")
@@ -187,12 +187,12 @@ struct VeleroRestoreTests {
 
   @Test("restores and verifies each claim without starting the application", .long)
   func restoreFiles() throws {
-    try backup("monday", day: 1, Self.completedVolumeBackups)
+    try createBackup("monday", day: 1, Self.completedVolumeBackups)
     try cluster.run(cluster.objects().claimReplacement(for: restore))
-    #expect(try !phases().canContinue(restoring: "monday"))
-    try cluster.run(phases().restore("monday"))
+    #expect(try !veleroPhases().canContinue(restoring: "monday"))
+    try cluster.run(veleroPhases().restore("monday"))
     let name = try cluster.get("restores.velero.io", "{.items[*].metadata.name}")
-    #expect(try phases().canContinue(restoring: "monday") && !phases().canContinue(restoring: "x"))
+    #expect(try veleroPhases().canContinue(restoring: "monday") && !veleroPhases().canContinue(restoring: "x"))
 
     try cluster.create("{ apiVersion: v1, kind: ServiceAccount, metadata: { name: app } }")
     for pod in ["shop.1", "shopx1"] { try restorePod(pod, with: name) }
@@ -219,27 +219,27 @@ struct VeleroRestoreTests {
     // A Restore also completes if Velero skips the pod.
     try setPhase("Completed", of: "restores.velero.io \(name)")
     #expect(
-      try phases().failure(restoring: "monday")?.summary
+      try veleroPhases().failure(restoring: "monday")?.summary
         == "Velero did not restore \(cluster.namespace)/uploads")
-    #expect(try !phases().canContinue(restoring: "monday"))
+    #expect(try !veleroPhases().canContinue(restoring: "monday"))
     let uid = try cluster.get("pvc uploads", "{.metadata.uid}")
     try cluster.create(
-      Self.object(
+      Self.manifest(
         "PodVolumeRestore",
-        "name: a, labels: { velero.io/pvc-uid: \(uid) }, \(try owner("Restore", name))",
+        "name: a, labels: { velero.io/pvc-uid: \(uid) }, \(try ownerReferences("Restore", name))",
         """
         spec: { pod: { namespace: NS, name: shop.1 }, volume: files, snapshotID: a1, sourceNamespace: NS,
           backupStorageLocation: s3, repoIdentifier: '' }, status: { phase: Completed }
         """))
-    #expect(try phases().failure(restoring: "monday") == nil)
-    try cluster.run(phases().cleanup)
+    #expect(try veleroPhases().failure(restoring: "monday") == nil)
+    try cluster.run(veleroPhases().cleanupPhase)
     #expect(try cluster.get("pods,configmaps", "{.items[*].metadata.name}") == "")
 
-    // Simulate the next move, whose etcd snapshot contains this Restore and an in-progress backup.
-    #expect(try phases().canContinue(restoring: "monday"))
-    try backup("running", day: 2, phase: "InProgress", Self.completedVolumeBackups)
+    // Simulate the next failover, whose etcd snapshot contains this Restore and an in-progress backup.
+    #expect(try veleroPhases().canContinue(restoring: "monday"))
+    try createBackup("running", day: 2, phase: "InProgress", Self.completedVolumeBackups)
     try cluster.run(WorkloadPause(objects: cluster.objects()).initialPause(for: restore))
-    #expect(try !phases().canContinue(restoring: "monday"))
+    #expect(try !veleroPhases().canContinue(restoring: "monday"))
     #expect(try cluster.get("backups.velero.io", "{.items[*].metadata.name}") == "monday")
   }
 

@@ -1,6 +1,6 @@
 import HelixModel
 
-/// The phases that a cluster move runs at individual sites.
+/// The phases that a move (a failover or failback) runs at individual sites.
 ///
 /// Every phase is idempotent, even after an interruption.
 package protocol ClusterSites {
@@ -61,7 +61,7 @@ package protocol ClusterSites {
   func drill(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws
 }
 
-/// Moves a cluster to a site, or resumes an interrupted move; `run(to:from:)` lists the phases in order.
+/// Runs or resumes a move: a failover or failback of the cluster. `run(to:from:)` lists the phases in order.
 package struct ClusterMove<Sites: ClusterSites> {
   private let sites: Sites
   private let heldRecord: HeldRecord
@@ -150,8 +150,8 @@ package struct ClusterMove<Sites: ClusterSites> {
 
   /// Checks whether the active site has a pending volume restore that is missing from the cluster record.
   ///
-  /// This can happen after a record repair. In that case, the function adds the restore to the record and throws,
-  /// because the operator has not approved a restore.
+  /// This can happen after a cluster record repair. In that case, the function adds the restore to the record and
+  /// throws, because the operator has not approved a restore.
   private func requireRestoredVolumes(after earlier: ClusterRecord) async throws {
     let record = await heldRecord.record
     guard !record.isRestorePending, try await sites.awaitsRestore(at: record.place) else { return }
@@ -266,7 +266,7 @@ package struct ClusterMove<Sites: ClusterSites> {
     for site in names { try await sites.stop(site, movedTo: active) }
   }
 
-  /// Stops the inactive sites after a record repair, and releases the record.
+  /// Stops the inactive sites after a cluster record repair, and releases the record.
   package func completeRepair(stopping names: [SiteName], target: SiteName) async throws {
     // Save snapshots first, to preserve the current data if the operator chose the wrong active site. Ignore failures,
     // because the sites must be stopped regardless.

@@ -39,10 +39,10 @@ extension Failover {
       var status = try await TargetStatus.read(target, at: home, record, now: now)
       let volumes = objects.map { VolumeCoverage($0, target.target, backup: nil) }
       if target.target.isSite {
-        let obstacle =
-          volumes?.obstacle
+        let restoreProblem =
+          volumes?.restoreProblem
           ?? objects?.namespaceRestoreProblem(of: target.target, in: volumes?.backup?.name)
-        status.problems += shared + [obstacle].compactMap(\.self) + (volumes?.warnings ?? [])
+        status.problems += shared + [restoreProblem].compactMap(\.self) + (volumes?.warnings ?? [])
       }
       let lastDrill = record?.passedDrills?[target.name] ?? status.lastServiceDrill
       ui.show(.targetStatus(status, volumes: volumes, lastDrill: lastDrill))

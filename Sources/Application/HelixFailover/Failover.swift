@@ -64,7 +64,7 @@ package struct Failover: TargetFailover {
 
   // MARK: - Commands
 
-  /// Shows what a move would do.
+  /// Shows what a failover or failback would do.
   package func plan(isPlanned: Bool) async throws {
     let survey = try await SiteSurvey(home, file)
     let repair = try repair(survey)
@@ -81,7 +81,7 @@ package struct Failover: TargetFailover {
     guard plan.refusals.isEmpty else { throw Failure(.refused) }
   }
 
-  /// Moves the cluster, or resumes an interrupted move.
+  /// Moves the cluster, or resumes an interrupted failover or failback.
   ///
   /// Failing over from a healthy primary site requires `isPlanned`.
   package func move(to destination: SiteName, isPlanned: Bool) async throws {
@@ -95,7 +95,8 @@ package struct Failover: TargetFailover {
   {
     let (situation, isRepaired) = try await repairedSituation(recorder)
     let isSettled = situation.record.place == destination && situation.record.destination == nil
-    // Return early only for the primary site. For a target, the move still has to write the hosts file and kubeconfig.
+    // Return early only for the primary site. For a target, the failover still has to write the hosts file
+    // and kubeconfig.
     if isRepaired, isSettled, destination == .home { return }
     let outline = try await outline(to: destination, situation, isPlanned: isPlanned)
     ui.show(.moveOutline(outline))
@@ -186,7 +187,7 @@ package struct Failover: TargetFailover {
     return (try situation(try await SiteSurvey(home, file)), true)
   }
 
-  /// Asks for approval, and returns the store to write the record to.
+  /// Asks for approval, and returns the store to write the cluster record to.
   ///
   /// `--auto-approve` is ignored if the repair needs confirmation, or if the store does not enforce conditional writes.
   private func approve(
@@ -205,8 +206,8 @@ package struct Failover: TargetFailover {
     if !settings.autoApprove || !reasons.isEmpty {
       try await ui.awaitApproval(
         of: question, typing: name.rawValue, otherwise: "use --auto-approve")
-      // Validate the record again. During the prompt, a newer record may have been written and then deleted or rolled
-      // back, which a conditional write cannot detect.
+      // Validate the cluster record again. During the prompt, a newer record may have been written and then deleted or
+      // rolled back, which a conditional write cannot detect.
       if repair == nil, case .failure(let problem) = try await SiteSurvey(home, file).record {
         throw Failure(.refused, problem)
       }
@@ -218,7 +219,7 @@ package struct Failover: TargetFailover {
 
   /// Asks for approval, locks the cluster record and runs `work`.
   ///
-  /// Locking fails if the record has changed since the operator reviewed it.
+  /// Locking fails if the cluster record has changed since the operator reviewed it.
   private func withHeldRecord(
     _ stored: StoredRecord, _ recorder: CommandRecorder, _ question: String,
     repairing repair: RecordRepair? = nil,
@@ -257,7 +258,7 @@ package struct Failover: TargetFailover {
 package protocol TargetFailover {
   /// Shows what a failover would do.
   func plan(isPlanned: Bool) async throws
-  /// Moves to the target or to the primary site, or resumes an interrupted move.
+  /// Moves to the target or to the primary site, or resumes an interrupted failover or failback.
   func move(to destination: SiteName, isPlanned: Bool) async throws
   func drill() async throws
 }

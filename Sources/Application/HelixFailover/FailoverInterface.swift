@@ -55,7 +55,7 @@ package enum FailoverNotice {
   case connected(cluster: String, site: SiteName, hostsFile: String?, kubeconfig: String?)
 }
 
-/// The options of a move other than its destination.
+/// The options of a failover or failback other than its destination.
 package struct FailoverChoices: Sendable {
   /// The name of the snapshot to restore instead of the newest snapshot.
   let snapshot: String?
@@ -65,7 +65,7 @@ package struct FailoverChoices: Sendable {
   ///
   /// This site must have the current data.
   let activeSite: SiteName?
-  /// Whether an unattended run may take over the record's lock, even if the holder may still be running.
+  /// Whether an unattended run may take over the cluster record's lock, even if the holder may still be running.
   let takeOver: Bool
 
   package init(snapshot: String?, backup: String?, activeSite: SiteName?, takeOver: Bool) {

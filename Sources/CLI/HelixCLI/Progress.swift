@@ -97,11 +97,11 @@ actor Progress: RunProgress {
   private var isRunning: Bool { state.map { [.running, .stopping].contains($0.phase) } ?? false }
   private var isActive: Bool { isRunning || !hostsBeingQueried.isEmpty }
 
-  private var size: TerminalSize { TerminalSize(of: STDERR_FILENO) ?? .standard }
+  private var terminalSize: TerminalSize { TerminalSize(of: STDERR_FILENO) ?? .standard }
 
   private var screen: RunScreen? {
     state.map {
-      RunScreen(state: $0, style: console.errors, width: size.width, height: size.height)
+      RunScreen(state: $0, style: console.errors, width: terminalSize.width, height: terminalSize.height)
     }
   }
 
@@ -125,7 +125,7 @@ actor Progress: RunProgress {
     } else if !hostsBeingQueried.isEmpty {
       let names = printable(nameRanges(hostsBeingQueried.map(\.rawValue), limit: 4))
       let line = "querying \(counted(hostsBeingQueried.count, "host")): \(names)"
-      lines = [line.columns < size.width ? line : line.fitted(to: size.width - 1)]
+      lines = [line.columns < terminalSize.width ? line : line.fitted(to: terminalSize.width - 1)]
     }
     if StopSignals.areHandlersInstalled {
       console.drawBelowCursor(lines)

@@ -13,7 +13,7 @@ struct RunEstimateTests {
 
   init() throws { (folder, rollout) = (try ScratchFolder(), try ExampleRollout(nodes: 7)) }
 
-  private func store(_ record: String, second: Int = 0) throws {
+  private func storeRunRecord(_ record: String, second: Int = 0) throws {
     try folder.write(record, to: "runs/20261121T05450\(second)Z-1.jsonl")
   }
 
@@ -35,9 +35,9 @@ struct RunEstimateTests {
   )
   func earlierRuns() throws {
     let record = try ExampleRollout.record(rollout.events())
-    try store(record.replacing("\"seconds\":20", with: "\"seconds\":500"))
-    try store(record, second: 1)
-    try store("not a record\n", second: 2)
+    try storeRunRecord(record.replacing("\"seconds\":20", with: "\"seconds\":500"))
+    try storeRunRecord(record, second: 1)
+    try storeRunRecord("not a record\n", second: 2)
     // 1 s for a file, 5 × 20 s for restarts (three servers, the canary, other agents), 2 × 60 s for canary watches.
     #expect(estimate(rollout.plan).seconds == 221)
     #expect(estimate(rollout.plan).basis == .earlierRuns)
@@ -49,10 +49,10 @@ struct RunEstimateTests {
   @Test("ignores failed steps, and runs of other clusters or older versions")
   func ignoredRecords() throws {
     let record = try ExampleRollout.record(rollout.events())
-    try store(record.replacing("\"cluster\":\"home\"", with: "\"cluster\":\"office\""))
-    try store(record.replacing("\"after\":", with: "\"unknown\":"), second: 1)
+    try storeRunRecord(record.replacing("\"cluster\":\"home\"", with: "\"cluster\":\"office\""))
+    try storeRunRecord(record.replacing("\"after\":", with: "\"unknown\":"), second: 1)
     #expect(estimate(rollout.plan).basis == .defaults)
-    try store(try ExampleRollout.record(rollout.events(.rollback)), second: 2)
+    try storeRunRecord(try ExampleRollout.record(rollout.events(.rollback)), second: 2)
     #expect(estimate(rollout.plan).basis == .both)
     #expect(estimate(rollout.plan).seconds == 271)
   }

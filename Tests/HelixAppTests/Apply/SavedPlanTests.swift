@@ -28,10 +28,10 @@ struct SavedPlanTests {
   private func savedPlan(_ plan: Plan) -> SavedPlan {
     SavedPlan(
       request: PlanRequest(inventory: "inventory", playbooks: []), sources: ["a": "1"], hosts: [],
-      plan: plan, key: key("a"))
+      plan: plan, key: fingerprinter("a"))
   }
 
-  private func key(_ digit: Character) -> KeyedFingerprinter {
+  private func fingerprinter(_ digit: Character) -> KeyedFingerprinter {
     KeyedFingerprinter(
       key: SecretValue(Array(String(repeating: digit, count: 64).utf8)),
       secrets: FolderSecretStore(folder: "secrets"))
@@ -74,11 +74,11 @@ struct SavedPlanTests {
   func otherKey() throws {
     var saved = savedPlan(try plan(writing: "hello"))
     #expect(saved.changedSources(now: ["a": "1"]) == [])
-    #expect(saved.keyMismatchError(now: key("a")) == nil)
+    #expect(saved.keyMismatchError(now: fingerprinter("a")) == nil)
     #expect(
-      saved.keyMismatchError(now: key("b"))?.remedy?.contains("HELIX_FINGERPRINT_KEY_FILE") == true)
+      saved.keyMismatchError(now: fingerprinter("b"))?.remedy?.contains("HELIX_FINGERPRINT_KEY_FILE") == true)
     // Older saved plans have no identifier of the fingerprint key.
     saved.sources = ["a": "1"]
-    #expect(saved.keyMismatchError(now: key("b")) == nil)
+    #expect(saved.keyMismatchError(now: fingerprinter("b")) == nil)
   }
 }

@@ -39,11 +39,11 @@ struct NewProjectTests {
   }
 
   @discardableResult
-  private func initialize(_ variables: [String: String] = [:]) throws -> ProcessResult {
+  private func runInit(_ variables: [String: String] = [:]) throws -> ProcessResult {
     try runExpectingSuccess(helixInfra, ["init", "home"] + Self.hosts, variables)
   }
 
-  private func token(_ variables: [String: String] = [:]) throws -> String {
+  private func decryptedToken(_ variables: [String: String] = [:]) throws -> String {
     let arguments = ["decrypt", "--extract", #"["k3s-token"]"#, Self.secretsFile]
     let token = try runExpectingSuccess("sops", arguments, variables).output
     try #require(token.count == 52)
@@ -66,7 +66,7 @@ struct NewProjectTests {
 
   @Test("writes a valid project and prints the next command")
   func writesValidProject() throws {
-    let result = try initialize()
+    let result = try runInit()
     #expect(result.errors == "")
     #expect(result.output.contains("Next: helix-infra apply\n"))
     #expect(
@@ -100,7 +100,7 @@ struct NewProjectTests {
 
   @Test("validate warns about a misspelled secret name without needing an age key")
   func misspelledSecret() throws {
-    try initialize()
+    try runInit()
     try runExpectingSuccess("sed", ["-i", "s/k3s-token/k3s-tokn/", "inventory/cluster.yaml"])
     let errors = try runExpectingSuccess(helixInfra, ["validate"], ["HOME": scratch.path]).errors
     #expect(
@@ -110,7 +110,7 @@ struct NewProjectTests {
 
   @Test("error suggestions and shell completion offer the generated host and group names")
   func suggestsAndCompletesNames() throws {
-    try initialize()
+    try runInit()
     for (given, meant) in [("worker", "agent"), ("worker-1", "agent-1"), ("master", "server")] {
       let errors = try execute(helixInfra, ["validate", "--limit", given]).errors
       #expect(errors.contains("did you mean \"\(meant)\"?"), "\(errors)")
@@ -124,7 +124,7 @@ struct NewProjectTests {
 
   @Test("the $schema comment in cluster.yaml points to the correct schema")
   func schema() throws {
-    try initialize()
+    try runInit()
     let line = scratch.text(of: "project/inventory/cluster.yaml").prefix { $0 != "\n" }
     let path = line.trimmingPrefix("# yaml-language-server: $schema=")
     let schema = try runExpectingSuccess(helixInfra, ["schema", "cluster"]).output
@@ -133,12 +133,12 @@ struct NewProjectTests {
 
   @Test("keeps the generated age key and plaintext secrets out of git")
   func keepsSecretsOutOfGit() throws {
-    let result = try initialize()
+    let result = try runInit()
     #expect(result.output.contains(scratch.file(Self.keyFile)))
     #expect(result.output.contains("Back it up"))
     #expect(try scratch.mode(of: Self.keyFile) == 0o600)
     try scratch.write("a-later-secret\n", to: "project/secrets/password")
-    let (token, staged) = (try token(), try stageAllFiles())
+    let (token, staged) = (try decryptedToken(), try stageAllFiles())
     #expect(staged.contains(Self.secretsFile))
     for secret in [token, "AGE-SECRET-KEY-", "a-later-secret"] {
       #expect(!staged.contains(secret) && !result.all.contains(secret))
@@ -150,7 +150,7 @@ struct NewProjectTests {
   func projectIsHome() throws {
     let variables = ["HOME": scratch.file("project")]
     _ = try generateKey("project/.config/sops/age/keys.txt")
-    try initialize(variables)
+    try runInit(variables)
     try scratch.write("client-key-data: a2V5\n", to: "project/.kube/config")
     let staged = try stageAllFiles(variables)
     #expect(!staged.contains("AGE-SECRET-KEY-") && !staged.contains("client-key-data"))
@@ -161,10 +161,10 @@ struct NewProjectTests {
     let recipient = try generateKey(path)
     let key = scratch.text(of: path)
     let variables = path == Self.keyFile ? [:] : ["SOPS_AGE_KEY_FILE": scratch.file(path)]
-    #expect(try !initialize(variables).output.contains("Back it up"))
+    #expect(try !runInit(variables).output.contains("Back it up"))
     #expect(scratch.text(of: path) == key)
     #expect(scratch.text(of: "project/.sops.yaml").contains(recipient))
-    _ = try token(variables)
+    _ = try decryptedToken(variables)
     #expect(try !stageAllFiles().contains("AGE-SECRET-KEY-"))
   }
 
@@ -183,9 +183,9 @@ struct NewProjectTests {
   func existingRules(rule: String) throws {
     let rules = "creation_rules:\n  - age: \(try generateKey(Self.keyFile))\n    \(rule)\n"
     try scratch.write(rules, to: "project/.sops.yaml")
-    try initialize()
+    try runInit()
     #expect(scratch.text(of: "project/.sops.yaml") == rules)
-    let token = try token()
+    let token = try decryptedToken()
     #expect(try !stageAllFiles().contains(token))
   }
 
@@ -194,7 +194,7 @@ struct NewProjectTests {
     try scratch.write(
       "creation_rules:\n  - age: \(try generateKey(Self.keyFile))\n    encrypted_regex: ^data$\n",
       to: "project/.sops.yaml")
-    #expect(try initialize().errors.contains("stored in plaintext"))
+    #expect(try runInit().errors.contains("stored in plaintext"))
     #expect(try scratch.mode(of: "project/secrets/k3s-token") == 0o600)
     #expect(try !stageAllFiles().contains(scratch.text(of: "project/secrets/k3s-token")))
     try runExpectingSuccess(helixInfra, ["validate"])
@@ -203,7 +203,7 @@ struct NewProjectTests {
   @Test("keeps the lines of an existing .gitignore")
   func gitignore() throws {
     try scratch.write("*.kubeconfig\nbuild", to: "project/.gitignore")
-    try initialize()
+    try runInit()
     #expect(
       scratch.text(of: "project/.gitignore")
         == "*.kubeconfig\nbuild\n/.helix-infra/\n/secrets/**\n!/secrets/**/\n!/secrets/**/*.sops.yaml\n"
@@ -226,12 +226,12 @@ struct NewProjectTests {
 
   @Test("does not replace the encrypted token when init runs again")
   func keepsToken() throws {
-    try initialize()
-    let before = try token()
+    try runInit()
+    let before = try decryptedToken()
     try runExpectingSuccess("rm", ["-r", "inventory", "playbooks", "Taskfile.yml", ".schemas"])
     let result = try execute(helixInfra, ["init", "home"] + Self.hosts)
     #expect(result.status == 1 && result.errors.contains("with another value"), "\(result.all)")
-    #expect(try token() == before)
+    #expect(try decryptedToken() == before)
   }
 
   @Test("writes addresses and the user name so that Ansible parses them as strings")

@@ -22,8 +22,8 @@ struct VersionLocationTests {
       strategy: .ssh, through: [Located(hop, at: at(7))],
       controller: .init(version: Located("", at: at(6))), servers: .init(location: at(6)),
       agents: .init(location: at(6)), location: at(6))
-    #expect(spec.place(of: wanted.description) == .source(at(2)))
-    #expect(spec.place(of: hop.description) == .source(at(7)))
-    #expect(spec.place(of: "v1.2.3+k3s1") == nil)
+    #expect(spec.versionLocation(of: wanted.description) == .source(at(2)))
+    #expect(spec.versionLocation(of: hop.description) == .source(at(7)))
+    #expect(spec.versionLocation(of: "v1.2.3+k3s1") == nil)
   }
 }

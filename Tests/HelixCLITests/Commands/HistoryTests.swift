@@ -16,7 +16,7 @@ struct HistoryTests {
     record = try ExampleRollout.record(ExampleRollout(nodes: 7).events())
   }
 
-  private func store(_ record: String, second: Int = 0) throws {
+  private func storeRunRecord(_ record: String, second: Int = 0) throws {
     try folder.write(record, to: ".helix-infra/runs/20261121T05450\(second)Z-1.jsonl")
   }
 
@@ -28,15 +28,15 @@ struct HistoryTests {
 
   @Test("\"history last\" shows the newest run and clamps an overflowing duration")
   func showsLastRun() throws {
-    try store(record)
-    try store(record.replacing(/"seconds":\d+/, with: #""seconds":1e300"#), second: 1)
+    try storeRunRecord(record)
+    try storeRunRecord(record.replacing(/"seconds":\d+/, with: #""seconds":1e300"#), second: 1)
     #expect(try output(helixInfra, "history", "last").contains("done after 1000000000 s"))
     #expect(try output(helixInfra, "history").contains(/221 s .*\n.* 1000000000 s\b/))
   }
 
   @Test("wraps rows at word boundaries in a narrow terminal")
   func wrapping() throws {
-    try store(record)
+    try storeRunRecord(record)
     let command = "stty cols 60 rows 20; \(shellQuoted(helixInfra)) history"
     let lines = try output("script", "-qec", command, "/dev/null").split(separator: "\r\n")
     #expect(lines.count > 1 && lines.allSatisfy { $0.count <= 60 }, "\(lines)")
@@ -47,9 +47,9 @@ struct HistoryTests {
 
   @Test("includes a failed wait for quorum in the critical path")
   func failedWait() throws {
-    let (first, second) = (restart(of: "a"), restart(of: "b"))
+    let (first, second) = (restartStepID(of: "a"), restartStepID(of: "b"))
     let wait = Event.stepWaiting(.init(step: second, title: "", words: "", after: [first]))
-    try store(
+    try storeRunRecord(
       ExampleRollout.record([
         (0, .stepStarted(.init(step: first, title: "", host: "a", after: []))),
         (5, .stepEnded(.init(step: first, outcome: .done, seconds: 5))), (5, wait), (9, wait),
@@ -60,7 +60,7 @@ struct HistoryTests {
     #expect(path.map { [$0.start, $0.end] } == [[0, 5], [5, 60]])
   }
 
-  private func restart(of host: HostName) -> StepID {
+  private func restartStepID(of host: HostName) -> StepID {
     StepID(ResourceAddress(host: host, kind: "k3s-service"), "restart")
   }
 }

@@ -72,7 +72,7 @@ struct LockDocumentTests {
     "the document matches its schema",
     .enabled(if: JSONSchemaOracle.isInstalled, "Python's jsonschema is not installed"))
   func schema() throws {
-    #expect(try check(Self.document()).status == 0)
+    #expect(try validateAgainstSchema(Self.document()).status == 0)
   }
 
   @Test(
@@ -87,10 +87,10 @@ struct LockDocumentTests {
     let document = try Self.document()
     let invalid = document.replacingOccurrences(of: word, with: other)
     #expect(invalid != document)
-    #expect(try check(invalid).status != 0)
+    #expect(try validateAgainstSchema(invalid).status != 0)
   }
 
-  private func check(_ document: String) throws -> ProcessResult {
+  private func validateAgainstSchema(_ document: String) throws -> ProcessResult {
     let file = FileManager.default.temporaryDirectory
       .appending(path: "helix-lock-\(UUID().uuidString).json")
     defer { try? FileManager.default.removeItem(at: file) }

@@ -12,7 +12,7 @@ import Testing
 @Suite("logs")
 struct LogsTests {
   /// The output of journal-page.sh on Debian 13 (systemd 257), for a service that fails to start.
-  private func recording() throws -> String {
+  private func recordedJournal() throws -> String {
     try String(
       contentsOf: repository.appending(path: "Tests/HelixCLITests/Fixtures/logs/failed-start.txt"),
       encoding: .utf8)
@@ -20,7 +20,7 @@ struct LogsTests {
 
   @Test("prints every line with its host, time and source, and escapes control characters")
   func rendering() throws {
-    let lines = JournalPage(try recording()).entries.flatMap { $0.lines() }
+    let lines = JournalPage(try recordedJournal()).entries.flatMap { $0.lines() }
     let text = ExecText(hosts: ["a", "bb"]).output(lines: lines, of: "a")
     #expect(
       text == #"""
@@ -37,7 +37,7 @@ struct LogsTests {
 
   @Test("redacts a message before it is split into lines")
   func redaction() throws {
-    let entry = JournalPage(try recording()).entries[2]
+    let entry = JournalPage(try recordedJournal()).entries[2]
     var redactor = JournalRedactor(
       TextRedactor(values: [(name: "x", value: SecretValue("first\nsecond"))]))
     let lines = JournalEntry.redactedLines(of: [(host: "a", entry: entry)], &redactor)
@@ -68,7 +68,7 @@ struct LogsTests {
 
   @Test("skips an entry truncated by the output limit")
   func truncatedEntry() throws {
-    #expect(JournalPage(String(try recording().dropLast(20))).entries.count == 5)
+    #expect(JournalPage(String(try recordedJournal().dropLast(20))).entries.count == 5)
   }
 
   @Test(
@@ -91,15 +91,15 @@ struct LogsTests {
 
   @Test("with -n 0, a host is not reported as empty")
   func zeroLines() async throws {
-    let hosts = ScriptedJournals(["a": [page([])], "b": [page([], "absent")]])
+    let hosts = ScriptedJournals(["a": [journalPage([])], "b": [journalPage([], "absent")]])
     #expect(try await hosts.read(JournalQuery(lines: 0)).events == ["b empty false"])
   }
 
   @Test("merges the pages of several hosts by time, and prints no entry twice")
   func mergesPagesByTime() async throws {
     let hosts = ScriptedJournals([
-      "a": [page([1, 2], "more"), page([2, 3, 7], "more"), page([7, 8])],
-      "b": [page([4, 6, 5, 9])],
+      "a": [journalPage([1, 2], "more"), journalPage([2, 3, 7], "more"), journalPage([7, 8])],
+      "b": [journalPage([4, 6, 5, 9])],
     ])
     let result = try await hosts.read()
     #expect(result.events == ["a 1", "a 2", "a 3", "b 4", "b 6", "b 5", "a 7", "a 8", "b 9"])
@@ -110,7 +110,7 @@ struct LogsTests {
   @Test("reports unreachable hosts and missing journals while showing the remaining logs")
   func reportsHostProblems() async throws {
     let result = try await ScriptedJournals([
-      "a": [unreachable], "b": [page([])], "c": [page([], "absent")], "d": [page([1])],
+      "a": [unreachable], "b": [journalPage([])], "c": [journalPage([], "absent")], "d": [journalPage([1])],
     ]).read()
     #expect(result.events == ["a failed", "b empty true", "c empty false", "d 1"])
     #expect(result.status == 255)
@@ -121,7 +121,7 @@ struct LogsTests {
   @Test("--follow resumes after an outage but skips hosts that never responded")
   func followsAcrossOutage() async throws {
     let hosts = ScriptedJournals([
-      "a": [page([1]), page([1, 2]), unreachable, unreachable, page([2, 3])], "b": [unreachable],
+      "a": [journalPage([1]), journalPage([1, 2]), unreachable, unreachable, journalPage([2, 3])], "b": [unreachable],
     ])
     let result = try await hosts.read(followingUntil: "a 3")
     #expect(result.events == ["b failed", "a 1", "a 2", "a failed", "a recovered", "a 3"])
@@ -131,13 +131,13 @@ struct LogsTests {
 
   @Test("--follow keeps reading other hosts when one host hangs")
   func hangingHost() async throws {
-    let hosts = ScriptedJournals(["a": [page([1])], "b": [page([2]), page([2]), page([2, 3])]])
+    let hosts = ScriptedJournals(["a": [journalPage([1])], "b": [journalPage([2]), journalPage([2]), journalPage([2, 3])]])
     #expect(try await hosts.read(followingUntil: "b 3").events == ["a 1", "b 2", "b 3"])
   }
 
   private let unreachable = ParallelExec.Outcome.unreachable(Diagnostic("cannot connect"))
 
-  private func page(_ times: [Int], _ last: String = "") -> ParallelExec.Outcome {
+  private func journalPage(_ times: [Int], _ last: String = "") -> ParallelExec.Outcome {
     let entries = times.map { #"{"__CURSOR":"c\#($0)","__REALTIME_TIMESTAMP":"\#($0)"}"# }
     return .ended(
       CommandOutput(status: 0, output: (["now 0"] + entries + [last]).joined(separator: "\n")))

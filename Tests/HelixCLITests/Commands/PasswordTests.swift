@@ -87,7 +87,7 @@ struct PasswordTests {
 
   @Test("hides the typed password, supports backspace, and restores the terminal")
   func terminal() throws {
-    let folder = try project()
+    let folder = try makeProject()
     defer { try? FileManager.default.removeItem(at: folder) }
     let ran = try run(
       "python3",
@@ -106,7 +106,7 @@ struct PasswordTests {
 
   @Test("reports an error if there is no terminal for the prompt")
   func noTerminal() throws {
-    let folder = try project()
+    let folder = try makeProject()
     defer { try? FileManager.default.removeItem(at: folder) }
     let ran = try run(
       "setsid", ["--wait", helixInfra, "exec", "-k", "localhost", "--", "true"], in: folder)
@@ -121,7 +121,7 @@ struct PasswordTests {
   }
 
   /// Creates a project directory with one host in its inventory.
-  private func project() throws -> URL {
+  private func makeProject() throws -> URL {
     let folder = FileManager.default.temporaryDirectory
       .appendingPathComponent("helix-password-\(UUID().uuidString)")
     let inventory = folder.appendingPathComponent("inventory")

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("simulating a plan with injected faults")
 struct SimulateTests {
-  private func setup() throws -> SimulationSetup {
+  private func makeSimulationSetup() throws -> SimulationSetup {
     let steps = (1...3).map { number in
       let host = HostName("master-\(number)")
       return Step(
@@ -23,8 +23,8 @@ struct SimulateTests {
     return SimulationSetup(plan)
   }
 
-  private func problem(_ fault: String) throws -> Diagnostic? {
-    let setup = try setup()
+  private func faultDiagnostic(_ fault: String) throws -> Diagnostic? {
+    let setup = try makeSimulationSetup()
     do throws(Diagnostics) {
       _ = try FaultRequest.resolve(FaultRequest.read([fault]), in: setup)
       return nil
@@ -35,20 +35,20 @@ struct SimulateTests {
 
   @Test("rejects unknown hosts, steps and fault kinds, and suggests the nearest name")
   func rejectsUnknownNames() throws {
-    #expect(try problem("kind=lost,host=master-22")?.remedy == "did you mean \"master-2\"?")
-    #expect(try problem("kind=los,host=master-2")?.remedy == "did you mean \"lost\"?")
+    #expect(try faultDiagnostic("kind=lost,host=master-22")?.remedy == "did you mean \"master-2\"?")
+    #expect(try faultDiagnostic("kind=los,host=master-2")?.remedy == "did you mean \"lost\"?")
     #expect(
-      try problem("kind=fail,step=master-2/k3s-service#restar")?.remedy
+      try faultDiagnostic("kind=fail,step=master-2/k3s-service#restar")?.remedy
         == "did you mean \"master-2/k3s-service#restart\"?")
-    #expect(try problem("kind=lost")?.summary == "--fault \"kind=lost\" does not specify a host")
-    #expect(try problem("hots=x")?.summary == "invalid --fault \"hots=x\"")
-    #expect(try problem("kind=broken,host=master-2") == nil)
-    #expect(try problem("kind=voter-dies,host=master-1,step=master-2/*") == nil)
+    #expect(try faultDiagnostic("kind=lost")?.summary == "--fault \"kind=lost\" does not specify a host")
+    #expect(try faultDiagnostic("hots=x")?.summary == "invalid --fault \"hots=x\"")
+    #expect(try faultDiagnostic("kind=broken,host=master-2") == nil)
+    #expect(try faultDiagnostic("kind=voter-dies,host=master-1,step=master-2/*") == nil)
   }
 
   @Test("does not restart more servers after a restart fails")
   func failedRestart() throws {
-    let setup = try setup()
+    let setup = try makeSimulationSetup()
     let faults = try FaultRequest.resolve(
       FaultRequest.read(["kind=broken,step=master-1/*"]), in: setup)
     let report = SimulationBatch(setup: setup, faults: faults, parallelism: 10, seed: 1, runs: 1)
@@ -69,7 +69,7 @@ struct SimulateTests {
 
   @Test("an etcd member recovers after a change that fails its health check is rolled back")
   func badChange() throws {
-    let setup = try setup()
+    let setup = try makeSimulationSetup()
     let faults = try FaultRequest.resolve(
       FaultRequest.read(["kind=bad-change,step=master-1/*"]), in: setup)
     let report = SimulationBatch(setup: setup, faults: faults, parallelism: 10, seed: 1, runs: 1)
@@ -85,7 +85,7 @@ struct SimulateTests {
 
   @Test("random runs with the same seed have the same result")
   func sameSeed() throws {
-    let setup = try setup()
+    let setup = try makeSimulationSetup()
     let report = {
       try SimulationBatch(setup: setup, faults: nil, parallelism: 10, seed: 7, runs: 50).report
         .jsonDocument()

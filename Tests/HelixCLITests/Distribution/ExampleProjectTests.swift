@@ -20,33 +20,33 @@ struct ExampleProjectTests {
   @Test("setup creates a valid project and never replaces the key or token")
   func setup() throws {
     try copyExample()
-    try task("setup")
+    try runTask("setup")
     let files = [".age.key", ".sops.yaml", Self.secretsFile]
     let created = files.map(project.text)
     #expect(project.text(of: Self.secretsFile).hasPrefix("k3s-token: ENC["))
     let recipient = try #require(project.text(of: ".age.key").firstMatch(of: /age1\w+/)).0
     #expect(project.text(of: ".sops.yaml") == ProjectRules.text(for: String(recipient)))
-    try task("setup")
+    try runTask("setup")
     #expect(files.map(project.text) == created)
 
     try #require(try run("git", ["init", "--quiet", project.path]).status == 0)
-    for result in [try task("validate"), try task("secrets"), try task("inventory")] {
+    for result in [try runTask("validate"), try runTask("secrets"), try runTask("inventory")] {
       #expect(!result.all.contains("warning"), "\(result.all)")
     }
 
     try FileManager.default.removeItem(atPath: project.file(".age.key"))
-    #expect(try task("setup", succeeds: false).errors.contains(".age.key is missing"))
+    #expect(try runTask("setup", succeeds: false).errors.contains(".age.key is missing"))
     #expect(project.text(of: ".age.key").isEmpty)
   }
 
   @Test("setup:linode requires a token and never replaces a stored token")
   func linode() throws {
     try copyExample()
-    try task("setup:linode", succeeds: false)
+    try runTask("setup:linode", succeeds: false)
     #expect(project.text(of: "inventory/linode.yaml").isEmpty)
     let token = #"canary '"$(false) %s {{.HELIX}}"#
-    #expect(try !task("setup:linode", linodeToken: token).all.contains("canary"))
-    try task("setup:linode", linodeToken: "another")
+    #expect(try !runTask("setup:linode", linodeToken: token).all.contains("canary"))
+    try runTask("setup:linode", linodeToken: "another")
     #expect(project.text(of: "inventory/linode.yaml").contains("pools:"))
     let stored = try run(
       helixInfra, ["secrets", "decrypt", Self.secretsFile, "--extract", #"["linode-token"]"#],
@@ -57,8 +57,8 @@ struct ExampleProjectTests {
   @Test("every task has a test and a description")
   func coverage() throws {
     try copyExample()
-    let names = try task("--list-all").output.matches(of: /\n\* (\S+):/).map { String($0.1) }
-    let listed = try task("default").output
+    let names = try runTask("--list-all").output.matches(of: /\n\* (\S+):/).map { String($0.1) }
+    let listed = try runTask("default").output
     let labTests = repository.appending(path: "Tests/LabTests/ExampleTaskTests.swift")
     let tests = try [URL(filePath: #filePath), labTests].map {
       try String(contentsOf: $0, encoding: .utf8)
@@ -74,8 +74,8 @@ struct ExampleProjectTests {
   func releasedExampleIsValid() throws {
     try #require(try run("cp", ["-r", releasedExample.path + "/.", project.path]).status == 0)
     try project.write("a-plaintext-token\n", to: "secrets/k3s-token")
-    try task("validate")
-    #expect(try task("inventory").output.contains("worker-4"))
+    try runTask("validate")
+    #expect(try runTask("inventory").output.contains("worker-4"))
   }
 
   /// Copies the files listed in docs/getting-started/example.md, without adapting them to the test lab.
@@ -85,7 +85,7 @@ struct ExampleProjectTests {
   }
 
   @discardableResult
-  private func task(_ name: String, linodeToken: String = "", succeeds: Bool = true) throws
+  private func runTask(_ name: String, linodeToken: String = "", succeeds: Bool = true) throws
     -> ProcessResult
   {
     let environment = Moto.environment(home: project.path)

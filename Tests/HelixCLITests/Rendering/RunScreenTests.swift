@@ -125,21 +125,21 @@ struct RunScreenTests {
       "\(helixInfra) apply --auto-approve --summary; echo exit $?; read -r _")
     defer { _ = try? tmux("kill-server") }
     var screen = ""
-    func shows(_ pattern: some RegexComponent) throws -> Bool {
+    func screenShows(_ pattern: some RegexComponent) throws -> Bool {
       try pollBlocking {
         screen = try tmux("capture-pane", "-p", "-S", "-")
         return screen.contains(pattern)
       }
     }
     try #require(
-      try shows(/localhost  write .*  ([2-9]|\d\d)s\/2m\n\[[-#]{20}\] \d+%  0\/1 node done/),
+      try screenShows(/localhost  write .*  ([2-9]|\d\d)s\/2m\n\[[-#]{20}\] \d+%  0\/1 node done/),
       "\(screen)")
     #expect(screen.ranges(of: "node done").count == 1, "\(screen)")
     // Simulate the line that go-task prints to the same terminal after Ctrl-C.
     let device = try tmux("display-message", "-p", "#{pane_tty}").trimmingCharacters(in: .newlines)
     _ = try run("sh", ["-c", #"echo 'task: Signal received' >"$0""#, device])
     try folder.write("", to: "go")
-    try #require(try shows(/exit 0/), "\(screen)")
+    try #require(try screenShows(/exit 0/), "\(screen)")
     #expect(
       screen.contains(
         /to delete\.\ntask: Signal received\nlocalhost  done +\w+s\nApply: 1 step, 1 done/),

@@ -12,7 +12,7 @@ struct ReportTests {
   /// An HTML injection payload for host names.
   ///
   /// It has no slashes, because host names cannot contain them.
-  private static let hostile = #""'><img src=x onerror=alert(1)><script>alert(2)&amp;<!--"#
+  private static let htmlInjection = #""'><img src=x onerror=alert(1)><script>alert(2)&amp;<!--"#
   private static let hostileContent =
     #"</span></pre></details></script><img src=//example.invalid/x onerror=alert(1)>&lt;<!--"#
 
@@ -135,7 +135,7 @@ struct ReportTests {
   @Test("escapes untrusted text and has sufficient contrast in both colour schemes")
   func hostile() throws {
     let rollout = try ExampleRollout(
-      nodes: 4, content: "+\(Self.hostileContent)\u{202E}", suffix: Self.hostile)
+      nodes: 4, content: "+\(Self.hostileContent)\u{202E}", suffix: Self.htmlInjection)
     try folder.write(rollout.savedPlanText(), to: "next.plan")
     try folder.write(
       ExampleRollout.record(rollout.events(.rollback, log: Self.hostileContent)), to: "run.jsonl")
@@ -147,7 +147,7 @@ struct ReportTests {
         Self.overflowCheckAction,
         "scheme:light", page, Self.lowestContrastAction, "scheme:dark", page,
         Self.lowestContrastAction)
-      #expect(values[0].hasPrefix("master-1\(Self.hostile)|master-2\(Self.hostile)|"))
+      #expect(values[0].hasPrefix("master-1\(Self.htmlInjection)|master-2\(Self.htmlInjection)|"))
       #expect(values[1].contains(Self.hostileContent) && !values[1].contains("\u{202E}"))
       #expect(values[2...3] == ["0", "false"])
       #expect(values[4] != values[6])

@@ -31,7 +31,7 @@ struct TeamTests {
   }
 
   /// Returns the command in `output` that begins with `start`.
-  private func command(_ start: String, in output: String) throws -> String {
+  private func suggestedCommand(_ start: String, in output: String) throws -> String {
     let range = try #require(output.range(of: start), "\(output)")
     return String(output[range.lowerBound...]).components(separatedBy: "\n")[0]
   }
@@ -66,9 +66,9 @@ struct TeamTests {
     let refusal = try shell(decrypt, as: "bob", succeeds: false)
     // The message text must name the file, because plans show errors without their source location.
     #expect(refusal.contains("cannot decrypt manifests/s.yaml"), "\(refusal)")
-    let keygen = try command("helix-infra secrets keygen", in: refusal)
+    let keygen = try suggestedCommand("helix-infra secrets keygen", in: refusal)
     #expect(try shell("helix-infra secrets doctor", as: "bob", succeeds: false).contains(keygen))
-    let grant = try command("helix-infra secrets updatekeys", in: shell(keygen, as: "bob"))
+    let grant = try suggestedCommand("helix-infra secrets updatekeys", in: shell(keygen, as: "bob"))
     #expect(try shell(decrypt, as: "bob", succeeds: false).contains(grant))
     try shell("\(grant) --yes", as: "bob", succeeds: false)
     try shell("\(grant) --dry-run && git diff --quiet && \(grant) --yes")
@@ -85,10 +85,10 @@ struct TeamTests {
     try addApplication()
     let check = try shell("\(removingRule)\nhelix-infra secrets check", succeeds: false)
     #expect(!check.contains("canary"))
-    let encrypt = try command("helix-infra secrets encrypt", in: check)
-    if !removingRule.isEmpty { try shell(command("printf ", in: shell(encrypt, succeeds: false))) }
+    let encrypt = try suggestedCommand("helix-infra secrets encrypt", in: check)
+    if !removingRule.isEmpty { try shell(suggestedCommand("printf ", in: shell(encrypt, succeeds: false))) }
     let staged = try shell("git add -A && \(encrypt) && helix-infra secrets check", succeeds: false)
-    try shell(command("git add", in: staged))
+    try shell(suggestedCommand("git add", in: staged))
     #expect(try !shell("helix-infra secrets check && helix-infra validate").contains("warning"))
     let text = scratch.text(of: "alice/project/manifests/s.yaml")
     #expect(text.contains("kind: Secret") && !text.contains("canary"))
@@ -166,6 +166,6 @@ struct TeamTests {
     #expect(added.contains("a.sops.yaml") && !added.contains("plain.yaml"))
     let older = try shell(
       "echo '/secrets/*' >.gitignore; helix-infra secrets encrypt -i secrets/apps/b.sops.yaml")
-    try shell(command("git add --force", in: older))
+    try shell(suggestedCommand("git add --force", in: older))
   }
 }

@@ -112,7 +112,7 @@ struct FailoverProject {
     _ = try aws("s3", "cp", file, Self.recordAddress)
   }
 
-  /// Returns the record in the bucket.
+  /// Returns the cluster record in the bucket.
   func record() throws -> ClusterRecord {
     try JSONDecoder().decode(
       ClusterRecord.self, from: Data(try aws("s3", "cp", Self.recordAddress, "-").utf8))

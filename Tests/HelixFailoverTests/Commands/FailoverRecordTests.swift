@@ -115,7 +115,7 @@ struct FailoverRecordTests {
       status.output.contains("The active site of home is home; a move to dublin is incomplete"))
   }
 
-  @Test("resumes an interrupted move with the original command line")
+  @Test("resumes an interrupted failover with the original command line")
   func resumedMove() throws {
     let old = try project.uploadSnapshot("home", hoursAgo: 30)
     _ = try project.uploadSnapshot("home", hoursAgo: 1)

@@ -26,10 +26,10 @@ struct FailoverSafetyTests {
     try project.aws("s3", "cp", file, FailoverProject.recordAddress)
   }
 
-  /// Repairs the record to make the primary site active.
+  /// Repairs the cluster record to make the primary site active.
   ///
   /// The failback that follows is refused, because the primary site is down.
-  private func repair() throws -> ProcessResult {
+  private func repairClusterRecord() throws -> ProcessResult {
     try project.helix("failover", "back", "dublin", "--place", "home", "--auto-approve")
   }
 
@@ -38,7 +38,7 @@ struct FailoverSafetyTests {
     try upload(record: #"{"cluster": "ho"#)
     expect(try project.helix("plan"), 4, "cannot be decoded", "--place home", "--place dublin")
     let before = project.now
-    expect(try repair(), 4, "The cluster record was repaired")
+    expect(try repairClusterRecord(), 4, "The cluster record was repaired")
     #expect(try project.record().number >= before)
     #expect(try !project.helix("history").output.contains("aborted"))
 
@@ -52,8 +52,8 @@ struct FailoverSafetyTests {
 
     try upload(record: #"{"version": 3, "stage": "unheard-of"}"#)
     expect(try project.helix("plan"), 4, "has unsupported format version 3")
-    expect(try repair(), 1, "has unsupported format version 3")
-    // Without the CLI, the record is unreachable.
+    expect(try repairClusterRecord(), 1, "has unsupported format version 3")
+    // Without the CLI, the cluster record is unreachable.
     expect(
       try project.helix("plan", path: project.folder.file("empty")), 4,
       "warning: cannot access the cluster record of home")
@@ -101,7 +101,7 @@ struct FailoverSafetyTests {
       try project.helix(back, path: try pathWithUnconditionalAWS("")), 4,
       "does not enforce conditional writes")
 
-    // Simulate another operator completing the failover after this run has read the record.
+    // Simulate another operator completing the failover after this run has read the cluster record.
     let moved = try project.folder.write(
       #"{"cluster": "home", "number": 9, "place": "dublin", "stage": "serving", "version": 1}"#,
       to: "moved.json")

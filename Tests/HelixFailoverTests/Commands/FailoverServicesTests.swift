@@ -44,7 +44,7 @@ struct FailoverServicesTests {
     output.split(whereSeparator: \.isWhitespace).map(String.init).sorted()
   }
 
-  private func state() throws -> (tasks: [String], record: [String]) {
+  private func tasksAndDNSRecord() throws -> (tasks: [String], record: [String]) {
     (
       words(
         try project.aws(
@@ -70,12 +70,12 @@ struct FailoverServicesTests {
   func failover() throws {
     if isLongRun {
       try helix("failover", "drill", "front")
-      #expect(try state() == (["0"], []))
+      #expect(try tasksAndDNSRecord() == (["0"], []))
       #expect(try helix("failover", "status").output.contains("drill     last passed"))
     }
     try helix("failover", "apply", "front")
     let addresses = words(project.folder.text(of: "checked"))
-    #expect(try addresses.count == 2 && state() == (["2"], addresses))
+    #expect(try addresses.count == 2 && tasksAndDNSRecord() == (["2"], addresses))
     let group = try project.aws(
       "ecs", "describe-services", "--cluster", "helix-home-front", "--services", "page", "--query",
       "services[0].loadBalancers[0].targetGroupArn", "--output", "text")
@@ -89,14 +89,14 @@ struct FailoverServicesTests {
     try writeTarget(image: "nginx:1.28")
     let applied = try project.helix("apply", "--auto-approve")
     #expect(applied.all.contains("would scale PageService to 0"), "\(applied.all)")
-    #expect(try state() == (["2"], addresses))
+    #expect(try tasksAndDNSRecord() == (["2"], addresses))
     if isLongRun {
       #expect(
         try helix("failover", "apply", "front").errors.contains("keep their earlier settings"))
     }
 
     try helix("failover", "back", "front")
-    #expect(try state() == (["0"], ["203.0.113.7"]))
+    #expect(try tasksAndDNSRecord() == (["0"], ["203.0.113.7"]))
     #expect(try project.aws("s3", "ls", "s3://backups") == "", "the cluster record was written")
   }
 
@@ -111,6 +111,6 @@ struct FailoverServicesTests {
       ["-c", #"echo $$ >pid; exec "$0" failover drill front --auto-approve"#, helixInfra],
       in: URL(filePath: project.folder.path), environment: project.environment)
     #expect(result.status == 130, "\(result.all)")
-    #expect(try state() == (["0"], []))
+    #expect(try tasksAndDNSRecord() == (["0"], []))
   }
 }

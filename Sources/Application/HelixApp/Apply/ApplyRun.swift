@@ -105,7 +105,7 @@ package struct ApplyRun: Sendable {
         if parent == nil { await checkEndpoint(after: plan, session, signals) }
         await session.close()
       }
-      try conclude(RunOutcome(plan: plan, summary: summary), lost: await held?.lossReason)
+      try reportOutcome(RunOutcome(plan: plan, summary: summary), lost: await held?.lossReason)
       return (plan, project.digest)
     } catch {
       await held?.release()
@@ -271,7 +271,7 @@ package struct ApplyRun: Sendable {
   }
 
   /// Prints the outcome of the run, and throws a `Failure` if the run did not fully succeed.
-  private func conclude(_ outcome: RunOutcome, lost: Diagnostic?) throws {
+  private func reportOutcome(_ outcome: RunOutcome, lost: Diagnostic?) throws {
     let isLockLost = lost != nil && (outcome.summary?.verdict ?? .done) != .done
     if let lost, isLockLost { ui.report([lost]) }
     if parent == nil || outcome.summary != nil { ui.show(outcome, of: command) }

@@ -189,7 +189,7 @@ struct ChangedFact: Equatable {
   var now: String?
 
   var diagnostic: Diagnostic {
-    let (position, then, present) = difference
+    let (position, then, present) = firstDifference
     return Diagnostic(
       "saved plan is stale: \(fact)\(position) changed from \(then) to \(present)",
       reason: "\(address) was planned with the earlier value",
@@ -198,7 +198,7 @@ struct ChangedFact: Equatable {
   }
 
   /// The old and new values of the fact, reduced to the first differing line for multiline values.
-  private var difference: (position: String, then: String, now: String) {
+  private var firstDifference: (position: String, then: String, now: String) {
     let quoted = { (line: Substring?) -> String? in line.map { "\"\($0)\"" } }
     guard let now else { return ("", "\"\(before)\"", "unknown") }
     let lines = [before, now].map {

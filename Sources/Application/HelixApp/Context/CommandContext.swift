@@ -82,7 +82,7 @@ package struct CommandContext {
         observation.checksums[artifact] = try await artifacts.checksum(of: artifact)
       } catch var diagnostic as Diagnostic {
         diagnostic.place =
-          diagnostic.place ?? project.inventory.cluster?.place(of: artifact.release)
+          diagnostic.place ?? project.inventory.cluster?.versionLocation(of: artifact.release)
         throw diagnostic
       }
     }
@@ -245,7 +245,7 @@ package struct CommandContext {
 
 extension ClusterSpec {
   /// Returns the source location that specifies a k3s version.
-  func place(of release: String) -> Diagnostic.Place? {
+  func versionLocation(of release: String) -> Diagnostic.Place? {
     let written = [k3s.version] + (upgrade?.intermediateVersions ?? [])
     return written.first { $0.value.description == release }.map { .source($0.location) }
   }

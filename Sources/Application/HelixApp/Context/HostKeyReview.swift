@@ -12,7 +12,7 @@ struct HostKeyReview: Sendable {
   func run(on hosts: [Host], _ provider: SSHShellProvider) async throws(Diagnostic) {
     let remote = hosts.filter { !$0.isLocal && $0.connectionProblems.isEmpty }
     let remaining = try await provider.reviewHostKeys(of: remote) { keys in
-      await settings.confirm?(notice(keys), question(keys)) ?? false
+      await settings.confirm?(unknownKeysNotice(keys), confirmationQuestion(keys)) ?? false
     }
     guard !remaining.isEmpty else { return }
     var error = unknownKeysDiagnostic(remaining)
@@ -21,7 +21,7 @@ struct HostKeyReview: Sendable {
     settings.warn(error)
   }
 
-  private func notice(_ keys: [UnknownHostKey]) -> Diagnostic {
+  private func unknownKeysNotice(_ keys: [UnknownHostKey]) -> Diagnostic {
     var notice = unknownKeysDiagnostic(keys)
     notice.severity = .warning
     notice.remedy =
@@ -30,7 +30,7 @@ struct HostKeyReview: Sendable {
     return notice
   }
 
-  private func question(_ keys: [UnknownHostKey]) -> String {
+  private func confirmationQuestion(_ keys: [UnknownHostKey]) -> String {
     let files = keys.compactMap(\.file).uniqued().joined(separator: ", ")
     return "Add \(keys.count == 1 ? "this key" : "these keys") to \(files)?"
   }

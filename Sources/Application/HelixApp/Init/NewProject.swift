@@ -97,7 +97,7 @@ package struct NewProject {
     return "\n    cluster-cidr: \(pods)\n    service-cidr: \(services)"
   }
 
-  private var endpoint: String {
+  private var endpointSection: String {
     virtualIP.map { "\n  endpoint: { address: \(yamlText($0)) }" } ?? ""
   }
 
@@ -110,7 +110,7 @@ package struct NewProject {
       version: \(version)
       servers: server
       agents: agent
-      token: { secret: \(Self.tokenSecretName.rawValue) }\(endpoint)
+      token: { secret: \(Self.tokenSecretName.rawValue) }\(endpointSection)
       server-config:
         secrets-encryption: true\(networkSettings)
 

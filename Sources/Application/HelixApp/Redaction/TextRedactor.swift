@@ -24,10 +24,10 @@ package struct TextRedactor: Sendable {
   /// Redacts a journal excerpt, which may begin or end in the middle of a secret.
   package func redacted(journal: String) -> String {
     let bytes = Array(journal.utf8)
-    return redactor.redacted(bytes, and: Self.ranges(inJournal: bytes))
+    return redactor.redacted(bytes, and: Self.secretRanges(inJournal: bytes))
   }
 
-  private static func ranges(inJournal bytes: [UInt8]) -> [Range<Int>] {
+  private static func secretRanges(inJournal bytes: [UInt8]) -> [Range<Int>] {
     CredentialPatterns.ranges(in: bytes) + LoggedObjects.truncatedValues(in: bytes)
   }
 
@@ -36,7 +36,7 @@ package struct TextRedactor: Sendable {
   /// A multiline secret spans several messages, because the journal stores each line separately.
   func redacted(messages: [String]) -> [String] {
     let joined = Array(messages.joined(separator: "\n").utf8)
-    let ranges = Self.ranges(inJournal: joined).sorted { $0.lowerBound < $1.lowerBound }
+    let ranges = Self.secretRanges(inJournal: joined).sorted { $0.lowerBound < $1.lowerBound }
     var pending = ranges[...]
     var current: [Range<Int>] = []
     var clean: [String] = []

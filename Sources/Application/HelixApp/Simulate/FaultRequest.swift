@@ -11,13 +11,13 @@ package struct FaultRequest {
 
   /// - Throws: an error for each fault that cannot be parsed.
   package static func read(_ texts: [String]) throws(Diagnostics) -> [FaultRequest] {
-    try collect(texts) { (text) throws(Diagnostic) in [try FaultRequest(text)] }
+    try flatMapCollectingErrors(texts) { (text) throws(Diagnostic) in [try FaultRequest(text)] }
   }
 
   /// Transforms every element and concatenates the results.
   ///
   /// - Throws: the errors of all elements.
-  private static func collect<Element, Value>(
+  private static func flatMapCollectingErrors<Element, Value>(
     _ elements: [Element], _ read: (Element) throws(Diagnostic) -> [Value]
   ) throws(Diagnostics) -> [Value] {
     var problems: [Diagnostic] = []
@@ -75,7 +75,7 @@ extension FaultRequest {
   package static func resolve(
     _ requests: [FaultRequest], in setup: SimulationSetup
   ) throws(Diagnostics) -> [SimulatedFault] {
-    try collect(requests) { (request) throws(Diagnostic) in try request.resolved(in: setup) }
+    try flatMapCollectingErrors(requests) { (request) throws(Diagnostic) in try request.resolved(in: setup) }
   }
 
   private func resolved(in setup: SimulationSetup) throws(Diagnostic) -> [SimulatedFault] {

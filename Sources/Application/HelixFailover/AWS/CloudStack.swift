@@ -73,7 +73,7 @@ struct CloudStack: Resource {
             remedy: "run apply again after the failback"))
       }
       let replaced = changes.filter(\.isReplaced).map(\.resource)
-      var update = change(.update, "template has changed", changes.map(field))
+      var update = change(.update, "template has changed", changes.map(fieldChange))
       update.disruption =
         replaced.isEmpty ? nil : "replaces \(replaced.joined(separator: ", "))"
       return .change(update)
@@ -93,7 +93,7 @@ struct CloudStack: Resource {
     }
   }
 
-  private func field(_ change: StackState.PlannedChange) -> FieldChange {
+  private func fieldChange(_ change: StackState.PlannedChange) -> FieldChange {
     switch change.action {
     case "Add": FieldChange(change.resource, after: shortTypeName(change.type))
     case "Remove": FieldChange(change.resource, before: shortTypeName(change.type))

@@ -126,13 +126,13 @@ extension OperatorPolicy {
   private func statement(_ scope: Scope, _ actions: [String]) -> String {
     var fields = [
       "\"Sid\": \(quoted(scope.rawValue))", "\"Effect\": \"Allow\"",
-      "\"Action\": \(Self.list(actions))", "\"Resource\": \(Self.list(resources(of: scope)))",
+      "\"Action\": \(Self.jsonStringOrArray(actions))", "\"Resource\": \(Self.jsonStringOrArray(resources(of: scope)))",
     ]
     if let condition = condition(of: scope) { fields.append("\"Condition\": \(condition)") }
     return "{\n\(fields.joined(separator: ",\n").indented(by: 2))\n}"
   }
 
-  private static func list(_ texts: [String]) -> String {
+  private static func jsonStringOrArray(_ texts: [String]) -> String {
     let items: [String] = texts.uniqued().map { quoted($0) }
     if items.count == 1 { return items[0] }
     return "[\n\(items.joined(separator: ",\n").indented(by: 2))\n]"

@@ -71,14 +71,14 @@ package struct TargetMachines: Sendable, Hashable {
   static func fact(_ template: TargetTemplate) -> Fact<TargetMachines> {
     Fact<TargetMachines>(
       "aws-machines:\(template.name)",
-      command: renderScript(PackageResources.aws_machines_fact_sh, using: [library(template)]),
+      command: renderScript(PackageResources.aws_machines_fact_sh, using: [scriptLibrary(template)]),
       parse: { (answer) throws(Diagnostic) in try parse(answer, of: template) },
       summary: { "\($0.all.map(\.id).joined(separator: " "))" })
   }
 
   /// Returns a script that succeeds when every new machine has printed its host keys.
   static func hostKeyCheckScript(_ template: TargetTemplate) -> String {
-    renderScript(PackageResources.aws_host_keys_printed_sh, using: [library(template)])
+    renderScript(PackageResources.aws_host_keys_printed_sh, using: [scriptLibrary(template)])
   }
 
   /// Returns a script that succeeds once EC2 lists the host key tag of every machine.
@@ -86,7 +86,7 @@ package struct TargetMachines: Sendable, Hashable {
   /// The EC2 API is eventually consistent (botocore's description of DescribeInstances).
   static func tagCheckScript(_ template: TargetTemplate) -> String {
     """
-    \(library(template))
+    \(scriptLibrary(template))
     untagged=$(helix_machines_without_key aws) && [ -z "$untagged" ]
     """
   }
@@ -94,11 +94,11 @@ package struct TargetMachines: Sendable, Hashable {
   private static let nodeTag = "helix-node"
   fileprivate static let keyTag = "helix-host-key"
 
-  private static func library(_ template: TargetTemplate) -> ScriptLibrary {
+  private static func scriptLibrary(_ template: TargetTemplate) -> ScriptLibrary {
     ScriptLibrary(
       "aws-target.sh", PackageResources.aws_target_sh,
       [
-        "server_group": template.group("servers"), "agent_group": template.group("agents"),
+        "server_group": template.groupName("servers"), "agent_group": template.groupName("agents"),
         "key_tag": keyTag,
       ], using: [.awsCLI(region: template.target.region.value)])
   }
@@ -115,7 +115,7 @@ package struct TargetMachines: Sendable, Hashable {
       let tags = AWSTags(instance)
       guard let id = instance.mapping?["id"]?.text,
         let role = TargetMachine.Role.allCases.first(where: {
-          tags["aws:autoscaling:groupName"] == template.group("\($0)s")
+          tags["aws:autoscaling:groupName"] == template.groupName("\($0)s")
         })
       else { continue }
       let text = { (key: String) in instance.mapping?[key]?.text ?? "" }

@@ -20,7 +20,7 @@ struct StartMachines: TargetOperation {
     -> [any Resource]
   {
     let stack = try AWSFailoverRole.stack(of: target.target, spec.name.value, target.template.spec)
-    return [stack] + target.groups(after: [stack.address]) { .run($0) }
+    return [stack] + target.machineGroups(after: [stack.address]) { .run($0) }
   }
 }
 
@@ -53,7 +53,7 @@ struct StopMachines: TargetOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    target.withElasticGroup(target.groups { _ in .stop })
+    target.withElasticGroup(target.machineGroups { _ in .stop })
   }
 }
 
@@ -64,7 +64,7 @@ struct TerminateMachines: TargetOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    target.withElasticGroup(target.groups { _ in .terminate })
+    target.withElasticGroup(target.machineGroups { _ in .terminate })
   }
 }
 
@@ -109,13 +109,13 @@ struct ResetTraffic: TargetOperation {
 }
 
 extension FailoverTarget {
-  fileprivate func groups(
+  fileprivate func machineGroups(
     after: [ResourceAddress] = [],
     _ purpose: (Int) -> MachineGroup.Purpose
   ) -> [any Resource] {
     let sizes = [("servers", target.servers), ("agents", target.agents)]
     return sizes.filter { $0.1 > 0 && target.platform == .ec2 }.map { role, size in
-      group(role, purpose(size), after: after)
+      machineGroup(role, purpose(size), after: after)
     }
   }
 
@@ -124,14 +124,14 @@ extension FailoverTarget {
   /// The termination runs last, because the servers and their autoscaler must stop first.
   fileprivate func withElasticGroup(_ fixed: [any Resource]) -> [any Resource] {
     // Always include the elastic group. It may still exist after being removed from aws.yaml.
-    fixed + [group(ElasticGroup.name, .terminate, after: fixed.map(\.address))]
+    fixed + [machineGroup(ElasticGroup.name, .terminate, after: fixed.map(\.address))]
   }
 
-  private func group(
+  private func machineGroup(
     _ role: String, _ purpose: MachineGroup.Purpose, after: [ResourceAddress]
   ) -> MachineGroup {
     MachineGroup(
-      name: template.group(role), region: target.region.value, account: template.spec.account,
+      name: template.groupName(role), region: target.region.value, account: template.spec.account,
       purpose: purpose, after: after, location: target.name.location,
       isServerGroup: role == "servers")
   }

@@ -21,17 +21,17 @@ extension TargetTemplate {
     if let limits = target.autoscale {
       let scope =
         "Resource: !Sub arn:${AWS::Partition}:autoscaling:${AWS::Region}:${AWS::AccountId}"
-        + ":autoScalingGroup:*:autoScalingGroupName/\(group(ElasticGroup.name))"
+        + ":autoScalingGroup:*:autoScalingGroupName/\(groupName(ElasticGroup.name))"
       resources += launchTemplate("Server", policies: snapshots + [autoscalerPolicy(scope: scope)])
       resources += elasticMachines(maximum: limits.upperBound)
     }
     resources.append(
-      group(
+      autoScalingGroup(
         "Servers", "servers", size: target.servers,
         from: target.autoscale == nil ? "Machine" : "Server"))
     return resources
       + (target.agents == 0
-        ? [] : [group("Agents", "agents", size: target.agents, from: "Machine")])
+        ? [] : [autoScalingGroup("Agents", "agents", size: target.agents, from: "Machine")])
   }
 
   private func elasticMachines(maximum: Int) -> [StackTemplate.Resource] {
@@ -56,7 +56,7 @@ extension TargetTemplate {
     return [secret]
       + launchTemplate(
         "Elastic", policies: [("join", read)], config: "\nruncmd:\n  - |\n\(join.indented(by: 4))")
-      + [group("ElasticAgents", ElasticGroup.name, size: maximum, from: "Elastic", tags: tags)]
+      + [autoScalingGroup("ElasticAgents", ElasticGroup.name, size: maximum, from: "Elastic", tags: tags)]
   }
 
   /// Returns a launch template with its own role; `config` is additional cloud-config.
@@ -96,7 +96,7 @@ extension TargetTemplate {
     ]
   }
 
-  private func group(
+  private func autoScalingGroup(
     _ resource: String, _ role: String, size: Int, from template: String,
     tags: [(String, String)] = []
   ) -> StackTemplate.Resource {
@@ -106,7 +106,7 @@ extension TargetTemplate {
     return .init(
       resource, "AWS::AutoScaling::AutoScalingGroup",
       properties: """
-        AutoScalingGroupName: \(group(role))
+        AutoScalingGroupName: \(groupName(role))
         # No DesiredCapacity: an update of the stack would set it, also while this site serves.
         MinSize: "0"
         MaxSize: "\(size)"
@@ -114,7 +114,7 @@ extension TargetTemplate {
           LaunchTemplateId: !Ref \(template)
           Version: !GetAtt \(template).LatestVersionNumber
         VPCZoneIdentifier: \(subnets)
-        Tags: [{ Key: Name, Value: \(quoted(group(role))), PropagateAtLaunch: true }\(further.joined())]
+        Tags: [{ Key: Name, Value: \(quoted(groupName(role))), PropagateAtLaunch: true }\(further.joined())]
         """)
   }
 }

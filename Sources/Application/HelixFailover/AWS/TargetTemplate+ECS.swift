@@ -27,7 +27,7 @@ extension TargetTemplate {
         .init(
           "Logs", "AWS::Logs::LogGroup",
           properties: "LogGroupName: /ecs/\(name)\nRetentionInDays: 30"),
-      ] + balancer + target.services.flatMap { [task(of: $0)] + service($0) }
+      ] + loadBalancerResources + target.services.flatMap { [taskDefinition(of: $0)] + serviceResources($0) }
   }
 
   private var secretAccessPolicies: [(name: String, document: String)] {
@@ -45,7 +45,7 @@ extension TargetTemplate {
   /// The resources for the load balancer and its Elastic IP addresses.
   ///
   /// Fixed addresses let the target use a simple A record, like the other platforms.
-  private var balancer: [StackTemplate.Resource] {
+  private var loadBalancerResources: [StackTemplate.Resource] {
     guard !listeners.isEmpty else { return [] }
     let addresses = subnetList.indices.map {
       StackTemplate.Resource("Address\($0 + 1)", "AWS::EC2::EIP", properties: "Domain: vpc")
@@ -66,7 +66,7 @@ extension TargetTemplate {
     return addresses + [balancer]
   }
 
-  private func task(of service: AWSSpec.Service) -> StackTemplate.Resource {
+  private func taskDefinition(of service: AWSSpec.Service) -> StackTemplate.Resource {
     func variables(_ key: String, _ field: String, _ values: [String: String]) -> String {
       let items = values.sorted { $0.key < $1.key }.map {
         "\n      - { Name: \(quoted($0)), \(field): \(quoted($1)) }"
@@ -98,7 +98,7 @@ extension TargetTemplate {
         """)
   }
 
-  private func service(_ service: AWSSpec.Service) -> [StackTemplate.Resource] {
+  private func serviceResources(_ service: AWSSpec.Service) -> [StackTemplate.Resource] {
     let resource = AWSSpec.logicalID(of: service.name)
     var own = StackTemplate.Resource(
       "\(resource)Service", "AWS::ECS::Service",

@@ -37,7 +37,7 @@ extension TargetTemplate {
     let fixed = nodeGroup(
       "Nodes", "[\(subnetList.first ?? "")]", maximum: fixedNodeCount,
       nameAndAMIProperties(Self.fixedNodeGroupPrefix))
-    return base + [fixed] + ingress + ebsDriverRole + veleroRole + elasticNodes
+    return base + [fixed] + ingressResources + ebsDriverRole + veleroRole + elasticNodes
   }
 
   /// Returns a node group name that includes a hash of the settings that require node replacement.
@@ -73,7 +73,7 @@ extension TargetTemplate {
   /// The ingress rules that open the target's ports on the nodes.
   ///
   /// The nodes use the cluster's security group.
-  private var ingress: [StackTemplate.Resource] {
+  private var ingressResources: [StackTemplate.Resource] {
     Set(target.ports).sorted().map { port in
       .init(
         "Port\(port)", "AWS::EC2::SecurityGroupIngress",

@@ -10,7 +10,7 @@ struct TargetTemplate {
   var name: String { StackTemplate.name(cluster, target.name.value) }
 
   /// Returns the name of the Auto Scaling group for servers or agents.
-  func group(_ role: String) -> String { "\(name)-\(role)" }
+  func groupName(_ role: String) -> String { "\(name)-\(role)" }
 
   var template: StackTemplate {
     var stack = StackTemplate(
@@ -101,12 +101,12 @@ extension TargetTemplate {
   private func firewall(ports: [Int], operators: [String]) -> [StackTemplate.Resource] {
     // AWS rejects duplicate rules.
     let publicRules = Set(ports).sorted().map {
-      rule("CidrIp: 0.0.0.0/0", port: $0)
+      ingressRule("CidrIp: 0.0.0.0/0", port: $0)
     }
     let operatorRules = Set(operators).sorted().flatMap { network in
       let source =
         network.contains(":") ? "CidrIpv6: \(quoted(network))" : "CidrIp: \(quoted(network))"
-      return [22, 6443].map { rule(source, port: $0) }
+      return [22, 6443].map { ingressRule(source, port: $0) }
     }
     let rules = publicRules + operatorRules
     return [
@@ -128,7 +128,7 @@ extension TargetTemplate {
     ]
   }
 
-  private func rule(_ source: String, port: Int) -> String {
+  private func ingressRule(_ source: String, port: Int) -> String {
     "\n  - { IpProtocol: tcp, FromPort: \(port), ToPort: \(port), \(source) }"
   }
 }

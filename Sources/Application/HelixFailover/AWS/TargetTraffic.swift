@@ -175,9 +175,9 @@ struct DNSRecord: Resource {
 
   /// Returns an error if Route 53 would reject the change, or a warning if a long TTL would delay it.
   func problem(_ current: RecordState) -> Diagnostic? {
-    if let obstacle = current.unsupportedReason {
+    if let unsupportedReason = current.unsupportedReason {
       return Diagnostic(
-        "cannot update DNS record \(name)", reason: "\(obstacle) in Route 53",
+        "cannot update DNS record \(name)", reason: "\(unsupportedReason) in Route 53",
         remedy: "change it to a simple A record, or set dns: { command: … } in aws.yaml",
         at: location.map { .source($0) })
     }

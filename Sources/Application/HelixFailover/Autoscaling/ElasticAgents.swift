@@ -52,7 +52,8 @@ struct ElasticAgents: Resource {
     let script = joinScript(
       try JoinScript.installs(of: artifacts, in: cluster, group: ElasticGroup.name, facts))
     let kubernetes = KubernetesAPI(server: server)
-    // Create the autoscaler before the token. A later move deletes the token only if it finds the autoscaler.
+    // Create the autoscaler before the token. A later failover or failback deletes the token only if it finds the
+    // autoscaler.
     let join = step(
       "token", "start cluster-autoscaler, and create a join token on \(server)", on: server,
       [
@@ -76,7 +77,7 @@ struct ElasticAgents: Resource {
         .update,
         fields: [
           FieldChange(
-            template.group(ElasticGroup.name), after: "at least \(group.minimum) instances")
+            template.groupName(ElasticGroup.name), after: "at least \(group.minimum) instances")
         ],
         reason: "aws.yaml sets autoscale",
         steps: cleanups + [
@@ -107,7 +108,7 @@ struct ElasticAgents: Resource {
     // minimum size also raises the desired capacity (botocore's description of UpdateAutoScalingGroup).
     let resize = """
       \(awsCLI)
-      set -- --auto-scaling-group-name \(template.group(ElasticGroup.name))
+      set -- --auto-scaling-group-name \(template.groupName(ElasticGroup.name))
       aws autoscaling suspend-processes "$@" --scaling-processes AZRebalance &&
         aws autoscaling update-auto-scaling-group "$@" --min-size \(group.minimum)
       """

@@ -138,19 +138,19 @@ private struct ECSServices: TargetServices {
       type: "services", title: title, host: .aws, reason: "requested", instructions: instructions)
   }
 
-  private func ecs(_ title: String, _ call: String) -> Instruction {
+  private func ecsInstruction(_ title: String, _ call: String) -> Instruction {
     .run(titled: title, "\(awsCLI)\naws ecs \(call)")
   }
 
-  private func tag(_ key: String, _ value: String, _ state: ECSState) -> Instruction {
-    ecs(
+  private func tagInstruction(_ key: String, _ value: String, _ state: ECSState) -> Instruction {
+    ecsInstruction(
       "set the tag \(key)",
       "tag-resource --resource-arn \(shellQuoted(state.arn ?? "")) --tags \(shellQuoted("key=\(key),value=\(value)"))"
     )
   }
 
-  private func scale(_ service: String, to size: Int) -> Instruction {
-    ecs(
+  private func scaleInstruction(_ service: String, to size: Int) -> Instruction {
+    ecsInstruction(
       "scale service \(service) to \(size)",
       "update-service --cluster \(cluster) --service \(shellQuoted(service)) --desired-count \(size) >/dev/null"
     )
@@ -200,7 +200,7 @@ private struct ECSServices: TargetServices {
     }
     let use = "\(command.rawValue) \(UUID().uuidString.prefix(8).lowercased())"
     try await runner.apply(
-      change("claim \(name) for this \(command.rawValue)", [tag(ECSState.usageTag, use, state)]),
+      change("claim \(name) for this \(command.rawValue)", [tagInstruction(ECSState.usageTag, use, state)]),
       at: home)
     runner.checkOwnership = { [home, target, name] in
       guard try await home.read(target.ecsState, of: target).usage != use else { return }
@@ -215,7 +215,7 @@ private struct ECSServices: TargetServices {
     try await runner.apply(
       change(
         "start the services of \(name)",
-        services.map { scale($0.name, to: $0.count) } + services.map { waitUntilStable($0.name) }),
+        services.map { scaleInstruction($0.name, to: $0.count) } + services.map { waitUntilStable($0.name) }),
       at: home)
   }
 
@@ -242,12 +242,12 @@ private struct ECSServices: TargetServices {
   func stop(passedDrill: Bool) async throws {
     let state = try await state()
     // Scale down the services that ECS reports, because aws.yaml may have changed since they were started.
-    var instructions = state.desiredTaskCounts.keys.sorted().map { scale($0, to: 0) }
+    var instructions = state.desiredTaskCounts.keys.sorted().map { scaleInstruction($0, to: 0) }
     if passedDrill {
-      instructions.append(tag(ECSState.drillTag, "\(Int(Date().timeIntervalSince1970))", state))
+      instructions.append(tagInstruction(ECSState.drillTag, "\(Int(Date().timeIntervalSince1970))", state))
     }
     instructions.append(
-      ecs(
+      ecsInstruction(
         "remove the tag \(ECSState.usageTag)",
         "untag-resource --resource-arn \(shellQuoted(state.arn ?? "")) --tag-keys \(ECSState.usageTag)"
       ))

@@ -21,7 +21,7 @@ package protocol TargetServices {
 
 /// Starts or stops stateless ECS services independently of the cluster.
 ///
-/// A service move does not read or lock the cluster record, so it also works during a cluster failover.
+/// A service failover does not read or lock the cluster record, so it also works during a cluster failover.
 package struct ServiceMove<Services: TargetServices> {
   private let services: Services
 

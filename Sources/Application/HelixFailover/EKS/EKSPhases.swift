@@ -5,7 +5,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The phases of a move or drill for an EKS target.
+/// The phases of a failover, failback or drill for an EKS target.
 ///
 /// All phases run on the local machine.
 struct EKSPhases {
@@ -120,7 +120,7 @@ struct EKSPhases {
     let deletion = api.run(
       ["delete", "namespaces", "--ignore-not-found", "--wait=false"] + namespaces,
       titled: "delete \(namespaces.joined(separator: ", "))")
-    // Reset the usage tag first, so that the emptied cluster does not count as restored after a record repair.
+    // Reset the usage tag first, so that the emptied cluster does not count as restored after a cluster record repair.
     var instructions = [commands.setUsageTag(.restoring, try await site.state())]
     instructions += WorkloadPause(objects: objects).backupPauseInstructions + [deletion]
     instructions += commands.startNodes(awaiting: 1) + [.wait(deleted)]

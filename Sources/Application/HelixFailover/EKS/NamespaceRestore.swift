@@ -24,7 +24,7 @@ struct NamespaceRestore: ModifierRules {
     self.excludedWorkloads = excludedWorkloads
   }
 
-  private var existing: VeleroObjects.Restore? {
+  private var existingRestore: VeleroObjects.Restore? {
     objects.velero.restores.first {
       $0.backup == backup.name && $0.namespaces == settings.namespaces
     }
@@ -32,13 +32,13 @@ struct NamespaceRestore: ModifierRules {
 
   /// Whether an earlier run's Restore is still running or has succeeded.
   var canContinue: Bool {
-    existing.map { !VeleroObjects.finalPhases.contains($0.phase) || failure == nil } ?? false
+    existingRestore.map { !VeleroObjects.finalPhases.contains($0.phase) || failure == nil } ?? false
   }
 
   /// Returns the phase that creates the Restore, unless it exists, and waits for it to finish.
   func change(at time: Int) -> PhaseChange {
     let name =
-      existing?.name
+      existingRestore?.name
       ?? ObjectName(namespace: backup.namespace, name: "\(VeleroObjects.restorePrefix)\(time)")
     let isDrill = excludedWorkloads != nil
     let manifest: ManifestValue = [
@@ -57,7 +57,7 @@ struct NamespaceRestore: ModifierRules {
       api.apply(configMap(name, rules), titled: "create ConfigMap \(name)"),
       api.apply(manifest, titled: "create Restore \(name)"),
     ]
-    let waits = VeleroPhases(objects: objects, schedule: schedule, volumes: []).waits(
+    let waits = VeleroPhases(objects: objects, schedule: schedule, volumes: []).waitInstructions(
       for: "Restore", name.name)
     return PhaseChange(
       type: "namespaces", title: "restore Velero backup \(backup.name)", host: api.host,
@@ -65,7 +65,7 @@ struct NamespaceRestore: ModifierRules {
         FieldChange("Namespace \($0)", after: "objects and files of \(backup.name)")
       },
       reason: "aws.yaml lists these namespaces",
-      instructions: (existing == nil ? creations : []) + waits)
+      instructions: (existingRestore == nil ? creations : []) + waits)
   }
 
   /// The rule that keeps Services off the internet.
@@ -89,13 +89,13 @@ struct NamespaceRestore: ModifierRules {
     let jobs = settings.namespaces.map {
       rule("pods", in: $0, labelled: "job-name", skipPodPatches)
     }
-    return jobs + (excludedWorkloads ?? []).flatMap(rules)
+    return jobs + (excludedWorkloads ?? []).flatMap(modifierRules)
   }
 
   /// Returns the rules that stop a workload, including its ReplicaSets and pods.
   ///
   /// ReplicaSets and pods are matched by their generated names.
-  private func rules(stopping workload: PausableObject) -> [ManifestValue] {
+  private func modifierRules(stopping workload: PausableObject) -> [ManifestValue] {
     func named(_ resource: String, _ suffix: String, _ patches: [ManifestValue]) -> ManifestValue {
       rule(
         resource, in: workload.name.namespace,
@@ -125,12 +125,12 @@ struct NamespaceRestore: ModifierRules {
       "Velero did not restore backup \(backup.name) completely", reason: reason,
       remedy:
         "find the cause with the target's kubeconfig: velero restore describe --details --namespace"
-        + " \(shellQuoted(backup.namespace)) \(existing?.name.name ?? "")")
+        + " \(shellQuoted(backup.namespace)) \(existingRestore?.name.name ?? "")")
   }
 
   private var failureReason: String? {
-    guard let existing, existing.phase == "Completed" else {
-      return "the Restore has the phase \"\(existing?.phase ?? "")\""
+    guard let existingRestore, existingRestore.phase == "Completed" else {
+      return "the Restore has the phase \"\(existingRestore?.phase ?? "")\""
     }
     if let missing = settings.namespaces.first(where: { !objects.namespaces.contains($0) }) {
       return "the backup has no namespace \(missing)"
@@ -140,7 +140,7 @@ struct NamespaceRestore: ModifierRules {
         excludedWorkloads?.contains(where: { $0.mounts(claim) }) != true
       else { return false }
       guard let saved = objects.velero.volumeBackup(of: claim, in: backup) else { return true }
-      return saved.hasFiles && !existing.restoredClaims.contains(details.uid)
+      return saved.hasFiles && !existingRestore.restoredClaims.contains(details.uid)
     }
     return empty.isEmpty
       ? nil

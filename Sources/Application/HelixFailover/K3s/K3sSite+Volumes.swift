@@ -9,7 +9,7 @@ extension K3sSite {
       return try await site.restoreMark() != nil
     } catch is Diagnostic {
       // If the first server is down, ask the other servers whether workloads are paused. One failed server must not
-      // block a move.
+      // block a failover or failback.
       let objects = try? await site.objects()
       return objects?.pausableObjects.contains { $0.resumePatch != nil } ?? false
     }
@@ -38,18 +38,18 @@ extension K3sSite {
   ) async throws {
     let restore = try move.requiredRestore()
     let continues =
-      try move.velero(objects).canContinue(restoring: backup)
+      try move.veleroPhases(objects).canContinue(restoring: backup)
       && objects.unexpectedMountError(with: restore) == nil
     let current = continues ? objects : try await replaceClaims(objects, at: site, in: move)
-    try await move.runner.apply(move.velero(current).restore(backup), at: site)
+    try await move.runner.apply(move.veleroPhases(current).restore(backup), at: site)
     let restored = try await site.objects()
-    let phases = try move.velero(restored)
+    let phases = try move.veleroPhases(restored)
     if let failure = restored.unexpectedMountError(with: restore)
       ?? phases.failure(restoring: backup)
     {
       throw failure
     }
-    try await move.runner.apply(phases.cleanup, at: site)
+    try await move.runner.apply(phases.cleanupPhase, at: site)
   }
 
   /// Replaces the claims with empty claims, and returns the updated objects.

@@ -22,15 +22,15 @@ final class CommandRecorder {
   {
     do {
       try await command(self)
-      await store(.done, settings)
+      await storeRunRecord(.done, settings)
     } catch {
       let isInterrupted = Failure(classifying: error)?.status == .interrupted
-      await store(isInterrupted ? .interrupted : .failed, settings)
+      await storeRunRecord(isInterrupted ? .interrupted : .failed, settings)
       throw error
     }
   }
 
-  private func store(_ verdict: RunSummary.Verdict, _ settings: RunSettings) async {
+  private func storeRunRecord(_ verdict: RunSummary.Verdict, _ settings: RunSettings) async {
     guard let record else { return }
     await record.endPhases(verdict)
     for path in await record.sharedInventories.sorted() {

@@ -4,7 +4,7 @@ import HelixModel
 
 /// The phase that moves autoscaling to the active site.
 ///
-/// A failure in this phase does not fail the move.
+/// A failure in this phase does not fail the failover or failback.
 extension FailoverSites {
   func moveAutoscaling(to site: SiteName) async throws {
     if hasEtcd(site) {

@@ -17,7 +17,7 @@ extension FailoverSites {
   /// Resets the DNS records of stopped targets to the primary site's addresses.
   ///
   /// This is needed because AWS reassigns the addresses of stopped machines to other customers. The DNS record updated
-  /// by this move is skipped.
+  /// by this failover or failback is skipped.
   private func resetDNSOfStoppedTargets(except site: SiteName) async throws {
     for name in siteTargets where name != site {
       let former = try failoverTarget(name)

@@ -31,7 +31,7 @@ extension FailoverSites {
 
   /// Sets the restore mark on a site before its etcd data is replaced.
   ///
-  /// If the move does not include volumes, any earlier mark is removed instead.
+  /// If the failover or failback does not include volumes, any earlier mark is removed instead.
   func markRestore(at site: Site) async throws {
     guard let server = site.firstServer else { return }
     if try await site.restoreMark() != nil || restoresVolumes {
@@ -49,11 +49,11 @@ extension FailoverSites {
     }
     switch restore.method {
     case .velero:
-      try await runner.apply(velero(objects).backup(named: backup), at: site)
+      try await runner.apply(veleroPhases(objects).backup(named: backup), at: site)
       let saved = try await self.objects(at: name)
       try requireCoverage(saved, by: backup)
-      if let obstacle = saved.namespaceRestoreProblem(of: target.target, in: backup) {
-        throw obstacle
+      if let restoreProblem = saved.namespaceRestoreProblem(of: target.target, in: backup) {
+        throw restoreProblem
       }
     case .commands(_, let command):
       try await run(command, "take backup \(backup)", backup, objects, at: name)
@@ -78,7 +78,7 @@ extension FailoverSites {
     let (site, restore) = (try home.platform(of: name).hosts(), try requiredRestore())
     var objects = try await objects(at: name)
     if restore.veleroSchedule != nil, objects.needsBackup(for: restore) {
-      try await runner.apply(velero(objects).readinessPhase(for: wanted), at: site)
+      try await runner.apply(veleroPhases(objects).readinessPhase(for: wanted), at: site)
       objects = try await self.objects(at: name)
     }
     // For Velero, treat "latest" as the newest backup. An earlier run may have recorded that name if it had no volumes
@@ -135,11 +135,11 @@ extension FailoverSites {
     -> VolumeCoverage
   {
     let coverage = VolumeCoverage(objects, target.target, backup: backup)
-    if let obstacle = coverage.obstacle { throw obstacle }
+    if let restoreProblem = coverage.restoreProblem { throw restoreProblem }
     return coverage
   }
 
-  func velero(_ objects: ClusterObjects) throws -> VeleroPhases {
+  func veleroPhases(_ objects: ClusterObjects) throws -> VeleroPhases {
     let restore = try requiredRestore()
     guard let schedule = restore.veleroSchedule else { throw target.missingRestoreSettingsError }
     return VeleroPhases(

@@ -4,14 +4,14 @@ import HelixModel
 import HelixRun
 import HelixSpec
 
-/// The production implementation of the move phases.
+/// The production implementation of the failover and failback phases.
 ///
 /// `SitePlatform` implements the platform-specific parts.
 final class FailoverSites: ClusterSites {
   let home: Site
   /// The target named on the command line.
   ///
-  /// The move uses this target's checks, restore settings and DNS record.
+  /// The failover or failback uses this target's checks, restore settings and DNS record.
   let target: FailoverTarget
   let ui: any FailoverInterface
   let choices: FailoverChoices

@@ -12,7 +12,7 @@ package struct FailoverSituation {
   /// Whether any server of the active site is unreachable over SSH.
   var hasUnreachableServers: Bool
   package var survey: SiteSurvey
-  /// Whether the record's `fallbackSite` still has its data.
+  /// Whether the cluster record's `fallbackSite` still has its data.
   var fallbackHasData: Bool
   /// The newest snapshot of the active site.
   package var newest: ClusterRecord.Snapshot?
@@ -23,7 +23,7 @@ package struct FailoverSituation {
 
   /// Returns the sites that are running although the cluster record does not allow it.
   ///
-  /// A move stops these sites first.
+  /// A failover or failback stops these sites first.
   package func straySites(except destination: SiteName) -> [SiteName] {
     survey.straySites(by: record).filter { $0 != destination }
   }
@@ -34,7 +34,7 @@ extension Failover {
   ///
   /// To preview a repair, pass the repaired record as `replacement`.
   ///
-  /// - Throws: a `Failure` when the record cannot be trusted.
+  /// - Throws: a `Failure` when the cluster record cannot be trusted.
   func situation(
     _ survey: SiteSurvey, _ replacement: StoredRecord? = nil
   ) throws -> FailoverSituation {
@@ -61,7 +61,7 @@ extension Failover {
     return try survey.machines(of: site).stoppedCount > 0
   }
 
-  /// Returns the record repair requested with `--place`; nil if none is requested or needed.
+  /// Returns the cluster record repair requested with `--place`; nil if none is requested or needed.
   func repair(_ survey: SiteSurvey) throws -> RecordRepair? {
     guard let site = choices.activeSite else { return nil }
     let request = RecordRepair.Request(
@@ -71,9 +71,9 @@ extension Failover {
     return try RecordRepair(request, survey)
   }
 
-  /// Returns the source of the cluster's data for a move to `destination`.
+  /// Returns the source of the cluster's data for a failover or failback to `destination`.
   ///
-  /// - Throws: a `Failure` or `Diagnostic` if the move is impossible or unnecessary.
+  /// - Throws: a `Failure` or `Diagnostic` if the failover or failback is impossible or unnecessary.
   func origin(
     for destination: SiteName, _ situation: FailoverSituation, isPlanned: Bool
   ) throws -> ClusterRecord.Origin {
@@ -89,8 +89,8 @@ extension Failover {
       if situation.state == .running, !isPlanned {
         throw Failure(.refused, clusterStillRunningError(record))
       }
-      // Refuse `--planned` for a stopped cluster only in the `serving` stage. If the move itself stopped the cluster,
-      // the same command line must be able to resume it.
+      // Refuse `--planned` for a stopped cluster only in the `serving` stage. If the failover or failback itself
+      // stopped the cluster, the same command line must be able to resume it.
       if situation.state != .running, isPlanned, record.stage == .serving {
         throw Failure(.refused, plannedMoveUnavailableError)
       }
@@ -132,9 +132,10 @@ extension Failover {
     return origin
   }
 
-  /// Returns the data source for a failback from a fully restored EKS target, or nil for any other move.
+  /// Returns the data source for a failback from a fully restored EKS target, or nil for any other failover or
+  /// failback.
   ///
-  /// - Throws: a `Failure` for a move between an EKS target and another target.
+  /// - Throws: a `Failure` for a failover between an EKS target and another target.
   private func originAfterEKS(
     for destination: SiteName, _ situation: FailoverSituation
   ) throws -> ClusterRecord.Origin? {

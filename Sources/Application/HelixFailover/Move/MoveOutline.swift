@@ -2,7 +2,7 @@ import HelixApp
 import HelixModel
 import HelixSpec
 
-/// The description of a move that the operator approves.
+/// The description of a failover or failback that the operator approves.
 package struct MoveOutline {
   /// The handling of the data in node-bound volumes.
   package enum Volumes {
@@ -10,7 +10,7 @@ package struct MoveOutline {
     case kept
     /// The data is left behind, because the target has no `restore` setting.
     case leftBehind
-    /// The volumes are restored from a backup that the move takes.
+    /// The volumes are restored from a backup that the failover or failback takes.
     case finalBackup
     /// The volumes are restored from the named backup, or from the newest backup if the name is nil.
     case backup(String?)
@@ -35,13 +35,13 @@ package struct MoveOutline {
   }
 
   /// The number of failover and drill snapshots kept in each directory after a failback.
-  package static let snapshotRetention = SiteSnapshots.retention
+  package static let snapshotRetention = SiteSnapshots.retainedSnapshotCount
 }
 
 extension Failover {
-  /// Builds the outline of a move for the operator to approve.
+  /// Builds the outline of a failover or failback for the operator to approve.
   ///
-  /// - Throws: a `Failure` or `Diagnostic` if the move is impossible or unnecessary.
+  /// - Throws: a `Failure` or `Diagnostic` if the failover or failback is impossible or unnecessary.
   func outline(
     to destination: SiteName, _ situation: FailoverSituation, isPlanned: Bool
   ) async throws -> MoveOutline {
@@ -100,7 +100,7 @@ extension Failover {
 
   /// Returns the backup coverage of the active site's volumes, if that site is running.
   ///
-  /// Throws if the move would restore an existing backup that does not cover the volumes.
+  /// Throws if the failover or failback would restore an existing backup that does not cover the volumes.
   func coverage(
     _ volumes: MoveOutline.Volumes, _ situation: FailoverSituation
   ) async throws -> VolumeCoverage? {
@@ -114,10 +114,10 @@ extension Failover {
       return VolumeCoverage(objects, target.target, backup: nil)
     }
     let coverage = VolumeCoverage(objects, target.target, backup: name)
-    if let obstacle = coverage.obstacle
+    if let restoreProblem = coverage.restoreProblem
       ?? objects.namespaceRestoreProblem(of: target.target, in: coverage.backup?.name)
     {
-      throw Failure(.refused, obstacle)
+      throw Failure(.refused, restoreProblem)
     }
     return coverage
   }

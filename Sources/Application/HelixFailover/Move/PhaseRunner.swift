@@ -49,7 +49,7 @@ final class PhaseRunner {
     run.settings.request.inventory = site.path
     run.settings.request.playbooks = [role.name]
     run.settings.autoApprove = true
-    // Disable the preflight checks, because the active-site check would refuse the move itself.
+    // Disable the preflight checks, because the active-site check would refuse the failover or failback itself.
     run.settings.catalogue.preflights = []
     run.parent = ApplyRun.Parent(record: record, permit: checkOwnership)
     run.parent?.skipsUnreachableHosts = skipsUnreachableHosts
@@ -64,7 +64,7 @@ final class PhaseRunner {
     completedPhases.append((title, Int((ContinuousClock.now - start).components.seconds)))
   }
 
-  /// Runs optional work, and reports a failure as a warning instead of failing the move.
+  /// Runs optional work, and reports a failure as a warning instead of failing the failover or failback.
   func runBestEffort(
     _ summary: String, remedy: String, _ work: () async throws -> Void
   ) async throws {

@@ -52,11 +52,11 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   /// The active site, stored under the key `place`.
   package var place = SiteName.home
   package var stage = Stage.serving
-  /// The destination of the move in progress; nil if there is none.
+  /// The destination of the failover or failback in progress; nil if there is none.
   package var destination: SiteName?
-  /// The failover target involved in the current move, as either source or destination.
+  /// The failover target involved in the current failover or failback, as either source or destination.
   package var target: SiteName?
-  /// Whether the move started from a healthy primary site.
+  /// Whether the failover or failback started from a healthy primary site.
   package var isPlanned: Bool?
   /// The previous active site.
   ///
@@ -91,7 +91,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   /// Drills are refused while any failover target may hold the cluster's data.
   package var allowsDrill: Bool { stage == .serving && destination == nil && place == .home }
 
-  /// The command that resumes the move in progress; nil if there is none.
+  /// The command that resumes the failover or failback in progress; nil if there is none.
   package var resumeCommand: String? {
     destination.map { destination in
       let isHome = destination == .home
@@ -100,17 +100,17 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     }
   }
 
-  /// The command that aborts a move and keeps the cluster at the active site.
+  /// The command that aborts a failover or failback and keeps the cluster at the active site.
   package var abortCommand: String {
     place == .home
       ? "helix-infra failover back \(target ?? destination ?? "")"
       : "helix-infra failover apply \(place)"
   }
 
-  /// The source of the data at the destination of a move.
+  /// The source of the data at the destination of a failover or failback.
   package enum Origin: Hashable, Sendable {
-    /// No transfer, because the cluster is still running at the destination; a move away from that site is being
-    /// aborted.
+    /// No transfer, because the cluster is still running at the destination; a failover or failback away from that site
+    /// is being aborted.
     case neverLeft
     /// The data that the destination already has.
     case ownData
@@ -139,7 +139,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     return .volumes(isFinal: state == .running, homeHasData ? nil : snapshot)
   }
 
-  /// Returns the source of the data for a move; nil if the active site is down and has no snapshot.
+  /// Returns the source of the data for a failover or failback; nil if the active site is down and has no snapshot.
   ///
   /// `newest` is the newest snapshot that the active site has saved, and `fallbackHasData` is whether `fallbackSite`
   /// still has its data.

@@ -8,7 +8,7 @@ extension ClusterRecord {
     for (target, machines) in targets.sorted(by: { $0.key < $1.key }) {
       switch machines.stage {
       case .moving(let name):
-        // The move resumes from this snapshot only if the primary site is not serving.
+        // The failover or failback resumes from this snapshot only if the primary site is not serving.
         guard !homeServes else { continue }
         let former = name.hasPrefix("back-") ? target : .home
         found.insert(former)

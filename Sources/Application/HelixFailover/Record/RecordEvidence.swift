@@ -31,7 +31,7 @@ package struct RecordEvidence: Hashable, Sendable {
 
   /// Returns the targets that have machines although the record implies that they should not.
   ///
-  /// A completed move deletes the machines of all inactive targets.
+  /// A completed failover or failback deletes the machines of all inactive targets.
   private func unexplainedTargets(by record: ClusterRecord) -> [SiteName] {
     guard record.destination == nil else { return [] }
     return targetsWithMachines.filter { $0 != record.place && $0 != record.drill }
@@ -39,8 +39,8 @@ package struct RecordEvidence: Hashable, Sendable {
 
   /// Returns the replacement for a faulty record, with `site` as the active site.
   ///
-  /// If `site` is down, or another target has machines, the new record describes an unfinished move to `site`.
-  /// `failover apply` or `failover back` completes that move after a separate approval.
+  /// If `site` is down, or another target has machines, the new record describes an unfinished failover or failback to
+  /// `site`. `failover apply` or `failover back` completes it after a separate approval.
   package func repairedRecord(
     of cluster: String, site: SiteName, state: ClusterRecord.SiteState, target: SiteName
   ) -> ClusterRecord {
@@ -63,6 +63,6 @@ package enum RecordFault: Error, Hashable, Sendable {
   case missing
   case undecodable(reason: String)
   case outdated(generation: Int, seen: Int)
-  /// These targets have machines, but the record lists no move or drill that explains them.
+  /// These targets have machines, but the record lists no failover, failback or drill that explains them.
   case unexplainedMachines([SiteName])
 }

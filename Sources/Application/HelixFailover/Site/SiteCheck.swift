@@ -93,7 +93,7 @@ struct SiteCheck: Resource {
     usesEnvironment ? "EnvironmentFile=-\(K3sPaths.declaredEnvironment)\n" : ""
   }
 
-  /// The curl configuration that requests the record with the S3 credentials of k3s.
+  /// The curl configuration that requests the cluster record with the S3 credentials of k3s.
   private var request: TemplateText {
     bucket.curlConfig(
       for: ClusterRecordPath.key(cluster),

@@ -57,7 +57,7 @@ struct SiteSnapshots {
   }
 
   /// Returns an error if the snapshot needs a different token, or if its token cannot be verified.
-  func obstacle(to snapshot: ClusterRecord.Snapshot, _ token: EtcdSnapshot.Token) -> Diagnostic? {
+  func restoreProblem(for snapshot: ClusterRecord.Snapshot, _ token: EtcdSnapshot.Token) -> Diagnostic? {
     switch token {
     case .matches: nil
     case .other:
@@ -81,11 +81,11 @@ struct SiteSnapshots {
   @discardableResult
   func requireUsable(_ snapshot: ClusterRecord.Snapshot) throws -> Bool {
     let token = try token(of: snapshot)
-    if let obstacle = obstacle(to: snapshot, token) { throw Failure(.refused, obstacle) }
+    if let problem = restoreProblem(for: snapshot, token) { throw Failure(.refused, problem) }
     return token == .matches
   }
 
-  /// Returns the copies of the snapshots that earlier moves selected.
+  /// Returns the copies of the snapshots that earlier failovers and failbacks selected.
   func preservedSnapshots() throws -> [ClusterRecord.Snapshot] {
     var kept = bucket
     kept.folder = ClusterRecordPath.directory(cluster.name.value)
@@ -133,9 +133,9 @@ struct SiteSnapshots {
   }
 
   /// The number of snapshots that `prune` leaves in each directory.
-  static let retention = 5
+  static let retainedSnapshotCount = 5
 
-  /// Returns the snapshot directories used by moves, drills and targets.
+  /// Returns the snapshot directories used by failovers, failbacks, drills and targets.
   ///
   /// After a failback, k3s does not prune these directories.
   static func prunedDirectories(of cluster: String, targets: [SiteName]) -> [String] {
@@ -150,7 +150,7 @@ struct SiteSnapshots {
       var own = bucket
       own.folder = directory
       let old = try own.list(secrets).filter { snapshotTime(in: $0.name) != nil }
-        .sorted { $0.timestampFromName > $1.timestampFromName }.dropFirst(Self.retention)
+        .sorted { $0.timestampFromName > $1.timestampFromName }.dropFirst(Self.retainedSnapshotCount)
       // Also delete the metadata object that k3s stores for each snapshot (pkg/etcd/s3/s3.go).
       for key in old.flatMap({ ["\(directory)/.metadata/\($0.name)", "\(directory)/\($0.name)"] }) {
         let answer = try bucket.runS3API(["delete-object", "--key", key], secrets)

@@ -14,7 +14,7 @@ package struct SiteSurvey {
   /// The state of each EKS target that was queried successfully.
   var clusters: [SiteName: ManagedClusterState] = [:]
   package let evidence: RecordEvidence
-  /// The record, or the reason why it cannot be trusted.
+  /// The cluster record, or the reason why it cannot be trusted.
   let record: Result<ClusterRecord, Diagnostic>
   /// The ETag of the stored record; nil if there is none.
   let version: String?
@@ -86,7 +86,7 @@ package struct SiteSurvey {
 extension SiteSurvey {
   /// Reads the state of all sites and the cluster record.
   ///
-  /// The record is read last, so that a concurrent run cannot make it look outdated.
+  /// The cluster record is read last, so that a concurrent run cannot make it look outdated.
   init(_ site: Site, _ file: ClusterRecordFile) async throws {
     let (home, seenAtHome) = try await site.survey()
     var generations = [seenAtHome]

@@ -28,23 +28,23 @@ package struct TargetStatus {
     _ target: FailoverTarget, at home: Site, _ record: ClusterRecord?, now: Int
   ) async throws -> TargetStatus {
     var status = TargetStatus(target: target)
-    try await status.check { try await $0.checkStack(home) }
+    try await status.runCheck { try await $0.checkStack(home) }
     guard target.target.isSite, let cluster = home.inventory.cluster else {
       return status
     }
     for secret in cluster.k3s.secrets {
-      try await status.check { _ in _ = try home.secrets.value(of: secret) }
+      try await status.runCheck { _ in _ = try home.secrets.value(of: secret) }
     }
-    try await status.check { try $0.checkSnapshot(home, record, now: now) }
+    try await status.runCheck { try $0.checkSnapshot(home, record, now: now) }
     for check in home.platform(of: target.name).readinessChecks {
-      try await status.check { _ in try await check() }
+      try await status.runCheck { _ in try await check() }
     }
     status.problems += target.missingManifests + OnSiteServices.warnings(home.inventory)
     return status
   }
 
   /// Runs one check and records its error, so that independent problems are reported together.
-  private mutating func check(_ body: (inout TargetStatus) async throws -> Void) async throws {
+  private mutating func runCheck(_ body: (inout TargetStatus) async throws -> Void) async throws {
     do {
       try await body(&self)
     } catch var problem as Diagnostic {
@@ -81,7 +81,7 @@ package struct TargetStatus {
         at: location)
     }
     let token = try snapshots.token(of: newest)
-    if let obstacle = snapshots.obstacle(to: newest, token) { throw obstacle }
+    if let problem = snapshots.restoreProblem(for: newest, token) { throw problem }
     snapshot = newest
     isTokenUnverified = token == .unknown
     guard let limit = target.target.recoveryPointObjective, now - newest.saved > limit else {

@@ -74,10 +74,10 @@ struct PausableObject: Sendable {
       .filter { $0["effect"]?.text ?? "NoSchedule" == "NoSchedule" }.map { $0["key"]?.text ?? "" }
     claims = row.words(.claims)
     claimTemplates = row.words(.claimTemplates)
-    specs = Self.specs(kind, row)
+    specs = Self.pauseAndResumeSpecs(kind, row)
   }
 
-  private static func specs(
+  private static func pauseAndResumeSpecs(
     _ kind: Kind, _ row: ObjectRow<Column>
   ) -> (paused: ManifestValue, resumed: ManifestValue)? {
     switch kind {

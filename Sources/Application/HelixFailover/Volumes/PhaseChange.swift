@@ -4,7 +4,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// A move phase that runs as a single step.
+/// A failover or failback phase that runs as a single step.
 ///
 /// Its instructions are computed in advance from the current Kubernetes objects.
 struct PhaseChange: Resource, ClusterOperation {

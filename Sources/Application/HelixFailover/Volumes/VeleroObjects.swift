@@ -61,7 +61,7 @@ struct VeleroObjects: Sendable {
   let locations: [Location]
   let backups: [Backup]
   let volumeBackups: [VolumeBackup]
-  /// The Restores that helix-infra has created for the current move or drill.
+  /// The Restores that helix-infra has created for the current failover, failback or drill.
   let restores: [Restore]
 
   private enum Column: String, ObjectColumn {

@@ -13,7 +13,7 @@ struct VeleroPhases {
 
   private var namespace: String { schedule.namespace }
 
-  private func template() throws(Diagnostic) -> YAMLNode {
+  private func backupTemplate() throws(Diagnostic) -> YAMLNode {
     guard let template = objects.velero.schedules.first(where: { $0.name == schedule })?.template
     else {
       throw Diagnostic(
@@ -29,7 +29,7 @@ struct VeleroPhases {
   /// This mirrors `FromSchedule` in pkg/builder/backup_builder.go.
   func backup(named name: String) throws(Diagnostic) -> PhaseChange {
     let backup: ManifestValue = [
-      "apiVersion": "velero.io/v1", "kind": "Backup", "spec": .node(try template()),
+      "apiVersion": "velero.io/v1", "kind": "Backup", "spec": .node(try backupTemplate()),
       "metadata": [
         "name": .text(name), "namespace": .text(namespace),
         "labels": ["velero.io/schedule-name": .text(schedule.name)],
@@ -40,7 +40,7 @@ struct VeleroPhases {
       fields: [FieldChange("Backup \(namespace)/\(name)", after: "schedule \(schedule.name)")],
       reason: "the volumes are restored from this backup",
       instructions: [objects.api.apply(backup, titled: "create Backup \(name)")]
-        + waits(for: "Backup", name))
+        + waitInstructions(for: "Backup", name))
   }
 
   /// Returns the phase that waits until Velero has imported the backups and can restore files.
@@ -48,7 +48,7 @@ struct VeleroPhases {
     let known = objects.velero.backups.first {
       $0.name.namespace == namespace && $0.name.name == backup
     }
-    let scheduled = try template().mapping?["storageLocation"]?.text
+    let scheduled = try backupTemplate().mapping?["storageLocation"]?.text
     let named = known?.location ?? scheduled ?? ""
     let location = objects.velero.locations.first {
       $0.name.namespace == namespace && (named.isEmpty ? $0.isDefault : $0.name.name == named)
@@ -68,7 +68,7 @@ struct VeleroPhases {
       waits.append(
         Wait(
           "Velero has listed the backups in location \(name)",
-          script: script(
+          script: pollingScript(
             reading: "lastSyncedTime", of: "BackupStorageLocation", name, "?*) ;; *) exit 1"),
           timeout: 900, interval: 2))
     }
@@ -121,7 +121,7 @@ struct VeleroPhases {
     return PhaseChange(
       type: "volumes", title: "restore Velero backup \(backup)", host: objects.api.host,
       fields: volumes.map { FieldChange("\($0.claim)", after: "files of \(backup)") },
-      reason: "the claims are empty", instructions: creations + waits(for: "Restore", name))
+      reason: "the claims are empty", instructions: creations + waitInstructions(for: "Restore", name))
   }
 
   /// Returns an error unless every claim with files in the backup has a completed PodVolumeRestore.
@@ -145,7 +145,7 @@ struct VeleroPhases {
   }
 
   /// Returns the phase that deletes the pods and the ConfigMap of every Restore that helix-infra has created.
-  var cleanup: PhaseChange {
+  var cleanupPhase: PhaseChange {
     let script = renderScript(
       PackageResources.velero_cleanup_sh,
       ["namespace": namespace, "label": VeleroRestore.label, "restore": restoreName ?? ""],
@@ -159,20 +159,20 @@ struct VeleroPhases {
   /// Returns the instructions that wait for a Backup or Restore to start and finish.
   ///
   /// The limits are generous, because Velero enforces its own timeouts.
-  func waits(for kind: String, _ name: String) -> [Instruction] {
+  func waitInstructions(for kind: String, _ name: String) -> [Instruction] {
     let isFinal = "\(VeleroObjects.finalPhases.joined(separator: " | "))) ;; *) exit 1"
     return [
       Wait(
         "Velero has started \(kind) \(name)",
-        script: script(reading: "phase", of: kind, name, "'' | New) exit 1"), timeout: 1800),
+        script: pollingScript(reading: "phase", of: kind, name, "'' | New) exit 1"), timeout: 1800),
       Wait(
         "Velero has finished \(kind) \(name)",
-        script: script(reading: "phase", of: kind, name, isFinal), timeout: 86_400, interval: 2),
+        script: pollingScript(reading: "phase", of: kind, name, isFinal), timeout: 86_400, interval: 2),
     ].map(Instruction.wait)
   }
 
   /// Returns a script that reads an object's status field and evaluates it with the given shell `case` branches.
-  private func script(
+  private func pollingScript(
     reading field: String, of kind: String, _ name: String, _ branches: String
   ) -> String {
     """

@@ -7,7 +7,7 @@ enum VeleroUse {
   case drill
 
   /// The oldest supported Velero 1.x minor version, and the reason for that limit.
-  fileprivate var minimum: (minor: Int, reason: String) {
+  fileprivate var minimumVersion: (minor: Int, reason: String) {
     switch self {
     // vmware-tanzu/velero internal/resourcemodifiers/resource_modifiers.go, `ApplyResourceModifierRules`
     case .restore: (14, "earlier versions apply resource modifiers in a different way")
@@ -27,10 +27,10 @@ extension ClusterObjects {
         .images
         .first,
       let tag = image.firstRange(of: ":v1."),
-      let minor = Int(image[tag.upperBound...].prefix { $0 != "." }), minor < use.minimum.minor
+      let minor = Int(image[tag.upperBound...].prefix { $0 != "." }), minor < use.minimumVersion.minor
     else { return nil }
     return Diagnostic(
-      "Velero 1.\(minor) is too old for a \(use)", reason: use.minimum.reason,
-      remedy: "upgrade Velero to 1.\(use.minimum.minor) or later")
+      "Velero 1.\(minor) is too old for a \(use)", reason: use.minimumVersion.reason,
+      remedy: "upgrade Velero to 1.\(use.minimumVersion.minor) or later")
   }
 }

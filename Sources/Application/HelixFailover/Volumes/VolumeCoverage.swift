@@ -27,7 +27,7 @@ package struct VolumeCoverage: Sendable {
   /// The selected Velero backup, and its start time in seconds since 1970.
   package let backup: (name: String, started: Int?)?
   /// The reason why the volumes cannot be restored; nil if they can.
-  let obstacle: Diagnostic?
+  let restoreProblem: Diagnostic?
   let warnings: [Diagnostic]
 
   /// Checks the volumes against the named backup, or against the newest completed backup if `wanted` is nil.
@@ -40,7 +40,7 @@ package struct VolumeCoverage: Sendable {
         status: check.status(of: $0, in: selected))
     }
     backup = selected.map { ($0.name.name, $0.started) }
-    obstacle = check.obstacle(selected, wanted: wanted)
+    restoreProblem = check.restoreProblem(selected, wanted: wanted)
     // Check the node agent only for EC2 targets, because an EKS target has a separate Velero installation.
     var agent = target.platform == .ec2 ? objects.nodeAgentProblem(for: target) : nil
     agent?.severity = .warning
@@ -89,7 +89,7 @@ private struct CoverageCheck {
     }
   }
 
-  func obstacle(_ backup: VeleroObjects.Backup?, wanted: String?) -> Diagnostic? {
+  func restoreProblem(_ backup: VeleroObjects.Backup?, wanted: String?) -> Diagnostic? {
     guard let restore = target.restore, objects.needsBackup(for: restore)
     else { return nil }
     if let schedule {

@@ -20,8 +20,8 @@ struct DiagnosticText {
   /// Renders a diagnostic without a trailing newline.
   func render(_ diagnostic: Diagnostic) -> String {
     var lines = [headline(diagnostic)] + diagnostic.items.map { "  \(printable($0))" }
-    if let location = diagnostic.location { lines += snippet(at: location) }
-    if let evidence = diagnostic.evidence { lines += self.evidence(evidence) }
+    if let location = diagnostic.location { lines += sourceSnippet(at: location) }
+    if let evidence = diagnostic.evidence { lines += self.evidenceLines(evidence) }
     if let reason = diagnostic.reason { lines.append(labelled("why", reason)) }
     if let remedy = diagnostic.remedy { lines.append(labelled("fix", remedy)) }
     return lines.joined(separator: "\n")
@@ -48,7 +48,7 @@ struct DiagnosticText {
     }
   }
 
-  private func snippet(at location: SourceLocation) -> [String] {
+  private func sourceSnippet(at location: SourceLocation) -> [String] {
     // Never quote an encrypted file, because it may contain a plaintext secret by mistake.
     guard !EncryptedVariables.isEncryptedFile(location.file) else { return [] }
     let lines = source(location.file)
@@ -89,7 +89,7 @@ struct DiagnosticText {
     }
   }
 
-  private func evidence(_ evidence: Diagnostic.Evidence) -> [String] {
+  private func evidenceLines(_ evidence: Diagnostic.Evidence) -> [String] {
     let status = evidence.status.map { "     exit \($0)" } ?? ""
     var lines = ["  ran: \(printable(evidence.command))\(status)"]
     if let first = evidence.lastLines.first {

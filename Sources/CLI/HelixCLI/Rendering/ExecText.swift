@@ -16,7 +16,7 @@ struct ExecText {
 
   /// Returns the command's stdout with prefixes.
   func output(_ result: CommandOutput, of host: HostName) -> String {
-    lines(result.output).map { prefix(host, output) + $0 + "\n" }.joined()
+    lines(result.output).map { hostPrefix(host, output) + $0 + "\n" }.joined()
   }
 
   /// Returns the command's stderr with prefixes, followed by any truncation notice and nonzero exit status.
@@ -24,17 +24,17 @@ struct ExecText {
     var words = lines(result.errors)
     if result.isTruncated { words.append(errors.paint("the output was truncated", .yellow)) }
     if result.status != 0 { words.append(errors.paint("exit status \(result.status)", .red)) }
-    return words.map { prefix(host, errors) + $0 + "\n" }.joined()
+    return words.map { hostPrefix(host, errors) + $0 + "\n" }.joined()
   }
 
   /// Prefixes and escapes lines for standard output.
   func output(lines: [String], of host: HostName) -> String {
-    lines.map { prefix(host, output) + printable($0) + "\n" }.joined()
+    lines.map { hostPrefix(host, output) + printable($0) + "\n" }.joined()
   }
 
   /// Formats a message for stderr, prefixed with the host name.
   func note(_ message: String, of host: HostName) -> String {
-    prefix(host, errors) + message + "\n"
+    hostPrefix(host, errors) + message + "\n"
   }
 
   func summary(_ tally: ExecTally, seconds: Double) -> String {
@@ -47,7 +47,7 @@ struct ExecText {
     return "Exec: \(words) in \(Int(seconds.rounded())) s.\n"
   }
 
-  private func prefix(_ host: HostName, _ style: Style) -> String {
+  private func hostPrefix(_ host: HostName, _ style: Style) -> String {
     let gap = String(repeating: " ", count: max(0, width - host.rawValue.count))
     return style.paint("\(host)\(gap) |", .cyan) + " "
   }

@@ -16,7 +16,7 @@ struct FactsText {
   }
 
   private func render(_ facts: HostFacts, of host: HostName) -> String {
-    let lines = machine(facts) + network(facts.network) + software(facts) + identity(facts)
+    let lines = machineLines(facts) + networkLines(facts.network) + softwareLines(facts) + identityLines(facts)
     let width = lines.map(\.name.count).max() ?? 0
     let body = lines.map { line in
       let gap = String(repeating: " ", count: width - line.name.count + 2)
@@ -25,23 +25,23 @@ struct FactsText {
     return style.paint(host.rawValue, .bold) + "\n" + body.joined()
   }
 
-  private func machine(_ facts: HostFacts) -> [Line] {
+  private func machineLines(_ facts: HostFacts) -> [Line] {
     let machine = facts.machine
     return [
       ("system", facts.system.name), ("kernel", facts.system.kernel),
       (
         "machine",
-        list([
+        commaSeparated([
           machine.architecture, machine.cpus.map { $0 == 1 ? "1 CPU" : "\($0) CPUs" },
           machine.virtualisation == "none" ? "bare metal" : machine.virtualisation,
         ])
       ),
-      ("memory", usage(facts.memory)), ("swap", facts.swap.total == 0 ? "none" : usage(facts.swap)),
-      ("root disk", usage(facts.rootDisk)),
+      ("memory", usageDescription(facts.memory)), ("swap", facts.swap.total == 0 ? "none" : usageDescription(facts.swap)),
+      ("root disk", usageDescription(facts.rootDisk)),
     ]
   }
 
-  private func network(_ network: HostFacts.Network) -> [Line] {
+  private func networkLines(_ network: HostFacts.Network) -> [Line] {
     var rows = network.interfaces.sorted { $0.key < $1.key }.compactMap { name, addresses in
       // Skip link-local addresses. They exist on every bridge and pod interface, and are not used to reach the host.
       let routable = addresses.filter { !$0.hasPrefix("fe80:") }
@@ -55,23 +55,23 @@ struct FactsText {
     return labelledLines("addresses", rows) + labelledLines("default route", routes)
   }
 
-  private func software(_ facts: HostFacts) -> [Line] {
+  private func softwareLines(_ facts: HostFacts) -> [Line] {
     [
-      ("systemd", facts.systemd.map { list([$0.version, $0.state]) } ?? "none"),
-      ("k3s", facts.k3s.map(k3s) ?? "none"),
-    ] + labelledLines("needs root", facts.needsRoot.map { [list($0)] } ?? [])
+      ("systemd", facts.systemd.map { commaSeparated([$0.version, $0.state]) } ?? "none"),
+      ("k3s", facts.k3s.map(k3sDescription) ?? "none"),
+    ] + labelledLines("needs root", facts.needsRoot.map { [commaSeparated($0)] } ?? [])
   }
 
-  private func k3s(_ k3s: HostFacts.K3s) -> String {
+  private func k3sDescription(_ k3s: HostFacts.K3s) -> String {
     let services = k3s.services.sorted { $0.key < $1.key }.map { name, service in
       "\(name) \(service.state)\(service.enabled ? "" : " (not enabled)")"
     }
     let etcd = k3s.etcdHealthy.map { $0 ? "etcd healthy" : "etcd unhealthy" }
     let version = k3s.version ?? (k3s.sha256 == nil ? "no binary" : "unknown version")
-    return list([version] + services + [etcd])
+    return commaSeparated([version] + services + [etcd])
   }
 
-  private func identity(_ facts: HostFacts) -> [Line] {
+  private func identityLines(_ facts: HostFacts) -> [Line] {
     let login = facts.login
     return [
       (
@@ -80,7 +80,7 @@ struct FactsText {
       ),
       ("hostname", facts.hostname), ("machine-id", facts.machineID), ("boot-id", facts.bootID),
       ("uptime", facts.uptime.map { DurationText(seconds: $0).twoUnits(upTo: .days) } ?? "unknown"),
-      ("clock", clock(facts.clock)),
+      ("clock", clockDescription(facts.clock)),
       ("time zone", facts.timezone ?? "unknown"),
     ]
   }
@@ -93,22 +93,22 @@ extension FactsText {
     rows.enumerated().map { ($0 == 0 ? name : "", $1) }
   }
 
-  private func list(_ words: [String?]) -> String {
+  private func commaSeparated(_ words: [String?]) -> String {
     words.compactMap(\.self).joined(separator: ", ")
   }
 
-  private func usage(_ space: HostFacts.Space) -> String {
+  private func usageDescription(_ space: HostFacts.Space) -> String {
     guard let total = space.total else { return "unknown" }
-    return list([size(total), space.available.map { "\(size($0)) available" }])
+    return commaSeparated([formattedSize(total), space.available.map { "\(formattedSize($0)) available" }])
   }
 
-  private func size(_ bytes: Int) -> String {
+  private func formattedSize(_ bytes: Int) -> String {
     guard bytes >= 1 << 30 else { return "\(bytes >> 20) MiB" }
     let tenths = (bytes * 10 + (1 << 29)) >> 30
     return "\(tenths / 10).\(tenths % 10) GiB"
   }
 
-  private func clock(_ clock: HostFacts.Clock) -> String {
+  private func clockDescription(_ clock: HostFacts.Clock) -> String {
     let time = "\(UTCTime(milliseconds: Int64(clock.time) * 1000).text.prefix(19))Z"
     guard let offset = clock.offset else { return time }
     // Treat offsets of up to 2 seconds as in sync, because network latency can cause them.

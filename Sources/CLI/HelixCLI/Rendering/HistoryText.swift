@@ -14,19 +14,19 @@ struct HistoryText {
   ///
   /// If `width` is nil, each run takes one line.
   static func list(_ runs: [HistoryText], width: Int?) -> String {
-    zip(tableLines(runs.map(\.cells)), runs).map { row, run in
-      guard let width else { return ([row] + run.notes).joined(separator: "  ") + "\n" }
-      let notes = run.notes.map {
+    zip(tableLines(runs.map(\.tableCells)), runs).map { row, run in
+      guard let width else { return ([row] + run.noteLines).joined(separator: "  ") + "\n" }
+      let noteLines = run.noteLines.map {
         wrapped($0, width: width - 4, indent: 2).joined(separator: "\n      ")
       }
-      return (wrapped(row, width: width, indent: 4) + notes).joined(separator: "\n    ") + "\n"
+      return (wrapped(row, width: width, indent: 4) + noteLines).joined(separator: "\n    ") + "\n"
     }.joined()
   }
 
   /// The run's table row, followed by the run's inputs and all recorded changes.
   var heading: String {
-    let row = cells.filter { !$0.isEmpty }.joined(separator: "  ")
-    return row + "\n" + indented(inputs + changes(limit: .max))
+    let row = tableCells.filter { !$0.isEmpty }.joined(separator: "  ")
+    return row + "\n" + indented(inputLines + changeLines(limit: .max))
   }
 
   /// The heading and all recorded failures.
@@ -39,30 +39,30 @@ struct HistoryText {
     return run.end?.verdict.rawValue ?? (isRunning == nil ? "unfinished" : "aborted")
   }
 
-  private var cells: [String] {
+  private var tableCells: [String] {
     let rest = RunText.unappliedSummary(
       leftOut: run.end?.leftOut ?? [], rolledBackHosts: run.end?.rolledBackHosts ?? [])
     let hosts = [run.start?.hosts.map { nameRanges($0, limit: 4) }, rest].compactMap(\.self)
-    let cells: [String] = [
+    let tableCells: [String] = [
       run.started, result,
       run.end == nil ? "" : DurationText(clamping: run.seconds.rounded()).inSeconds,
       run.start?.command ?? "",
       run.start?.user ?? "", hosts.joined(separator: "; "),
     ]
-    return cells.map(escaped)
+    return tableCells.map(escaped)
   }
 
-  private var notes: [String] {
-    (inputs + changes(limit: 3) + run.failures.prefix(1).flatMap(lines)).map(escaped)
+  private var noteLines: [String] {
+    (inputLines + changeLines(limit: 3) + run.failures.prefix(1).flatMap(lines)).map(escaped)
   }
 
-  private var inputs: [String] {
+  private var inputLines: [String] {
     let parts = [overview?.git.map { "commit \($0.text)" } ?? "", overview?.arguments ?? ""]
       .filter { !$0.isEmpty }
     return parts.isEmpty ? [] : ["from: \(parts.joined(separator: ", "))"]
   }
 
-  private func changes(limit: Int) -> [String] {
+  private func changeLines(limit: Int) -> [String] {
     let label = run.end?.verdict == .done ? "applied" : "planned"
     return (overview?.changeLines(limit: limit) ?? []).map { "\(label): \($0)" }
   }

@@ -11,7 +11,7 @@ struct OutcomeText {
   /// The rendered text, which is empty if the run succeeded and the plan has no goals to report.
   var text: String {
     let hooks = outcome.summary?.pendingHooksMessage
-    let sentences = [interruption] + goals.map(outcome.resultMessage) + [rollback, hooks, advice]
+    let sentences = [interruptionMessage] + goals.map(outcome.resultMessage) + [rollbackMessage, hooks, nextStepAdvice]
     let last = sentences.compactMap(\.self).map { printable($0) }.joined(separator: " ")
     let leftOut = (outcome.plan.deferredScopes + (outcome.summary?.deferredScopes ?? [])).uniqued()
     let skipped = RunText.unappliedSummary(leftOut: leftOut, rolledBackHosts: []) ?? ""
@@ -20,11 +20,11 @@ struct OutcomeText {
 
   private var goals: [Goal] { outcome.plan.notes.goals }
 
-  private var interruption: String? {
+  private var interruptionMessage: String? {
     outcome.summary?.verdict == .interrupted ? "The run was interrupted." : nil
   }
 
-  private var rollback: String? {
+  private var rollbackMessage: String? {
     guard let hosts = outcome.summary?.rolledBackHosts, !hosts.isEmpty else { return nil }
     return "The change was rolled back on \(hosts.map(\.rawValue).joined(separator: ", "))."
   }
@@ -32,7 +32,7 @@ struct OutcomeText {
   /// The suggested next step.
   ///
   /// The advice is printed last because it may end with a command.
-  private var advice: String? {
+  private var nextStepAdvice: String? {
     // Suggest the original command, because `apply` refuses to resume operations such as a rotation.
     let again = command == "apply" ? "apply again" : "the same command again"
     let rest = command == "apply" ? ": it makes only the remaining changes." : "."

@@ -16,13 +16,13 @@ struct PlanMarkdown {
     let heading = "**helix-infra** · \(PlanText().closingLine(plan, hostCount: hostCount))\n"
     let time = estimate.flatMap { EstimateText.line($0, of: plan) }.map { $0 + "\n" } ?? ""
     let warnings = plan.warnings.isEmpty ? "" : DiagnosticText().render(plan.warnings) + "\n"
-    let summary = block(warnings + body(plan, .summary), limit: Self.maxCharacters / 3)
-    let top = [heading, time, table(plan), summary].filter { !$0.isEmpty }.joined(separator: "\n")
+    let summary = codeBlock(warnings + body(plan, .summary), limit: Self.maxCharacters / 3)
+    let top = [heading, time, summaryTable(plan), summary].filter { !$0.isEmpty }.joined(separator: "\n")
     let all = body(plan, .changes)
     guard !all.isEmpty else { return top }
     let (before, after) = ("\n<details><summary>All changes</summary>\n\n", "\n</details>\n")
     let available = Self.maxCharacters - [top, before, after].reduce(0) { $0 + $1.utf16.count }
-    return top + before + block(all, limit: available) + after
+    return top + before + codeBlock(all, limit: available) + after
   }
 
   private func body(_ plan: Plan, _ detail: PlanText.Detail) -> String {
@@ -34,7 +34,7 @@ struct PlanMarkdown {
   /// Returns a table of nodes, sorted in the order in which they are interrupted.
   ///
   /// Consecutive nodes with identical cells share a row.
-  private func table(_ plan: Plan) -> String {
+  private func summaryTable(_ plan: Plan) -> String {
     let interruptions = plan.interruptions.groups(by: \.host)
     let order = Dictionary(interruptions.enumerated().map { ($1.key, $0) }) { first, _ in first }
     let canaries = Set(plan.graph.steps.filter { $0.watch != nil }.map(\.id.subject))
@@ -76,7 +76,7 @@ struct PlanMarkdown {
   /// Returns a fenced code block, truncated to `limit` UTF-16 code units.
   ///
   /// A truncated block ends with the number of omitted lines.
-  private func block(_ text: String, limit: Int) -> String {
+  private func codeBlock(_ text: String, limit: Int) -> String {
     guard !text.isEmpty else { return "" }
     let ticks = text.split { $0 != "`" }.map(\.count).max() ?? 0
     let fence = String(repeating: "`", count: max(3, ticks + 1))

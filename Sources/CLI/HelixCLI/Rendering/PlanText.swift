@@ -47,10 +47,10 @@ package struct PlanText {
     let changes =
       switch detail {
       case .summary: summary(plan)
-      case .changes: changes(plan)
+      case .changes: changesText(plan)
       case .steps: hostByHost(plan)
       }
-    return changes + interruptions(plan)
+    return changes + interruptionsText(plan)
   }
 
   /// Returns `Plan: 12 to create, …` or `No changes. …`.
@@ -76,14 +76,14 @@ package struct PlanText {
 // MARK: - Changes that hosts share
 
 extension PlanText {
-  private func changes(_ plan: Plan) -> String {
+  private func changesText(_ plan: Plan) -> String {
     let sections = sections(plan)
     var refusals: Set<[PlanLine]> = []
     let text = sections.map { section in
       heading(section.title) + blockedChanges(section, &refusals)
         + section.changes.filter { $0.change.status == .planned }.map { change in
           var lines = shortenedDetails(change)
-          return entry(change.text.mark, title(of: change, taking: &lines)) + render(lines)
+          return entryHeading(change.text.mark, title(of: change, taking: &lines)) + render(lines)
         }.joined() + "\n"
     }.joined()
     let isComplete = sections.allSatisfy { section in
@@ -112,16 +112,16 @@ extension PlanText {
         let isShort = isDeferred(changes[0]) && names.count > 3
         let list =
           isShort ? "\(names[0]) and \(names.count - 1) more" : names.joined(separator: ", ")
-        return entry(mark, "\(list)  \(changes[0].text.reason)")
+        return entryHeading(mark, "\(list)  \(changes[0].text.reason)")
       }
-      return titles.joined() + render(explanation(details, of: changes[0].change, &refusals))
+      return titles.joined() + render(explanationLines(details, of: changes[0].change, &refusals))
     }.joined()
   }
 
   /// Returns the details of a change, or a cross-reference if the same details are printed elsewhere.
   ///
   /// `refusals` tracks the refusal details printed so far.
-  private func explanation(
+  private func explanationLines(
     _ details: [PlanLine], of change: Change, _ refusals: inout Set<[PlanLine]>
   ) -> [PlanLine] {
     switch change.status {
@@ -235,10 +235,10 @@ extension PlanText {
         // count per type.
         let titles =
           section.isHostSection ? [types.joined(separator: ", ")] : created.map(\.text.title)
-        lines += titles.map { entry(mark, $0) }.joined()
+        lines += titles.map { entryHeading(mark, $0) }.joined()
       }
       for change in planned where [.replace, .delete].contains(change.change.action) {
-        lines += entry(change.text.mark, change.text.title)
+        lines += entryHeading(change.text.mark, change.text.title)
       }
       lines += blockedChanges(section, &refusals)
       return lines.isEmpty ? "" : heading(section.title) + lines + "\n"
@@ -246,7 +246,7 @@ extension PlanText {
   }
 
   /// Renders the service interruptions in dependency order; hosts with the same interruption share a line.
-  private func interruptions(_ plan: Plan) -> String {
+  private func interruptionsText(_ plan: Plan) -> String {
     let lines = plan.interruptionLines
     guard !lines.isEmpty else { return "" }
     return heading("interruptions, in this order") + lines.map { indented($0, by: 2) }.joined()
@@ -267,8 +267,8 @@ extension PlanText {
         + changes.map { change in
           let text = ChangeText(change, generated: .contents)
           let isNew = change.status == .planned || explained.insert(text.details).inserted
-          return entry(text.mark, text.title)
-            + (isNew ? render(explanation(text.details, of: change, &refusals)) : "")
+          return entryHeading(text.mark, text.title)
+            + (isNew ? render(explanationLines(text.details, of: change, &refusals)) : "")
             + change.steps.compactMap { steps[$0] }.map { render($0, of: change, steps) }.joined()
         }.joined() + "\n"
     }.joined()
@@ -291,13 +291,13 @@ extension PlanText {
         .filter { $0.host != nil }.map(\.title)
     }
     let (after, ended) = (others(step.after), others(step.follows))
-    if !after.isEmpty { notes.append("depends on: \(list(after))") }
-    if !ended.isEmpty { notes.append("runs after: \(list(ended))") }
+    if !after.isEmpty { notes.append("depends on: \(abbreviatedList(after))") }
+    if !ended.isEmpty { notes.append("runs after: \(abbreviatedList(ended))") }
     return indented("> \(step.title)\(place)", by: 6, .faint)
       + notes.map { indented($0, by: 8, .faint) }.joined()
   }
 
-  private func list(_ titles: [String]) -> String {
+  private func abbreviatedList(_ titles: [String]) -> String {
     let shown = titles.prefix(3).joined(separator: "; ")
     return titles.count > 3 ? "\(shown); \(titles.count - 3) more" : shown
   }
@@ -308,7 +308,7 @@ extension PlanText {
 extension PlanText {
   private func heading(_ title: String) -> String { indented(title, by: 0, .bold) }
 
-  private func entry(_ mark: PlanLine, _ title: String) -> String {
+  private func entryHeading(_ mark: PlanLine, _ title: String) -> String {
     (usesDiffSyntax && ["+", "-"].contains(mark.text) ? "\(mark.text)   " : "  \(painted(mark)) ")
       + indented(title, by: 4).dropFirst(4)
   }

@@ -31,13 +31,13 @@ enum PoolsText {
         "\(pool.name): \(counted(pool.machines.count, "Linode")) (min \(pool.minimum), max"
         + " \(pool.maximum)), \(pool.type) in \(pool.region), \(formatDollars(pool.price)) per hour\n"
       let rows = pool.machines.map { machine in
-        ["  " + machine.name, machine.status, node(machine.node)]
+        ["  " + machine.name, machine.status, nodeDescription(machine.node)]
       }
       return head + plainTable(rows)
     }.joined(separator: "\n")
   }
 
-  private static func node(_ node: PoolReport.Machine.Node) -> String {
+  private static func nodeDescription(_ node: PoolReport.Machine.Node) -> String {
     switch node {
     case .ready: "node ready"
     case .notReady: "node not ready"

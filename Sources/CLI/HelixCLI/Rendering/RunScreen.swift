@@ -27,7 +27,7 @@ struct RunScreen {
   ///
   /// The terminal's last column and last row stay empty to prevent scrolling.
   func lines(now: Double, secondsLeft: Double) -> [String] {
-    let footer = ([progress(now, secondsLeft)] + [quorum].compactMap(\.self)).map(truncated)
+    let footer = ([progressLine(now, secondsLeft)] + [quorumLine].compactMap(\.self)).map(truncated)
     return Array(
       (nodeLines(now: now, limit: height - 1 - footer.count) + footer).suffix(height - 1))
   }
@@ -83,7 +83,7 @@ struct RunScreen {
         now - activity.timeoutStart < seconds ? "/\(DurationText(clamping: seconds).compact)" : ""
       let others = node.activities.count > 1 ? " (+\(node.activities.count - 1) more)" : ""
       return Row(
-        name: name, text: action(activity) + others,
+        name: name, text: activityDescription(activity) + others,
         time: DurationText(clamping: now - activity.timeoutStart).compact + limit)
     }
     let time = DurationText(clamping: node.seconds.rounded()).compact
@@ -103,7 +103,7 @@ struct RunScreen {
     }
   }
 
-  private func action(_ activity: RunState.Activity) -> String {
+  private func activityDescription(_ activity: RunState.Activity) -> String {
     let step = activity.step
     // Remove "and wait until …" from the title. The detail text shows the wait when it starts.
     let title = step.title.firstRange(of: " and wait until ").map { step.title[..<$0.lowerBound] }
@@ -111,7 +111,7 @@ struct RunScreen {
     return printable(omittingNodeName(step.id.subject, in: parts.joined(separator: ": ")))
   }
 
-  private func progress(_ now: Double, _ secondsLeft: Double) -> String {
+  private func progressLine(_ now: Double, _ secondsLeft: Double) -> String {
     // Never show 100% while the run is active.
     let percent = min(99, Int(state.fraction(now: now) * 100))
     let filled = percent * Self.barWidth / 100
@@ -131,7 +131,7 @@ struct RunScreen {
     return "[\(bar)] \(percent)%  \(parts.joined(separator: ", "))"
   }
 
-  private var quorum: String? {
+  private var quorumLine: String? {
     guard let voters = state.voters, voters.total > 0 else { return nil }
     return "etcd: \(voters.text)"
   }

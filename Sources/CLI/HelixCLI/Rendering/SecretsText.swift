@@ -8,13 +8,13 @@ struct DoctorText {
 
   func render(_ reading: DoctorInput) -> String {
     let parts = [
-      identities(reading), rules(reading), files(reading), explanations(reading),
+      identitiesSection(reading), rulesSection(reading), filesSection(reading), explanationsSection(reading),
       cluster(reading.cluster),
     ]
     return parts.filter { !$0.isEmpty }.joined(separator: "\n")
   }
 
-  private func identities(_ reading: DoctorInput) -> String {
+  private func identitiesSection(_ reading: DoctorInput) -> String {
     let lines = reading.findings.flatMap { finding -> [String] in
       if finding.isConfiguredFileMissing { return ["  \(finding.source): does not exist"] }
       return finding.recipients.isEmpty
@@ -24,7 +24,7 @@ struct DoctorText {
     return "Identities on this machine\n" + (lines.isEmpty ? "  none\n" : text(lines))
   }
 
-  private func rules(_ reading: DoctorInput) -> String {
+  private func rulesSection(_ reading: DoctorInput) -> String {
     guard let config = reading.config else { return "Rules\n  no .sops.yaml found\n" }
     let lines = (config.rules ?? []).map { rule in
       let path = rule.pathPattern.map { "path_regex \"\($0.text)\"" } ?? "every path"
@@ -34,7 +34,7 @@ struct DoctorText {
     return "Rules in \(config.file)\n" + (lines.isEmpty ? "  none\n" : text(lines))
   }
 
-  private func files(_ reading: DoctorInput) -> String {
+  private func filesSection(_ reading: DoctorInput) -> String {
     let own = Set(reading.findings.flatMap(\.recipients))
     let sealed = reading.scan.encryptedFiles
     let decryptable = sealed.count { _, document in
@@ -44,7 +44,7 @@ struct DoctorText {
       + "\(decryptable) of them for an identity on this machine\n"
   }
 
-  private func explanations(_ reading: DoctorInput) -> String {
+  private func explanationsSection(_ reading: DoctorInput) -> String {
     let lines = reading.scan.files.filter { explainedPaths.contains($0.path) }.flatMap { file in
       ["  \(file.path)"] + (file.decision?.explanation ?? []).map { "    \($0)" }
     }

@@ -11,7 +11,7 @@ struct SimulationText {
     lines += report.violations.prefix(10).map {
       style.paint("violation, seed \($0.seed): \(printable($0.text))", .red)
     }
-    lines += [outcomes(report), voters(report), verdict(report)]
+    lines += [outcomesText(report), votingMembersText(report), verdictText(report)]
     return lines.map { $0 + "\n" }.joined()
   }
 
@@ -34,7 +34,7 @@ struct SimulationText {
     return "  \(end.step)  \(word)" + (end.reason.map { ": \(printable($0))" } ?? "")
   }
 
-  private func outcomes(_ report: SimulationReport) -> String {
+  private func outcomesText(_ report: SimulationReport) -> String {
     let words = [
       ("done", "done"), ("partly-done", "partly done"), ("failed", "failed"),
       ("interrupted", "interrupted"),
@@ -44,7 +44,7 @@ struct SimulationText {
       "Simulated \(runs) of \(counted(report.steps, "step")) with faults: \(words.joined(separator: ", "))."
   }
 
-  private func voters(_ report: SimulationReport) -> String {
+  private func votingMembersText(_ report: SimulationReport) -> String {
     guard let fewest = report.fewestVoters else { return "No step affects an etcd member." }
     let hasQuorum = fewest.up > fewest.of / 2
     return "In the worst case, \(fewest.up) of \(fewest.of) etcd members were up, so "
@@ -53,7 +53,7 @@ struct SimulationText {
         : "etcd temporarily lost quorum. The injected faults caused this, not the plan.")
   }
 
-  private func verdict(_ report: SimulationReport) -> String {
+  private func verdictText(_ report: SimulationReport) -> String {
     let worst = showsWorstRun ? "" : " Use -v to show the worst run."
     return report.violations.isEmpty
       ? "No safety rule was violated: in every case, running apply again resumes the work.\(worst)"

@@ -38,7 +38,7 @@ enum SnapshotsText {
       [["snapshot", "server", "size", "age", "token"]]
       + snapshots.map { snapshot in
         [
-          snapshot.name, snapshot.server?.rawValue ?? "S3", size(snapshot.size),
+          snapshot.name, snapshot.server?.rawValue ?? "S3", formattedSize(snapshot.size),
           DurationText(seconds: max(0, now - snapshot.savedAt)).oneUnit(upTo: .days),
           snapshot.token == .other ? "differs" : snapshot.token.rawValue,
         ]
@@ -46,7 +46,7 @@ enum SnapshotsText {
     return plainTable(rows)
   }
 
-  private static func size(_ bytes: Int) -> String {
+  private static func formattedSize(_ bytes: Int) -> String {
     bytes < 1 << 20 ? "\((bytes + 1023) >> 10) KiB" : "\((bytes + (1 << 19)) >> 20) MiB"
   }
 }

@@ -74,8 +74,8 @@ extension StatusTable {
   private func row(_ node: StatusReport.Node, _ report: StatusReport) -> [Cell] {
     [
       (printable(node.name), nil), (node.role.rawValue + (node.isUndeclared ? "?" : ""), nil),
-      versionCell(node, report), state(node, report), etcd(node), fsync(node), clock(node, report),
-      certificate(node), disk(node), pods(node),
+      versionCell(node, report), stateCell(node, report), etcdCell(node), fsyncCell(node), clockCell(node, report),
+      certificateCell(node), diskCell(node), podsCell(node),
     ]
   }
 
@@ -84,7 +84,7 @@ extension StatusTable {
     return (version, version == report.release ? nil : .yellow)
   }
 
-  private func state(_ node: StatusReport.Node, _ report: StatusReport) -> Cell {
+  private func stateCell(_ node: StatusReport.Node, _ report: StatusReport) -> Cell {
     if node.mayBeDown { return ("unreachable", .red) }
     if node.unreachable != nil, node.ready != true { return ("no access", .red) }
     if node.service?.isCrashLooping == true { return ("crash loop", .red) }
@@ -101,7 +101,7 @@ extension StatusTable {
     }
   }
 
-  private func etcd(_ node: StatusReport.Node) -> Cell {
+  private func etcdCell(_ node: StatusReport.Node) -> Cell {
     guard let etcd = node.etcd else { return ("-", nil) }
     if etcd.part == .learner { return ("learner", .red) }
     guard etcd.healthy else { return ("unhealthy", .red) }
@@ -110,14 +110,14 @@ extension StatusTable {
     return part == .leader ? ("leader", .bold) : ("follower", nil)
   }
 
-  private func fsync(_ node: StatusReport.Node) -> Cell {
+  private func fsyncCell(_ node: StatusReport.Node) -> Cell {
     guard let milliseconds = node.etcd?.fsync99Milliseconds else { return ("-", nil) }
     return (
       "\(milliseconds) ms", milliseconds > StatusReport.fsyncWarningMilliseconds ? .yellow : nil
     )
   }
 
-  private func clock(_ node: StatusReport.Node, _ report: StatusReport) -> Cell {
+  private func clockCell(_ node: StatusReport.Node, _ report: StatusReport) -> Cell {
     guard let offset = node.clockOffset else { return ("-", nil) }
     let text = offset > 0 ? "+\(offset) s" : "\(offset) s"
     let off = abs(offset - (report.clockReference ?? 0))
@@ -125,18 +125,18 @@ extension StatusTable {
     return (text, off > StatusReport.clockTolerance ? .red : .yellow)
   }
 
-  private func certificate(_ node: StatusReport.Node) -> Cell {
+  private func certificateCell(_ node: StatusReport.Node) -> Cell {
     guard let days = node.certificate?.days else { return ("-", nil) }
     if days < 0 { return ("expired", .red) }
     return ("\(days) d", days < StatusReport.certificateWarningDays ? .yellow : nil)
   }
 
-  private func disk(_ node: StatusReport.Node) -> Cell {
+  private func diskCell(_ node: StatusReport.Node) -> Cell {
     guard let disk = node.disk, disk.total > 0 else { return ("-", nil) }
     return ("\(disk.free * 100 / disk.total) %", disk.isLow ? .yellow : nil)
   }
 
-  private func pods(_ node: StatusReport.Node) -> Cell {
+  private func podsCell(_ node: StatusReport.Node) -> Cell {
     guard let count = node.podsNotReady, !node.mayBeDown else { return ("-", nil) }
     return count == 0 ? ("ready", nil) : ("\(count) not ready", .yellow)
   }

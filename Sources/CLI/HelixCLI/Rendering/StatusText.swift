@@ -16,8 +16,8 @@ struct StatusText {
   func render(_ report: StatusReport) -> String {
     let parts = [
       headline(report) + overview(report), StatusTable(style: style).render(report),
-      components(report.components), pods(report),
-      problems(report),
+      componentsSection(report.components), podsSection(report),
+      problemsSection(report),
     ]
     return parts.filter { !$0.isEmpty }.joined(separator: "\n")
   }
@@ -50,15 +50,15 @@ extension StatusText {
 
   private func overview(_ report: StatusReport) -> String {
     let lines =
-      [("version", versionSummary(report))] + datastore(report) + endpoint(report.endpoint)
-      + upgrades(report) + pools(report) + lock(report.lock) + snapshots(report)
+      [("version", versionSummary(report))] + datastoreLines(report) + endpointLines(report.endpoint)
+      + upgradeLines(report) + poolLines(report) + lockLines(report.lock) + snapshotLines(report)
     return lines.map { line in
       let gap = String(repeating: " ", count: 10 - line.name.count)
       return "  \(style.paint(line.name, .faint))\(gap)\(line.text)\n"
     }.joined()
   }
 
-  private func snapshots(_ report: StatusReport) -> [Line] {
+  private func snapshotLines(_ report: StatusReport) -> [Line] {
     let age = { (seconds: Int) in "\(DurationText(seconds: seconds).oneUnit()) old" }
     guard let latest = report.latestSnapshot else {
       return report.datastore == nil ? [] : [("snapshot", "none found")]
@@ -78,7 +78,7 @@ extension StatusText {
     return same == running.count ? text : style.paint(text, .yellow)
   }
 
-  private func datastore(_ report: StatusReport) -> [Line] {
+  private func datastoreLines(_ report: StatusReport) -> [Line] {
     if report.datastore == "sqlite" { return [("datastore", "SQLite")] }
     guard let etcd = report.etcd else { return [] }
     var text = "\(etcd.well) of \(counted(etcd.voters, "member")) healthy, "
@@ -89,11 +89,11 @@ extension StatusText {
     if etcd.well < etcd.voters { text = style.paint(text, .red) }
     let leader = etcd.leader.map { "leader \(printable($0))" } ?? "no leader found"
     return [
-      ("etcd", text), ("", leader + (etcd.databaseBytes.map { "; \(size($0))" } ?? "")),
+      ("etcd", text), ("", leader + (etcd.databaseBytes.map { "; \(formattedSize($0))" } ?? "")),
     ]
   }
 
-  private func endpoint(_ endpoint: StatusReport.Endpoint?) -> [Line] {
+  private func endpointLines(_ endpoint: StatusReport.Endpoint?) -> [Line] {
     guard let endpoint else { return [] }
     let answer =
       switch endpoint.answers {
@@ -104,7 +104,7 @@ extension StatusText {
     return [("endpoint", "\(printable(endpoint.address)) \(answer)")]
   }
 
-  private func upgrades(_ report: StatusReport) -> [Line] {
+  private func upgradeLines(_ report: StatusReport) -> [Line] {
     report.upgradePlans.enumerated().map { number, plan in
       let state = [
         plan.version.map { "to \($0)" } ?? "version unknown", "\(plan.done) done",
@@ -117,7 +117,7 @@ extension StatusText {
     }
   }
 
-  private func pools(_ report: StatusReport) -> [Line] {
+  private func poolLines(_ report: StatusReport) -> [Line] {
     report.pools.enumerated().map { number, pool -> Line in
       let name = number == 0 ? "pools" : ""
       if let site = pool.pausedBy {
@@ -130,7 +130,7 @@ extension StatusText {
     }
   }
 
-  private func lock(_ lock: StatusReport.Lock?) -> [Line] {
+  private func lockLines(_ lock: StatusReport.Lock?) -> [Line] {
     guard let lock, let holder = lock.holder else { return [] }
     let run = holder.run
     let who = printable("\(run.userAndHost) (\(run.command), process \(run.pid))")
@@ -147,13 +147,13 @@ extension StatusText {
     }
   }
 
-  private func size(_ bytes: Int) -> String { "\((bytes + (1 << 19)) >> 20) MiB" }
+  private func formattedSize(_ bytes: Int) -> String { "\((bytes + (1 << 19)) >> 20) MiB" }
 }
 
 // MARK: - Pods and problems
 
 extension StatusText {
-  private func components(_ components: StatusReport.Components?) -> String {
+  private func componentsSection(_ components: StatusReport.Components?) -> String {
     guard let components, !components.causes.isEmpty else { return "" }
     let rows = components.causes.prefix(Self.maxShownPods).map { cause in
       let isBehind = cause.offered != nil && cause.offered != cause.revision
@@ -173,7 +173,7 @@ extension StatusText {
       + plainTable(rows) + (more > 0 ? "    and \(more) more\n" : "")
   }
 
-  private func pods(_ report: StatusReport) -> String {
+  private func podsSection(_ report: StatusReport) -> String {
     guard let pods = report.pods, pods.notReady > 0 else { return "" }
     // List system pods first, because the cluster depends on them.
     let system = pods.unreadyPods.filter { $0.namespace == "kube-system" }
@@ -188,7 +188,7 @@ extension StatusText {
     return lines.map { $0 + "\n" }.joined()
   }
 
-  private func problems(_ report: StatusReport) -> String {
+  private func problemsSection(_ report: StatusReport) -> String {
     let text = DiagnosticText(style: style)
     let problems = groupingWarnings(report.problems)
     let shown = problems.prefix(Self.maxShownProblems)

@@ -19,8 +19,8 @@ struct PlanReport {
       title: "Plan" + (plan.cluster.map { " for \($0)" } ?? ""),
       body: [
         summary,
-        ReportPage.section("Refused", id: "refused", plan.refusals.map(block)),
-        ReportPage.section("Warnings", id: "warnings", plan.warnings.map(block)),
+        ReportPage.section("Refused", id: "refused", plan.refusals.map(diagnosticBlock)),
+        ReportPage.section("Warnings", id: "warnings", plan.warnings.map(diagnosticBlock)),
         ReportPage.section(
           "Interruptions, in this order", id: "interruptions",
           interruptions.isEmpty ? [] : ["<ol>\n\(html: interruptions)</ol>\n"]),
@@ -34,7 +34,7 @@ struct PlanReport {
     return "<div id=\"summary\">\(html: lines.map { "<p>\($0)</p>" })</div>\n"
   }
 
-  private func block(_ diagnostic: Diagnostic) -> Markup {
+  private func diagnosticBlock(_ diagnostic: Diagnostic) -> Markup {
     .block(DiagnosticText().render(diagnostic))
   }
 
@@ -47,13 +47,13 @@ struct PlanReport {
         """
         <details class="group"\(html: open)>
         <summary><span class="name">\(scope.name)</span> <span class="faint">\(changes.tally)</span></summary>
-        \(html: changes.filter(\.isDifference).map(item))</details>
+        \(html: changes.filter(\.isDifference).map(changeItem))</details>
 
         """
       }
   }
 
-  private func item(_ change: Change) -> Markup {
+  private func changeItem(_ change: Change) -> Markup {
     let text = ChangeText(change)
     var generated = change
     generated.fields = change.fields.filter(\.isWholeGeneratedFile)
@@ -63,7 +63,7 @@ struct PlanReport {
       files = "<details><summary>Generated files</summary>\(html: contents)</details>"
     }
     return """
-      <div class="item"><p><b class="\(style(of: text.mark))">\(text.mark.text)</b> <code>\(text.name)</code> \
+      <div class="item"><p><b class="\(cssClass(of: text.mark))">\(text.mark.text)</b> <code>\(text.name)</code> \
       <span class="faint">\(text.reason)</span></p>\(html: lines(text.details))\(html: files)</div>
 
       """
@@ -72,11 +72,11 @@ struct PlanReport {
   private func lines(_ details: [PlanLine]) -> Markup {
     guard !details.isEmpty else { return "" }
     return
-      "<pre>\(html: details.map { "<span class=\"\(style(of: $0))\">\($0.text)</span>" })</pre>"
+      "<pre>\(html: details.map { "<span class=\"\(cssClass(of: $0))\">\($0.text)</span>" })</pre>"
   }
 
   /// Returns the CSS class of a line; uncoloured file content has its own class.
-  private func style(of line: PlanLine) -> String {
+  private func cssClass(of line: PlanLine) -> String {
     switch line.colour {
     case .green: "added"
     case .red: "removed"

@@ -23,7 +23,7 @@ struct ReportPage {
       <html lang="en">
       <head>
       <meta charset="utf-8">
-      <meta http-equiv="Content-Security-Policy" content="\(Self.policy)">
+      <meta http-equiv="Content-Security-Policy" content="\(Self.contentSecurityPolicy)">
       <meta name="viewport" content="width=device-width, initial-scale=1">
       <title>\(title)</title>
       <style>\(html: Markup(resource: PackageResources.report_css))</style>
@@ -41,7 +41,7 @@ struct ReportPage {
   }
 
   /// The Content Security Policy, which blocks all requests and allows only the page's own script.
-  private static var policy: String {
+  private static var contentSecurityPolicy: String {
     let digits = sha256(of: PackageResources.report_js).map { UInt8(String($0), radix: 16) ?? 0 }
     let digest = stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] }
     return

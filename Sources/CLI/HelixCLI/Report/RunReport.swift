@@ -106,7 +106,7 @@ struct RunReport {
       return """
         <h3>\(span.step.subject): \(span.action) \
         <span class="\(span.resultClass)">\(span.result) at \(DurationText(clamping: span.end).compact)</span></h3>
-        \(html: explanation(why))\(html: why.evidence.map(output) ?? "")\(html: log)
+        \(html: explanation(why))\(html: why.evidence.map(evidenceMarkup) ?? "")\(html: log)
 
         """
     }
@@ -122,7 +122,7 @@ struct RunReport {
     }
   }
 
-  private func output(_ evidence: Diagnostic.Evidence) -> Markup {
+  private func evidenceMarkup(_ evidence: Diagnostic.Evidence) -> Markup {
     let cause = evidence.likelyCause
     let lines = evidence.lastLines.map { line -> Markup in
       line == cause ? "<span class=\"cause\">\(line)</span>" : "<span>\(line)</span>"

@@ -62,7 +62,7 @@ struct TimelineChart {
       "<div class=\"axis\" aria-hidden=\"true\"><span class=\"track\">\(html: ticks)</span></div>\n"
   }
 
-  private func position(from start: Double, to end: Double) -> Markup {
+  private func positionStyle(from start: Double, to end: Double) -> Markup {
     "left:\(percent: start / axisSeconds);width:\(percent: (end - start) / axisSeconds)"
   }
 
@@ -81,8 +81,8 @@ struct TimelineChart {
       let label = (end - start) / axisSeconds >= Self.minLabelledBarWidth ? title : ""
       return """
         <i class="\(style)\(span.isCritical ? " critical" : "")" \
-        style="\(html: position(from: start, to: end))" \
-        title="\(title), \(seconds(end - start))">\(label)</i>
+        style="\(html: positionStyle(from: start, to: end))" \
+        title="\(title), \(formattedSeconds(end - start))">\(label)</i>
         """
     }
     guard let failure = span.rollbackStart else {
@@ -107,7 +107,7 @@ struct TimelineChart {
   private func table(_ spans: [Span], title: (Span) -> String) -> Markup {
     let rows = spans.map { span -> Markup in
       """
-      <tr class="item"><td>\(seconds(span.start))</td><td>\(seconds(span.end - span.start))</td>\
+      <tr class="item"><td>\(formattedSeconds(span.start))</td><td>\(formattedSeconds(span.end - span.start))</td>\
       <td>\(title(span))</td><td><span class="\(span.resultClass)">\(span.result)</span>\
       \(span.isCritical ? ", critical path" : "")</td></tr>
 
@@ -139,7 +139,7 @@ struct TimelineChart {
       let voters = count.voters
       // Extend the last member count past the end of the axis, so that a change made by the final step is visible.
       let place: Markup =
-        end.map { position(from: count.time, to: $0) }
+        end.map { positionStyle(from: count.time, to: $0) }
         ?? "left:\(percent: count.time / axisSeconds);right:-1.25rem"
       return """
         <i class="healthy" style="\(html: place);height:\(percent: share(voters.healthy))" \
@@ -153,7 +153,7 @@ struct TimelineChart {
       "<span class=\"level\" style=\"bottom:\(percent: share(members))\"><span>\(String(members))</span></span>"
     }
     let rows = counts.map { time, voters -> Markup in
-      "<tr><td>\(seconds(time))</td><td>\(voters.text)</td></tr>\n"
+      "<tr><td>\(formattedSeconds(time))</td><td>\(voters.text)</td></tr>\n"
     }
     return """
       <details class="lane" id="voters">
@@ -167,7 +167,7 @@ struct TimelineChart {
       """
   }
 
-  private func seconds(_ time: Double) -> String {
+  private func formattedSeconds(_ time: Double) -> String {
     time < 60 ? "\((time * 10).rounded() / 10)s" : DurationText(clamping: time).compact
   }
 }

@@ -133,20 +133,20 @@ enum OutputSchemas {
   ])
   .and(
     .all([
-      when(
+      conditionalSchema(
         "run-started",
         [
           "changes": .mapping(of: .integer()), "steps": .integer(), "parallelism": .integer(),
           "command?": .string(), "user?": .string(), "hosts?": .list(of: .string()),
           "cluster?": .string("the name of the inventory's cluster"), "overview?": overview,
         ]),
-      when(
+      conditionalSchema(
         "step-waiting",
         [
           "step": .string(), "title": .string(), "host?": .string(),
           "words": .string("why the step is waiting"), "after?": dependencies, "voters?": voters,
         ]),
-      when(
+      conditionalSchema(
         "step-started",
         [
           "step": .string(), "title": .string(), "host?": .string(),
@@ -155,18 +155,18 @@ enum OutputSchemas {
           "watch?": .integer("the seconds for which the step watches a canary", from: 1),
           "voters?": voters,
         ]),
-      when("note", ["isStatus?": .bool("the note only reports what the step is doing now")]),
-      when(
+      conditionalSchema("note", ["isStatus?": .bool("the note only reports what the step is doing now")]),
+      conditionalSchema(
         "uploading",
         ["step": .string(), "file": .string(), "sent": .integer(), "total": .integer()]),
-      when(
+      conditionalSchema(
         "step-ended",
         [
           "step": .string(), "outcome": outcome, "seconds": .number(),
           "diagnostic?": .openObject(), "voters?": voters,
           "blame?": .string("the failed step that caused this step to be skipped"),
         ]),
-      when(
+      conditionalSchema(
         "run-ended",
         [
           "verdict": .enumeration(
@@ -359,7 +359,7 @@ enum OutputSchemas {
   )
 
   /// Returns a conditional schema with the additional properties of one event type.
-  private static func when(_ event: String, _ properties: [String: JSONSchema]) -> JSONSchema {
+  private static func conditionalSchema(_ event: String, _ properties: [String: JSONSchema]) -> JSONSchema {
     .when("event", is: .constant(event), .properties(properties))
   }
 }

@@ -74,12 +74,12 @@ struct DoctorCommand: AsyncParsableCommand {
       guard let answer = observation.answer(fact.request.id, on: server),
         let reading = try fact.parse(answer)
       else { continue }
-      return (try keys(reading, bootstrap, context, fingerprints), [])
+      return (try makeClusterKeys(reading, bootstrap, context, fingerprints), [])
     }
     return (nil, [queryFailedWarning(servers.sorted().compactMap(observation.unreachableReason))])
   }
 
-  private func keys(
+  private func makeClusterKeys(
     _ reading: ClusterAgeKeys, _ bootstrap: BootstrapSpec, _ context: SecretsContext,
     _ fingerprints: KeyedFingerprinter
   ) throws -> ClusterKeys {
