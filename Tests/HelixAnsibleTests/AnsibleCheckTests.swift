@@ -56,7 +56,7 @@ struct AnsibleCheckTests {
     return try command.check.parse(FactAnswer(status: Int(answer.status), output: answer.output))
   }
 
-  private func vault(_ arguments: String...) throws -> String {
+  private func runAnsibleVault(_ arguments: String...) throws -> String {
     let result = try run(
       "\(oracleDirectory ?? "")/bin/ansible-vault",
       arguments + ["--vault-password-file", folder.file("vault-key")],
@@ -159,8 +159,8 @@ struct AnsibleCheckTests {
   @Test("hides vault-encrypted values and the old file content in diffs")
   func secrets() throws {
     try folder.write("first line of a key\nsecond line of it\n", to: "files/tls.key")
-    _ = try vault("encrypt", "files/tls.key")
-    let inline = try vault("encrypt_string", "--name", "password", "correct horse")
+    _ = try runAnsibleVault("encrypt", "files/tls.key")
+    let inline = try runAnsibleVault("encrypt_string", "--name", "password", "correct horse")
     try folder.write(
       """
       all:
@@ -195,7 +195,7 @@ struct AnsibleCheckTests {
   /// The host has a vault-encrypted password and PIN, and several variables that refer to the password.
   private func checkWithPassword(_ tasks: String) throws -> [AnsibleCheck.Task] {
     let encrypted = try ["vault_password": "correct horse", "pin": "12"].sorted(by: <)
-      .map { try vault("encrypt_string", "--name", $0.key, $0.value) }
+      .map { try runAnsibleVault("encrypt_string", "--name", $0.key, $0.value) }
     try folder.write(
       encrypted.joined(separator: "\n") + """
 
@@ -209,7 +209,7 @@ struct AnsibleCheckTests {
   }
 
   /// Returns a `copy` task whose content is the template.
-  private func copy(_ template: String) throws -> String {
+  private func copyTask(_ template: String) throws -> String {
     let content = String(decoding: try JSONEncoder().encode(template), as: UTF8.self)
     return "    - copy: { content: \(content), dest: \"\(folder.path)/new\" }\n"
   }
@@ -220,7 +220,7 @@ struct AnsibleCheckTests {
     let secrets = Dictionary(
       uniqueKeysWithValues: texts.enumerated().map { ("s\($0)", "pass\($0)-\($1)") })
     try folder.write(Array(JSONEncoder().encode(secrets)), to: "secrets.yaml")
-    _ = try vault("encrypt", "secrets.yaml")
+    _ = try runAnsibleVault("encrypt", "secrets.yaml")
     let filters = ["string", "trim", "urlencode", "to_json", "quote", "b64encode"]
     let lines = secrets.keys.sorted().flatMap { name in filters.map { (name, $0) } }
     try folder.write(
@@ -241,9 +241,9 @@ struct AnsibleCheckTests {
   @Test("masks a secret that is referenced through another variable")
   func aliases() throws {
     let tasks = try checkWithPassword(
-      copy("{{ password }} {{ url }}\n") + copy("{{ guests[0].name | upper }}\n")
-        + copy("Basic {{ ('app:' ~ password) | b64encode }}\n")
-        + copy("{% for user in users %}{{ user.name }}:{{ user.password }}\n{% endfor %}"))
+      copyTask("{{ password }} {{ url }}\n") + copyTask("{{ guests[0].name | upper }}\n")
+        + copyTask("Basic {{ ('app:' ~ password) | b64encode }}\n")
+        + copyTask("{% for user in users %}{{ user.name }}:{{ user.password }}\n{% endfor %}"))
     let secret = "‹secret vault_password›"
     #expect(
       tasks.map { $0.diff.split(separator: "\n").last } == [
@@ -262,7 +262,7 @@ struct AnsibleCheckTests {
     ]
     let tasks = try checkWithPassword(
       "    - set_fact: { fact: \"{{ password | hash('md5') }}\" }\n"
-        + templates.map(copy).joined()
+        + templates.map(copyTask).joined()
           + """
               - template: { src: upper.j2, dest: "\(folder.path)/new" }
               - copy: { content: "{{ item }}", dest: "\(folder.path)/new" }
@@ -280,7 +280,7 @@ struct AnsibleCheckTests {
   func encodedWithOtherText() throws {
     let old = Data("app:correct horse".utf8).base64EncodedString()
     try folder.write("auth \(old)\n", to: "new")
-    let tasks = try checkWithPassword(copy("nothing\n"))
+    let tasks = try checkWithPassword(copyTask("nothing\n"))
     #expect(tasks.map(\.diff.isEmpty) == [false])
     #expect(!tasks.map(\.diff).joined().contains(old.prefix(6)))
   }
@@ -288,16 +288,16 @@ struct AnsibleCheckTests {
   @Test("fully masks a secret whose base64 encoding contains a shorter secret", .long)
   func masksOverlappingSecrets() throws {
     // The base64 of the password starts with Y29ycmVjdCBo.
-    try folder.write(vault("encrypt_string", "--name", "code", "29"), to: "group_vars/worker.yaml")
-    let tasks = try checkWithPassword(copy("{{ password | b64encode }}\n"))
+    try folder.write(runAnsibleVault("encrypt_string", "--name", "code", "29"), to: "group_vars/worker.yaml")
+    let tasks = try checkWithPassword(copyTask("{{ password | b64encode }}\n"))
     #expect(tasks.map { $0.diff.split(separator: "\n").last } == ["+‹secret vault_password›"])
   }
 
   @Test("truncates a long diff without revealing the start of a secret")
   func truncatedDiff() throws {
     let secret = "Q" + String(repeating: "z", count: 300)
-    try folder.write(vault("encrypt_string", "--name", "long", secret), to: "group_vars/all.yaml")
-    let task = try copy("{% for number in range(100) %}{{ long }} {% endfor %}")
+    try folder.write(runAnsibleVault("encrypt_string", "--name", "long", secret), to: "group_vars/all.yaml")
+    let task = try copyTask("{% for number in range(100) %}{{ long }} {% endfor %}")
     let shown = try check("- hosts: a1\n  gather_facts: false\n  tasks:\n" + task).tasks.map(\.diff)
     #expect(shown.count == 1 && shown[0].contains("‹secret long›") && !shown[0].contains("Qz"))
   }

@@ -18,7 +18,7 @@ struct AnsibleRunTests {
 
   init() throws { directory = try ScratchFolder() }
 
-  private func stub(_ script: String) throws {
+  private func stubAnsiblePlaybook(_ script: String) throws {
     try directory.program("#!/bin/sh\n\(script)\n", "bin/ansible-playbook")
   }
 
@@ -33,7 +33,7 @@ struct AnsibleRunTests {
 
   @Test("pauses at a gate, and returns Ansible's exit status after the gate is opened")
   func gate() throws {
-    try stub(
+    try stubAnsiblePlaybook(
       """
       printf '[%s]' "$@"; echo
       echo helix-gate one
@@ -53,7 +53,7 @@ struct AnsibleRunTests {
 
   @Test("fails if Ansible pauses at an unplanned gate")
   func unplannedGate() throws {
-    try stub("echo helix-gate one")
+    try stubAnsiblePlaybook("echo helix-gate one")
     let result = try perform(command.start(without: [], isLast: true))
     #expect(result.status == 1 && result.all.contains("plan again"), "\(result.all)")
   }
@@ -61,7 +61,7 @@ struct AnsibleRunTests {
   @Test("provides the plugins and built-in roles to the syntax check")
   func setup() throws {
     let source = repository.appending(path: "Sources/Features/HelixAnsible/Scripts/report.py").path
-    try stub(
+    try stubAnsiblePlaybook(
       """
       cd "${PYTHONPATH%%:*}/ansible_collections/helix/infra" && [ -d roles/k3s/tasks ] &&
         [ "$(cat plugins/callback/report.py)" = "$(cat \(shellQuoted(source)))" ] && echo "$1 $HELIX_SERVERS"

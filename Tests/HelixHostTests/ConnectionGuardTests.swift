@@ -93,14 +93,14 @@ struct ConnectionGuardTests {
   }
 
   /// Starts the timer for a change of /etc/nftables.conf, and returns the change's exit status.
-  private func start(_ change: String, _ rollback: RollbackTimer.Rollback) throws -> Int32 {
+  private func runGuardedChange(_ change: String, _ rollback: RollbackTimer.Rollback) throws -> Int32 {
     let instructions = ConnectionGuard.guarding(
       change, on: "node-1", title: "change", files: ["/etc/motd", "/etc/nftables.conf"],
       rollback: rollback)
     return try host.apply(try #require(instructions.first?.script)).status
   }
 
-  private func confirm() throws -> Int32 {
+  private func confirmConnection() throws -> Int32 {
     try host.apply(
       try #require(RollbackTimer().confirmationInstructions(on: "node-1").last?.script)
     ).status
@@ -112,7 +112,7 @@ struct ConnectionGuardTests {
     #expect(try apply("new", to: "/etc/nftables.conf", isLockedOut: false) == 0)
     let rollback = RollbackTimer.Rollback.unit("a.service", commands: ["disable --now", "mask"])
     #expect(
-      try start("false\nsystemctl unreachable", rollback)
+      try runGuardedChange("false\nsystemctl unreachable", rollback)
         == Int32(BackgroundScript.rolledBackStatus))
     #expect(try host.apply("cat /etc/nftables.conf; ls /etc/systemd/system/").output == "old\n")
     #expect(
@@ -128,12 +128,12 @@ struct ConnectionGuardTests {
     "the timer restores a kernel parameter, unless a newer run has logged in",
     arguments: [false, true])
   func restoresKernelParameter(hasNewerRun: Bool) throws {
-    #expect(try start("echo 1 >/run/value", .parameter(file: "/run/value", value: "0 it's")) == 0)
+    #expect(try runGuardedChange("echo 1 >/run/value", .parameter(file: "/run/value", value: "0 it's")) == 0)
     if hasNewerRun { _ = try host.apply("echo newer >\(LockQuery.fencePath)") }
     _ = try host.apply("sh \(Self.stateDirectory)/script")
     #expect(try host.apply("cat /run/value").output == (hasNewerRun ? "1\n" : "0 it's\n"))
     #expect(try host.calls.contains { $0.hasPrefix("try-restart networking") } == !hasNewerRun)
-    #expect(try confirm() == (hasNewerRun ? 0 : Int32(BackgroundScript.rolledBackStatus)))
+    #expect(try confirmConnection() == (hasNewerRun ? 0 : Int32(BackgroundScript.rolledBackStatus)))
   }
 
   @Test(
@@ -150,7 +150,7 @@ struct ConnectionGuardTests {
     if hasFired {
       _ = try host.apply("rm /etc/systemd/system/*; touch /var/lib/helix-infra/way-back/taken-back")
     }
-    #expect(try confirm() == (hasFired ? 81 : 0))
+    #expect(try confirmConnection() == (hasFired ? 81 : 0))
     #expect(try host.calls.first == "stop helix-way-back.timer")
     #expect(try host.apply("ls /etc/systemd/system/; ls /var/lib/helix-infra/").output == "")
   }

@@ -69,7 +69,7 @@ struct EarlierTaskTests {
     return try host.calls
   }
 
-  private let chrony: (String, [String: Value]) = ("apt", ["name": .text("chrony")])
+  private let installChronyTask: (String, [String: Value]) = ("apt", ["name": .text("chrony")])
 
   @Test("preserves the mode and owner of a file that a new package may install")
   func fileOfNewPackage() throws {
@@ -77,14 +77,14 @@ struct EarlierTaskTests {
       "copy",
       ["dest": .text("/etc/chrony/chrony.keys"), "content": .text("1"), "group": .text("x")]
     )
-    let combined = try plan([chrony, file], ["file": Self.missingFile])
+    let combined = try plan([installChronyTask, file], ["file": Self.missingFile])
     #expect(try change("file", combined).reason.contains("package:chrony"))
-    #expect(writes(combined).map(\.keeping) == [[.mode, .owner]])
+    #expect(fileWrites(combined).map(\.keeping) == [[.mode, .owner]])
     let alone = try plan([file], ["file": Self.missingFile])
-    #expect(writes(alone).map(\.keeping) == [nil])
+    #expect(fileWrites(alone).map(\.keeping) == [nil])
   }
 
-  private func writes(_ plan: Plan) -> [FileWrite] {
+  private func fileWrites(_ plan: Plan) -> [FileWrite] {
     plan.graph.steps.flatMap(\.instructions).compactMap {
       if case .write(let write) = $0 { write } else { nil }
     }
@@ -95,9 +95,9 @@ struct EarlierTaskTests {
     let file: (String, [String: Value]) = (
       "copy", ["dest": .text("/etc/x"), "content": .text("1"), "mode": .text("g+r")]
     )
-    let combined = try plan([chrony, file], ["file": Self.missingFile])
-    #expect(writes(combined).map(\.mode) == ["0644 g+r"])
-    #expect(writes(combined).map(\.keeping) == [[.mode, .owner, .group]])
+    let combined = try plan([installChronyTask, file], ["file": Self.missingFile])
+    #expect(fileWrites(combined).map(\.mode) == ["0644 g+r"])
+    #expect(fileWrites(combined).map(\.keeping) == [[.mode, .owner, .group]])
   }
 
   @Test("marking a package as manually installed does not restart a service")
@@ -106,7 +106,7 @@ struct EarlierTaskTests {
       "service", ["name": .text("ssh"), "state": .text("restarted")]
     )
     let plan = try plan(
-      [chrony, service],
+      [installChronyTask, service],
       ["package": "package installed chrony 4\nautomatic chrony\n", "unit": Self.runningUnit])
     #expect(plan.pendingChanges.map(\.address.kind) == ["package"])
   }
@@ -116,7 +116,7 @@ struct EarlierTaskTests {
     let service: (String, [String: Value]) = (
       "service", ["name": .text("rpcbind"), "state": .text("stopped"), "enabled": .bool(false)]
     )
-    let combined = try plan([chrony, service], ["unit": Self.noUnit])
+    let combined = try plan([installChronyTask, service], ["unit": Self.noUnit])
     let stopped = try change("service", combined)
     #expect(stopped.fields.map(\.after) == ["disabled", "stopped"])
     #expect(
@@ -126,7 +126,7 @@ struct EarlierTaskTests {
     let restarted: (String, [String: Value]) = (
       "service", ["name": .text("rpcbind"), "state": .text("restarted")]
     )
-    let restartPlan = try plan([chrony, restarted], ["unit": Self.noUnit])
+    let restartPlan = try plan([installChronyTask, restarted], ["unit": Self.noUnit])
     #expect(
       try systemctlCalls(change("service", restartPlan), restartPlan).contains(
         "restart -- real.service"))
@@ -142,10 +142,10 @@ struct EarlierTaskTests {
     let package: (String, [String: Value]) = (
       "apt", ["name": .text("ntp"), "state": .text("absent")]
     )
-    let combined = try plan([chrony, file, package], ["file-attributes": Self.missingFile])
+    let combined = try plan([installChronyTask, file, package], ["file-attributes": Self.missingFile])
     #expect(try change("file", combined).action == .delete)
     #expect(try change("package", combined).action == .delete)
-    let before = try plan([file, package, chrony], ["file-attributes": Self.missingFile])
+    let before = try plan([file, package, installChronyTask], ["file-attributes": Self.missingFile])
     #expect(before.pendingChanges.map(\.address.name) == ["chrony"])
   }
 
@@ -216,7 +216,7 @@ struct EarlierTaskTests {
       [
         ("service", ["name": .text("ssh"), "enabled": .bool(true)]),
         ("copy", ["dest": .text("/srv/a"), "content": .text("a")]),
-        chrony,
+        installChronyTask,
         ("file", ["path": .text("/srv/a"), "owner": .text("games")]),
         ("service", ["name": .text("ssh"), "state": .text("stopped")]),
       ],
@@ -256,7 +256,7 @@ struct EarlierTaskTests {
 
   @Test("a task with only update_cache makes later installations refresh the package lists")
   func refresh() throws {
-    let plan = try plan([("apt", ["update_cache": .bool(true)]), chrony], [:])
+    let plan = try plan([("apt", ["update_cache": .bool(true)]), installChronyTask], [:])
     #expect(plan.changes.map(\.address.name) == ["chrony"])
     #expect(script(try change("package", plan), plan).contains("\nmax_age=0\n"))
   }

@@ -14,7 +14,7 @@ private let ansiblePlaybook = ProcessInfo.processInfo.environment["HELIX_ORACLES
 /// Runs `file`, `copy` and `template` tasks in a scratch directory, natively and with Ansible.
 @Suite("file, copy and template compared with Ansible")
 struct FileComparisonTests {
-  private static let setgid = "chgrp 33 .; chmod 2775 ."
+  private static let setgidSetupScript = "chgrp 33 .; chmod 2775 ."
 
   /// Test cases: a script that prepares a directory, and tasks in which `@` is a placeholder for that directory.
   private static let comparisonCases: [(setup: String, tasks: [String])] = [
@@ -25,10 +25,10 @@ struct FileComparisonTests {
     ("echo two >f; chmod 6745 f", ["copy: { src: one.conf, dest: @/f, group: games }"]),
     ("echo one >f; ln f g", ["copy: { src: one.conf, dest: @/f, mode: 384 }"]),
     ("echo one >f; chmod 4755 f", ["file: { path: @/f, owner: root, mode: g+w }"]),
-    (setgid, ["copy: { src: one.conf, dest: @/x/y/ }"]),
-    (setgid, ["copy: { src: one.conf, dest: @/x/y/, directory_mode: '0750' }"]),
-    (setgid, ["copy: { src: one.conf, dest: @/f, force: ' no' }"]),
-    (setgid, ["file: { path: @/x/y, state: directory, mode: g+w, src: '' }"]),
+    (setgidSetupScript, ["copy: { src: one.conf, dest: @/x/y/ }"]),
+    (setgidSetupScript, ["copy: { src: one.conf, dest: @/x/y/, directory_mode: '0750' }"]),
+    (setgidSetupScript, ["copy: { src: one.conf, dest: @/f, force: ' no' }"]),
+    (setgidSetupScript, ["file: { path: @/x/y, state: directory, mode: g+w, src: '' }"]),
     ("mkdir tree", ["copy: { src: tree, dest: @, owner: games, directory_mode: '0700' }"]),
     (":", ["copy: { src: one.conf, dest: @/f, owner: '005', mode: '', validate: '' }"]),
     (":", [#"copy: { content: a, dest: @/f.yaml, validate: "expr %s : '.*[.]yaml'" }"#]),
@@ -64,7 +64,7 @@ struct FileComparisonTests {
     .enabled(
       if: ansiblePlaybook != nil && geteuid() == 0, "needs root, and Ansible in $HELIX_ORACLES"))
   func matchesAnsibleConversions() async throws {
-    try await compare { root in
+    try await expectSameResultAsAnsible { root in
       let cases = Self.comparisonCases.enumerated().map { (path: "\(root)/\($0)", case: $1) }
       return (
         cases.map { "mkdir -p \($0.path); cd \($0.path); \($0.case.setup)\n" }.joined(),
@@ -80,7 +80,7 @@ struct FileComparisonTests {
       if: ansiblePlaybook != nil && geteuid() == 0, "needs root, and Ansible in $HELIX_ORACLES"),
     arguments: cases([1], long: [2, 3, 4]) as [UInt64])
   func matchesAnsibleForRandomTasks(seed: UInt64) async throws {
-    try await compare { root in
+    try await expectSameResultAsAnsible { root in
       let files = RandomFiles(seed: seed, count: tries(40), root: root)
       return (files.setup, files.playbook)
     }
@@ -212,7 +212,7 @@ struct FileComparisonTests {
   }
 
   /// Applies a playbook natively and with Ansible, and expects identical files and no remaining changes.
-  private func compare(_ make: (_ root: String) -> (setup: String, playbook: String)) async throws {
+  private func expectSameResultAsAnsible(_ make: (_ root: String) -> (setup: String, playbook: String)) async throws {
     let (theirs, ours) = (folder.file("theirs"), folder.file("ours"))
     for root in [theirs, ours] {
       try #require(try run(script: "umask 022\n" + make(root).setup).status == 0)
@@ -230,7 +230,7 @@ struct FileComparisonTests {
     let native = try compile(make(ours).playbook)
     try #require(!isDelegated(native.plays), "\(native.plays)")
     await runner.apply(try await runner.plan(native.desired))
-    let (expected, actual) = (try state(of: theirs), try state(of: ours))
+    let (expected, actual) = (try directoryListing(of: theirs), try directoryListing(of: ours))
     #expect(expected.subtracting(actual).sorted() == [], "only Ansible made these")
     #expect(actual.subtracting(expected).sorted() == [], "only helix-infra made these")
     for root in [ours, theirs] {
@@ -240,7 +240,7 @@ struct FileComparisonTests {
     }
   }
 
-  private func state(of root: String) throws -> Set<String> {
+  private func directoryListing(of root: String) throws -> Set<String> {
     let result = try run(
       script: "cd \(root) && find . -printf '%p %y %m %U:%G %l\\n' -type f -exec sha256sum {} +")
     try #require(result.status == 0, "\(result.all)")

@@ -156,7 +156,7 @@ struct HostShellTests {
     try folder.write(
       "# net.ipv4.ip_forward=9\nvm.swappiness = 10\r\n-net/ipv4/ip_forward=0\nplain words\n"
         + "net.ipv4.ip_forward = 0\nkernel.panic=5", to: "k3s.conf", mode: 0o600)
-    try await runner.expectConvergence("sysctl", setting("net.ipv4.ip_forward", "1"), .update)
+    try await runner.expectConvergence("sysctl", sysctlArguments("net.ipv4.ip_forward", "1"), .update)
     #expect(
       try folder.text(of: "k3s.conf")
         == "# net.ipv4.ip_forward=9\nvm.swappiness = 10\r\nnet.ipv4.ip_forward=1\nplain words\n"
@@ -175,14 +175,14 @@ struct HostShellTests {
       ("net.ipv6.conf.default.stable_secret", "2001:db8::1"),
     ])
   func sysctlNames(name: String, value: String) async throws {
-    try await runner.expectConvergence("sysctl", setting(name, value), .create)
+    try await runner.expectConvergence("sysctl", sysctlArguments(name, value), .create)
   }
 
   @Test("removes all entries for a kernel parameter, including an entry without a value")
   func sysctlRemoval() async throws {
     try folder.write("kernel.panic = 5\nvm.swappiness=1\nkernel/panic=\n", to: "k3s.conf")
     try await runner.expectConvergence(
-      "sysctl", setting("kernel.panic", "1").merging(["state": .text("absent")]) { $1 }, .delete)
+      "sysctl", sysctlArguments("kernel.panic", "1").merging(["state": .text("absent")]) { $1 }, .delete)
     #expect(try folder.text(of: "k3s.conf") == "vm.swappiness=1\n")
   }
 
@@ -202,7 +202,7 @@ struct HostShellTests {
     try folder.write("", to: "sysctl.conf")
     try FileManager.default.createSymbolicLink(
       atPath: folder("k3s.conf"), withDestinationPath: "sysctl.conf")
-    try await runner.expectConvergence("sysctl", setting("kernel.panic", "10"), .create)
+    try await runner.expectConvergence("sysctl", sysctlArguments("kernel.panic", "10"), .create)
     #expect(try folder.text(of: "sysctl.conf") == "kernel.panic=10\n")
     #expect(
       try FileManager.default.destinationOfSymbolicLink(atPath: folder("k3s.conf"))
@@ -233,7 +233,7 @@ struct HostShellTests {
     #expect(plan.changes.first?.usedFacts.count == 1)
   }
 
-  private func setting(_ name: String, _ value: String) -> [String: Value] {
+  private func sysctlArguments(_ name: String, _ value: String) -> [String: Value] {
     [
       "name": .text(name), "value": .text(value), "sysctl_file": .text(folder("k3s.conf")),
       "sysctl_set": .bool(false), "reload": .bool(false),

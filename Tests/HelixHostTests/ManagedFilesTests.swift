@@ -7,9 +7,9 @@ import Testing
 
 @Suite("files whose task is removed")
 struct ManagedFilesTests {
-  private static let copy: String = "{ copy: { dest: /etc/app/conf, src: conf } }"
-  private static let warning: String = "no longer managed on a, b: /etc/app/conf"
-  private static let site: PlanRequest = request("site.yaml")
+  private static let copyTask: String = "{ copy: { dest: /etc/app/conf, src: conf } }"
+  private static let unmanagedFileWarning: String = "no longer managed on a, b: /etc/app/conf"
+  private static let siteRequest: PlanRequest = request("site.yaml")
 
   private static func request(_ playbook: String) -> PlanRequest {
     PlanRequest(inventory: "inventory", playbooks: [playbook])
@@ -28,7 +28,7 @@ struct ManagedFilesTests {
 
   /// Returns the records after a run in which every resource has the given status.
   private func recordsAfterApplying(
-    _ task: String, _ request: PlanRequest = Self.site, status: ChangeStatus = .planned,
+    _ task: String, _ request: PlanRequest = Self.siteRequest, status: ChangeStatus = .planned,
     to records: SecretFiles.Records = ["a": [:], "b": [:]]
   ) throws -> SecretFiles.Records {
     let project = try project(task, request)
@@ -45,7 +45,7 @@ struct ManagedFilesTests {
   }
 
   private func warnings(
-    _ task: String, _ request: PlanRequest = Self.site, after records: SecretFiles.Records
+    _ task: String, _ request: PlanRequest = Self.siteRequest, after records: SecretFiles.Records
   ) throws -> [String] {
     try project(task, request).managedFiles?.warnings(records).map(\.summary) ?? []
   }
@@ -58,23 +58,23 @@ struct ManagedFilesTests {
     let task = "{ copy: { dest: \(dest), src: conf } }"
     let records = try recordsAfterApplying(task, Self.request(playbook))
     #expect(try warnings(task, after: records).isEmpty)
-    #expect(try warnings("", after: records) == [Self.warning])
+    #expect(try warnings("", after: records) == [Self.unmanagedFileWarning])
     #expect(try warnings("", after: recordsAfterApplying("", to: records)).isEmpty)
   }
 
   @Test("keeps tracking the file without a warning during a partial run or an unrelated playbook")
   func otherRuns() throws {
-    var requests = Array(repeating: Self.site, count: 5) + [Self.request("other.yaml")]
+    var requests = Array(repeating: Self.siteRequest, count: 5) + [Self.request("other.yaml")]
     requests[0].tags = ["motd"]
     requests[1].skipTags = ["app"]
     requests[2].limit = "a"
     requests[3].targets = ["a/file:/etc/motd"]
     requests[4].extraVariables = ["app=other"]
-    let records = try recordsAfterApplying(Self.copy)
+    let records = try recordsAfterApplying(Self.copyTask)
     for request in requests {
       #expect(try warnings("", request, after: records).isEmpty)
       #expect(
-        try warnings("", after: recordsAfterApplying("", request, to: records)) == [Self.warning])
+        try warnings("", after: recordsAfterApplying("", request, to: records)) == [Self.unmanagedFileWarning])
     }
   }
 
@@ -86,12 +86,12 @@ struct ManagedFilesTests {
       "{ template: { dest: /etc/app, src: files/conf } }", "{ command: generate-conf }",
     ])
   func ignoresReplacedTask(task: String) throws {
-    #expect(try warnings(task, after: recordsAfterApplying(Self.copy)).isEmpty)
+    #expect(try warnings(task, after: recordsAfterApplying(Self.copyTask)).isEmpty)
   }
 
   @Test("does not report a file that was deferred, or applied only by an earlier version")
   func neverRecorded() throws {
-    let deferred = try recordsAfterApplying(Self.copy, status: .deferred(Diagnostic("deferred")))
+    let deferred = try recordsAfterApplying(Self.copyTask, status: .deferred(Diagnostic("deferred")))
     #expect(try warnings("", after: deferred).isEmpty)
     #expect(try warnings("", after: ["a": ["a/file:/etc/app/conf\tcontent": "00"]]).isEmpty)
   }

@@ -29,13 +29,13 @@ extension ModuleSpec {
     let full = names.filter { $0.contains(".") }
     let others = full.dropFirst().map { $0.split(separator: ".").last ?? "" }.map(String.init)
     let arguments = parameters.map { parameter in
-      let choices = parameter.choices.map(Self.code).joined(separator: ", ")
-      return Self.code(parameter.name) + (choices.isEmpty ? "" : " (\(choices))")
+      let choices = parameter.choices.map(Self.markdownCode).joined(separator: ", ")
+      return Self.markdownCode(parameter.name) + (choices.isEmpty ? "" : " (\(choices))")
     }
-    let columns = [(full.prefix(1) + others).map(Self.code), arguments]
+    let columns = [(full.prefix(1) + others).map(Self.markdownCode), arguments]
     return "| " + columns.map { $0.joined(separator: ", ") }.joined(separator: " | ")
       + (remark.isEmpty ? " | |" : " | \(remark) |")
   }
 
-  private static func code(_ text: String) -> String { "`\(text)`" }
+  private static func markdownCode(_ text: String) -> String { "`\(text)`" }
 }

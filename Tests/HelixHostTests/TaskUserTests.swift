@@ -49,16 +49,16 @@ struct TaskUserTests {
 
   init() throws {
     directory = try SpecialCharacterFolder()
-    try shell("chmod 755 . ..; mkdir -m 755 home app; chown 65534:65534 home; chown 1:1 app")
+    try runScript("chmod 755 . ..; mkdir -m 755 home app; chown 65534:65534 home; chown 1:1 app")
   }
 
   @discardableResult
-  private func shell(_ script: String) throws -> String {
+  private func runScript(_ script: String) throws -> String {
     try run("sh", ["-c", "cd \(shellQuoted(directory.path)) && \(script)"]).output
   }
 
-  private func state(_ names: String) throws -> [String] {
-    try shell("stat -c '%u:%g %a' \(names)").split(separator: "\n").map(String.init)
+  private func ownersAndModes(_ names: String) throws -> [String] {
+    try runScript("stat -c '%u:%g %a' \(names)").split(separator: "\n").map(String.init)
   }
 
   private func task(
@@ -93,7 +93,7 @@ struct TaskUserTests {
 
   @Test("the login user creates files with its umask", arguments: [true, false])
   func loginUser(hasSudo: Bool) async throws {
-    try shell("mkdir home/old; touch home/old/f; chown -R 65534:65534 home/old")
+    try runScript("mkdir home/old; touch home/old/f; chown -R 65534:65534 home/old")
     let plan = try await converge(
       [
         task("file", "home/d/bin", ["state": "directory"]),
@@ -104,7 +104,7 @@ struct TaskUserTests {
         task("file", "home/old", ["state": "absent"]),
       ], on: MultiUserShell(hasSudo: hasSudo))
     #expect(
-      try state("home/d home/d/bin/tool.conf home/new home/new/plain home/script home/link")
+      try ownersAndModes("home/d home/d/bin/tool.conf home/new home/new/plain home/script home/link")
         == ["750", "600", "750", "640", "750", "777"].map { "65534:65534 \($0)" })
     #expect(plan.warnings == [])
     #expect(
@@ -115,7 +115,7 @@ struct TaskUserTests {
   @Test("creates files as ansible_become_user, and defers the task if that user does not exist")
   func becomeUser() async throws {
     try await converge([task("copy", "app/f", as: .user("daemon"))])
-    #expect(try state("app/f") == ["1:1 644"])
+    #expect(try ownersAndModes("app/f") == ["1:1 644"])
     let plan = try await LocalTaskRunner(remote: MultiUserShell())
       .plan([task("copy", "app/g", as: .user("missing"))])
     #expect(plan.deferredScopes.map(\.reason) == ["unknown user missing"])
@@ -126,14 +126,14 @@ struct TaskUserTests {
     let plan = try await converge(
       [task("copy", "f", as: .root), task("file", "d", ["state": "directory"], as: .root)],
       on: MultiUserShell(rootUmask: "077"))
-    #expect(try state("f d") == ["0:0 600", "0:0 700"])
+    #expect(try ownersAndModes("f d") == ["0:0 600", "0:0 700"])
     #expect(plan.warnings == [])
   }
 
   @Test("falls back to root with a warning if the login user cannot write the path")
   func fallsBackToRoot() async throws {
     let plan = try await converge([task("copy", "f")], on: MultiUserShell(rootUmask: "077"))
-    #expect(try state("f") == ["0:0 644"])
+    #expect(try ownersAndModes("f") == ["0:0 644"])
     #expect(
       plan.warnings.map(\.summary) == ["become: true is missing; the task runs as root anyway"])
     #expect(plan.warnings.first?.location == SourceLocation(file: "site.yaml", line: 3, column: 7))
@@ -141,7 +141,7 @@ struct TaskUserTests {
 
   @Test("defers a task if only root can see its path and sudo is unavailable")
   func defersWithoutSudo() async throws {
-    try shell("mkdir -m 700 private; touch private/f")
+    try runScript("mkdir -m 700 private; touch private/f")
     let plan = try await LocalTaskRunner(remote: MultiUserShell(hasSudo: false))
       .plan([task("file", "private/f", ["state": "absent"])])
     #expect(
@@ -150,20 +150,20 @@ struct TaskUserTests {
 
   @Test("preserves the owner and mode of existing files, using root only when needed")
   func preservesExistingOwnership() async throws {
-    try shell("cd home; touch own left; chown 65534:65534 own; chmod 664 own; chmod 600 left")
+    try runScript("cd home; touch own left; chown 65534:65534 own; chmod 664 own; chmod 600 left")
     let plan = try await converge([
       task("copy", "home/own"), task("copy", "home/left"),
       task("copy", "home/other", ["owner": "daemon"]),
     ])
     #expect(
-      try state("home/own home/left home/other") == ["65534:65534 664", "0:0 600", "1:0 644"])
+      try ownersAndModes("home/own home/left home/other") == ["65534:65534 664", "0:0 600", "1:0 644"])
     #expect(plan.graph.steps.map { $0.user != nil } == [true, false, false])
     #expect(plan.warnings.count == 2)
   }
 
   @Test("access checks account for ownership changes by earlier tasks")
   func earlierTasks() async throws {
-    try shell("mkdir -m 700 given")
+    try runScript("mkdir -m 700 given")
     let owned = ["state": "directory", "owner": "nobody"]
     try await converge([
       task("file", "srv/site", owned, as: .root), task("copy", "srv/site/f"),
@@ -171,18 +171,18 @@ struct TaskUserTests {
       task("file", "home/root", ["state": "directory"], as: .root), task("copy", "home/root/f"),
     ])
     #expect(
-      try state("srv/site/f given/f home/root/f")
+      try ownersAndModes("srv/site/f given/f home/root/f")
         == ["65534:65534 640", "65534:65534 640", "0:0 644"])
   }
 
   @Test("keeps a directory's set-group-ID bit if the user is not in its group")
   func setGroupID() async throws {
-    try shell("cd home; mkdir a b; chown 65534:1 a b; chmod 2755 a b")
+    try runScript("cd home; mkdir a b; chown 65534:1 a b; chmod 2755 a b")
     try await converge([
       task("file", "home/a", ["mode": "g+w"]),
       task("file", "home/b", ["state": "directory", "mode": "2770"]),
     ])
-    #expect(try state("home/a home/b") == ["65534:1 2775", "65534:1 2770"])
+    #expect(try ownersAndModes("home/a home/b") == ["65534:1 2775", "65534:1 2770"])
   }
 
   @Test("recurse runs as root if an earlier task writes to the directory as root")
@@ -191,7 +191,7 @@ struct TaskUserTests {
       task("copy", "home/f", as: .root),
       task("file", "home", ["recurse": "true", "owner": "nobody"]),
     ])
-    #expect(try state("home/f") == ["65534:0 644"])
+    #expect(try ownersAndModes("home/f") == ["65534:0 644"])
   }
 
   @Test("a copy into a directory needs access to that directory, not to its parent")
@@ -199,7 +199,7 @@ struct TaskUserTests {
     var call = task("copy", "home")
     call.sourceName = "f"
     try await converge([call])
-    #expect(try state("home/f") == ["65534:65534 640"])
+    #expect(try ownersAndModes("home/f") == ["65534:65534 640"])
   }
 }
 

@@ -35,7 +35,7 @@ struct UnitTaskTests {
   }
 
   /// Plans and applies a task, and returns the systemctl commands that it ran.
-  private func commands(_ arguments: [String: String]) throws -> [String] {
+  private func systemctlCommands(_ arguments: [String: String]) throws -> [String] {
     let plan = try host.plan([("systemd", ["name": "a"].merging(arguments) { $1 })])
     #expect(plan.deferredScopes.isEmpty)
     try host.apply(plan)
@@ -53,7 +53,7 @@ struct UnitTaskTests {
     ])
   func enable(state: String, install: String, also: String, isChanged: Bool) throws {
     try stubUnit("UnitFileState=\(state)", install: install, also: also)
-    #expect(try commands(["enabled": "true"]) == (isChanged ? ["enable -- a.service"] : []))
+    #expect(try systemctlCommands(["enabled": "true"]) == (isChanged ? ["enable -- a.service"] : []))
   }
 
   @Test("enables a static unit if an earlier task replaces the unit file")
@@ -70,21 +70,21 @@ struct UnitTaskTests {
   func maskAlias() throws {
     try stubUnit("Id=reboot.target UnitFileState=disabled")
     #expect(
-      try commands(["name": "ctrl-alt-del.target", "masked": "true"])
+      try systemctlCommands(["name": "ctrl-alt-del.target", "masked": "true"])
         == ["mask -- ctrl-alt-del.target"])
   }
 
   @Test("disables a unit by its alias")
   func disableAlias() throws {
     try stubUnit("UnitFileState=enabled")
-    #expect(try commands(["name": "b", "enabled": "false"]) == ["disable -- a.service"])
+    #expect(try systemctlCommands(["name": "b", "enabled": "false"]) == ["disable -- a.service"])
   }
 
   @Test("disables an indirect unit only if it has links", arguments: ["enabled", "disabled"])
   func disableIndirect(also: String) throws {
     try stubUnit("UnitFileState=indirect", install: "Also=a.timer", also: also)
     #expect(
-      try commands(["enabled": "false"]) == (also == "enabled" ? ["disable -- a.service"] : []))
+      try systemctlCommands(["enabled": "false"]) == (also == "enabled" ? ["disable -- a.service"] : []))
   }
 
   @Test(
@@ -92,27 +92,27 @@ struct UnitTaskTests {
     arguments: [true, false])
   func runtimeMask(isMasked: Bool) throws {
     try stubUnit("LoadState=masked UnitFileState=masked-runtime")
-    #expect(try commands(["masked": "\(isMasked)"]) == (isMasked ? ["mask -- a.service"] : []))
+    #expect(try systemctlCommands(["masked": "\(isMasked)"]) == (isMasked ? ["mask -- a.service"] : []))
   }
 
   @Test("disables a unit after unmasking it")
   func unmask() throws {
     try stubUnit("LoadState=masked UnitFileState=masked")
     #expect(
-      try commands(["masked": "false", "enabled": "false"])
+      try systemctlCommands(["masked": "false", "enabled": "false"])
         == ["unmask -- a.service", "disable -- a.service"])
   }
 
   @Test("accepts a masked unit that is already running")
   func maskedAndRunning() throws {
     try stubUnit("LoadState=masked UnitFileState=masked ActiveState=active")
-    #expect(try commands(["state": "started"]) == [])
+    #expect(try systemctlCommands(["state": "started"]) == [])
   }
 
   @Test("reruns a oneshot unit only if an earlier task makes a change")
   func oneshot() throws {
     try stubUnit("UnitFileState=static Type=oneshot RemainAfterExit=no ConditionResult=no")
-    for _ in 1...2 { #expect(try commands(["state": "started"]) == ["start -- a.service"]) }
+    for _ in 1...2 { #expect(try systemctlCommands(["state": "started"]) == ["start -- a.service"]) }
     let plan = try host.plan([
       ("copy", ["dest": "/etc/a.conf", "content": "a"]),
       ("systemd", ["name": "a", "state": "started"]),
@@ -121,7 +121,7 @@ struct UnitTaskTests {
   }
 
   /// Plans a restart for a file that was modified at 2026-12-26 09:33:31 UTC, on a host whose `date` fails.
-  private func restart(startedAt time: String) throws -> Plan {
+  private func planRestart(startedAt time: String) throws -> Plan {
     try stubUnit("UnitFileState=enabled ActiveState=active")
     try host.stub("date", "exit 1")
     try host.root.write("\(time)\n", to: "time")
@@ -136,7 +136,7 @@ struct UnitTaskTests {
     "compares the unit's start time with a file's modification time without date(1)",
     arguments: [("09:33:30", 1), ("09:33:31", 0), ("10:00:00", 0)])
   func startTime(time: String, restarts: Int) throws {
-    let plan = try restart(startedAt: "Sat 2026-12-26 \(time) UTC")
+    let plan = try planRestart(startedAt: "Sat 2026-12-26 \(time) UTC")
     #expect(plan.deferredScopes.isEmpty)
     #expect(plan.pendingChanges.count { $0.address.kind == "service" } == restarts)
   }
@@ -144,7 +144,7 @@ struct UnitTaskTests {
   @Test("reports an unparsable unit start time")
   func unknownStartTime() throws {
     #expect(
-      try restart(startedAt: "yesterday").deferredScopes.map(\.reason)
+      try planRestart(startedAt: "yesterday").deferredScopes.map(\.reason)
         == ["cannot determine whether a.service has loaded its current files"])
   }
 }

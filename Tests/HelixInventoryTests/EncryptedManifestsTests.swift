@@ -6,15 +6,15 @@ import Testing
 
 @Suite("Encrypted Secrets in manifests")
 struct EncryptedManifestsTests {
-  private static let sopsBlock: String = "sops: { mac: \(value("mac")) }\n"
+  private static let sopsBlock: String = "sops: { mac: \(encryptedValue("mac")) }\n"
   private static let secretHeader: String = "apiVersion: v1\nkind: Secret\nmetadata: { name: db }\n"
   private static let secret: String =
-    "\(secretHeader)stringData: { a: \(value("a")) }\n\(sopsBlock)"
+    "\(secretHeader)stringData: { a: \(encryptedValue("a")) }\n\(sopsBlock)"
   private static let manifestsSection: String = "manifests: { files: [m] }"
   private static let bootstrap: String =
     "secrets: { bootstrap: { namespace: a, name: b, secrets: [m/a.yaml] } }"
 
-  private static func value(_ data: String) -> String { "\"ENC[AES256_GCM,data:\(data)]\"" }
+  private static func encryptedValue(_ data: String) -> String { "\"ENC[AES256_GCM,data:\(data)]\"" }
 
   /// An in-memory reader that returns the file `built` as the output of kustomize.
   private struct Reader: SourceReader {
@@ -68,8 +68,8 @@ struct EncryptedManifestsTests {
       metadata: { name: shop }
       \(Self.sopsBlock)---
       \(Self.secretHeader)immutable: true
-      data: { a: \(Self.value("1")), b: \(Self.value("2")) }
-      stringData: { b: \(Self.value("3")), c: "", d: null }
+      data: { a: \(Self.encryptedValue("1")), b: \(Self.encryptedValue("2")) }
+      stringData: { b: \(Self.encryptedValue("3")), c: "", d: null }
       \(Self.sopsBlock)---
       \(Self.sopsBlock)
       """
@@ -87,7 +87,7 @@ struct EncryptedManifestsTests {
   func list() throws {
     let text = """
       {"apiVersion": "v1", "kind": "List", "items": [{"apiVersion": "v1", "kind": "Secret",
-      "metadata": {"name": "db"}, "stringData": {"a": \(Self.value("a"))}}], "sops": {"mac": "a"}}
+      "metadata": {"name": "db"}, "stringData": {"a": \(Self.encryptedValue("a"))}}], "sops": {"mac": "a"}}
       """
     #expect(
       names(in: try objects(["m/a.json": text])) == [#"m/a.json["items"][0]["stringData"]["a"]"#])
@@ -123,7 +123,7 @@ struct EncryptedManifestsTests {
 
   @Test("suggests a fix for an invalid Secret without revealing its values")
   func invalidSecrets() {
-    let encryptedKind = Self.secret.replacing("Secret", with: Self.value("kind"))
+    let encryptedKind = Self.secret.replacing("Secret", with: Self.encryptedValue("kind"))
     let plain = Self.secretHeader + "stringData: { a: canary }\n"
     let cases: [(text: String, section: String, fix: String)] = [
       (plain, Self.manifestsSection, "secrets encrypt -i m/a.yaml"),

@@ -26,7 +26,7 @@ struct HostPatternTests {
       ])
   }()
 
-  private func select(_ pattern: String) throws(Diagnostic) -> String {
+  private func selectedHostNames(_ pattern: String) throws(Diagnostic) -> String {
     let text = Located(
       pattern, at: SourceLocation(file: "p", line: 1, column: 5, length: pattern.count))
     return try HostPattern(text).select(from: Self.inventory).map(\.rawValue)
@@ -53,12 +53,12 @@ struct HostPatternTests {
       ("localhost", "localhost"), ("worker:!worker", ""),
     ])
   func selections(pattern: String, hosts: String) throws {
-    #expect(try select(pattern) == hosts)
+    #expect(try selectedHostNames(pattern) == hosts)
   }
 
   @Test("parses a trailing digit range as a subscript, not a character class")
   func rangeAfterName() {
-    let error = #expect(throws: Diagnostic.self) { try select("master-[1-2]") }
+    let error = #expect(throws: Diagnostic.self) { try selectedHostNames("master-[1-2]") }
     #expect(error?.summary == "unknown host or group \"master-\"")
   }
 
@@ -76,7 +76,7 @@ struct HostPatternTests {
     ] as [(String, String, String?)])
   func invalidPatterns(pattern: String, summary: String, remedy: String?) throws {
     do {
-      _ = try select(pattern)
+      _ = try selectedHostNames(pattern)
       Issue.record("the pattern was accepted")
     } catch {
       #expect("\(error.location?.description ?? ""): \(error.summary)" == summary)

@@ -61,7 +61,7 @@ private enum INISample {
     "false", "yes", "10.0.0.1", "1h", "~/.ssh/key", "{{ x }}.lan", "http://x/#y", "'open", "a b",
     "",
   ]
-  private static let ends = ["", "", "", " # c", "#c", " ; c", ",", " 'b'", " #"]
+  private static let lineSuffixes = ["", "", "", " # c", "#c", " ; c", ",", " 'b'", " #"]
 
   static func value(_ random: inout SeededGenerator) -> String {
     func one(_ texts: [String]) -> String { texts.randomElement(using: &random) ?? "" }
@@ -76,7 +76,7 @@ private enum INISample {
       case 5: "\(atom),\(one(atoms))"
       default: atom
       }
-    return body + one(ends)
+    return body + one(lineSuffixes)
   }
 }
 

@@ -11,7 +11,7 @@ import Testing
 @Suite("the example platform")
 struct PlatformFilesTests {
   private static let folder = "playbooks/platform"
-  private static let schedules = "playbooks/manifests/velero-schedules.yaml"
+  private static let schedulesPath = "playbooks/manifests/velero-schedules.yaml"
 
   private let phases: [ManifestPhase]
   private let recordedCharts: Mapping
@@ -33,7 +33,7 @@ struct PlatformFilesTests {
     for name in names where name.hasSuffix(".yaml") {
       files["\(Self.folder)/\(name)"] = try Self.text("\(Self.folder)/\(name)")
     }
-    files[Self.schedules] = try Self.text(Self.schedules)
+    files[Self.schedulesPath] = try Self.text(Self.schedulesPath)
     let inventory = try InventoryReader.read(
       folder: "inventory", reader: MemoryReader(files: files))
     phases = try #require(inventory.cluster?.manifests).phases
@@ -81,28 +81,28 @@ struct PlatformFilesTests {
   func values() throws {
     for chart in phases.flatMap(\.objects) where chart.kind == "HelmChart" {
       let spec = try #require(chart.body["spec"]?.mapping)
-      #expect(try unknown(spec, to: "HelmChart") == [], "\(chart.location)")
+      #expect(try unknownValuePaths(spec, to: "HelmChart") == [], "\(chart.location)")
       let name = try #require(spec["chart"]?.text)
       #expect(
         spec["version"]?.scalarText == recordedCharts[name]?.mapping?["release"]?.scalarText,
         "look up the values of \(name) at this version, and update the fixture")
       guard let text = spec["valuesContent"]?.text else { continue }
       let values = try #require(try YAMLReader.readOne(text, file: name)?.mapping)
-      #expect(try unknown(values, to: name) == [])
+      #expect(try unknownValuePaths(values, to: name) == [])
     }
   }
 
   /// Returns the paths of values that are missing from the chart's fixture or have a different type.
-  private func unknown(_ values: Mapping, to chart: String) throws -> [String] {
+  private func unknownValuePaths(_ values: Mapping, to chart: String) throws -> [String] {
     let known = try #require(recordedCharts[chart]?.mapping?["values"]?.mapping, "\(chart)")
-    func unknown(_ values: Mapping, below path: String) -> [String] {
+    func unknownValuePaths(_ values: Mapping, below path: String) -> [String] {
       values.entries.flatMap { entry in
         let path = path + entry.key
         if known[path]?.text == entry.value.value.typeName { return [String]() }
         guard let inner = entry.value.mapping else { return [path] }
-        return unknown(inner, below: path + ".")
+        return unknownValuePaths(inner, below: path + ".")
       }
     }
-    return unknown(values, below: "")
+    return unknownValuePaths(values, below: "")
   }
 }

@@ -36,7 +36,7 @@ struct AgeSecretTests {
       created.contains("a project key is safer") && !created.contains(unrelatedKeyPair.recipient))
     #expect(try apply(.keep, as: [bob]) == "unchanged")
     #expect(try apply(.keep, as: []) == "unchanged")
-    #expect(try installedKeys() == [key(alice)])
+    #expect(try installedKeys() == [privateKeyText(alice)])
   }
 
   @Test("leaves the Secret unchanged if the secrets.identity file is missing")
@@ -45,52 +45,52 @@ struct AgeSecretTests {
       project.file("absent.key"), "the project's age key is not on this machine"
     )
     #expect(try apply(.keep, as: [bob], projectKey: absent) == refusal)
-    try install("# public key: \(alice.recipient)\n\(key(alice))\n")
+    try installKeys("# public key: \(alice.recipient)\n\(privateKeyText(alice))\n")
     #expect(try apply(.keep, as: [bob], projectKey: absent) == "unchanged")
     #expect(try apply(.replace, as: [bob], projectKey: absent) == refusal)
   }
 
   @Test("apply warns about an unrelated key, and bootstrap removes it")
   func unrelatedKey() throws {
-    try install(
-      [alice, unrelatedKeyPair].map { "# public key: \($0.recipient)\n\(key($0))\n" }.joined())
+    try installKeys(
+      [alice, unrelatedKeyPair].map { "# public key: \($0.recipient)\n\(privateKeyText($0))\n" }.joined())
     let kept = try apply(.keep, as: [bob])
     #expect(kept.hasPrefix("unchanged") && kept.hasSuffix("project: \(unrelatedKeyPair.recipient)"))
     try encrypt("b.yaml", for: [bob])
     let replaced = try apply(.replace, as: [alice, unrelatedKeyPair])
     #expect(replaced.contains("removed key \(unrelatedKeyPair.recipient)"))
-    #expect(try installedKeys() == [key(alice)])
+    #expect(try installedKeys() == [privateKeyText(alice)])
     #expect(try apply(.keep, as: [bob]).contains("cannot decrypt"))
   }
 
   @Test("adds the operator's key if the installed keys cannot decrypt any file")
   func addsKeyToUnrelatedSecret() throws {
-    try install(key(unrelatedKeyPair))
+    try installKeys(privateKeyText(unrelatedKeyPair))
     #expect(try apply(.keep, as: [bob]).contains("may be unrelated"))
     #expect(
       try apply(.keep, as: [alice, unrelatedKeyPair]).contains("added key \(alice.recipient)"))
-    #expect(try installedKeys() == [key(unrelatedKeyPair), key(alice)])
+    #expect(try installedKeys() == [privateKeyText(unrelatedKeyPair), privateKeyText(alice)])
   }
 
   @Test("keeps the existing Secret if the cluster was not running during the plan")
   func startingCluster() throws {
-    try install(key(alice))
+    try installKeys(privateKeyText(alice))
     #expect(try apply(.keep, as: [bob], profile: "fresh").hasPrefix("changed"))
-    #expect(try installedKeys() == [key(alice)])
+    #expect(try installedKeys() == [privateKeyText(alice)])
   }
 
   @Test("rotates keys, but refuses to remove a key that is still needed")
   func rotation() throws {
     try encrypt("b.yaml", for: [alice])
-    try install(key(alice))
+    try installKeys(privateKeyText(alice))
     #expect(try apply(.replace, as: [alice, bob]).contains("added key \(bob.recipient)"))
     #expect(try apply(.replace, as: [bob]).contains("would lose an age identity"))
     for name in ["a.yaml", "b.yaml"] { try encrypt(name, for: [bob]) }
     #expect(try apply(.replace, as: [bob]).contains("removed key \(alice.recipient)"))
-    #expect(try installedKeys() == [key(bob)])
+    #expect(try installedKeys() == [privateKeyText(bob)])
   }
 
-  private func key(_ pair: AgeKeyPair) -> String {
+  private func privateKeyText(_ pair: AgeKeyPair) -> String {
     String(decoding: pair.identity.reveal(), as: UTF8.self)
   }
 
@@ -103,7 +103,7 @@ struct AgeSecretTests {
     try project.write(sealed, to: name)
   }
 
-  private func install(_ text: String) throws {
+  private func installKeys(_ text: String) throws {
     let file = try api.server.host.root.write(text, to: "keys")
     try api.kubectl("create secret generic age --from-file=age.agekey=\(file)")
   }
@@ -127,7 +127,7 @@ struct AgeSecretTests {
     projectKey: String? = nil
   ) throws -> String {
     let sources = IdentitySources(
-      environment: ["SOPS_AGE_KEY": pairs.map(key).joined(separator: "\n")], home: project.path,
+      environment: ["SOPS_AGE_KEY": pairs.map(privateKeyText).joined(separator: "\n")], home: project.path,
       configuredFile: projectKey, keys: AgeKeys(), run: { _ in [] })
     let scan = RepositoryScan(
       of: project.files(below: ".").map { project.file($0) }, config: nil, workingFolder: "/",

@@ -7,8 +7,8 @@ import Testing
 /// Covers objects that a phase creates once and then hands over to another manager.
 @Suite("objects handed over to other managers")
 struct HandedOverObjectsTests {
-  private static let chart = "cluster/object:helmchart.helm.cattle.io/kube-system/cilium"
-  private static let entry = "helmchart.helm.cattle.io__kube-system__cilium"
+  private static let chartAddress = "cluster/object:helmchart.helm.cattle.io/kube-system/cilium"
+  private static let chartEntryKey = "helmchart.helm.cattle.io__kube-system__cilium"
   private static let managedByFlux = liveChartJSON("kustomize-controller", version: "2.0.0")
   private static let managedByHelix = liveChartJSON("helix-infra", version: "2.0.0")
 
@@ -53,7 +53,7 @@ struct HandedOverObjectsTests {
     "does not compare a handed-over object with its manifest",
     arguments: [
       // An earlier run handed the chart over. The handover stays in effect after the phases are removed.
-      ("same", "left \(entry)\n", [[String]]()),
+      ("same", "left \(chartEntryKey)\n", [[String]]()),
       ("live\n\(managedByFlux)\nafter\n\(managedByHelix)", "", [["network", "1", "once"]]),
       (
         "live\n\(managedByFlux)\nrefused\nApply failed with 1 conflict", "",
@@ -63,7 +63,7 @@ struct HandedOverObjectsTests {
     ])
   func skipsComparison(object: String, phases: String, phase: [[String]]) throws {
     let reasons = try reasons(object: object, phases: phases, phase: phase)
-    #expect(reasons[Self.chart] == "object was handed over to another manager")
+    #expect(reasons[Self.chartAddress] == "object was handed over to another manager")
   }
 
   @Test("keeps managing a chart after helix-infra failed to install it")
@@ -72,7 +72,7 @@ struct HandedOverObjectsTests {
       object:
         "live\n\(Self.managedByHelix)\nafter\n\(Self.liveChartJSON("helix-infra", version: "1.0.0"))",
       phases: "release kube-system/cilium\n", phase: [["network", "1", "once"]])
-    #expect(reasons[Self.chart] == "object differs from the manifest")
+    #expect(reasons[Self.chartAddress] == "object differs from the manifest")
   }
 
   @Test("hands over an object added to an apply-once phase that was already ready")
@@ -88,11 +88,11 @@ struct HandedOverObjectsTests {
   @Test("does not prune a handed-over object when its manifest and phase are removed")
   func doesNotPruneHandedOverObject() throws {
     let applied =
-      "entry \(Self.entry) helm.cattle.io/v1 HelmChart kube-system cilium\nstale \(Self.entry) ours\n"
+      "entry \(Self.chartEntryKey) helm.cattle.io/v1 HelmChart kube-system cilium\nstale \(Self.chartEntryKey) ours\n"
     let kept = try reasons(
-      object: "same", phases: "left \(Self.entry)\n", applied: applied, phase: [], isListed: false)
-    #expect(kept[Self.chart] == nil)
+      object: "same", phases: "left \(Self.chartEntryKey)\n", applied: applied, phase: [], isListed: false)
+    #expect(kept[Self.chartAddress] == nil)
     let deleted = try reasons(object: "same", applied: applied, phase: [], isListed: false)
-    #expect(deleted[Self.chart]?.hasPrefix("object was removed from the manifests") == true)
+    #expect(deleted[Self.chartAddress]?.hasPrefix("object was removed from the manifests") == true)
   }
 }

@@ -19,7 +19,7 @@ struct ObjectsQueryTests {
     case namespaceMissing = "no-namespace"
   }
 
-  private let kubectl = try? FakeKubectl(program: Self.program)
+  private let kubectl = try? FakeKubectl(program: Self.kubectlScript)
 
   private func object(_ number: Int, _ state: State) throws -> ClusterObject {
     let inventory = try K3sCaseCluster("server master-1 server")
@@ -99,7 +99,7 @@ struct ObjectsQueryTests {
     #expect(kubectl.calls.isEmpty)
   }
 
-  private static func program(_ root: String) -> String {
+  private static func kubectlScript(_ root: String) -> String {
     #"""
     #!/usr/bin/env python3
     import json, sys

@@ -8,14 +8,14 @@ import Testing
 @Suite("the diagnosis of a rollout that does not complete")
 struct PodDiagnosisTests {
   private static let pod = "web-776447f6-xvq8j"
-  private static let violation = #"is forbidden: violates PodSecurity "restricted:latest""#
+  private static let podSecurityViolation = #"is forbidden: violates PodSecurity "restricted:latest""#
   private let cluster: WaitCase
-  private let wait: [Instruction]
+  private let waitInstructions: [Instruction]
 
   init() throws {
     cluster = try WaitCase()
     let deployment = try WaitCase.manifest("apps/v1 Deployment")
-    wait = try #require(ObjectRollout(of: deployment)).instructions("it", within: 10)
+    waitInstructions = try #require(ObjectRollout(of: deployment)).instructions("it", within: 10)
   }
 
   @Test(
@@ -26,13 +26,13 @@ struct PodDiagnosisTests {
       (pod, "Unhealthy: Startup probe failed: dial tcp 10.42.0.7:80: connection refused", "probe"),
       (pod, "FailedCreatePodSandBox: Failed to create pod sandbox: rpc error", "sandbox"),
       (pod, "FailedAttachVolume: Multi-Attach error for volume \"data\"", "volume"),
-      ("web-776447f6", "FailedCreate: Error creating: pods \"\(pod)\" \(violation)", "rejects"),
+      ("web-776447f6", "FailedCreate: Error creating: pods \"\(pod)\" \(podSecurityViolation)", "rejects"),
       // For a StatefulSet, DaemonSet or Job, the event is recorded on the workload itself.
       ("web", "FailedCreate: create Pod web-0 in StatefulSet web failed error: pods", "rejects"),
     ])
   func events(object: String, event: String, cause: String) throws {
     try cluster.answer("events", "\(object)\tWarning\t\(event)", "webhook\tWarning\tFailedMount: x")
-    #expect(try cluster.diagnose(wait).finding?.knownError.cause.contains(cause) == true)
+    #expect(try cluster.diagnose(waitInstructions).finding?.knownError.cause.contains(cause) == true)
   }
 
   @Test(
@@ -41,19 +41,19 @@ struct PodDiagnosisTests {
   func reportsExitedContainer(terminated: String, cause: String) throws {
     try cluster.answer("events", "\(Self.pod)\tWarning\tUnhealthy: Readiness probe failed: EOF")
     try cluster.answer("pods", "\(Self.pod)\t \t\(terminated)")
-    #expect(try cluster.diagnose(wait).finding?.knownError.cause.contains(cause) == true)
+    #expect(try cluster.diagnose(waitInstructions).finding?.knownError.cause.contains(cause) == true)
   }
 
   @Test("prints a message once when it repeats for several pods")
   func deduplicatesMessages() throws {
     let event = { (prefix: String, suffix: String) in
       "web-776447f6\tWarning\tFailedCreate: \(prefix)Error creating: "
-        + "pods \"web-776447f6-\(suffix)\" \(Self.violation)"
+        + "pods \"web-776447f6-\(suffix)\" \(Self.podSecurityViolation)"
     }
     try cluster.answer(
       "events", event("", "xvq8j"), "\(Self.pod)\tWarning\tFailedMount: x", event("", "prg69"),
       event("(combined from similar events): ", "wmfgd"))
-    let evidence = try cluster.diagnose(wait).evidence.filter { !$0.isEmpty }
+    let evidence = try cluster.diagnose(waitInstructions).evidence.filter { !$0.isEmpty }
     #expect(evidence.count == 2 && evidence.last?.contains("wmfgd") == true, "\(evidence)")
   }
 
@@ -61,7 +61,7 @@ struct PodDiagnosisTests {
   func deadline() throws {
     try cluster.state(["generation": "1", "seen": "1", "reason": "ProgressDeadlineExceeded"])
     try cluster.answer("pods", "\(Self.pod)\t ImagePullBackOff\t ")
-    let outcome = try cluster.outcome(of: wait)
+    let outcome = try cluster.outcome(of: waitInstructions)
     #expect(outcome.state == "failed" && outcome.output.contains("ImagePullBackOff"))
   }
 }

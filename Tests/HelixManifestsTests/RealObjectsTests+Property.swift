@@ -178,19 +178,19 @@ private struct RandomManifests {
     let metadata = #","labels":{\#(labels)},"annotations":{\#(annotationFields)}"#
     let (version, fields) =
       switch slot.kind {
-      case "ConfigMap": ("v1", #""data":{\#(data())}"#)
-      case "Service": ("v1", #""spec":{\#(service())}"#)
-      default: ("apps/v1", #""spec":{\#(workload(slot))}"#)
+      case "ConfigMap": ("v1", #""data":{\#(randomData())}"#)
+      case "Service": ("v1", #""spec":{\#(randomService())}"#)
+      default: ("apps/v1", #""spec":{\#(randomWorkload(slot))}"#)
       }
     return RealObjectsTests.manifest(
       "\(version) \(slot.kind)", slot.name, fields, metadata: metadata)
   }
 
-  private mutating func data() -> String {
+  private mutating func randomData() -> String {
     randomFragments([#""a":"%""#, #""b":"%""#, #""c.conf":"%""#])
   }
 
-  private mutating func service() -> String {
+  private mutating func randomService() -> String {
     let ports = randomFragments(
       [#"{"name":"admin","port":81,"targetPort":900%}"#], and: [#"{"name":"http","port":80}"#])
     let type = randomChoice(of: ["ClusterIP", "NodePort", "LoadBalancer"])
@@ -199,7 +199,7 @@ private struct RandomManifests {
       and: [#""ports":[\#(ports)]"#])
   }
 
-  private mutating func workload(_ slot: Slot) -> String {
+  private mutating func randomWorkload(_ slot: Slot) -> String {
     let variables = randomFragments([
       #"{"name":"DB","value":"v%"}"#, #"{"name":"LOG","value":"v%"}"#,
     ])

@@ -8,13 +8,13 @@ import Testing
 
 @Suite("apt tasks with the real apt")
 struct AptTaskTests {
-  private static let refresh = "apt-get -qq update"
+  private static let refreshCommand = "apt-get -qq update"
 
   @Test("state=latest upgrades the named packages without prompts or service restarts")
   func upgradesToLatest() throws {
     let host = try ShellHost.withApt(
       """
-      publish aa 1; publish bb 1; publish aa 2; \(Self.refresh); apt-get -qq install aa=1 bb
+      publish aa 1; publish bb 1; publish aa 2; \(Self.refreshCommand); apt-get -qq install aa=1 bb
       publish bb 2; : >dpkg-calls
       """)
     let plan = try host.converge([
@@ -32,7 +32,7 @@ struct AptTaskTests {
     let host = try ShellHost.withApt(
       """
       publish aa 1 'Provides: virtual, real'; publish aa 2 'Provides: virtual, real'; publish real 1
-      \(Self.refresh); apt-get -qq install aa=1
+      \(Self.refreshCommand); apt-get -qq install aa=1
       """)
     try host.converge(["name": .text("virtual,real")])
     #expect(try host.packages() == ["aa=1", "real=1"])
@@ -42,7 +42,7 @@ struct AptTaskTests {
 
   @Test("an installation removes a conflicting package only if the plan lists it")
   func conflict() throws {
-    let host = try ShellHost.withApt("publish aa 1; publish bb 1 'Conflicts: aa'; \(Self.refresh)")
+    let host = try ShellHost.withApt("publish aa 1; publish bb 1 'Conflicts: aa'; \(Self.refreshCommand)")
     let earlier = try host.plan(apt: [["name": .text("bb")]])
     try host.output(of: "apt-get -qq install aa")
     let refused = try host.apply(combinedScript(of: earlier.graph.steps))
@@ -55,7 +55,7 @@ struct AptTaskTests {
   @Test("state=absent removes only the given version, and purge also removes config files")
   func removal() throws {
     let host = try ShellHost.withApt(
-      "publish aa 1.5; publish bb 1.5; \(Self.refresh); apt-get -qq install aa bb")
+      "publish aa 1.5; publish bb 1.5; \(Self.refreshCommand); apt-get -qq install aa bb")
     try host.converge(["name": .text("aa=1.*,bb=2"), "state": .text("absent")])
     #expect(try host.packages() == ["aa=1.5 config-files", "bb=1.5"])
     try host.converge(["name": .text("aa,bb"), "state": .text("absent"), "purge": .bool(true)])
@@ -65,7 +65,7 @@ struct AptTaskTests {
   @Test("aborts a removal if a dependent package was installed after planning")
   func abortsForNewDependent() throws {
     let host = try ShellHost.withApt(
-      "publish aa 1; publish bb 1 'Depends: aa'; \(Self.refresh); apt-get -qq install aa")
+      "publish aa 1; publish bb 1 'Depends: aa'; \(Self.refreshCommand); apt-get -qq install aa")
     let task: [String: Value] = ["name": .text("aa"), "state": .text("absent")]
     let earlier = try host.plan(apt: [task])
     try host.output(of: "apt-get -qq install bb")
@@ -79,7 +79,7 @@ struct AptTaskTests {
   func heldPackage() throws {
     let host = try ShellHost.withApt(
       """
-      publish aa 1; publish aa 2; \(Self.refresh); apt-get -qq install aa=1
+      publish aa 1; publish aa 2; \(Self.refreshCommand); apt-get -qq install aa=1
       apt-mark auto aa; apt-mark hold aa
       """)
     try host.converge(["name": .text("aa")])
@@ -98,7 +98,7 @@ struct AptTaskTests {
       ("rm var/lib/apt/lists/*Packages*", 3600, "aa=2"),
     ])
   func cacheValidTime(change: String, seconds: Int, installed: String) throws {
-    let host = try ShellHost.withApt("publish aa 1; \(Self.refresh); publish aa 2; \(change)")
+    let host = try ShellHost.withApt("publish aa 1; \(Self.refreshCommand); publish aa 2; \(change)")
     try host.converge(["cache_valid_time": .integer(seconds)], ["name": .text("aa")])
     #expect(try host.packages() == [installed])
   }
@@ -106,7 +106,7 @@ struct AptTaskTests {
   @Test("update_cache applies to later tasks even if its own task changes nothing")
   func inheritedRefresh() throws {
     let host = try ShellHost.withApt(
-      "publish aa 1; \(Self.refresh); apt-get -qq install aa; publish bb 1")
+      "publish aa 1; \(Self.refreshCommand); apt-get -qq install aa; publish bb 1")
     try host.converge(
       ["name": .text("aa"), "update_cache": .bool(true)],
       ["name": .text("bb"), "update_cache": .bool(false)])

@@ -29,7 +29,7 @@ struct PackageManagerTests {
   }
 
   /// Returns the update step without its health checks, which need a cluster.
-  private func upgrade(in plan: Plan) throws -> Step {
+  private func upgradeStep(in plan: Plan) throws -> Step {
     var update = try step("update", of: plan)
     update.instructions = update.instructions.filter {
       if case .launch(let launch) = $0 { launch.title.hasPrefix("update packages") } else { false }
@@ -38,7 +38,7 @@ struct PackageManagerTests {
     return update
   }
 
-  private func refresh(_ host: ShellHost) throws -> ProcessResult {
+  private func refreshPackageLists(_ host: ShellHost) throws -> ProcessResult {
     try host.apply(combinedScript(of: [step("refresh", of: osUpdate(host))]))
   }
 
@@ -109,7 +109,7 @@ struct PackageManagerTests {
     try host.root.program(
       "#!/bin/sh\necho \"$http_proxy ${no_proxy-}\" >seen\necho \"$*\" >>arguments\n", "bin/apt-get"
     )
-    let update = try upgrade(in: plan)
+    let update = try upgradeStep(in: plan)
     let output = try host.output(of: combinedScript(of: [update]))
     #expect(
       host.root.text(of: "seen") == "http://user:p$a`s s@proxy.invalid:3128 .example.org\n")
@@ -130,12 +130,12 @@ struct PackageManagerTests {
   func staleLists(change: String) throws {
     let host = try ShellHost.withApt("publish aa 1")
     #expect(try packageListStatus(host) == .stale)
-    #expect(try refresh(host).status == 0)
+    #expect(try refreshPackageLists(host).status == 0)
     #expect(try osUpdate(host).changes.last?.reason == "up to date")
     try host.output(of: change)
     let plan = try osUpdate(host)
     #expect(plan.graph.steps.map(\.id.name) == ["refresh"] && plan.deferred.count == 1)
-    #expect(try refresh(host).status == 0)
+    #expect(try refreshPackageLists(host).status == 0)
     #expect(try packageListStatus(host) == .current)
   }
 
@@ -149,11 +149,11 @@ struct PackageManagerTests {
       apt-get -qq update || touch var/lib/apt/periodic/update-success-stamp
       """)
     #expect(try osUpdate(host).deferred.count == 1)
-    let failed = try refresh(host)
+    let failed = try refreshPackageLists(host)
     #expect(failed.status == 100 && failed.errors.contains("correct or remove it in"))
     #expect(try osUpdate(host).deferred.count == 1)
     try host.output(of: "sed -i '$d' etc/apt/sources.list")
-    #expect(try refresh(host).status == 0)
+    #expect(try refreshPackageLists(host).status == 0)
     #expect(try osUpdate(host).changes.last?.reason == "up to date")
   }
 
@@ -164,7 +164,7 @@ struct PackageManagerTests {
     let refresh = try step("refresh", of: plan)
     #expect(try plan.deferred.isEmpty && step("locks", of: plan).after.contains(refresh.id))
     #expect(plan.warnings.contains { $0.summary.contains("more packages than the plan shows") })
-    let update = try upgrade(in: plan)
+    let update = try upgradeStep(in: plan)
     try host.output(of: combinedScript(of: [refresh, update]))
     #expect(try host.packages() == ["aa=2"])
     #expect(try osUpdate(host).graph.steps.isEmpty)

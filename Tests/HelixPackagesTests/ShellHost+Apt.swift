@@ -8,7 +8,7 @@ import Testing
 
 extension ShellHost {
   /// `publish NAME VERSION [FIELD]` adds an empty package with one configuration file to the repository.
-  private static let publish = #"""
+  private static let publishPackagesScript = #"""
     #!/bin/sh
     set -e
     tree=build/$1-$2 file=$1_$2.deb
@@ -53,7 +53,7 @@ extension ShellHost {
       export APT_CONFIG="$ROOT/apt.conf" DPKG_ADMINDIR="$ROOT/var/lib/dpkg"
       unset http_proxy https_proxy
       """
-    try host.root.program(publish, "bin/publish")
+    try host.root.program(publishPackagesScript, "bin/publish")
     try host.output(of: setUp)
     try host.output(of: script)
     return host

@@ -21,7 +21,7 @@ struct BecomeTests {
   }
 
   /// Returns a task's user; `connection` is the merged result of the inventory, `-e` and ansible.cfg.
-  private func user(
+  private func becomeUser(
     play: String = "", task: String = "", _ connection: Connection = Connection(address: "web-1"),
     inventory: [String: Value] = [:], extra: [String: Value] = [:]
   ) throws -> Become? {
@@ -39,21 +39,21 @@ struct BecomeTests {
     return calls.first?.become
   }
 
-  private let app = Connection(
+  private let appUserConnection = Connection(
     address: "web-1", become: .user("app"), becomeMethod: BecomeMethod(user: .user("app")))
 
   @Test("become keywords override ansible.cfg")
   func keywords() throws {
-    #expect(try user(app) == .user("app"))
-    #expect(try user(play: "become: false,", app) == .never)
-    #expect(try user(play: "become_user: root,", app) == .root)
+    #expect(try becomeUser(appUserConnection) == .user("app"))
+    #expect(try becomeUser(play: "become: false,", appUserConnection) == .never)
+    #expect(try becomeUser(play: "become_user: root,", appUserConnection) == .root)
   }
 
   @Test("inventory variables and -e override become keywords")
   func variables() throws {
     let named: [String: Value] = ["ansible_become_user": .text("app")]
-    #expect(try user(task: "become_user: root,", app, inventory: named) == .user("app"))
-    #expect(try user(task: "become: true,", extra: ["ansible_become": .bool(false)]) == .never)
+    #expect(try becomeUser(task: "become_user: root,", appUserConnection, inventory: named) == .user("app"))
+    #expect(try becomeUser(task: "become: true,", extra: ["ansible_become": .bool(false)]) == .never)
   }
 
   @Test("task variables override play and inventory variables, but not -e")
@@ -61,14 +61,14 @@ struct BecomeTests {
     let play =
       "become: false, vars: { ansible_become: yes, ansible_become_user: '{{ a }}', a: db },"
     let named: [String: Value] = ["ansible_become_user": .text("app")]
-    #expect(try user(play: play, app, inventory: named) == .user("db"))
-    #expect(try user(play: play, task: "vars: { ansible_become_user: root },") == .root)
-    #expect(try user(play: play, task: "vars: { ansible_become: no },") == .never)
-    #expect(try user(play: play, app, extra: named) == .user("app"))
+    #expect(try becomeUser(play: play, appUserConnection, inventory: named) == .user("db"))
+    #expect(try becomeUser(play: play, task: "vars: { ansible_become_user: root },") == .root)
+    #expect(try becomeUser(play: play, task: "vars: { ansible_become: no },") == .never)
+    #expect(try becomeUser(play: play, appUserConnection, extra: named) == .user("app"))
   }
 
   @Test("a root login runs tasks as root without become")
   func rootLogin() throws {
-    #expect(try user(Connection(address: "web-1", user: "root")) == .root)
+    #expect(try becomeUser(Connection(address: "web-1", user: "root")) == .root)
   }
 }

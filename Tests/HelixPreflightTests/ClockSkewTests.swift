@@ -17,11 +17,11 @@ struct ClockSkewTests {
   }
 
   /// Returns the clock fact output of a host whose login takes `login` seconds.
-  private func answer(offset: Int = 0, login: Int = 0) -> String {
+  private func clockAnswer(offset: Int = 0, login: Int = 0) -> String {
     "\(Self.requestTime + login + offset) \(Self.requestTime)\n\(Self.requestTime + login)\n"
   }
 
-  private func refusals(_ answers: [String]) throws -> [String] {
+  private func refusalSummaries(_ answers: [String]) throws -> [String] {
     let clocks = Dictionary(uniqueKeysWithValues: zip(cluster.hosts.map(\.name), answers))
     let observation = try cluster.observation { $1 == "k3s-clock" ? clocks[$0] : nil }
     return try planCluster(cluster, observation).refusals.map(\.summary)
@@ -41,8 +41,8 @@ struct ClockSkewTests {
     "does not report slow logins as clock skew, even if the operator's clock is wrong",
     arguments: [0, 3600, -3600], [[0, 0, 35], [0, 35, 90]])
   func slowLogins(offset: Int, logins: [Int]) throws {
-    let answers = logins.map { answer(offset: offset, login: $0) }
-    #expect(try refusals(answers) == [])
+    let answers = logins.map { clockAnswer(offset: offset, login: $0) }
+    #expect(try refusalSummaries(answers) == [])
     let report = try status(answers)
     #expect(report.nodes.map(\.clockOffset) == [offset, offset, offset])
     #expect(report.clockReference == (offset == 0 ? nil : offset))
@@ -50,7 +50,7 @@ struct ClockSkewTests {
 
   @Test("does not report the operator's clock as wrong when all logins are slow")
   func allLoginsSlow() throws {
-    let report = try status([20, 21, 22].map { answer(login: $0) })
+    let report = try status([20, 21, 22].map { clockAnswer(login: $0) })
     #expect(report.clockReference == nil && report.nodes.map(\.clockOffset) == [0, 0, 0])
   }
 
@@ -58,14 +58,14 @@ struct ClockSkewTests {
     "detects clock skew despite a slow login and reports the minimum offset",
     arguments: [(31, 31, "31 s ahead"), (-300, -265, "265 s behind")])
   func wrongClock(offset: Int, minimumOffset: Int, text: String) throws {
-    let answers = [answer(), answer(login: 50), answer(offset: offset, login: 35)]
-    #expect(try refusals(answers) == ["the clock of worker-2 is \(text)"])
+    let answers = [clockAnswer(), clockAnswer(login: 50), clockAnswer(offset: offset, login: 35)]
+    #expect(try refusalSummaries(answers) == ["the clock of worker-2 is \(text)"])
     #expect(try status(answers).nodes.map(\.clockOffset) == [0, 0, minimumOffset])
   }
 
   @Test("a slow login does not invalidate a saved plan")
   func savedPlanStaysValid() throws {
-    let reading = try ClockReading.fact.parse(FactAnswer(status: 0, output: answer(login: 35)))
+    let reading = try ClockReading.fact.parse(FactAnswer(status: 0, output: clockAnswer(login: 35)))
     #expect(ClockReading.fact.summary(reading) == "in sync" && reading.offset() == 0)
   }
 }

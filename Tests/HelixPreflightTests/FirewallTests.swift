@@ -155,7 +155,7 @@ struct FirewallTests {
   }
 
   /// Returns the firewall fact output for a host with ufw enabled and the given `nft` and `iptables` stubs.
-  private func answer(on host: ShellHost, nft: String = "", iptables: String = "") throws -> String
+  private func firewallAnswer(on host: ShellHost, nft: String = "", iptables: String = "") throws -> String
   {
     try host.write("ENABLED=yes\n", to: "etc/ufw/ufw.conf")
     try host.program("nft", nft)
@@ -169,7 +169,7 @@ struct FirewallTests {
   func largeRuleset() throws {
     let host = try ShellHost()
     try host.write(try firewallFixture("nftables-blocklist"), to: "listings")
-    let output = try answer(
+    let output = try firewallAnswer(
       on: host,
       nft: """
         listing() { sed -n "$1s/^[^{]*//p" "$ROOT/listings"; }
@@ -217,7 +217,7 @@ struct FirewallTests {
     try host.write(([first] + rules + [last, ""]).joined(separator: "\n"), to: "rules")
     var scenario = try scenario(
       "server-config flannel-backend \(backend)\nserver master-1 fresh", firewall)
-    let output = try answer(on: host, iptables: "grep . \"$ROOT/rules\"")
+    let output = try firewallAnswer(on: host, iptables: "grep . \"$ROOT/rules\"")
     #expect(output.contains("ufw-user-input"))
     scenario.answers["master-1/k3s-firewall"] = output
     #expect(try scenario.plan().preflight == [])

@@ -8,14 +8,14 @@ import Testing
 
 @Suite("the SELinux policy of k3s")
 struct SELinuxPolicyTests {
-  private static let rocky = "ID=rocky\nID_LIKE='rhel centos fedora'\nVERSION_ID=9.5\n"
+  private static let rockyOSRelease = "ID=rocky\nID_LIKE='rhel centos fedora'\nVERSION_ID=9.5\n"
   private let host: ShellHost
 
   init() throws { host = try ShellHost(directories: [], relocating: ["/etc/", "/usr/", "/var/"]) }
 
   /// Returns the output of `helix_selinux_state` on a host with the given files and programs.
   private func selinuxStateOutput(
-    mode: String = "Enforcing", atBoot: String = "enforcing", system: String = rocky,
+    mode: String = "Enforcing", atBoot: String = "enforcing", system: String = rockyOSRelease,
     files: [String] = ["usr/bin/dnf"]
   ) throws -> String {
     try host.stub("selinuxenabled", "[ \(mode) != Disabled ]")
@@ -23,10 +23,10 @@ struct SELinuxPolicyTests {
     try host.write("# SELINUX=enforcing\nSELINUX=\(atBoot)\n", to: "etc/selinux/config")
     try host.write(system, to: "etc/os-release")
     for file in files { try host.root.program("", file) }
-    return try shell("\(ScriptLibrary.selinuxState)\nhelix_selinux_state")
+    return try runScript("\(ScriptLibrary.selinuxState)\nhelix_selinux_state")
   }
 
-  private func shell(_ script: String) throws -> String {
+  private func runScript(_ script: String) throws -> String {
     let result = try host.apply(script)
     #expect(result.status == 0, "\(result.all)")
     return result.output
@@ -79,7 +79,7 @@ struct SELinuxPolicyTests {
   @Test(
     "suggests the same policy package as the k3s install script",
     arguments: [
-      (rocky, "usr/bin/dnf", "centos/9", "dnf install -y k3s-selinux"),
+      (rockyOSRelease, "usr/bin/dnf", "centos/9", "dnf install -y k3s-selinux"),
       ("ID=almalinux\nVERSION_ID=10.0", "usr/bin/dnf", "centos/9", "dnf install -y k3s-selinux"),
       ("ID=rhel\nVERSION_ID=8.10", "usr/bin/dnf", "centos/8", "dnf install -y k3s-selinux"),
       ("ID=fedora\nVERSION_ID=42", "usr/bin/dnf", "centos/8", "dnf install -y k3s-selinux"),
@@ -105,7 +105,7 @@ struct SELinuxPolicyTests {
     try host.root.folder(repositories)
     let installer = String(call.prefix { $0 != " " })
     try host.stub(installer, "echo \(installer) \"$@\"")
-    #expect(try shell(#require(state?.policyPackage).installCommand).hasSuffix("\(call)\n"))
+    #expect(try runScript(#require(state?.policyPackage).installCommand).hasSuffix("\(call)\n"))
     #expect(
       host.root.text(of: "\(repositories)/rancher-k3s-common.repo") == """
         [rancher-k3s-common-stable]

@@ -8,14 +8,14 @@ import Testing
 /// Runs the k3s process search in a real shell, against a fake /proc.
 @Suite("k3s process detection for k3s-upgrade")
 struct K3sProcessesTests {
-  private let proc = FileManager.default.temporaryDirectory
+  private let procDirectory = FileManager.default.temporaryDirectory
     .appending(path: "helix-proc-\(UUID().uuidString)")
 
   private func addProcess(
     _ pid: Int, _ line: String, namespace: String = "pid:[1]",
     cgroup: String = "0::/system.slice/k3s.service"
   ) throws {
-    let folder = proc.appending(path: "\(pid)")
+    let folder = procDirectory.appending(path: "\(pid)")
     try FileManager.default.createDirectory(
       at: folder.appending(path: "ns"), withIntermediateDirectories: true)
     try Data(line.utf8.map { $0 == UInt8(ascii: "|") ? 0 : $0 })
@@ -28,9 +28,9 @@ struct K3sProcessesTests {
   private func findProcesses() throws -> K3sProcesses {
     let fact = K3sProcesses.fact
     let moved = Fact<K3sProcesses>(
-      "moved", command: fact.request.command.replacingOccurrences(of: "/proc", with: proc.path),
+      "moved", command: fact.request.command.replacingOccurrences(of: "/proc", with: procDirectory.path),
       parse: fact.parse, summary: fact.summary)
-    defer { try? FileManager.default.removeItem(at: proc) }
+    defer { try? FileManager.default.removeItem(at: procDirectory) }
     return try ShellHost().ask(moved)
   }
 

@@ -17,15 +17,15 @@ struct UpgradeBlockersTests {
     try host.program("systemctl", "exit 0")
   }
 
-  private static func date(_ number: Int) -> String {
+  private static func isoDate(_ number: Int) -> String {
     "2026-03-01T10:\(10 + number / 60):\(10 + number % 50)Z"
   }
 
   /// Returns the pod rows.
   ///
   /// Pod 41 is the newest, so that name order differs from creation order.
-  private static func pods(_ row: (String, String) -> String) -> String {
-    (0..<podCount).map { row("apply-m1-\($0)", $0 == 41 ? "2026-03-01T11:00:00Z" : date($0)) }
+  private static func podRows(_ row: (String, String) -> String) -> String {
+    (0..<podCount).map { row("apply-m1-\($0)", $0 == 41 ? "2026-03-01T11:00:00Z" : isoDate($0)) }
       .joined(separator: "\n")
   }
 
@@ -47,7 +47,7 @@ struct UpgradeBlockersTests {
     arguments: [true, false])
   func diagnosis(_ hasMessage: Bool) throws {
     let why = "the build is more recent than the new one"
-    let rows = Self.pods { name, created in
+    let rows = Self.podRows { name, created in
       "pod\t\(name)\tapply-m1\tFailed\t\(created)\nupgrade: Error \(hasMessage ? why : "")"
     }
     try stubKubectl(pods: rows, log: hasMessage ? "" : why)
@@ -88,7 +88,7 @@ struct UpgradeBlockersTests {
       to: "etc/rancher/k3s/jobs")
     try host.write(
       jobs.map { job in
-        "plan=\(job.0),node=\(job.1), pod\tpod-\(job.0)-\(job.1)\tapply-\(job.0)-\(job.1)\tFailed\t\(Self.date(1))\n"
+        "plan=\(job.0),node=\(job.1), pod\tpod-\(job.0)-\(job.1)\tapply-\(job.0)-\(job.1)\tFailed\t\(Self.isoDate(1))\n"
       }.joined(), to: "etc/rancher/k3s/pods")
     try host.program(
       "k3s",
@@ -174,7 +174,7 @@ struct UpgradeBlockersTests {
   @Test("upgrade status reads the last log lines of the newest failed pod")
   func newestFailedPodLog() throws {
     let state = #"{"terminated":{"exitCode":1,"reason":"Error"}}"#
-    let rows = Self.pods { name, created in
+    let rows = Self.podRows { name, created in
       "pod \(name)\tapply-m1\tmaster-1\tFailed\t\(created)\tupgrade\timage\t\(state)\t"
     }
     try stubKubectl(pods: rows, log: "out of space\n+ exit 1")

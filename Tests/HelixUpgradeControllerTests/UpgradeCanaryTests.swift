@@ -32,7 +32,7 @@ struct UpgradeCanaryTests {
       fixture.desired(), observation: fixture.observation(), fingerprints: PlainFingerprints())
   }
 
-  private func id(_ node: String, _ step: String) -> String {
+  private func stepID(_ node: String, _ step: String) -> String {
     "\(node)/upgrade-plan:\(node.hasPrefix("master") ? "servers" : "agents")#\(step)"
   }
 
@@ -42,10 +42,10 @@ struct UpgradeCanaryTests {
     let watched = plan.graph.steps.filter { $0.watch == 60 }
     #expect(watched.map(\.host) == ["master-1", "worker-1"])
     #expect(watched.allSatisfy { $0.instructions[0].script?.contains("/srv/shop") == true })
-    #expect(try plan.runs(id("master-2", "upgrade"), after: id("master-1", "verify")))
-    #expect(try plan.runs(id("worker-1", "upgrade"), after: id("master-3", "components")))
-    #expect(try plan.runs(id("worker-3", "upgrade"), after: id("worker-1", "verify")))
-    #expect(try !plan.runs(id("worker-3", "upgrade"), after: id("worker-2", "upgrade")))
+    #expect(try plan.runs(stepID("master-2", "upgrade"), after: stepID("master-1", "verify")))
+    #expect(try plan.runs(stepID("worker-1", "upgrade"), after: stepID("master-3", "components")))
+    #expect(try plan.runs(stepID("worker-3", "upgrade"), after: stepID("worker-1", "verify")))
+    #expect(try !plan.runs(stepID("worker-3", "upgrade"), after: stepID("worker-2", "upgrade")))
   }
 
   @Test("warns that containers restart and that there is no rollback")
@@ -63,12 +63,12 @@ struct UpgradeCanaryTests {
   @Test("repeats a node's failed checks before continuing or finishing the upgrade")
   func repeatsFailedChecks() throws {
     let first = try makePlan(upgraded: 1, "components-unchecked master-1")
-    #expect(try first.runs(id("master-2", "upgrade"), after: id("master-1", "components")))
+    #expect(try first.runs(stepID("master-2", "upgrade"), after: stepID("master-1", "components")))
     let crashed = try makePlan(
       upgraded: 3, "unverified worker-1 \(Self.oldVersion)", "# worker-1 is off")
-    #expect(try crashed.runs(id("worker-2", "upgrade"), after: id("worker-1", "verify")))
+    #expect(try crashed.runs(stepID("worker-2", "upgrade"), after: stepID("worker-1", "verify")))
     let last = try makePlan(upgraded: 6, "unverified worker-3 \(Self.oldVersion)")
-    #expect(try last.requireStep(id("worker-3", "verify")).watch == 60)
+    #expect(try last.requireStep(stepID("worker-3", "verify")).watch == 60)
     #expect(last.notes.goals.compactMap(\.successMessage) == ["Upgraded to \(Self.newVersion)."])
   }
 

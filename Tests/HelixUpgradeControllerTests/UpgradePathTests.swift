@@ -8,7 +8,7 @@ struct UpgradePathTests {
   private static let versionLocation = SourceLocation(
     file: "inventory/cluster.yaml", line: 3, column: 12)
 
-  private static func next(
+  private static func nextUpgradeStep(
     servers: [String], agents: [String] = [], wanted: String, through: [String] = []
   ) throws -> UpgradePath.Next {
     UpgradePath.next(
@@ -69,13 +69,13 @@ struct UpgradePathTests {
   func hops(
     servers: [String], agents: [String], through: [String], wanted: String, expected: String
   ) throws {
-    let next = try Self.next(servers: servers, agents: agents, wanted: wanted, through: through)
+    let next = try Self.nextUpgradeStep(servers: servers, agents: agents, wanted: wanted, through: through)
     #expect(Self.describe(next) == expected)
   }
 
   @Test("no node is downgraded, not even an agent")
   func downgrade() throws {
-    let next = try Self.next(
+    let next = try Self.nextUpgradeStep(
       servers: ["v1.29.1+k3s1"], agents: ["v1.29.1+k3s2"], wanted: "v1.29.1+k3s1")
     guard case .refused(let why) = next else {
       Issue.record("\(next)")
@@ -102,7 +102,7 @@ struct UpgradePathTests {
   func skippedMinorVersion(
     servers: [String], agents: [String], through: [String], wanted: String, fix: String
   ) throws {
-    let next = try Self.next(servers: servers, agents: agents, wanted: wanted, through: through)
+    let next = try Self.nextUpgradeStep(servers: servers, agents: agents, wanted: wanted, through: through)
     guard case .refused(let why) = next else {
       Issue.record("\(next)")
       return
@@ -118,14 +118,14 @@ struct UpgradePathTests {
   @Test("suggests the full path from v1.29 to the newest version, and allows each hop")
   func fullPath() throws {
     let newest = "v1.37.2+k3s1"
-    let first = try Self.next(servers: ["v1.29.15+k3s1"], wanted: newest)
+    let first = try Self.nextUpgradeStep(servers: ["v1.29.15+k3s1"], wanted: newest)
     #expect(
       Self.describe(first).contains(
         "through: [\(Self.intermediateVersions.joined(separator: ", "))]"))
     for (from, to) in zip(
       ["v1.29.15+k3s1"] + Self.intermediateVersions, Self.intermediateVersions + [newest])
     {
-      let next = try Self.next(
+      let next = try Self.nextUpgradeStep(
         servers: [from, from], wanted: newest, through: Self.intermediateVersions)
       #expect(Self.describe(next).hasPrefix("\(from) to \(to), hop 1 of"))
     }
@@ -139,10 +139,10 @@ struct UpgradePathTests {
       ("v1.36.1+k3s1", "v1.37.2+k3s1", "through: [v1.36.6+k3s1]"),
     ])
   func refusesUnsupportedEtcdUpgrade(from: String, to: String, fix: String) throws {
-    let refused = Self.describe(try Self.next(servers: [from, from], wanted: to))
+    let refused = Self.describe(try Self.nextUpgradeStep(servers: [from, from], wanted: to))
     #expect(refused.contains("includes etcd 3.") && refused.contains(fix), "\(refused)")
     // The check no longer applies once a server runs the new etcd.
-    let inProgress = Self.describe(try Self.next(servers: [to, from], wanted: to))
+    let inProgress = Self.describe(try Self.nextUpgradeStep(servers: [to, from], wanted: to))
     #expect(inProgress == "\(from) to \(to), hop 1 of 1")
   }
 

@@ -86,7 +86,7 @@ struct AnsibleCheck: Sendable {
       case "helix-failed":
         throw Diagnostic(
           field(0), remedy: field(1).isEmpty ? nil : field(1),
-          at: location(field(2).split(separator: ":"), below: directory).map { .source($0) })
+          at: parseSourceLocation(field(2).split(separator: ":"), below: directory).map { .source($0) })
       default: otherLines.append(line)
       }
     }
@@ -153,14 +153,14 @@ struct AnsibleFailure {
         parts = line[start.upperBound...].split { "':,".contains($0) || $0 == " " }
           .filter { !["line", "column"].contains($0) }
       }
-      if let location = location(parts, below: directory) { return location }
+      if let location = parseSourceLocation(parts, below: directory) { return location }
     }
     return nil
   }
 }
 
 /// Parses a location from a file, a line and an optional column.
-private func location(_ parts: [Substring], below directory: String) -> SourceLocation? {
+private func parseSourceLocation(_ parts: [Substring], below directory: String) -> SourceLocation? {
   guard parts.count >= 2, let line = Int(parts[1]) else { return nil }
   let column = parts.count > 2 ? Int(parts[2]) : nil
   return SourceLocation(

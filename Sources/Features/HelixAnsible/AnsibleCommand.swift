@@ -43,7 +43,7 @@ struct AnsibleCommand: Sendable {
   }
 
   /// The script library that defines the `helix_setup` shell function.
-  private var setup: ScriptLibrary {
+  private var setupLibrary: ScriptLibrary {
     let roles = options.builtInRoles.map { $0.name.split(separator: ".").last ?? "" }
     let positions = plays.map { play in
       "\(playbookIndices.firstIndex(of: play.source.playbook) ?? 0):\(play.source.number)"
@@ -96,7 +96,7 @@ extension AnsibleCommand {
     return Fact<AnsibleCheck>(
       "ansible:\(locations)",
       command: """
-        \(setup)
+        \(setupLibrary)
         dir=$(mktemp -d) || exit
         trap 'rm -rf "$dir"' EXIT
         helix_setup "$dir"
@@ -113,7 +113,7 @@ extension AnsibleCommand {
   /// A script that runs Ansible's syntax check, and exits with its status.
   var syntaxCheck: String {
     """
-    \(setup)
+    \(setupLibrary)
     dir=$(mktemp -d)
     trap 'rm -rf "$dir"' EXIT
     helix_setup "$dir"
@@ -138,7 +138,7 @@ extension AnsibleCommand {
       titled: "run ansible-playbook",
       renderScript(
         PackageResources.ansible_start_sh, arguments: arguments(without: hosts),
-        using: [setup, Self.eventsLibrary(isLast: isLast)]))
+        using: [setupLibrary, Self.eventsLibrary(isLast: isLast)]))
   }
 
   /// Resumes a paused `ansible-playbook` process, allowing it to stop a server.

@@ -45,22 +45,22 @@ extension FactReader {
     let name = unit.split(separator: ".").dropLast().joined(separator: ".")
     let template = name.split(separator: "@").first.map { "/\($0)@." } ?? unit
     return earlierPackageInstallation(on: host)
-      ?? file(on: host) { path in
+      ?? firstChangedFile(on: host) { path in
         path.hasSuffix("/\(unit)") || path.contains(template) || path == "/etc/init.d/\(name)"
       }
   }
 
   /// Returns the first earlier change to a file that systemd reads.
   func newUnitFile(on host: HostName) -> ResourceAddress? {
-    file(on: host) { $0.contains("/systemd/") || $0.hasPrefix("/etc/init.d/") }
+    firstChangedFile(on: host) { $0.contains("/systemd/") || $0.hasPrefix("/etc/init.d/") }
   }
 
   /// Returns the first earlier change inside a directory.
   func change(below directory: String, on host: HostName) -> ResourceAddress? {
-    file(on: host) { $0.hasPrefix("\(directory)/") }
+    firstChangedFile(on: host) { $0.hasPrefix("\(directory)/") }
   }
 
-  private func file(on host: HostName, where matches: (String) -> Bool) -> ResourceAddress? {
+  private func firstChangedFile(on host: HostName, where matches: (String) -> Bool) -> ResourceAddress? {
     changing("file", on: host).first {
       matches(FileContentResource.pathInDirectory($0.change) ?? $0.resource.address.name)
     }?.resource.address

@@ -114,7 +114,7 @@ struct FileAttributes: Sendable {
 /// `user@domain` in a directory service.
 extension FileAttributes {
   func requiredFacts(on host: HostName) -> [FactQuery] {
-    [Self.id(of: owner, in: "passwd"), Self.id(of: group, in: "group")]
+    [Self.numericIDFact(of: owner, in: "passwd"), Self.numericIDFact(of: group, in: "group")]
       .compactMap { fact in fact.map { FactQuery($0, on: host) } }
   }
 
@@ -124,16 +124,16 @@ extension FileAttributes {
   ) throws(Diagnostic) -> FileAttributes {
     var resolved = self
     let existing = observed.filter { $0.type != .nothing }
-    if existing.contains(where: changesOwner), let fact = Self.id(of: owner, in: "passwd") {
+    if existing.contains(where: changesOwner), let fact = Self.numericIDFact(of: owner, in: "passwd") {
       resolved.ownerID = try facts.read(fact, on: host)
     }
-    if existing.contains(where: changesGroup), let fact = Self.id(of: group, in: "group") {
+    if existing.contains(where: changesGroup), let fact = Self.numericIDFact(of: group, in: "group") {
       resolved.groupID = try facts.read(fact, on: host)
     }
     return resolved
   }
 
-  private static func id(of name: String?, in database: String) -> Fact<String?>? {
+  private static func numericIDFact(of name: String?, in database: String) -> Fact<String?>? {
     guard let name, name != "root", UInt32(name) == nil else { return nil }
     return Fact<String?>(
       "\(database)-id:\(name)",

@@ -157,12 +157,12 @@ package struct FileContentResource: TaskResource, FileTask {
     let work =
       contentFields.isEmpty
       ? step("write", "set mode and owner of \(path)", on: host, run: attributes.script(for: path))
-      : step("write", title, on: host, [.write(write(over: observed, mayExist: provider != nil))])
+      : step("write", title, on: host, [.write(fileWrite(over: observed, mayExist: provider != nil))])
     return ConnectionGuard.change(
       of: path,
       ResourceChange(
         link != nil ? .replace : observed.type == .nothing ? .create : .update, fields: fields,
-        reason: link != nil ? "path is a symlink" : reason(observed, provider), steps: [work]))
+        reason: link != nil ? "path is a symlink" : changeReason(observed, provider), steps: [work]))
   }
 
   private func typeConflict(_ observed: FileState) -> Diagnostic {
@@ -186,7 +186,7 @@ package struct FileContentResource: TaskResource, FileTask {
     "write \(path)" + (validationCommand.map { " (validated with: \($0))" } ?? "")
   }
 
-  private func reason(_ observed: FileState, _ provider: ResourceAddress?) -> String {
+  private func changeReason(_ observed: FileState, _ provider: ResourceAddress?) -> String {
     guard observed.type == .nothing else { return "file differs" }
     let kept = keepsExisting ? [.content] : preservedParts(mayExist: provider != nil)
     guard let provider, !kept.isEmpty else { return "file does not exist" }
@@ -272,7 +272,7 @@ package struct FileContentResource: TaskResource, FileTask {
     return attributes.mode(of: observed, base: newFileMode) ?? newFileMode
   }
 
-  private func write(over observed: FileState, mayExist: Bool) -> FileWrite {
+  private func fileWrite(over observed: FileState, mayExist: Bool) -> FileWrite {
     FileWrite(
       path: path, content: content,
       mode: mode(over: observed, mayExist: mayExist),

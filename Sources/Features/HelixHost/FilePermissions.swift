@@ -42,7 +42,7 @@ package struct FilePermissions: Sendable {
     }
     var clauses: [Clause] = []
     for part in text.split(separator: ",", omittingEmptySubsequences: false) {
-      guard let clause = Self.clause(part) else { return nil }
+      guard let clause = Self.parseClause(part) else { return nil }
       clauses.append(clause)
     }
     form = .symbolic(clauses)
@@ -85,7 +85,7 @@ package struct FilePermissions: Sendable {
   private func chmodClauses(of clause: Clause) -> [String] {
     clause.operations.flatMap { sign, permissions in
       clause.users.map { user in
-        let masked = clause.usesUmask ? umask >> Self.shift(of: user) : 0
+        let masked = clause.usesUmask ? umask >> Self.bitOffset(of: user) : 0
         let bits: [Unicode.Scalar: Int] = ["r": 0o4, "w": 0o2, "x": 0o1]
         let letters = permissions.filter { masked & bits[$0, default: 0] == 0 }
         let word = "\(user)\(sign)\(String(String.UnicodeScalarView(letters)))"
@@ -94,7 +94,7 @@ package struct FilePermissions: Sendable {
     }
   }
 
-  private static func shift(of user: Unicode.Scalar) -> Int {
+  private static func bitOffset(of user: Unicode.Scalar) -> Int {
     user == "u" ? 6 : user == "g" ? 3 : 0
   }
 
@@ -105,7 +105,7 @@ package struct FilePermissions: Sendable {
     Array(clause.unicodeScalars.prefix { !operators.contains($0) })
   }
 
-  private static func clause(_ text: Substring) -> Clause? {
+  private static func parseClause(_ text: Substring) -> Clause? {
     let users = users(of: text)
     guard users == ["a"] || users.allSatisfy({ Self.allUsers.contains($0) }) else { return nil }
     var clause = Clause(
@@ -141,7 +141,7 @@ package struct FilePermissions: Sendable {
     var mode = mode
     for (sign, permissions) in clause.operations {
       for user in clause.users {
-        let shift = Self.shift(of: user)
+        let shift = Self.bitOffset(of: user)
         let allowed = clause.usesUmask ? ~umask : ~0
         // The special bit of the class: set-user-ID for `u`, set-group-ID for `g`, and the sticky bit for `o`.
         let special = user == "u" ? 0o4000 : user == "g" ? 0o2000 : 0o1000

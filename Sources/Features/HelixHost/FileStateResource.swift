@@ -144,10 +144,10 @@ package struct FileStateResource: TaskResource, FileTask {
     switch state {
     case .directory:
       let writer = recurses ? facts.change(below: path, on: host) ?? provider : nil
-      let outcome = directory(observed, contents, attributes, defaults, writtenBy: writer)
+      let outcome = compareDirectory(observed, contents, attributes, defaults, writtenBy: writer)
       guard let target = contents.flatMap(attributes.mismatchedTarget) else { return outcome }
       return outcome.adding(warning: externalSymlinkWarning(to: target))
-    case .link(let target): return link(observed, to: target)
+    case .link(let target): return compareLink(observed, to: target)
     case .absent(let onlyDirectory):
       guard onlyDirectory, observed.type != .directory, observed.type != .nothing else {
         return planRemoval(observed, provider)
@@ -164,7 +164,7 @@ package struct FileStateResource: TaskResource, FileTask {
 
   // MARK: - Directories
 
-  private func directory(
+  private func compareDirectory(
     _ observed: FileState, _ contents: DirectoryContents?, _ attributes: FileAttributes,
     _ defaults: FileDefaults, writtenBy writer: ResourceAddress?
   ) -> ComparisonOutcome {
@@ -212,7 +212,7 @@ package struct FileStateResource: TaskResource, FileTask {
 
   // MARK: - Links, removal and permissions
 
-  private func link(_ observed: FileState, to target: String) -> ComparisonOutcome {
+  private func compareLink(_ observed: FileState, to target: String) -> ComparisonOutcome {
     guard observed.type == .link || observed.type == .nothing else { return typeConflict(observed) }
     guard observed.target != target else { return .unchanged(reason: "already links to \(target)") }
     let isNew = observed.type == .nothing

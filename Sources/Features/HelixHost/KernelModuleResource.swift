@@ -39,14 +39,14 @@ package struct KernelModuleResource: TaskResource {
   }
 
   /// A regular expression for the module name that treats "-" and "_" as equivalent, like modprobe(8).
-  private var pattern: String { name.replacing("-", with: "_").replacing("_", with: "[-_]") }
+  private var moduleNameRegex: String { name.replacing("-", with: "_").replacing("_", with: "[-_]") }
 
   private var fact: Fact<ModuleState> {
     Fact(
       "kernel-module:\(name)",
       command: renderScript(
         PackageResources.kernel_module_fact_sh,
-        ["helix_name": name.replacing("-", with: "_"), "helix_pattern": pattern]),
+        ["helix_name": name.replacing("-", with: "_"), "helix_pattern": moduleNameRegex]),
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)
         return ModuleState(

@@ -77,7 +77,7 @@ package struct ManagedFiles {
         $0.fact.rawValue.hasSuffix("file:\(inDirectory)")
       }
       let path = isDirectory ? inDirectory : change.address.name
-      // Skip paths with control characters, because the record stores one entry per line.
+      // Skip paths with control characters, because the list of managed files stores one entry per line.
       guard !path.unicodeScalars.contains(where: { $0 < " " }), !Self.untrackedPaths.contains(path)
       else { continue }
       records[host]?[Self.recordKeyPrefix + path] = ownerDigests

@@ -21,7 +21,7 @@ struct RollbackTimer {
   let directory: String
   private let library: ScriptLibrary
   /// Seconds until the rollback.
-  private let delay = 90
+  private let rollbackDelaySeconds = 90
 
   /// Creates a timer whose unit and directory names end in `suffix`.
   ///
@@ -39,7 +39,7 @@ struct RollbackTimer {
     return renderScript(
       PackageResources.guard_file_sh,
       [
-        "path": path, "backup": backup.directory, "seconds": delay,
+        "path": path, "backup": backup.directory, "seconds": rollbackDelaySeconds,
         "rollback": rollbackScript([backup], nil),
       ], using: [library])
   }
@@ -49,7 +49,7 @@ struct RollbackTimer {
     renderScript(
       PackageResources.guard_change_sh,
       [
-        "change": change, "seconds": delay, "rollback": rollbackScript(backups, rollback),
+        "change": change, "seconds": rollbackDelaySeconds, "rollback": rollbackScript(backups, rollback),
         "rolled_back": BackgroundScript.rolledBackStatus,
       ], using: [library])
   }
@@ -61,7 +61,7 @@ struct RollbackTimer {
     [
       .wait(
         Wait(
-          "\(host) accepts a new SSH connection", script: "true", timeout: delay + 210,
+          "\(host) accepts a new SSH connection", script: "true", timeout: rollbackDelaySeconds + 210,
           isOnNewConnection: true)),
       .launch(
         BackgroundScript(
@@ -73,7 +73,7 @@ struct RollbackTimer {
           failures: [
             BackgroundScript.rolledBackStatus: Diagnostic(
               "the change blocked SSH access to \(host) and was rolled back",
-              reason: "no new SSH connection succeeded within \(delay) s",
+              reason: "no new SSH connection succeeded within \(rollbackDelaySeconds) s",
               remedy:
                 "check how the change affects the SSH port and the host's address, then run apply again"
             )

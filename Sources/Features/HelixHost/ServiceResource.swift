@@ -38,7 +38,7 @@ package struct ServiceResource: TaskResource {
     let arguments = Arguments(call)
     host = call.host
     let name = try arguments.required("name")
-    unit = Self.unit(name)
+    unit = Self.fullUnitName(name)
     mustRun = arguments.text("state").map { $0 != "stopped" }
     refresh =
       switch arguments.text("state") {
@@ -117,7 +117,7 @@ package struct ServiceResource: TaskResource {
   }
 
   /// Appends `.service` to a name without a unit type suffix, as systemctl does.
-  private static func unit(_ name: String) -> String {
+  private static func fullUnitName(_ name: String) -> String {
     let unitTypes: Set<Substring> = [
       "automount", "device", "mount", "path", "scope", "service", "slice", "socket", "swap",
       "target", "timer",
@@ -176,7 +176,7 @@ package struct ServiceResource: TaskResource {
       fields.append(FieldChange("\(refresh.rawValue)ed for", after: stale))
     }
     let script = script(for: observed, unmet, refreshes: stale != nil)
-    let title = "update \(target(observed))"
+    let title = "update \(systemctlUnitName(observed))"
     var change = ResourceChange(
       .update, fields: fields,
       reason: observed.isMissing
@@ -209,7 +209,7 @@ package struct ServiceResource: TaskResource {
         "set", "\(title) and verify SSH access", on: host,
         ConnectionGuard.guarding(
           script, on: host, title: title, files: files,
-          rollback: .unit(target(observed), commands: before)))
+          rollback: .unit(systemctlUnitName(observed), commands: before)))
     ]
     change.rollout = ConnectionGuard.rollout
   }
@@ -217,7 +217,7 @@ package struct ServiceResource: TaskResource {
   /// Returns the name to pass to systemctl.
   ///
   /// Aliases are not resolved for masking. For example, masking ctrl-alt-del.target must not mask reboot.target.
-  private func target(_ observed: UnitState) -> String {
+  private func systemctlUnitName(_ observed: UnitState) -> String {
     observed.isMissing || mustBeMasked == true ? unit : observed.id
   }
 
@@ -277,7 +277,7 @@ package struct ServiceResource: TaskResource {
     return renderScript(
       PackageResources.service_state_sh,
       [
-        "unit": target(observed), "verbs": verbs.joined(separator: " "),
+        "unit": systemctlUnitName(observed), "verbs": verbs.joined(separator: " "),
         "reloads_systemd": reloadsSystemd, "is_new": observed.isMissing && mustBeMasked != true,
         "checks_start": starts, "stamp": UnitState.stampPath(of: unit),
       ])

@@ -169,13 +169,13 @@ package struct SysctlResource: TaskResource {
     }
     var change = ResourceChange(
       observed.persistedValue == nil ? .create : .update, fields: fields.compactMap(\.self),
-      reason: reason(for: observed, value, setting: mustSet), warnings: warning.map { [$0] } ?? [],
+      reason: changeReason(for: observed, value, setting: mustSet), warnings: warning.map { [$0] } ?? [],
       steps: [step("set", title, on: host, instructions)])
     if former != nil { change.rollout = ConnectionGuard.rollout }
     return .change(change)
   }
 
-  private func reason(for observed: Setting, _ value: String, setting: Bool) -> String {
+  private func changeReason(for observed: Setting, _ value: String, setting: Bool) -> String {
     guard setting else {
       return observed.persistedValue.map(singleSpaced) == singleSpaced(value)
         ? "line in the file differs only in whitespace" : "value would be lost on reboot"

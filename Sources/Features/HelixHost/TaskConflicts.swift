@@ -66,7 +66,7 @@ extension TaskConflicts {
     for specifier in names.split(separator: ",") {
       guard let package = PackageSpecifier(String(specifier)) else { continue }
       for first in packageTasks[call.host]?[package.name] ?? [] {
-        guard let reason = Self.difference(of: package.name, call, first) else { continue }
+        guard let reason = Self.conflictDescription(of: package.name, call, first) else { continue }
         reportConflict(call, first, reason)
         break
       }
@@ -74,7 +74,7 @@ extension TaskConflicts {
     }
   }
 
-  private static func difference(
+  private static func conflictDescription(
     of package: String, _ call: TaskCall, _ first: TaskCall
   ) -> String? {
     let states = [call, first].map { $0.arguments["state"]?.text ?? "present" }
@@ -125,13 +125,13 @@ extension TaskConflicts {
     }
     for (other, tasks) in others.sorted(by: { $0.key < $1.key }) {
       for first in tasks where first.location != call.location {
-        guard let argument = Self.difference(between: call, first) else { continue }
+        guard let argument = Self.conflictDescription(between: call, first) else { continue }
         reportConflict(call, first, "the tasks give \(other) a different \(argument)")
       }
     }
   }
 
-  private static func difference(between all: TaskCall, _ one: TaskCall) -> String? {
+  private static func conflictDescription(between all: TaskCall, _ one: TaskCall) -> String? {
     for name in ["owner", "group"] {
       if let text = all.arguments[name]?.text, let own = one.arguments[name]?.text, text != own {
         return name

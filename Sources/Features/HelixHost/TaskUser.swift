@@ -56,7 +56,7 @@ struct TaskUser: Sendable {
     location = call.location
   }
 
-  private var access: Fact<PathAccess> {
+  private var pathAccessFact: Fact<PathAccess> {
     PathAccess.fact(
       path, follows: operation == .setAttributes || operation == .setAttributesRecursively,
       includesContents: operation == .unlink || operation == .setAttributesRecursively)
@@ -75,7 +75,7 @@ struct TaskUser: Sendable {
   func queries(_ own: [FactQuery]) -> [FactQuery] {
     let shared = own + [FactQuery(Account.fact, on: host)]
     guard become != .root else { return shared }
-    let paths = [access, inDirectory?.access].compactMap(\.self).map { FactQuery($0, on: host) }
+    let paths = [pathAccessFact, inDirectory?.pathAccessFact].compactMap(\.self).map { FactQuery($0, on: host) }
     return shared.map { $0.optional(as: .root) } + (shared + paths).map { $0.optional(as: become) }
   }
 
@@ -92,7 +92,7 @@ struct TaskUser: Sendable {
     facts.user = become
     defer { facts.user = .root }
     let account = try facts.read(Account.fact, on: host)
-    let access = try facts.read(access, on: host)
+    let access = try facts.read(pathAccessFact, on: host)
     if access.resolvesToDirectory, let inDirectory { return try inDirectory.compare(&facts, body) }
     let defaults = FileDefaults(
       owner: account.user.number, group: account.groups[0].number, umask: account.umask)

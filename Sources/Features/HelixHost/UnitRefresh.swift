@@ -22,7 +22,7 @@ enum UnitRefresh: String {
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)
         let time = lines["loaded"].flatMap { $0 == "n/a" ? nil : $0 }
-        let loaded = time.flatMap(Self.seconds)
+        let loaded = time.flatMap(Self.parseTimestamp)
         guard answer.status == 0, time == nil || loaded != nil else {
           throw Diagnostic(
             "cannot determine whether \(unit) has loaded its current files",
@@ -49,7 +49,7 @@ enum UnitRefresh: String {
   /// Converts a timestamp such as `Sat 2026-12-26 09:33:31 UTC` to seconds since 1970.
   ///
   /// `systemctl --timestamp=unix` requires systemd 251, which Ubuntu 22.04 lacks.
-  private static func seconds(_ timestamp: String) -> Int? {
+  private static func parseTimestamp(_ timestamp: String) -> Int? {
     let words = timestamp.split(separator: " ")
     guard words.count >= 3, timestamp.hasSuffix(" UTC") else { return nil }
     return UTCTimestamp.seconds("\(words[words.count - 3])T\(words[words.count - 2])")

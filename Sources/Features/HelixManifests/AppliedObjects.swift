@@ -69,7 +69,7 @@ struct AppliedObjects: Sendable, Hashable {
 }
 
 extension AppliedObjects {
-  /// Returns the fact that reads the record.
+  /// Returns the fact that reads the record of applied objects.
   ///
   /// The fact also reads the ownership of each recorded object whose key is not in `wanted`.
   static func fact(wanted: [String]) -> Fact<AppliedObjects> {
@@ -159,7 +159,7 @@ struct AppliedObjectsConfigMap: Resource {
     }
   }
 
-  /// Returns the record and the server that it was read from; nil if no server is available.
+  /// Returns the applied objects and the server that they were read from; nil if no server is available.
   func readAppliedObjects(
     _ facts: inout FactReader
   ) throws(Diagnostic) -> (objects: AppliedObjects, host: HostName)? {

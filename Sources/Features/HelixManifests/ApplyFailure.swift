@@ -19,7 +19,7 @@ struct ApplyFailure {
     if message.contains("failed calling webhook") { return .deferred(unreachableWebhook) }
     if isTransient { return .deferred(dryRunFailed) }
     if message.contains("because it is being terminated") { return .deferred(terminatingNamespace) }
-    if let conflict { return .refused(conflict) }
+    if let conflictDiagnostic { return .refused(conflictDiagnostic) }
     if message.contains("does not support dry run") { return .refused(dryRunUnsupported) }
     if Self.immutableMessages.contains(where: { message.contains($0) }) {
       return .refused(immutableFieldError)
@@ -92,7 +92,7 @@ extension ApplyFailure {
   var conflicts: [Conflict] {
     var found: [Conflict] = []
     for line in message.split(separator: "\n") {
-      if let (manager, rest) = Self.manager(in: line) {
+      if let (manager, rest) = Self.parseManager(in: line) {
         let field = rest.firstRange(of: ": .").map {
           String(rest[rest.index(after: $0.lowerBound)...])
         }
@@ -105,7 +105,7 @@ extension ApplyFailure {
     return found
   }
 
-  private static func manager(in line: Substring) -> (name: String, rest: Substring)? {
+  private static func parseManager(in line: Substring) -> (name: String, rest: Substring)? {
     for mark in ["conflict with \"", "conflicts with \""] {
       guard let begin = line.firstRange(of: mark) else { continue }
       let name = line[begin.upperBound...].prefix { $0 != "\"" }
@@ -119,7 +119,7 @@ extension ApplyFailure {
     String(field.drop { $0 == " " || $0 == "." })
   }
 
-  private var conflict: Diagnostic? {
+  private var conflictDiagnostic: Diagnostic? {
     let conflicts = conflicts
     guard message.contains("Apply failed with"), !conflicts.isEmpty else { return nil }
     let managers = Array(Set(conflicts.map(\.manager))).sorted().joined(separator: ", ")

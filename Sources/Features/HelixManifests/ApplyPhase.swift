@@ -49,7 +49,7 @@ struct ApplyOrder {
   private var namespaces: [String: ResourceAddress] = [:]
   private var definitions: [String: ManifestObject] = [:]
   /// The configuration objects by namespace, with cluster-scoped objects under the empty string.
-  private var configuration: [String: [ResourceAddress]] = [:]
+  private var configurationByNamespace: [String: [ResourceAddress]] = [:]
   private var secrets: [String: [ResourceAddress]] = [:]
   private var chartConfigs: [String: ResourceAddress] = [:]
   private var workloadsByNamespace: [String: [ResourceAddress]] = [:]
@@ -65,7 +65,7 @@ struct ApplyOrder {
         if let kind = object.definedKind { definitions["\(kind.group)/\(kind.kind)"] = object }
       case .configuration where object.kind == "HelmChartConfig":
         chartConfigs["\(namespace)/\(object.name)"] = address
-      case .configuration: configuration[namespace, default: []].append(address)
+      case .configuration: configurationByNamespace[namespace, default: []].append(address)
       case .secrets: secrets[namespace, default: []].append(address)
       case .workloads:
         if ObjectRollout(of: object) != nil {
@@ -93,21 +93,21 @@ struct ApplyOrder {
       // Apply a token Secret after the ServiceAccounts. Kubernetes deletes the token if its ServiceAccount is missing
       // (kubernetes/kubernetes pkg/controller/serviceaccount/tokens_controller.go, `syncSecret`).
       if object.secret?.type == "kubernetes.io/service-account-token" {
-        waits += configuration[object.namespace ?? ""] ?? []
+        waits += configurationByNamespace[object.namespace ?? ""] ?? []
       }
     case .workloads:
-      waits += configuration[""] ?? []
+      waits += configurationByNamespace[""] ?? []
       for namespace in [object.namespace, object.targetNamespace].compactMap(\.self).uniqued() {
         waits += secrets[namespace] ?? []
       }
       if let namespace = object.namespace, !namespace.isEmpty {
-        waits += configuration[namespace] ?? []
+        waits += configurationByNamespace[namespace] ?? []
       }
       if object.kind == "HelmChart" {
         waits += [chartConfigs["\(object.namespace ?? "")/\(object.name)"]].compactMap(\.self)
       }
     case .interceptors:
-      waits += configuration[""] ?? []
+      waits += configurationByNamespace[""] ?? []
       waits += Self.servingNamespaces(of: object).sorted().flatMap {
         workloadsByNamespace[$0] ?? []
       }

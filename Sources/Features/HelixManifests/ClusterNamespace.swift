@@ -46,17 +46,17 @@ struct ClusterNamespace: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     switch try api.availability(&facts) {
     case .unavailable(let diagnostic): return .deferred(diagnostic)
-    case .starting(let host): return .change(creation(on: host))
+    case .starting(let host): return .change(creationChange(on: host))
     case .available(let host):
       switch try facts.read(phaseFact, on: host) {
-      case nil: return .change(creation(on: host))
+      case nil: return .change(creationChange(on: host))
       case "Terminating": return .deferred(terminatingDiagnostic(on: host))
       case .some: return .unchanged(reason: "namespace already exists")
       }
     }
   }
 
-  private func creation(on host: HostName) -> ResourceChange {
+  private func creationChange(on host: HostName) -> ResourceChange {
     let script = """
       \(ScriptLibrary.kubectl)
       [ -n "$(helix_kubectl get namespace \(shellQuoted(name)) --ignore-not-found -o name)" ] ||

@@ -113,7 +113,7 @@ package struct ClusterObject: Resource {
     if let diagnostic = HelmChartSpec.invalidTimeout(in: manifest) { return .refused(diagnostic) }
     switch try api.availability(&facts) {
     case .unavailable(let diagnostic): return .deferred(diagnostic)
-    case .starting(let host): return .change(creation(.cluster, on: host))
+    case .starting(let host): return .change(creationChange(.cluster, on: host))
     case .available(let host):
       if try isHandedOver(&facts, on: host) {
         return .unchanged(reason: "object was handed over to another manager")
@@ -134,14 +134,14 @@ package struct ClusterObject: Resource {
       return outcome
     }
     switch state {
-    case .absent(let missing): return .change(creation(missing, on: host))
+    case .absent(let missing): return .change(creationChange(missing, on: host))
     case .same(let unfinished): return planUnchangedObject(unfinished, on: host)
     case .present(let live, _, _) where isCreateOnly, .refused(let live?, _) where isCreateOnly:
       return LiveObject.isTerminating(live)
         ? .deferred(terminatingDiagnostic)
         : .unchanged(reason: "object already exists and is managed by its controller")
     case .present(let live, let after, let unfinished):
-      return comparison(live, after, unfinished, on: host)
+      return compareWithDryRun(live, after, unfinished, on: host)
     case .refused(let live, let message):
       let refusal = ApplyFailure(object: self, live: live, message: message, server: host)
       guard case .refused = refusal.outcome, refusal.conflicts.isEmpty,
@@ -149,7 +149,7 @@ package struct ClusterObject: Resource {
       else { return refusal.outcome }
       // Do not refuse the object, because the dry run used the old CRD and this run updates the CRD.
       return live == nil
-        ? .change(creation(.nothing, and: "its CRD is updated first", on: host))
+        ? .change(creationChange(.nothing, and: "its CRD is updated first", on: host))
         : .deferred(refusal.pendingCRDDiagnostic)
     }
   }
@@ -170,7 +170,7 @@ package struct ClusterObject: Resource {
           .update, [field], reason: "the Job must not run again after its TTL expires", on: host))
     case .present(let live, let after, let failure?):
       // Exclude the TTL from the comparison, because it is never applied to a failed Job.
-      return comparison(live, after.replacing(ExpiringJob.ttlPath, with: nil), failure, on: host)
+      return compareWithDryRun(live, after.replacing(ExpiringJob.ttlPath, with: nil), failure, on: host)
     case .absent, .same, .present, .refused: return nil
     }
   }
@@ -231,7 +231,7 @@ package struct ClusterObject: Resource {
     return .change(change)
   }
 
-  private func comparison(
+  private func compareWithDryRun(
     _ live: Mapping, _ after: Mapping, _ unfinished: String?, on host: HostName
   ) -> ComparisonOutcome {
     if LiveObject.isTerminating(live) { return .deferred(terminatingDiagnostic) }
@@ -313,7 +313,7 @@ extension ClusterObject {
     return phase.timeout
   }
 
-  private func creation(
+  private func creationChange(
     _ missing: LiveObject.Missing, and more: String? = nil, on host: HostName
   ) -> ResourceChange {
     var fields = ObjectDifference.between(
@@ -352,7 +352,7 @@ extension ClusterObject {
     let first = expiringJob.map { JSONText.write(.mapping($0.manifestWithoutTTL)) } ?? json
     if differs {
       instructions.append(
-        apply(
+        applyInstruction(
           first, skippedIfHandedOver: checksRecord, preparation(for: live, isUnknown: isUnknown),
           strategyPatch: strategy?.patch))
     }
@@ -367,7 +367,7 @@ extension ClusterObject {
       let patch = expiringJob.completionPatch
       instructions.append(
         differs
-          ? apply(json, skippedIfHandedOver: checksRecord, .nothing, completionPatch: patch)
+          ? applyInstruction(json, skippedIfHandedOver: checksRecord, .nothing, completionPatch: patch)
           : PhaseRecord.write(patch, titled: "record that \(title) has completed"))
       instructions = instructions.map(expiringJob.skippedIfExpired)
     }
@@ -392,7 +392,7 @@ extension ClusterObject {
     return live.flatMap(ObjectAdoption.lastAppliedRemoval) == nil ? .nothing : .removeAnnotation
   }
 
-  private func apply(
+  private func applyInstruction(
     _ json: String, skippedIfHandedOver: Bool, _ preparation: Preparation,
     strategyPatch: String? = nil,
     completionPatch: String? = nil

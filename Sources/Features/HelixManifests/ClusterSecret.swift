@@ -43,16 +43,16 @@ struct ClusterSecret: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     switch try api.availability(&facts) {
     case .unavailable(let diagnostic): return .deferred(diagnostic)
-    case .starting(let host): return .change(try creation(on: host, &facts))
+    case .starting(let host): return .change(try creationChange(on: host, &facts))
     case .available(let host):
       guard let live = try facts.read(fact, on: host) else {
-        return .change(try creation(on: host, &facts))
+        return .change(try creationChange(on: host, &facts))
       }
       return try comparison(with: live, on: host, &facts)
     }
   }
 
-  private func creation(on host: HostName, _ facts: inout FactReader) throws(Diagnostic)
+  private func creationChange(on host: HostName, _ facts: inout FactReader) throws(Diagnostic)
     -> ResourceChange
   {
     let fields = try manifest.data.map { (entry) throws(Diagnostic) in

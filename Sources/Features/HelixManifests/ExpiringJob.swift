@@ -50,7 +50,7 @@ struct ExpiringJob {
 
   /// An instruction that fails unless the Job is recorded as complete.
   ///
-  /// It checks the record because the Job itself may have been deleted.
+  /// It checks the recorded completion because the Job itself may have been deleted.
   var requireCompletion: Instruction {
     let message =
       "\(manifest.title) has not completed; check its logs, delete it and run apply again"

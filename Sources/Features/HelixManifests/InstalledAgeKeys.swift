@@ -40,14 +40,14 @@ struct InstalledAgeKeys {
   private var recipients: [String] { keys.compactMap(\.recipient) }
   private var hasUnknownKey: Bool { keys.contains { $0.recipient == nil } }
 
-  private func paths(for recipients: [String]) -> Set<String> {
+  private func decryptablePaths(for recipients: [String]) -> Set<String> {
     Set(recipients.flatMap { filesByRecipient[$0] ?? [] })
   }
 
   /// Whether the Secret can decrypt at least one project file, or contains an unknown key.
   ///
   /// One file is enough, because a cluster's key often decrypts only the files that Flux reads.
-  var mayDecryptFiles: Bool { hasUnknownKey || !paths(for: recipients).isEmpty }
+  var mayDecryptFiles: Bool { hasUnknownKey || !decryptablePaths(for: recipients).isEmpty }
 
   /// The installed keys that would be removed by installing the operator's identities.
   var replacedKeys: [Key] {
@@ -58,7 +58,7 @@ struct InstalledAgeKeys {
 
   /// Returns whether a key may be needed for a file that the operator cannot decrypt.
   func mayBeNeeded(_ key: Key) -> Bool {
-    key.recipient.map { !paths(for: [$0]).isDisjoint(with: check.closedFiles) } ?? true
+    key.recipient.map { !decryptablePaths(for: [$0]).isDisjoint(with: check.closedFiles) } ?? true
   }
 
   func fields(removing removed: [Key]) -> [FieldChange] {
@@ -98,7 +98,7 @@ struct InstalledAgeKeys {
           + " unknown whether Flux can decrypt the files",
         remedy: "run this on the machine that has the key: helix-infra secrets bootstrap")
     }
-    let undecryptable = paths(for: check.recipients).subtracting(paths(for: recipients)).sorted()
+    let undecryptable = decryptablePaths(for: check.recipients).subtracting(decryptablePaths(for: recipients)).sorted()
     guard let first = undecryptable.first else { return nil }
     return warning(
       "\(name) cannot decrypt \(first)"

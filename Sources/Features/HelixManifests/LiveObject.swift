@@ -36,7 +36,7 @@ package enum LiveObject: Sendable, Hashable {
     let sections = try Sections(answer.output)
     if sections["absent"] != nil { return .absent(.nothing) }
     let unfinished = sections["unfinished"]?.first.map(String.init)
-    let live = try sections["live"].flatMap(object)
+    let live = try sections["live"].flatMap(parseObject)
     if sections["same"] != nil {
       guard let live, !ObjectAdoption.sharedFields(of: live).isEmpty else {
         return .same(unfinished: unfinished)
@@ -49,7 +49,7 @@ package enum LiveObject: Sendable, Hashable {
       return .refused(live: live, message: message)
     }
     // This guard also rejects the empty response from a server that has just stopped.
-    guard let live, let after = try sections["after"].flatMap(object) else {
+    guard let live, let after = try sections["after"].flatMap(parseObject) else {
       throw incompleteResponseError
     }
     return .present(live: live, after: after, unfinished: unfinished)
@@ -62,7 +62,7 @@ package enum LiveObject: Sendable, Hashable {
     ((try? Sections(answer.output))?["warnings"] ?? []).map(String.init)
   }
 
-  private static func object(_ lines: [Substring]) throws(Diagnostic) -> Mapping? {
+  private static func parseObject(_ lines: [Substring]) throws(Diagnostic) -> Mapping? {
     let text = lines.joined(separator: "\n")
     guard text.contains("{") else { return nil }
     let object = try JSONReader.read(text).mapping
@@ -86,7 +86,7 @@ package enum LiveObject: Sendable, Hashable {
 extension LiveObject {
   /// The sections of an answer, each introduced by a keyword on its own line.
   private struct Sections {
-    private static let words: Set<Substring> = [
+    private static let sectionNames: Set<Substring> = [
       "unserved", "absent", "same", "live", "after", "refused", "unfinished", "warnings",
     ]
     private var lines: [Substring: [Substring]] = [:]
@@ -96,7 +96,7 @@ extension LiveObject {
       guard all.popLast() == "whole" else { throw incompleteResponseError }
       var word: Substring = ""
       for line in all {
-        if Self.words.contains(line) {
+        if Self.sectionNames.contains(line) {
           word = line
           lines[word] = []
         } else {

@@ -75,14 +75,14 @@ struct LiveSecret: Sendable, Hashable {
     let managers = lines["managers"] ?? "[]"
     let ownership = try JSONReader.read(#"{"metadata":{"managedFields":\#(managers)}}"#).mapping
     return LiveSecret(
-      type: type, values: pairs(lines.all("value")),
+      type: type, values: parseKeyValuePairs(lines.all("value")),
       identities: Set(identities.compactMap(\.first)),
       identitiesByEntry: entries, recipients: recipients, ownership: ownership ?? Mapping(),
-      labels: pairs(lines.all("label")), annotations: pairs(lines.all("annotation")),
+      labels: parseKeyValuePairs(lines.all("label")), annotations: parseKeyValuePairs(lines.all("annotation")),
       hasLastApplied: lines.has("copied"), isImmutable: lines.has("immutable"))
   }
 
-  private static func pairs(_ lines: [String]) -> [String: String] {
+  private static func parseKeyValuePairs(_ lines: [String]) -> [String: String] {
     let pairs = lines.map { line in
       let cells = line.split(separator: " ", maxSplits: 1).map(String.init)
       return (cells.first ?? "", cells.count == 2 ? cells[1] : "")

@@ -62,8 +62,8 @@ struct ManifestSecret: PhaseMember {
     guard let live = try facts.read(secret.fact, on: host) else {
       return try secret.compare(&facts)
     }
-    if let diagnostic = try conflict(with: live, &facts) { return .refused(diagnostic) }
-    let outcome = try secret.comparison(with: live, adoption: adoption(of: live), on: host, &facts)
+    if let diagnostic = try ownershipConflict(with: live, &facts) { return .refused(diagnostic) }
+    let outcome = try secret.comparison(with: live, adoption: adoptionChange(of: live), on: host, &facts)
     guard case .change(var change) = outcome, LiveObject.hasManualFields(live.ownership) else {
       return outcome
     }
@@ -74,7 +74,7 @@ struct ManifestSecret: PhaseMember {
   /// Returns the field manager change needed to adopt the Secret, or nil if it is already adopted.
   ///
   /// Adoption is required to prune the Secret, or to remove a key that kubectl has set.
-  private func adoption(of live: LiveSecret) -> FieldChange? {
+  private func adoptionChange(of live: LiveSecret) -> FieldChange? {
     if live.isManaged, ObjectAdoption.sharedFields(of: live.ownership).isEmpty { return nil }
     let others = LiveObject.managers(of: live.ownership).joined(separator: ", ")
     return FieldChange(
@@ -84,7 +84,7 @@ struct ManifestSecret: PhaseMember {
   /// Returns an error if the manifest would overwrite a value owned by another program.
   ///
   /// An example is a password rotated by a Kubernetes operator.
-  private func conflict(
+  private func ownershipConflict(
     with live: LiveSecret, _ facts: inout FactReader
   ) throws(Diagnostic) -> Diagnostic? {
     guard !ManifestOptions(of: object.body).forcesConflicts else { return nil }

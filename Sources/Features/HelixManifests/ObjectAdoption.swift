@@ -82,12 +82,12 @@ extension ObjectAdoption {
       managers.contains($0["manager"]?.text ?? "") && $0["operation"]?.text == operation
         && $0["subresource"] == nil
     }
-    return Set(entries.compactMap { $0["fieldsV1"]?.mapping }.flatMap(leaves))
+    return Set(entries.compactMap { $0["fieldsV1"]?.mapping }.flatMap(leafPaths))
   }
 
-  private static func leaves(of fields: Mapping) -> [[String]] {
+  private static func leafPaths(of fields: Mapping) -> [[String]] {
     fields.entries.flatMap { entry -> [[String]] in
-      let below = entry.value.mapping.map(leaves) ?? []
+      let below = entry.value.mapping.map(leafPaths) ?? []
       return below.isEmpty ? [[entry.key]] : below.map { [entry.key] + $0 }
     }
   }

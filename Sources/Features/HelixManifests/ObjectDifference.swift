@@ -25,7 +25,7 @@ package struct ObjectDifference {
       return [FieldChange("manifest", diff: unifiedDiff(from: "", to: ManifestText.write(wanted)))]
     }
     var difference = ObjectDifference()
-    difference.walkEntries("", live, wanted)
+    difference.collectEntryDifferences("", live, wanted)
     return difference.fields.filter { !counterPaths.contains($0.name) }
   }
 
@@ -34,14 +34,14 @@ package struct ObjectDifference {
     var kept = Mapping()
     for var entry in object.entries where entry.key != "status" {
       if entry.key == "metadata", let metadata = entry.value.mapping {
-        entry.value.value = .mapping(Self.metadata(metadata))
+        entry.value.value = .mapping(Self.withoutServerMetadata(metadata))
       }
       kept.set(entry)
     }
     return kept
   }
 
-  private static func metadata(_ metadata: Mapping) -> Mapping {
+  private static func withoutServerMetadata(_ metadata: Mapping) -> Mapping {
     var kept = Mapping()
     for var entry in metadata.entries where !serverMetadataFields.contains(entry.key) {
       if entry.key == "annotations", let annotations = entry.value.mapping {
@@ -56,29 +56,29 @@ package struct ObjectDifference {
 }
 
 extension ObjectDifference {
-  private mutating func walk(_ path: String, _ old: YAMLNode?, _ new: YAMLNode?) {
+  private mutating func collectDifferences(_ path: String, _ old: YAMLNode?, _ new: YAMLNode?) {
     if let old, let new, old.value == new.value { return }
     switch (old?.value, new?.value) {
-    case (.mapping(let old), .mapping(let new)): walkEntries(path, old, new)
-    case (nil, .mapping(let new)) where !new.isEmpty: walkEntries(path, Mapping(), new)
-    case (.mapping(let old), nil) where !old.isEmpty: walkEntries(path, old, Mapping())
-    case (.list(let old), .list(let new)): walkElements(path, old, new)
-    case (nil, .list(let new)) where Self.holdsMappings(new): walkElements(path, [], new)
-    case (.list(let old), nil) where Self.holdsMappings(old): walkElements(path, old, [])
+    case (.mapping(let old), .mapping(let new)): collectEntryDifferences(path, old, new)
+    case (nil, .mapping(let new)) where !new.isEmpty: collectEntryDifferences(path, Mapping(), new)
+    case (.mapping(let old), nil) where !old.isEmpty: collectEntryDifferences(path, old, Mapping())
+    case (.list(let old), .list(let new)): collectElementDifferences(path, old, new)
+    case (nil, .list(let new)) where Self.holdsMappings(new): collectElementDifferences(path, [], new)
+    case (.list(let old), nil) where Self.holdsMappings(old): collectElementDifferences(path, old, [])
     default: add(path, old, new)
     }
   }
 
-  private mutating func walkEntries(_ path: String, _ old: Mapping, _ new: Mapping) {
+  private mutating func collectEntryDifferences(_ path: String, _ old: Mapping, _ new: Mapping) {
     for key in Set(old.keys + new.keys).sorted() {
-      walk(Self.path(path, key), old[key], new[key])
+      collectDifferences(Self.childPath(path, key), old[key], new[key])
     }
   }
 
-  private mutating func walkElements(_ path: String, _ old: [YAMLNode], _ new: [YAMLNode]) {
+  private mutating func collectElementDifferences(_ path: String, _ old: [YAMLNode], _ new: [YAMLNode]) {
     if let before = Self.indexByName(old), let after = Self.indexByName(new) {
       for name in before.names + after.names.filter({ before.nodes[$0] == nil }) {
-        walk("\(path)[\(name)]", before.nodes[name], after.nodes[name])
+        collectDifferences("\(path)[\(name)]", before.nodes[name], after.nodes[name])
       }
       let common = before.names.filter { after.nodes[$0] != nil }
       let moved = after.names.filter { before.nodes[$0] != nil }
@@ -89,7 +89,7 @@ extension ObjectDifference {
           after: moved.joined(separator: ", ")))
     } else if Self.holdsMappings(old + new) {
       for number in 0..<max(old.count, new.count) {
-        walk(
+        collectDifferences(
           "\(path)[\(number)]", old.count > number ? old[number] : nil,
           new.count > number ? new[number] : nil)
       }
@@ -137,7 +137,7 @@ extension ObjectDifference {
   }
 
   /// Appends a key to a path; keys such as `app.kubernetes.io/name` are enclosed in brackets.
-  private static func path(_ path: String, _ key: String) -> String {
+  private static func childPath(_ path: String, _ key: String) -> String {
     guard key.allSatisfy({ $0.isLetter || $0.isNumber || $0 == "-" || $0 == "_" }) else {
       return "\(path)[\(key)]"
     }

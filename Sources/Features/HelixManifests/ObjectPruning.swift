@@ -130,11 +130,11 @@ struct ObjectRemoval: Resource {
   private var title: String { object.title }
 
   private func disruption(_ losses: PruningLosses) -> String? {
-    let effects = [effect(losses)].compactMap(\.self) + losses.volumeEffects
+    let effects = [deletionEffect(losses)].compactMap(\.self) + losses.volumeEffects
     return effects.isEmpty ? nil : effects.joined(separator: "; ")
   }
 
-  private func effect(_ losses: PruningLosses) -> String? {
+  private func deletionEffect(_ losses: PruningLosses) -> String? {
     switch (object.group, object.kind) {
     case ("", "Namespace"): losses.description(ofNamespace: object.name)
     case ("apiextensions.k8s.io", "CustomResourceDefinition"):

@@ -22,7 +22,8 @@ extension ClusterObject: PhaseMember {}
 /// only enforces the order of changes and no longer waits. If that phase later becomes unhealthy, a fix in a later
 /// phase can still be applied.
 ///
-/// Changing a workload clears the record until the rollout completes, so a failed change keeps blocking later phases.
+/// Changing a workload clears the phase's ready mark until the rollout completes, so a failed change keeps blocking
+/// later phases.
 struct PhaseGate: Resource {
   static let kind = "phase"
   let api: ClusterAPI
@@ -79,7 +80,7 @@ struct PhaseGate: Resource {
       steps: [
         Step(
           StepID(address, "ready"), title: "wait until phase \(name) is ready", host: host,
-          instructions: managed.flatMap(\.untilReady) + phase.checks.flatMap(wait) + [
+          instructions: managed.flatMap(\.untilReady) + phase.checks.flatMap(waitInstructions) + [
             PhaseRecord.markReady(name, leaving: phase.isAppliedOnce ? phase.objects : [])
           ],
           timeout: phase.timeout + 120)
@@ -101,7 +102,7 @@ struct PhaseGate: Resource {
     return change
   }
 
-  private func wait(_ check: ReadyCheck) -> [Instruction] {
+  private func waitInstructions(_ check: ReadyCheck) -> [Instruction] {
     switch check {
     case .object(let type, let namespace, let object):
       let title = "\(type) \(namespace.map { "\($0)/" } ?? "")\(object)"

@@ -65,7 +65,7 @@ struct PhaseRecord: Sendable, Hashable {
     return #"{"data":{\#(members.joined(separator: ","))}}"#
   }
 
-  /// Applies a merge patch, and creates the record if necessary.
+  /// Applies a merge patch, and creates the phase record if necessary.
   static func write(_ patch: String, titled title: String) -> Instruction {
     .run(
       titled: title,

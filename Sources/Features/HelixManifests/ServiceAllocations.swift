@@ -13,9 +13,9 @@ enum ServiceAllocations {
     _ fields: [FieldChange], of manifest: ManifestObject, live: Mapping
   ) -> [FieldChange] {
     guard manifest.group.isEmpty, manifest.kind == "Service" else { return fields }
-    let known = Set(values(in: manifest.body) + values(in: live))
+    let known = Set(allocatedValues(in: manifest.body) + allocatedValues(in: live))
     return fields.map { field in
-      guard keys.contains(where: { field.name.hasSuffix(".\($0)") }), field.name.hasPrefix("spec."),
+      guard allocatedFieldNames.contains(where: { field.name.hasSuffix(".\($0)") }), field.name.hasPrefix("spec."),
         let after = field.after,
         !words(of: after.filter { !"[],".contains($0) }).allSatisfy(known.contains)
       else { return field }
@@ -23,12 +23,12 @@ enum ServiceAllocations {
     }
   }
 
-  private static let keys = ["clusterIP", "clusterIPs", "healthCheckNodePort", "nodePort"]
+  private static let allocatedFieldNames = ["clusterIP", "clusterIPs", "healthCheckNodePort", "nodePort"]
 
-  private static func values(in service: Mapping) -> [String] {
+  private static func allocatedValues(in service: Mapping) -> [String] {
     guard let spec = service["spec"]?.mapping else { return [] }
     let parents = [spec] + (spec["ports"]?.list ?? []).compactMap(\.mapping)
-    let nodes = parents.flatMap { parent in keys.compactMap { parent[$0] } }
+    let nodes = parents.flatMap { parent in allocatedFieldNames.compactMap { parent[$0] } }
     return nodes.flatMap { $0.list ?? [$0] }.compactMap(\.scalarText)
   }
 }

@@ -82,7 +82,7 @@ package struct OSUpdate: K3sResource {
       ResourceChange(
         .update, fields: [FieldChange("node", before: "cordoned", after: "schedulable")],
         reason: "an interrupted run left the node cordoned",
-        steps: [uncordon(on: kubectlHost, after: [])]))
+        steps: [uncordonStep(on: kubectlHost, after: [])]))
   }
 }
 
@@ -96,8 +96,8 @@ extension OSUpdate {
     var change = ResourceChange(
       .update,
       fields: [drain.schedulingFieldChange(context.clusterState.nodes[node.name])]
-        + fields(packages),
-      reason: reason(packages),
+        + fieldChanges(packages),
+      reason: changeReason(packages),
       disruption: disruption(actions, context),
       warnings: drain.warnings
         + (packages.listStatus == .unverified ? [unverifiedListsWarning] : []),
@@ -122,13 +122,13 @@ extension OSUpdate {
     return summary.isEmpty ? nil : summary.joined(separator: ", ")
   }
 
-  private func fields(_ packages: PendingPackages) -> [FieldChange] {
+  private func fieldChanges(_ packages: PendingPackages) -> [FieldChange] {
     packages.updates.map { FieldChange($0.name, before: $0.installedVersion, after: $0.newVersion) }
       + packages.removals.map { FieldChange($0, before: "installed") }
       + (packages.newerKernel.map { [FieldChange("kernel", after: $0)] } ?? [])
   }
 
-  private func reason(_ packages: PendingPackages) -> String {
+  private func changeReason(_ packages: PendingPackages) -> String {
     var reasons: [String] = []
     let count = packages.updates.count + packages.removals.count
     if packages.wasInterrupted { reasons.append("an earlier update was interrupted") }
@@ -207,7 +207,7 @@ extension OSUpdate {
         "ready", "check on \(kubectlHost) that \(node.name) is ready", on: kubectlHost,
         [.wait(health.nodeReady), .wait(health.otherNodesReady(context.clusterState))])
     }
-    return sequence + [uncordon(on: kubectlHost, after: Array(sequence.dropFirst()))]
+    return sequence + [uncordonStep(on: kubectlHost, after: Array(sequence.dropFirst()))]
   }
 
   /// The step that waits for other processes, such as unattended-upgrades, to release the apt locks.
@@ -222,7 +222,7 @@ extension OSUpdate {
   }
 
   /// Returns the step that uncordons the node as soon as it is healthy, even after a failed update.
-  private func uncordon(on kubectlHost: HostName, after sequence: [Step]) -> Step {
+  private func uncordonStep(on kubectlHost: HostName, after sequence: [Step]) -> Step {
     var ready = HealthGate(node: node).nodeReady
     ready.timeout = 180
     var uncordon = step(

@@ -65,23 +65,23 @@ package struct K3sPreflight: NodeResource {
     let state = try facts.read(K3sHostState.fact, on: node.host)
     let clusterState = try ClusterState.read(node.cluster, &facts)
     if let layout = clusterState.unsupportedLayout(for: node.member, node.role, state) {
-      return refused(layout)
+      return refusedResults(layout)
     }
     if let dataDirectoryFact {
       let found = try facts.read(dataDirectoryFact, on: node.host)
       machine.data = found.space
       let conflict = state.dataDirectoryConflict(
         of: node.member, node.role, declared: node.dataDirectory, found)
-      if let conflict { return refused(conflict) }
+      if let conflict { return refusedResults(conflict) }
     }
-    if case .inconsistent(let diagnostic) = clusterState.status { return refused(diagnostic) }
+    if case .inconsistent(let diagnostic) = clusterState.status { return refusedResults(diagnostic) }
     let refusals = [
       membershipConflict(state, clusterState), unsupportedMachine(machine),
       duplicateMachineID(machine, try ClusterPeers.read(node.cluster, &facts)),
       try clockSkew(&facts),
       try portConflict(&facts),
     ]
-    if let refusal = refusals.compactMap(\.self).first { return refused(refusal) }
+    if let refusal = refusals.compactMap(\.self).first { return refusedResults(refusal) }
     let isNewNode = !clusterState.isMember(node.role, state) && !state.unit(node.role).isActive
     let problems: [[HostProblem]] = [
       MachineChecks(node: node, machine: machine, state: state, isNewNode: isNewNode).problems,
@@ -94,7 +94,7 @@ package struct K3sPreflight: NodeResource {
     }.sorted { $0.rank < $1.rank }
   }
 
-  private func refused(_ diagnostic: Diagnostic) -> [PreflightResult] {
+  private func refusedResults(_ diagnostic: Diagnostic) -> [PreflightResult] {
     [PreflightResult(address: address, outcome: .refused(diagnostic))]
   }
 

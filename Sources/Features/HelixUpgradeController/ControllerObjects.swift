@@ -56,7 +56,7 @@ struct ControllerObjects: Sendable {
       "v1", "ServiceAccount", Self.serviceAccountName, in: Self.namespace, at: location)
   }
 
-  private var settings: ManifestValue {
+  private var configMapData: ManifestValue {
     [
       "SYSTEM_UPGRADE_CONTROLLER_DEBUG": "false",
       "SYSTEM_UPGRADE_CONTROLLER_THREADS": "2",
@@ -74,7 +74,7 @@ struct ControllerObjects: Sendable {
   }
 
   private var environmentObject: ManifestObject {
-    ManifestValue.fields([("data", settings)]).object(
+    ManifestValue.fields([("data", configMapData)]).object(
       "v1", "ConfigMap", Self.configMapName, in: Self.namespace, at: location)
   }
 
@@ -96,10 +96,10 @@ struct ControllerObjects: Sendable {
           // Add a digest of the settings to restart the controller when they change. It reads them only at startup.
           "annotations": [
             "helix.infra/environment":
-              .text(shortDigest(JSONText.write(settings.node(at: location))))
+              .text(shortDigest(JSONText.write(configMapData.node(at: location))))
           ],
         ],
-        "spec": pod,
+        "spec": podSpec,
       ],
     ]
     return ManifestValue.fields([("spec", spec)]).object(
@@ -110,7 +110,7 @@ struct ControllerObjects: Sendable {
 // MARK: - Pod
 
 extension ControllerObjects {
-  private var pod: ManifestValue {
+  private var podSpec: ManifestValue {
     [
       "serviceAccountName": .text(Self.serviceAccountName),
       "affinity": ControlPlanePods.affinity,

@@ -16,8 +16,8 @@ struct ControllerUpgrade {
   /// Installs the controller, upgrades servers, then agents, and reports what remains for a later run.
   var resources: [any Resource] {
     let controller = installController
-    let servers = upgrade(.server, after: controller.last?.address)
-    let agents = upgrade(.agent, after: servers.address)
+    let servers = upgradePlanResource(.server, after: controller.last?.address)
+    let agents = upgradePlanResource(.agent, after: servers.address)
     let remainder = RemainingControllerUpgrades(api: api, spec: spec, release: release)
     return controller + [servers, agents, remainder]
   }
@@ -48,7 +48,7 @@ struct ControllerUpgrade {
     return resources
   }
 
-  private func upgrade(_ role: K3sNodeRole, after: ResourceAddress?) -> any Resource {
+  private func upgradePlanResource(_ role: K3sNodeRole, after: ResourceAddress?) -> any Resource {
     UpgradePlanResource(
       api: api, spec: spec, role: role, release: release, after: [after].compactMap(\.self))
   }

@@ -78,7 +78,7 @@ struct NodeUpgrades {
     var steps: [Step] = []
     var lastSteps: [StepID] = []
     let unblocked = pendingNodes.filter { !blockedNodeNames.contains($0.name) }
-    for nodeSteps in uncheckedNodes.map(repeatedChecks) + unblocked.map(upgrade) {
+    for nodeSteps in uncheckedNodes.map(repeatedChecks) + unblocked.map(upgradeSteps) {
       let earlier = lastSteps.prefix(max(serial, lastSteps.count - concurrency + 1)).suffix(
         concurrency)
       steps += nodeSteps.inSequence(after: lastSteps.isEmpty ? preparation : Array(earlier))
@@ -94,7 +94,7 @@ struct NodeUpgrades {
     var steps: [Step] = []
     var lastSteps: [StepID] = []
     for node in pendingNodes where blockedNodeNames.contains(node.name) {
-      var nodeSteps = upgrade(node).inSequence(after: others + lastSteps)
+      var nodeSteps = upgradeSteps(node).inSequence(after: others + lastSteps)
       if !lastSteps.isEmpty { nodeSteps[0].toleratesDeferralOf = lastSteps }
       steps += nodeSteps
       lastSteps += nodeSteps.suffix(1).map(\.id)
@@ -104,11 +104,11 @@ struct NodeUpgrades {
 
   // The checks run after the controller has uncordoned the node. Replacement pods can therefore start even if no other
   // node is schedulable.
-  private func upgrade(_ node: UpgradeNode) -> [Step] {
+  private func upgradeSteps(_ node: UpgradeNode) -> [Step] {
     let phases: [Step?] = [
       awaitBudgets(node), recordBaseline(node),
       node.isServer ? upgradeServer(node) : upgradeAgent(node),
-      checkComponents(node), verify(node, .verify),
+      checkComponents(node), verificationStep(node, .verify),
     ]
     return phases.compactMap(\.self)
   }
@@ -116,7 +116,7 @@ struct NodeUpgrades {
   private func repeatedChecks(_ node: UpgradeNode) -> [Step] {
     let phases: [Step?] = [
       plan.hasPendingComponentCheck(node) ? checkComponents(node) : nil,
-      plan.isUnverified(node) ? verify(node, .repeatCheck) : nil,
+      plan.isUnverified(node) ? verificationStep(node, .repeatCheck) : nil,
     ]
     return phases.compactMap(\.self)
   }
@@ -125,7 +125,7 @@ struct NodeUpgrades {
 // MARK: - Steps
 
 extension NodeUpgrades {
-  private func id(_ node: UpgradeNode, _ name: String) -> StepID {
+  private func stepID(_ node: UpgradeNode, _ name: String) -> StepID {
     let host = plan.hosts[node.name]?.node.host ?? HostName(node.name)
     let address = plan.resource.address
     return StepID(ResourceAddress(host: host, kind: address.kind, name: address.name), name)
@@ -156,13 +156,13 @@ extension NodeUpgrades {
     if blockedNodeNames.contains(node.name) {
       let drain = plan.rollout.drain(of: node)
       return Step(
-        id(node, "budgets"), title: "cordon \(node.name) until it can be drained",
+        stepID(node, "budgets"), title: "cordon \(node.name) until it can be drained",
         on: plan.apiServer,
         drain.cordonAndAwaitBudgets + [drain.uncordon], undo: [drain.uncordon])
     }
     guard node.cordonedFor == "upgrade", !plan.rollout.isInProgress(node) else { return nil }
     return Step(
-      id(node, "uncordon"), title: "uncordon \(node.name) after an interrupted run",
+      stepID(node, "uncordon"), title: "uncordon \(node.name) after an interrupted run",
       on: plan.apiServer,
       [plan.rollout.drain(of: node).uncordon])
   }
@@ -176,7 +176,7 @@ extension NodeUpgrades {
     ]
     if node.isServer { instructions.append(PackagedComponents(on: host).recordBaseline) }
     return Step(
-      id(node, "record"), title: "record the workloads on \(node.name)", on: host, instructions)
+      stepID(node, "record"), title: "record the workloads on \(node.name)", on: host, instructions)
   }
 
   /// Lets the controller upgrade one server, and waits until the server is healthy.
@@ -194,7 +194,7 @@ extension NodeUpgrades {
     if !usesSQLite { instructions.append(.wait(EtcdLeadership.electionWait)) }
     if scripts.plan.uncordonsNodes { instructions.append(scripts.restoreCordons(of: [node.name])) }
     return Step(
-      id(node, "upgrade"), title: "upgrade \(node.name) to \(scripts.targetDescription)",
+      stepID(node, "upgrade"), title: "upgrade \(node.name) to \(scripts.targetDescription)",
       on: server.host,
       instructions, quorumCost: .voter(server.host), healthyVoterOnSuccess: server.host)
   }
@@ -207,21 +207,21 @@ extension NodeUpgrades {
     var instructions: [Instruction] = [scripts.release(node.name), .wait(wait)]
     if scripts.plan.uncordonsNodes { instructions.append(scripts.restoreCordons(of: [node.name])) }
     return Step(
-      id(node, "upgrade"), title: "upgrade \(node.name) to \(scripts.targetDescription)",
+      stepID(node, "upgrade"), title: "upgrade \(node.name) to \(scripts.targetDescription)",
       on: plan.apiServer, instructions)
   }
 
   private func checkComponents(_ node: UpgradeNode) -> Step? {
     guard node.isServer, let host = plan.hosts[node.name]?.node.host else { return nil }
-    return PackagedComponents(on: host).check(id(node, "components"))
+    return PackagedComponents(on: host).check(stepID(node, "components"))
   }
 
-  private func verify(_ node: UpgradeNode, _ action: UpgradeVerification.Action) -> Step? {
+  private func verificationStep(_ node: UpgradeNode, _ action: UpgradeVerification.Action) -> Step? {
     guard let host = plan.hosts[node.name]?.node.host,
       let verification = self.verification(of: node)
     else { return nil }
     return Step(
-      id(node, "verify"), title: "check the workloads on \(node.name)", on: host,
+      stepID(node, "verify"), title: "check the workloads on \(node.name)", on: host,
       [verification.instruction(action)]
     ).withCanaryWatch(for: verification.watch)
   }

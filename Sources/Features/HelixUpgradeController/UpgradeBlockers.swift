@@ -55,13 +55,14 @@ package struct UpgradeBlockers: Sendable, Hashable {
   private static let podRow =
     #"{range .items[*]}pod {.metadata.name}{"\t"}{.metadata.labels.job-name}{"\t"}"#
     + #"{.spec.nodeName}{"\t"}{.status.phase}{"\t"}{.metadata.creationTimestamp}{"\t"}"#
-    + state(".status.initContainerStatuses[*]") + state(".status.containerStatuses[*]")
+    + containerStateJSONPath(".status.initContainerStatuses[*]")
+    + containerStateJSONPath(".status.containerStatuses[*]")
     + #"{"\n"}{end}"#
 
   /// Returns a jsonpath that prints each container's name, image and state.
   ///
   /// The state is printed as JSON, because its message can span several lines.
-  private static func state(_ path: String) -> String {
+  private static func containerStateJSONPath(_ path: String) -> String {
     #"{range \#(path)}{.name}{"\t"}{.image}{"\t"}{.state}{"\t"}{end}"#
   }
 

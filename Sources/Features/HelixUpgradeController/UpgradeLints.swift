@@ -250,14 +250,14 @@ extension UpgradeLints {
   private func overlapWarning(_ one: LiveUpgradePlan, _ other: LiveUpgradePlan) -> Diagnostic? {
     let nodes = rollout.liveObjects.nodes.filter { one.selects($0) && other.selects($0) }.map(
       \.name)
-    guard !nodes.isEmpty, let (what, why, fix) = conflict(one, other) else { return nil }
+    guard !nodes.isEmpty, let (what, why, fix) = planConflictExplanation(one, other) else { return nil }
     return Diagnostic(
       "UpgradePlans \(one.namespace)/\(one.name) and \(other.namespace)/\(other.name) \(what)"
         + " \(shortList(nodes))",
       reason: why, remedy: fix, severity: .warning)
   }
 
-  private func conflict(
+  private func planConflictExplanation(
     _ one: LiveUpgradePlan, _ other: LiveUpgradePlan
   ) -> (what: String, why: String, fix: String)? {
     if one.name == other.name {

@@ -97,7 +97,7 @@ extension UpgradePlanObject {
       "exclusive": spec.exclusive ? true : .absent,
       "window": window,
       "jobActiveDeadlineSecs": .number(deadline),
-      "prepare": prepare(images),
+      "prepare": prepareContainer(images),
       "cordon": spec.cordon && spec.drain == nil ? true : .absent,
       "drain": drain,
       "upgrade": ["image": images],
@@ -119,7 +119,7 @@ extension UpgradePlanObject {
     return [["key": .text(NodeLabels.plan(name)), "operator": "Exists"]]
   }
 
-  private func prepare(_ image: ManifestValue) -> ManifestValue {
+  private func prepareContainer(_ image: ManifestValue) -> ManifestValue {
     // Only agents get a `prepare` step. It waits for all servers, so a server's Job would wait for itself.
     guard role == .agent else { return .absent }
     return [

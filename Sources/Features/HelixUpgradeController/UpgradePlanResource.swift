@@ -59,7 +59,7 @@ struct UpgradePlanResource: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     switch try api.availability(&facts) {
     case .unavailable(let diagnostic): return .deferred(diagnostic)
-    case .starting(let host): return try creation(on: host, &facts)
+    case .starting(let host): return try creationOutcome(on: host, &facts)
     case .available(let host):
       guard let rollout = try UpgradeRollout.read(api, spec, release, on: host, &facts) else {
         return .deferred(Self.apiUnavailable)
@@ -70,7 +70,7 @@ struct UpgradePlanResource: Resource {
         rollout, voterCount: clusterState.tracker.votes.voters.count,
         processes: processes(rollout, &facts))
       if let error = lints.errors(role).first { return .refused(error) }
-      if let obstacle = blocker(rollout, clusterState) { return obstacle }
+      if let obstacle = blockedOutcome(rollout, clusterState) { return obstacle }
       if let obstacle = try checkDiskSpace(rollout, &facts) { return obstacle }
       return outcome(
         UpgradePlanSteps(
@@ -178,7 +178,7 @@ struct UpgradePlanResource: Resource {
   /// Plans the UpgradePlan when no server is running yet.
   ///
   /// A new cluster needs no node upgrades, because its nodes start with the target version.
-  private func creation(on host: HostName, _ facts: inout FactReader) throws(Diagnostic)
+  private func creationOutcome(on host: HostName, _ facts: inout FactReader) throws(Diagnostic)
     -> ComparisonOutcome
   {
     guard try ClusterState.read(api.cluster, &facts).isNew else {
@@ -203,7 +203,7 @@ struct UpgradePlanResource: Resource {
 // MARK: - Blockers
 
 extension UpgradePlanResource {
-  private func blocker(_ rollout: UpgradeRollout, _ clusterState: ClusterState)
+  private func blockedOutcome(_ rollout: UpgradeRollout, _ clusterState: ClusterState)
     -> ComparisonOutcome?
   {
     switch role {

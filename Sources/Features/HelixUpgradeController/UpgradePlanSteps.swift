@@ -159,34 +159,34 @@ struct UpgradePlanSteps {
     }
     let unchecked = NodeUpgrades(self).uncheckedNodes
     if !unchecked.isEmpty {
-      parts.append("the health check has not passed since the upgrade of \(names(unchecked))")
+      parts.append("the health check has not passed since the upgrade of \(joinedNames(unchecked))")
     }
     if case .hop(let hop) = rollout.next, !hop.isLast {
       parts.append("\(hop.description), then run apply again")
     }
     let obsolete = rollout.nodesWithObsoleteJob(role)
     if !obsolete.isEmpty {
-      parts.append("the Job for a different k3s version will be cancelled on \(names(obsolete))")
+      parts.append("the Job for a different k3s version will be cancelled on \(joinedNames(obsolete))")
     }
     if !failedJobs.isEmpty { parts.append("a failed Job blocks the upgrade until it is retried") }
     if !userCordonedNodes.isEmpty {
       parts.append(
-        "already cordoned, and will be cordoned again after the upgrade: \(names(userCordonedNodes))"
+        "already cordoned, and will be cordoned again after the upgrade: \(joinedNames(userCordonedNodes))"
       )
     }
     let blocked = rollout.blockedNodes(role)
     if !blocked.isEmpty {
-      parts.append("deferred if a budget still blocks the drain after a cordon: \(names(blocked))")
+      parts.append("deferred if a budget still blocks the drain after a cordon: \(joinedNames(blocked))")
     }
     let excluded = rollout.nodesExcludedByUser(role)
     if !excluded.isEmpty {
-      parts.append("excluded by a label that helix-infra did not set: \(names(excluded))")
+      parts.append("excluded by a label that helix-infra did not set: \(joinedNames(excluded))")
     }
     let left = rollout.nodesWithStaleHold(role).isEmpty ? "a saved cordon state" : "an upgrade hold"
     return parts.isEmpty ? "\(left) remains from an earlier run" : parts.joined(separator: "; ")
   }
 
-  private func names(_ nodes: [UpgradeNode]) -> String {
+  private func joinedNames(_ nodes: [UpgradeNode]) -> String {
     nodes.map(\.name).joined(separator: ", ")
   }
 
@@ -196,7 +196,7 @@ struct UpgradePlanSteps {
     let pace = role == .server ? "one at a time" : "\(desiredPlan.spec.concurrency) at a time"
     let order = rolloutOrder
     let restart =
-      "\(drains)restarts k3s\(restartsContainers ? " and every container" : "") on \(names(order))"
+      "\(drains)restarts k3s\(restartsContainers ? " and every container" : "") on \(joinedNames(order))"
       + "\(order.count > 1 ? ", \(pace)" : ""); this strategy does not roll back a node that fails"
     guard role == .server, let outage = clusterState.sqliteServer?.outageDescription else {
       return restart

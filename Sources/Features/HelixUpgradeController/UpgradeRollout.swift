@@ -40,13 +40,13 @@ struct UpgradeRollout: Sendable {
     self.release = release
     self.liveObjects = view
     self.server = server
-    next = Self.next(cluster, spec, view, usesSQLite: usesSQLite)
+    next = Self.nextUpgradeStep(cluster, spec, view, usesSQLite: usesSQLite)
   }
 
   /// Returns a kubectl command to suggest in a diagnostic.
   func kubectl(_ arguments: String) -> String { FixCommand.kubectl(arguments, on: server) }
 
-  private static func next(
+  private static func nextUpgradeStep(
     _ cluster: K3sCluster, _ spec: UpgradeSpec, _ view: UpgradeObjects, usesSQLite: Bool
   ) -> UpgradePath.Next {
     let versions = { (nodes: [UpgradeNode]) in
@@ -60,7 +60,7 @@ struct UpgradeRollout: Sendable {
         by: .inventory(through: cluster.upgrade?.intermediateVersions), usesSQLite: usesSQLite)
     }
     // A channel's version is known only after the controller has polled it.
-    guard let release = release(of: channel.value, view).flatMap(K3sVersion.init(imageTag:)),
+    guard let release = resolvedVersion(of: channel.value, view).flatMap(K3sVersion.init(imageTag:)),
       case .refused(let diagnostic) = UpgradePath.next(
         servers: servers, agents: agents, wanted: Located(release, at: channel.location),
         by: .channel, usesSQLite: usesSQLite)
@@ -80,14 +80,14 @@ struct UpgradeRollout: Sendable {
   /// The version that kubelets should report, as an image tag; nil until a channel is resolved.
   var wantedTag: String? {
     guard let channel = spec.channel else { return hopVersion.imageTag }
-    return Self.release(of: channel.value, liveObjects)
+    return Self.resolvedVersion(of: channel.value, liveObjects)
   }
 
   /// The version that kubelets should report; nil until a channel is resolved.
   var wantedVersion: K3sVersion? { wantedTag.flatMap(K3sVersion.init(imageTag:)) }
 
   /// Returns a channel's version as an image tag; nil until the controller has polled it.
-  private static func release(of channel: String, _ view: UpgradeObjects) -> String? {
+  private static func resolvedVersion(of channel: String, _ view: UpgradeObjects) -> String? {
     guard let live = view.plan(UpgradePlanObject.serverPlanName), live.hasResolved(channel)
     else { return nil }
     return live.latestVersion

@@ -94,11 +94,11 @@ extension UpgradeStatus {
     var failure: Diagnostic?
     for server in cluster.servers {
       do throws(Diagnostic) {
-        guard let view = try answer(UpgradeObjects.fact, server.host, observation) ?? nil else {
+        guard let view = try observedValue(UpgradeObjects.fact, server.host, observation) ?? nil else {
           failure = failure ?? observation.unreachableReason(of: server.host)
           continue
         }
-        let blockers = try answer(UpgradeBlockers.fact, server.host, observation) ?? .none
+        let blockers = try observedValue(UpgradeBlockers.fact, server.host, observation) ?? .none
         let release = ControllerRelease(upgrade.controller.version.value)
         let datastore = observation.value(of: K3sHostState.fact, on: server.host)?.datastore
         let rollout = UpgradeRollout(
@@ -135,7 +135,7 @@ extension UpgradeStatus {
     }
   }
 
-  private static func answer<Value>(
+  private static func observedValue<Value>(
     _ fact: Fact<Value>, _ host: HostName, _ observation: Observation
   ) throws(Diagnostic) -> Value? {
     guard let answer = observation.answer(fact.request.id, on: host) else { return nil }

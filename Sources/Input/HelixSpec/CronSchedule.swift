@@ -14,8 +14,8 @@ package enum CronSchedule {
     }
     // Match descriptors such as `@daily` exactly. Only the five-field form allows extra whitespace.
     let every = "@every "
-    if schedule.hasPrefix(every) { return interval(String(schedule.dropFirst(every.count))) }
-    let words = fields(of: descriptors[schedule] ?? schedule)
+    if schedule.hasPrefix(every) { return durationSeconds(String(schedule.dropFirst(every.count))) }
+    let words = fields(of: predefinedSchedules[schedule] ?? schedule)
     guard words.count == 5,
       let minutes = Field(words[0], in: 0...59), let hours = Field(words[1], in: 0...23),
       let days = Field(words[2], in: 1...31),
@@ -24,7 +24,7 @@ package enum CronSchedule {
     else { return nil }
     let times: [Int] = (0..<1440).filter { hours.has($0 / 60) && minutes.has($0 % 60) }
     guard let first = times.first, let last = times.last,
-      let dayGap = longestGap(in: dates(days: days, months: months, weekdays: weekdays))
+      let dayGap = longestGap(in: matchingDays(days: days, months: months, weekdays: weekdays))
     else { return nil }
     let betweenDays = dayGap * 1440 - (last - first)
     return max(betweenDays, longestGap(in: times) ?? 0) * 60
@@ -33,7 +33,7 @@ package enum CronSchedule {
   /// Returns the matching dates in a 28-year period, as days since 1970.
   ///
   /// The pattern of weekdays and leap years repeats every 28 years.
-  private static func dates(days: Field, months: Field, weekdays: Field) -> [Int] {
+  private static func matchingDays(days: Field, months: Field, weekdays: Field) -> [Int] {
     (0..<28 * 366).filter { (number: Int) -> Bool in
       let date = CalendarDate(daysSince1970: number)
       guard months.has(date.month) else { return false }
@@ -54,7 +54,7 @@ package enum CronSchedule {
   }
 
   /// Parses a duration like Go's `time.ParseDuration`, and returns it in seconds with a minimum of 1.
-  private static func interval(_ text: String) -> Int? {
+  private static func durationSeconds(_ text: String) -> Int? {
     var rest = text.unicodeScalars[...]
     if rest.first == "+" || rest.first == "-" { rest.removeFirst() }
     if String(rest) == "0" { return 1 }
@@ -63,7 +63,7 @@ package enum CronSchedule {
     repeat {
       let digits = rest.prefix(while: isNumeric)
       let name = rest[digits.endIndex...].prefix { !isNumeric($0) }
-      guard let number = Double(String(digits)), let unit = units[String(name)] else { return nil }
+      guard let number = Double(String(digits)), let unit = secondsPerUnit[String(name)] else { return nil }
       seconds += number * unit
       rest = rest[name.endIndex...]
     } while !rest.isEmpty
@@ -71,11 +71,11 @@ package enum CronSchedule {
     return text.hasPrefix("-") ? 1 : max(1, Int(seconds))
   }
 
-  private static let units: [String: Double] = [
+  private static let secondsPerUnit: [String: Double] = [
     "ns": 1e-9, "us": 1e-6, "\u{B5}s": 1e-6, "\u{3BC}s": 1e-6, "ms": 1e-3, "s": 1, "m": 60,
     "h": 3600,
   ]
-  private static let descriptors = [
+  private static let predefinedSchedules = [
     "@hourly": "0 * * * *", "@daily": "0 0 * * *", "@midnight": "0 0 * * *",
     "@weekly": "0 0 * * 0", "@monthly": "0 0 1 * *", "@yearly": "0 0 1 1 *",
     "@annually": "0 0 1 1 *",

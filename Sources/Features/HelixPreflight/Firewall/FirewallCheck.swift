@@ -70,7 +70,7 @@ struct FirewallCheck {
         senders.flatMap { check.blockedTraffic(in: filter, from: $0) }
           + (sender == nil ? check.blockedPodTraffic(in: filter) : [])
       }
-      return gaps.isEmpty ? nil : check.problem(manager, gaps)
+      return gaps.isEmpty ? nil : check.blockedTrafficProblem(manager, gaps)
     }
   }
 
@@ -145,7 +145,7 @@ struct FirewallCheck {
     return links.allSatisfy { $0.name == links[0].name } ? links.first : nil
   }
 
-  private func problem(_ manager: PacketFilter.Manager, _ gaps: [BlockedTraffic]) -> HostProblem {
+  private func blockedTrafficProblem(_ manager: PacketFilter.Manager, _ gaps: [BlockedTraffic]) -> HostProblem {
     let proven = gaps.filter(\.isConfirmed)
     let shown = proven.isEmpty ? gaps : proven
     let ports = shown.map(\.requiredPort.port.description).uniqued().joined(separator: ", ")

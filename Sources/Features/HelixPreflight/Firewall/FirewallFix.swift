@@ -96,7 +96,7 @@ struct FirewallFix {
           transport == .vrrp
           ? "meta l4proto \(transport.number)"
           : "\(transport.rawValue) dport { \(numbers(transport)) }"
-        return insert(into: chain, from: group.sources, "\(match) accept")
+        return insertRuleCommand(into: chain, from: group.sources, "\(match) accept")
       }
     }
   }
@@ -106,7 +106,7 @@ struct FirewallFix {
     switch manager {
     case .ufw: "ufw prepend allow from \(network)"
     case .firewalld: firewallCommand("--zone=trusted --add-source=\(network)")
-    case .nftables(let chain): insert(into: chain, from: [network], "accept")
+    case .nftables(let chain): insertRuleCommand(into: chain, from: [network], "accept")
     }
   }
 
@@ -114,7 +114,7 @@ struct FirewallFix {
     "for o in '' --permanent; do firewall-cmd $o \(arguments); done"
   }
 
-  private func insert(into chain: [String], from sources: [String], _ statements: String) -> String
+  private func insertRuleCommand(into chain: [String], from sources: [String], _ statements: String) -> String
   {
     let header = sources.contains { $0.contains(":") } ? "ip6" : "ip"
     let rule =

@@ -3,7 +3,7 @@ import HelixModel
 extension PacketFilter {
   /// Reads the output of `iptables -S`; returns nil unless ufw or firewalld has loaded its rules.
   init?(iptables lines: [String], family: IPFamily) {
-    let commands = lines.map(Self.arguments)
+    let commands = lines.map(Self.splitArguments)
     let declared = Set(commands.filter { $0.first == "-N" }.compactMap(\.last))
     let manager: Manager
     if !declared.isDisjoint(with: ["ufw-user-input", "ufw6-user-input"]) {
@@ -19,7 +19,7 @@ extension PacketFilter {
     }
     var chains: [String: [Rule]] = [:]
     for words in commands where words.count > 2 && words[0] == "-A" {
-      guard let rule = Self.rule(words.dropFirst(2), chains: declared) else { continue }
+      guard let rule = Self.parseRule(words.dropFirst(2), chains: declared) else { continue }
       chains[words[1], default: []].append(rule)
     }
     self.init(
@@ -28,7 +28,7 @@ extension PacketFilter {
   }
 
   /// Splits a line at spaces, keeping quoted comments and log prefixes together.
-  private static func arguments(_ line: String) -> [String] {
+  private static func splitArguments(_ line: String) -> [String] {
     var words = [""]
     var (isQuoted, isEscaped) = (false, false)
     for scalar in line.unicodeScalars {
@@ -49,7 +49,7 @@ extension PacketFilter {
   ]
 
   /// Parses an iptables rule, and returns nil if it cannot affect the verdict, as with a LOG rule.
-  private static func rule(_ words: ArraySlice<String>, chains: Set<String>) -> Rule? {
+  private static func parseRule(_ words: ArraySlice<String>, chains: Set<String>) -> Rule? {
     var words = words
     var conditions: [PacketCondition] = []
     while let word = words.popFirst() {

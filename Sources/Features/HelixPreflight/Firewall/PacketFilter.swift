@@ -92,7 +92,7 @@ struct PacketFilter: Sendable {
   func trace(_ packet: Packet) -> Trace {
     var trace = Trace()
     guard family == nil || family == packet.family else { return Trace(mayAccept: true) }
-    if run(baseChain, packet, &trace) {
+    if evaluateChain(baseChain, packet, &trace) {
       if dropsByDefault { trace.mayDrop = true } else { trace.mayAccept = true }
     }
     return trace
@@ -101,7 +101,7 @@ struct PacketFilter: Sendable {
   /// Evaluates a chain, and returns whether the packet may return to the calling chain.
   ///
   /// The recursion terminates because the kernel rejects loops.
-  private func run(_ chain: String, _ packet: Packet, _ trace: inout Trace) -> Bool {
+  private func evaluateChain(_ chain: String, _ packet: Packet, _ trace: inout Trace) -> Bool {
     trace.chains.append(chain)
     var mayReturn = false
     for rule in chains[chain] ?? [] {
@@ -116,8 +116,8 @@ struct PacketFilter: Sendable {
           trace.mayDrop = true
         }
       case .return: mayReturn = true
-      case .jump(let target): if run(target, packet, &trace) { continue }
-      case .goto(let target): if run(target, packet, &trace) { mayReturn = true }
+      case .jump(let target): if evaluateChain(target, packet, &trace) { continue }
+      case .goto(let target): if evaluateChain(target, packet, &trace) { mayReturn = true }
       case .unknown: (trace.mayAccept, trace.mayDrop) = (true, true)
       }
       if matches == true { return mayReturn }

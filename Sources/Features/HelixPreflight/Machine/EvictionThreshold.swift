@@ -8,7 +8,7 @@ struct EvictionThreshold {
   /// Setting `eviction-hard` replaces all of the defaults.
   private static let defaultRules = "imagefs.available<5%,nodefs.available<5%"
 
-  private static let units: [String: Double] = [
+  private static let bytesPerUnit: [String: Double] = [
     "": 1, "k": 1e3, "M": 1e6, "G": 1e9, "T": 1e12,
     "Ki": 0x1p10, "Mi": 0x1p20, "Gi": 0x1p30, "Ti": 0x1p40,
   ]
@@ -50,7 +50,7 @@ struct EvictionThreshold {
   private static func kibibytes(_ amount: String, of size: Double) -> Int? {
     let digits = amount.prefix { $0.isNumber || $0 == "." }
     let unit = String(amount.dropFirst(digits.count))
-    let factor: Double? = unit == "%" ? size / 100 : units[unit].map { $0 / 1024 }
+    let factor: Double? = unit == "%" ? size / 100 : bytesPerUnit[unit].map { $0 / 1024 }
     guard amount != "100%", let number = Double(digits), let factor else { return nil }
     return Int(min(size, number * factor))
   }

@@ -225,10 +225,10 @@ enum SSHOption: Hashable {
     var options: [SSHOption] = []
     var rest = words[...]
     while let word = rest.popFirst() {
-      if word == "-o", let setting = rest.first.flatMap(Self.setting) {
+      if word == "-o", let setting = rest.first.flatMap(Self.parseOption) {
         rest.removeFirst()
         options.append(setting)
-      } else if word.hasPrefix("-o"), let setting = setting(String(word.dropFirst(2))) {
+      } else if word.hasPrefix("-o"), let setting = parseOption(String(word.dropFirst(2))) {
         options.append(setting)
       } else {
         options.append(.other(word))
@@ -238,7 +238,7 @@ enum SSHOption: Hashable {
   }
 
   /// Parses a setting as ssh does, with the name and value separated by whitespace, one `=`, or both.
-  private static func setting(_ text: String) -> SSHOption? {
+  private static func parseOption(_ text: String) -> SSHOption? {
     let text = text.drop(while: \.isWhitespace)
     guard let split = text.firstIndex(where: { $0 == "=" || $0.isWhitespace }) else { return nil }
     let rest = text[split...].drop(while: \.isWhitespace)

@@ -14,7 +14,7 @@ struct DynamicInventory {
   func isDynamic(_ path: String) -> Bool {
     guard let bytes = bytes(of: path) else { return false }
     return isScript(bytes, path) && reader.isExecutable(path)
-      || configuration(bytes, path)?["plugin"]?.text != nil
+      || pluginConfiguration(bytes, path)?["plugin"]?.text != nil
   }
 
   private func bytes(of path: String) -> [UInt8]? { (try? reader.bytes(of: path)) ?? nil }
@@ -24,7 +24,7 @@ struct DynamicInventory {
       || bytes.starts(with: "#!".utf8) && !Self.dataExtensions.contains(where: path.hasSuffix)
   }
 
-  private func configuration(_ bytes: [UInt8], _ path: String) -> Mapping? {
+  private func pluginConfiguration(_ bytes: [UInt8], _ path: String) -> Mapping? {
     guard Self.dataExtensions.contains(where: path.hasSuffix) else { return nil }
     let text = String(decoding: bytes, as: UTF8.self)
     guard text.contains("plugin") else { return nil }
@@ -59,7 +59,7 @@ extension DynamicInventory {
   /// - Throws: a diagnostic on any failure, so that missing hosts are never mistaken for removed hosts.
   func output(of files: [String]) throws(Diagnostic) -> InventoryOutput {
     for file in files {
-      let options = bytes(of: file).flatMap { configuration($0, file) }
+      let options = bytes(of: file).flatMap { pluginConfiguration($0, file) }
       guard let option = options?.entry("use_vars_plugins"), option.value.value == .bool(true)
       else { continue }
       throw Diagnostic(

@@ -86,12 +86,12 @@ private struct HostLookup {
     {
       return [HostName(term.expression)]
     }
-    let matched = try matches(term)
+    let matched = try matchingHosts(term)
     guard let hostSubscript = term.hostSubscript else { return matched }
     return try apply(hostSubscript, to: matched, of: term)
   }
 
-  private func matches(_ term: HostPattern.Term) throws(Diagnostic) -> [HostName] {
+  private func matchingHosts(_ term: HostPattern.Term) throws(Diagnostic) -> [HostName] {
     let expression = term.expression
     let test = try Self.nameMatcher(for: term)
     let groups = tree.names.filter(test)

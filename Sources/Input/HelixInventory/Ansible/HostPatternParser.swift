@@ -17,7 +17,7 @@ struct HostPatternParser {
     for piece in splitTerms() {
       offset += text.value[reached..<piece.startIndex].count
       reached = piece.startIndex
-      terms.append(try term(piece, at: location(of: piece, offset)))
+      terms.append(try parseTerm(piece, at: location(of: piece, offset)))
     }
     guard !terms.isEmpty else {
       throw Diagnostic(
@@ -77,7 +77,7 @@ struct HostPatternParser {
 
   // MARK: - Terms
 
-  private func term(
+  private func parseTerm(
     _ piece: Substring, at place: SourceLocation
   ) throws(Diagnostic) -> HostPattern.Term {
     let termOperator: HostPattern.TermOperator =

@@ -35,7 +35,7 @@ enum HostRange {
     }
     let (head, tail) = (name[..<open], name[name.index(after: close)...])
     var names: [String] = []
-    for value in try values(name[name.index(after: open)..<close], at: text.location) {
+    for value in try expandRange(name[name.index(after: open)..<close], at: text.location) {
       names += try expandRanges(head + value + tail, in: text)
       guard names.count <= maxNames else {
         throw Diagnostic(
@@ -66,7 +66,7 @@ enum HostRange {
     return (String(isBracketed ? name.dropFirst().dropLast() : name), port)
   }
 
-  private static func values(
+  private static func expandRange(
     _ inner: Substring, at place: SourceLocation
   ) throws(Diagnostic) -> [String] {
     let bounds = inner.split(separator: ":", omittingEmptySubsequences: false)
@@ -80,14 +80,14 @@ enum HostRange {
     let first = bounds[0].isEmpty ? "0" : bounds[0]
     let last = bounds[1]
     guard !last.isEmpty else { throw malformedRangeError(inner, "the range has no end", at: place) }
-    if let letters = letters(first, last) {
+    if let letters = alphabeticRange(first, last) {
       guard !letters.isEmpty else { throw reversedRangeError(inner, first, last, at: place) }
       return stride(from: 0, to: letters.count, by: step).map { letters[$0] }
     }
-    return try numbers(inner, from: first, to: last, by: step, at: place)
+    return try numericRange(inner, from: first, to: last, by: step, at: place)
   }
 
-  private static func numbers(
+  private static func numericRange(
     _ inner: Substring, from first: Substring, to last: Substring, by step: Int,
     at place: SourceLocation
   ) throws(Diagnostic) -> [String] {
@@ -112,7 +112,7 @@ enum HostRange {
   }
 
   /// Returns an inclusive range of letters, ordered a-z and then A-Z; empty if the bounds are reversed.
-  private static func letters(_ first: Substring, _ last: Substring) -> [String]? {
+  private static func alphabeticRange(_ first: Substring, _ last: Substring) -> [String]? {
     let alphabet = Array("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ").map(String.init)
     guard let start = alphabet.firstIndex(of: String(first)),
       let end = alphabet.firstIndex(of: String(last))

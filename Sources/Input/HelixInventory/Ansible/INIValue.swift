@@ -29,7 +29,7 @@ private struct PythonLiteral {
   /// Parses the entire input and returns its value and source text, or nil if it is not a literal.
   mutating func parse() -> (value: Value, written: String)? {
     let text = remainingInput
-    guard let value = elements(closing: nil, depth: 0) else { return nil }
+    guard let value = parseElements(closing: nil, depth: 0) else { return nil }
     return (value, text[..<remainingInput.startIndex].trimmingWhitespace)
   }
 
@@ -38,16 +38,16 @@ private struct PythonLiteral {
     switch first {
     case "[":
       remainingInput.removeFirst()
-      return elements(closing: "]", depth: depth)
+      return parseElements(closing: "]", depth: depth)
     case "(":
       remainingInput.removeFirst()
-      return elements(closing: ")", depth: depth)
+      return parseElements(closing: ")", depth: depth)
     case "{":
       remainingInput.removeFirst()
       return parseDictionaryOrSet(depth: depth)
-    case "0"..."9", ".", "+", "-": return number()
+    case "0"..."9", ".", "+", "-": return parseNumber()
     default:
-      if let strings = strings() { return .text(strings) }
+      if let strings = parseAdjacentStrings() { return .text(strings) }
       let word = remainingInput.prefix(while: Self.isIdentifierCharacter)
       remainingInput = remainingInput[word.endIndex...]
       switch word {
@@ -71,7 +71,7 @@ private struct PythonLiteral {
     }
   }
 
-  private mutating func take(_ mark: Unicode.Scalar) -> Bool {
+  private mutating func consume(_ mark: Unicode.Scalar) -> Bool {
     skipBlanks()
     guard remainingInput.first == mark else { return false }
     remainingInput.removeFirst()
@@ -80,7 +80,7 @@ private struct PythonLiteral {
 
   /// Consumes the closing bracket, or checks for a comment or the end of the input if `closing` is nil.
   private mutating func consumeTerminator(_ closing: Unicode.Scalar?) -> Bool {
-    if let closing { return take(closing) }
+    if let closing { return consume(closing) }
     skipBlanks()
     return remainingInput.isEmpty || remainingInput.first == "#"
   }
@@ -88,13 +88,13 @@ private struct PythonLiteral {
   /// Parses a list or tuple.
   ///
   /// As in Python, `1` and `(1)` are single values, whereas `[1]` and `(1,)` are collections.
-  private mutating func elements(closing: Unicode.Scalar?, depth: Int) -> Value? {
+  private mutating func parseElements(closing: Unicode.Scalar?, depth: Int) -> Value? {
     var elements: [YAMLNode] = []
     var commas = 0
     while !consumeTerminator(closing) {
       guard elements.count == commas, let value = value(depth: depth + 1) else { return nil }
       elements.append(YAMLNode(value, at: place))
-      if take(",") { commas += 1 }
+      if consume(",") { commas += 1 }
     }
     if closing != "]", commas == 0, let only = elements.first { return only.value }
     return closing == nil && elements.isEmpty ? nil : .list(elements)
@@ -108,11 +108,11 @@ private struct PythonLiteral {
     var entries = Mapping()
     var elements: [YAMLNode] = []
     var isNextAllowed = true
-    while !take("}") {
+    while !consume("}") {
       guard isNextAllowed, let first = value(depth: depth + 1) else { return nil }
       let key = YAMLNode(first, at: place)
       guard key.list == nil, key.mapping == nil else { return nil }
-      if take(":") {
+      if consume(":") {
         skipBlanks()
         guard let value = value(depth: depth + 1) else { return nil }
         let name = key.text ?? JSONText.write(key)
@@ -120,7 +120,7 @@ private struct PythonLiteral {
       } else {
         elements.append(key)
       }
-      isNextAllowed = take(",")
+      isNextAllowed = consume(",")
     }
     guard !elements.isEmpty else { return .mapping(entries) }
     return entries.isEmpty ? .list(elements) : nil
@@ -128,7 +128,7 @@ private struct PythonLiteral {
 
   // MARK: - Numbers
 
-  private mutating func number() -> Value? {
+  private mutating func parseNumber() -> Value? {
     var sign = 1
     if remainingInput.first == "-" || remainingInput.first == "+" {
       sign = remainingInput.popFirst() == "-" ? -1 : 1
@@ -142,7 +142,7 @@ private struct PythonLiteral {
       token += next.properties.lowercaseMapping
       remainingInput.removeFirst()
     }
-    switch Self.number(token) {
+    switch Self.parseNumber(token) {
     case .integer(let number): return .integer(sign * number)
     case .number(let number): return .number(Double(sign) * number)
     // An integer that exceeds 64 bits is kept as a string to preserve all digits.
@@ -151,7 +151,7 @@ private struct PythonLiteral {
     }
   }
 
-  private static func number(_ token: String) -> Value? {
+  private static func parseNumber(_ token: String) -> Value? {
     for (prefix, radix) in [("0x", 16), ("0o", 8), ("0b", 2)] where token.hasPrefix(prefix) {
       let body = token.dropFirst(token.hasPrefix("\(prefix)_") ? 3 : 2)
       return digits(body, \.isHexDigit).flatMap { Int($0, radix: radix) }.map(Value.integer)
@@ -189,7 +189,7 @@ private struct PythonLiteral {
   // MARK: - Strings
 
   /// Parses and concatenates adjacent string literals; returns nil if there are none or any is malformed.
-  private mutating func strings() -> String? {
+  private mutating func parseAdjacentStrings() -> String? {
     var text: String?
     while true {
       let prefix = remainingInput.prefix(while: Self.isIdentifierCharacter)
@@ -197,13 +197,13 @@ private struct PythonLiteral {
         let quote = remainingInput[prefix.endIndex...].first, quote == "'" || quote == "\""
       else { return text }
       remainingInput = remainingInput[prefix.endIndex...]
-      guard let string = string(quote, isRaw: prefix.lowercased() == "r") else { return nil }
+      guard let string = parseString(quote, isRaw: prefix.lowercased() == "r") else { return nil }
       text = (text ?? "") + string
       skipBlanks()
     }
   }
 
-  private mutating func string(_ quote: Unicode.Scalar, isRaw: Bool) -> String? {
+  private mutating func parseString(_ quote: Unicode.Scalar, isRaw: Bool) -> String? {
     let three = String(repeating: String(quote), count: 3)
     let mark = remainingInput.hasPrefix(three) ? three : String(quote)
     remainingInput = remainingInput.dropFirst(mark.count)
@@ -215,7 +215,7 @@ private struct PythonLiteral {
         continue
       }
       guard let next = remainingInput.popFirst() else { return nil }
-      guard let escaped = isRaw ? "\\\(next)" : escape(next) else { return nil }
+      guard let escaped = isRaw ? "\\\(next)" : parseEscape(next) else { return nil }
       text += escaped
     }
     remainingInput = remainingInput.dropFirst(mark.count)
@@ -223,7 +223,7 @@ private struct PythonLiteral {
   }
 
   /// Decodes a backslash escape, leaving an unknown escape unchanged.
-  private mutating func escape(_ scalar: Unicode.Scalar) -> String? {
+  private mutating func parseEscape(_ scalar: Unicode.Scalar) -> String? {
     switch scalar {
     case "\\", "'", "\"": String(scalar)
     case "a": "\u{7}"

@@ -4,13 +4,13 @@ internal import HelixModel
 ///
 /// Edit distance alone is not enough, because "worker" is only three edits from "server".
 enum RoleNames {
-  private static let roles: [[String]] = [["server", "master"], ["agent", "worker"]]
+  private static let roleSynonyms: [[String]] = [["server", "master"], ["agent", "worker"]]
 
   static func remedy(for name: String, among known: [String]) -> String? {
-    guard let word = roles.joined().first(where: { name.contains($0) }),
-      let synonyms = roles.first(where: { $0.contains(word) })
+    guard let word = roleSynonyms.joined().first(where: { name.contains($0) }),
+      let synonyms = roleSynonyms.first(where: { $0.contains(word) })
     else { return suggestion(for: name, among: known) }
-    let opposite = roles.joined().filter { !synonyms.contains($0) }
+    let opposite = roleSynonyms.joined().filter { !synonyms.contains($0) }
     let candidates = known.filter { candidate in !opposite.contains { candidate.contains($0) } }
     let spellings = [name] + synonyms.map { name.replacing(word, with: $0) }
     let match = spellings.lazy.compactMap { correction(of: $0, among: candidates) }.first

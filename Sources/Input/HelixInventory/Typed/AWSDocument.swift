@@ -29,10 +29,10 @@ enum AWSDocument {
     .optional(
       "buckets", .list(of: .text(example: "helix-etcd")),
       "The S3 buckets to create. helix-infra never deletes them."),
-    .required("targets", .mapping(of: target), "The failover targets, keyed by name."),
+    .required("targets", .mapping(of: targetSchema), "The failover targets, keyed by name."),
   ])
 
-  private static let target = Schema.fields([
+  private static let targetSchema = Schema.fields([
     .optional(
       "region", .text(example: "eu-central-1"),
       "The AWS region of the target. Defaults to the top-level `region`; one of the"
@@ -226,9 +226,9 @@ enum AWSDocument {
         target.ports = fields.texts("ports").compactMap { Int($0.value) }
       }
       target.checks = fields.texts("checks")
-      target.dns = fields.fields("dns").flatMap(dns)
+      target.dns = fields.fields("dns").flatMap(dnsRecord)
       target.deploymentsStoppedInDrills = fields.texts("quiet")
-      target.restore = fields.fields("restore").flatMap(restore)
+      target.restore = fields.fields("restore").flatMap(restoreSpec)
       target.autoscale = fields.fields("autoscale").flatMap(autoscaleRange)
       target.manifests = fields.texts("manifests").map(\.value)
       if fields["storage-classes"] != nil {
@@ -246,7 +246,7 @@ enum AWSDocument {
     return spec
   }
 
-  private static func restore(_ fields: Fields) -> AWSSpec.Restore? {
+  private static func restoreSpec(_ fields: Fields) -> AWSSpec.Restore? {
     let method: AWSSpec.Restore.Method
     if let velero = fields.fields("velero"), let schedule = velero.text("schedule") {
       method = .velero(
@@ -284,7 +284,7 @@ enum AWSDocument {
     return service
   }
 
-  private static func dns(_ fields: Fields) -> AWSSpec.DNSRecord? {
+  private static func dnsRecord(_ fields: Fields) -> AWSSpec.DNSRecord? {
     if let command = fields.text("command") { return .command(command.value) }
     guard let zone = fields.text("zone"), let name = fields.text("name") else { return nil }
     return .route53(

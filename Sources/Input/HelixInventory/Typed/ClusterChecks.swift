@@ -30,8 +30,8 @@ struct ClusterChecks {
     checkName()
     checkVersion()
     checkArtifacts()
-    let servers = checkingHosts ? select("servers") : nil
-    let agents = checkingHosts ? select("agents") : nil
+    let servers = checkingHosts ? selectHosts("servers") : nil
+    let agents = checkingHosts ? selectHosts("agents") : nil
     if let servers { checkServers(servers, agents: agents ?? []) }
     if let conflict = RolloutDocument.nameConflict(top) { problems.append(conflict) }
     if checkingHosts { problems += RolloutDocument.problems(top, in: inventory) }
@@ -81,7 +81,7 @@ struct ClusterChecks {
       problems.append(
         Diagnostic(
           "invalid k3s version \"\(tag.value)\"", reason: "nodes install one exact version",
-          remedy: "use the full tag, for example \(Self.example(for: tag.value))",
+          remedy: "use the full tag, for example \(Self.exampleVersion(for: tag.value))",
           at: tag.location))
       return
     }
@@ -97,7 +97,7 @@ struct ClusterChecks {
   }
 
   /// Returns an example tag for an incomplete version, such as `1.29` or `v1.29.4`.
-  private static func example(for text: String) -> String {
+  private static func exampleVersion(for text: String) -> String {
     let numbers = text.drop { $0 == "v" }.split(separator: "+").first ?? ""
     let parts = numbers.split(separator: ".").compactMap { Int($0) }
     let halves = text.split(separator: "+")
@@ -135,7 +135,7 @@ struct ClusterChecks {
   // MARK: - Hosts
 
   /// Returns the hosts selected by the patterns under `key`, or nil if a pattern is invalid.
-  private mutating func select(_ key: String) -> [HostName]? {
+  private mutating func selectHosts(_ key: String) -> [HostName]? {
     do throws(Diagnostic) {
       guard let pattern = try HostPattern(joining: k3s.texts(key)) else { return [] }
       return try pattern.select(from: inventory)

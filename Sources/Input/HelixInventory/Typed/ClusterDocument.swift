@@ -42,11 +42,11 @@ enum ClusterDocument {
       "The k3s version that every node runs. Use the full tag, such as"
         + " `v1.36.6+k3s1`."),
     .required(
-      "servers", patterns("server"),
+      "servers", hostPatternsSchema("server"),
       "The hosts that are servers (control-plane nodes). The value is an Ansible host"
         + " pattern or a list of patterns."),
     .optional(
-      "agents", patterns("agent"),
+      "agents", hostPatternsSchema("agent"),
       "The hosts that are agents (worker nodes). The value is an Ansible host pattern"
         + " or a list of patterns. If unset, the cluster has only servers."),
     .optional(
@@ -146,7 +146,7 @@ enum ClusterDocument {
         + " decrypt manifests."),
   ])
 
-  private static func patterns(_ example: String) -> Schema {
+  private static func hostPatternsSchema(_ example: String) -> Schema {
     .either(.list(of: .text(example: example)), .text(example: example))
   }
 
@@ -168,7 +168,7 @@ enum ClusterDocument {
     nodes.config = k3s.mappingOrEmpty("config")
     nodes.serverConfig = addingTLSSAN(k3s.mappingOrEmpty("server-config"), k3s.endpoint)
     nodes.agentConfig = k3s.mappingOrEmpty("agent-config")
-    nodes.artifacts = origin(k3s.fields("artifacts"))
+    nodes.artifacts = artifactOrigin(k3s.fields("artifacts"))
     nodes.images = images(k3s.fields("artifacts"))
     nodes.registries = k3s.fields("registries").map { Located($0.mapping, at: $0.location) }
     nodes.environment = k3s.fields("environment").map { Located($0.mapping, at: $0.location) }
@@ -210,7 +210,7 @@ enum ClusterDocument {
     return config
   }
 
-  private static func origin(_ artifacts: Fields?) -> ArtifactOrigin {
+  private static func artifactOrigin(_ artifacts: Fields?) -> ArtifactOrigin {
     if let folder = artifacts?.text("folder") { return .folder(folder.value) }
     guard var mirror = artifacts?.text("mirror")?.value else { return .releases }
     while mirror.hasSuffix("/") { mirror.removeLast() }
@@ -243,10 +243,10 @@ enum ClusterDocument {
     guard let fields else { return nil }
     return SecretsSpec(
       files: fields.texts("files"), identity: fields.text("identity"),
-      bootstrap: bootstrap(fields.fields("bootstrap"), manifests: manifests))
+      bootstrap: bootstrapSpec(fields.fields("bootstrap"), manifests: manifests))
   }
 
-  private static func bootstrap(
+  private static func bootstrapSpec(
     _ fields: Fields?, manifests: ([Located<String>]) -> [SecretManifest]
   ) -> BootstrapSpec? {
     guard let fields, let namespace = fields.text("namespace"), let name = fields.text("name")

@@ -24,12 +24,12 @@ struct ClusterTemplates {
     let k3s = Fields(document)?.fields("k3s")
     let servers = hosts(k3s?.texts("servers") ?? [])
     let agents = hosts(k3s?.texts("agents") ?? [])
-    return mapping(document) { templates, entry in
+    return mapEntries(document) { templates, entry in
       switch entry.key {
       // Reject templates in this section, because the `secrets` commands read it without host variables.
       case "secrets": templates.rejectingTemplates(entry.value)
       case "k3s":
-        templates.mapping(entry.value) { templates, entry in
+        templates.mapEntries(entry.value) { templates, entry in
           let nodes =
             switch entry.key {
             case "server-config": servers
@@ -94,7 +94,7 @@ struct ClusterTemplates {
     }
   }
 
-  private mutating func mapping(
+  private mutating func mapEntries(
     _ node: YAMLNode, _ fill: (inout ClusterTemplates, Mapping.Entry) -> YAMLNode
   ) -> YAMLNode {
     guard let mapping = node.mapping else { return node }
@@ -109,7 +109,7 @@ struct ClusterTemplates {
     case .list(let elements):
       rendered.value = .list(elements.map { self.rendered($0, of: key, on: nodes) })
     case .mapping:
-      return mapping(node) { $0.rendered($1.value, of: $1.key, on: nodes) }
+      return mapEntries(node) { $0.rendered($1.value, of: $1.key, on: nodes) }
     case .text(let text) where TemplatedNode.mayBeTemplate(text):
       do throws(Diagnostic) {
         rendered = try renderUniformValue(of: node, key, on: nodes) ?? node

@@ -8,7 +8,7 @@ struct InstallerVariables {
   ///
   /// Sources: inventory-sample.yml of k3s-io/k3s-ansible, inventory/sample/group_vars/all.yml of
   /// timothystewart6/k3s-ansible, and README.md of PyratLabs/ansible-role-k3s.
-  private static let replacements: [(key: String, variables: [String])] = [
+  private static let variablesByClusterKey: [(key: String, variables: [String])] = [
     ("k3s.version", ["k3s_version", "k3s_release_version"]),
     ("k3s.endpoint", ["api_endpoint", "apiserver_endpoint", "k3s_registration_address"]),
     ("k3s.token", ["token", "k3s_token"]),
@@ -59,7 +59,7 @@ struct InstallerVariables {
     let nodes = (k3s.servers + k3s.agents).compactMap { variables.hosts[$0.rawValue] }
     var ignored: [Mapping.Entry] = []
     var advice: [String] = []
-    for (key, names) in Self.replacements {
+    for (key, names) in Self.variablesByClusterKey {
       let entries = names.filter { !used.contains($0) }.compactMap { name in
         nodes.first { isIgnored(name, replacedBy: key, on: $0) }?.variables.entry(name)
       }

@@ -1,6 +1,6 @@
 /// Kubernetes's rules for labels and taints.
 enum LabelSyntax {
-  private static let effects = ["NoSchedule", "PreferNoSchedule", "NoExecute"]
+  private static let taintEffects = ["NoSchedule", "PreferNoSchedule", "NoExecute"]
 
   /// Returns whether the text is a valid label key: `name` or `prefix/name`.
   static func isKey(_ text: some StringProtocol) -> Bool {
@@ -14,7 +14,7 @@ enum LabelSyntax {
   /// Returns whether the text is a valid taint: `key=value:Effect` or `key:Effect`.
   static func isTaint(_ text: String) -> Bool {
     guard let colon = text.lastIndex(of: ":"),
-      effects.contains(String(text[text.index(after: colon)...]))
+      taintEffects.contains(String(text[text.index(after: colon)...]))
     else { return false }
     let parts = text[..<colon].split(
       separator: "=", maxSplits: 1, omittingEmptySubsequences: false)

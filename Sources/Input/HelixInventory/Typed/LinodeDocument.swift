@@ -22,12 +22,12 @@ enum LinodeDocument {
       "allow", .list(of: .text(example: "203.0.113.0/24")),
       "The networks, in CIDR notation, that the firewall allows to reach the Linodes."
         + " The cluster's servers and agents are always allowed."),
-    .required("pools", .mapping(of: pool), "The node pools, keyed by name."),
+    .required("pools", .mapping(of: poolSchema), "The node pools, keyed by name."),
   ])
 
   private static let userData = Schema.either(.secret, .text(example: "files/wireguard.sh"))
 
-  private static let pool = Schema.fields([
+  private static let poolSchema = Schema.fields([
     .required("type", .text(example: "g6-nanode-1"), "The Linode instance type."),
     .optional(
       "region", .text(example: "us-east"),

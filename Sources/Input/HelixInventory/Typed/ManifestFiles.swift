@@ -38,7 +38,7 @@ struct ManifestFiles {
     for paths in groups {
       for path in paths {
         for file in files(below: path, emptyMessage) where seen.insert(ExactText(file)).inserted {
-          guard let source = source(file, at: path.location) else { continue }
+          guard let source = readSource(file, at: path.location) else { continue }
           objects += source.documents.compactMap { object($0, in: source) }
         }
       }
@@ -91,7 +91,7 @@ extension ManifestFiles {
     String(file[..<(file.lastIndex(of: "/").map(file.index(after:)) ?? file.startIndex)])
   }
 
-  private mutating func source(_ file: String, at place: SourceLocation) -> Source? {
+  private mutating func readSource(_ file: String, at place: SourceLocation) -> Source? {
     do {
       guard let text = try reader.text(of: file) else {
         reportError(
@@ -348,7 +348,7 @@ extension ManifestFiles {
   /// Sets the default namespace on namespaced objects, and clears the namespace of cluster-scoped objects.
   private mutating func assignNamespaces(_ objects: inout [ManifestObject]) {
     let added = Dictionary(
-      objects.compactMap(Self.definition), uniquingKeysWith: { first, _ in first })
+      objects.compactMap(Self.definedKindAndScope), uniquingKeysWith: { first, _ in first })
     for position in objects.indices {
       let object = objects[position]
       let known = KindScope.of(group: object.group, kind: object.kind)
@@ -369,7 +369,7 @@ extension ManifestFiles {
   }
 
   /// Returns the kind that a CustomResourceDefinition defines, and its scope.
-  private static func definition(_ object: ManifestObject) -> (String, KindScope)? {
+  private static func definedKindAndScope(_ object: ManifestObject) -> (String, KindScope)? {
     guard let names = object.definedKind, let scope = Fields(object.body["spec"])?.text("scope")
     else {
       return nil

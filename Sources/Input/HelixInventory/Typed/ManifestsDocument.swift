@@ -3,7 +3,7 @@ import HelixSpec
 
 /// The schema and parser of the `manifests` section of cluster.yaml.
 enum ManifestsDocument {
-  private static let files = Schema.list(of: .text(example: "manifests"))
+  private static let filesSchema = Schema.list(of: .text(example: "manifests"))
   private static let filesDescription =
     "Manifest files and directories, relative to the parent of the inventory"
     + " directory."
@@ -11,16 +11,16 @@ enum ManifestsDocument {
   private static let defaultPhase = ManifestPhase(objects: [])
 
   static let schema = Schema.fields([
-    .optional("files", files, filesDescription),
+    .optional("files", filesSchema, filesDescription),
     .optional(
       "phases",
       .list(
         of: .fields([
           .required(
             "name", .text(example: "network"), "The name of the phase. It is shown in the plan."),
-          .optional("files", files, filesDescription),
+          .optional("files", filesSchema, filesDescription),
           .optional(
-            "ready", .list(of: check),
+            "ready", .list(of: readyCheckSchema),
             "Additional readiness checks for the phase. Each is an object, written as"
               + " `TYPE/NAMESPACE/NAME` or `TYPE/NAME`, or an API request with `get` and `has`."),
           .optional(
@@ -41,7 +41,7 @@ enum ManifestsDocument {
         + " manifests.", default: .bool(ManifestsSpec.defaultPrune)),
   ])
 
-  private static let check = Schema.either(
+  private static let readyCheckSchema = Schema.either(
     .fields([
       .required("get", .text(example: "/readyz"), "The Kubernetes API path to request."),
       .required("has", .text(example: "ok"), "The text that the response must contain."),
@@ -57,14 +57,14 @@ enum ManifestsDocument {
     return ManifestsSpec(
       phases: zip(groups, objects).map { fields, objects in
         var phase = ManifestPhase(name: fields.text("name")?.value, objects: objects)
-        phase.checks = (fields.mapping["ready"]?.list ?? []).compactMap(check)
+        phase.checks = (fields.mapping["ready"]?.list ?? []).compactMap(readyCheck)
         phase.isAppliedOnce = fields.bool("once") ?? phase.isAppliedOnce
         phase.timeout = fields.seconds("timeout") ?? phase.timeout
         return phase
       }, prune: part.bool("prune") ?? ManifestsSpec.defaultPrune, location: part.location)
   }
 
-  private static func check(_ node: YAMLNode) -> ReadyCheck? {
+  private static func readyCheck(_ node: YAMLNode) -> ReadyCheck? {
     if let fields = Fields(node), let path = fields.text("get"), let text = fields.text("has") {
       return .answer(path: path.value, text: text.value)
     }
@@ -106,7 +106,7 @@ enum ManifestsDocument {
               at: name.location))
         }
       }
-      for node in phase.mapping["ready"]?.list ?? [] where check(node) == nil {
+      for node in phase.mapping["ready"]?.list ?? [] where readyCheck(node) == nil {
         guard let text = node.scalarText else { continue }
         problems.append(
           Diagnostic(

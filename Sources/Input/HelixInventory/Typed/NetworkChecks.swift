@@ -9,7 +9,7 @@ struct NetworkChecks {
     var location: SourceLocation?
   }
 
-  private static let defaults = [
+  private static let defaultCIDRs = [
     "cluster-cidr": "10.42.0.0/16", "service-cidr": "10.43.0.0/16",
   ]
 
@@ -45,7 +45,7 @@ struct NetworkChecks {
   }
 
   /// Splits a list or a comma-separated string, as used for dual-stack settings.
-  private func parts(_ node: YAMLNode) -> [Located<String>] {
+  private func commaSeparatedValues(_ node: YAMLNode) -> [Located<String>] {
     (node.list ?? [node]).flatMap { element in
       (element.scalarText ?? "").split(separator: ",").map {
         Located($0.trimmingWhitespace, at: element.location)
@@ -55,14 +55,14 @@ struct NetworkChecks {
 
   private mutating func networks(_ name: String) -> [Network] {
     guard let entry = entry(name) else {
-      return Self.defaults[name].flatMap { CIDR($0) }.map { [Network(name: name, range: $0)] } ?? []
+      return Self.defaultCIDRs[name].flatMap { CIDR($0) }.map { [Network(name: name, range: $0)] } ?? []
     }
-    return parts(entry.value).compactMap { text in
+    return commaSeparatedValues(entry.value).compactMap { text in
       guard let range = CIDR(text.value) else {
         problems.append(
           Diagnostic(
             "invalid network \"\(text.value)\"", reason: "\(name) must be in CIDR notation",
-            remedy: "use a network such as \(Self.defaults[name] ?? "10.42.0.0/16")",
+            remedy: "use a network such as \(Self.defaultCIDRs[name] ?? "10.42.0.0/16")",
             at: text.location))
         return nil
       }
@@ -76,13 +76,13 @@ struct NetworkChecks {
   /// (pkg/agent/run.go).
   private mutating func checkFamilies(_ pods: [Network], _ services: [Network]) {
     guard let pod = pods.first, let service = services.first,
-      families(pods) != families(services), let place = service.location ?? pod.location
+      ipFamilyNames(pods) != ipFamilyNames(services), let place = service.location ?? pod.location
     else { return }
     let reason = "k3s exits unless both have the same IP families in the same order"
     if pod.location != nil, service.location != nil {
       problems.append(
         Diagnostic(
-          "\(pod.name) is \(families(pods)), but \(service.name) is \(families(services))",
+          "\(pod.name) is \(ipFamilyNames(pods)), but \(service.name) is \(ipFamilyNames(services))",
           reason: reason, remedy: "give both the same IP families in the same order", at: place))
     } else if pods.count > 1 || services.count > 1 {
       // The unset network defaults to the node's single IP family. Only warn, because config.yaml.d may set the
@@ -96,7 +96,7 @@ struct NetworkChecks {
     }
   }
 
-  private func families(_ networks: [Network]) -> String {
+  private func ipFamilyNames(_ networks: [Network]) -> String {
     networks.map { $0.range.base.bytes.count == 4 ? "IPv4" : "IPv6" }.uniqued()
       .joined(separator: " and ")
   }
@@ -118,7 +118,7 @@ struct NetworkChecks {
 
   private mutating func checkDNS(_ services: [Network]) {
     guard let entry = entry("cluster-dns") else { return }
-    for text in parts(entry.value) {
+    for text in commaSeparatedValues(entry.value) {
       guard let address = IPAddress(text.value) else {
         problems.append(
           Diagnostic(
@@ -168,7 +168,7 @@ struct NetworkChecks {
   }
 
   private func settingContains(_ word: String, in key: String) -> Bool {
-    entry(key).map { parts($0.value).contains { $0.value == word } } ?? false
+    entry(key).map { commaSeparatedValues($0.value).contains { $0.value == word } } ?? false
   }
 
   /// Returns whether the network may be unused, because a CNI such as Cilium or Calico has its own address pool.

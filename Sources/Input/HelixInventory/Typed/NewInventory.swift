@@ -22,7 +22,7 @@ package struct NewInventory: Sendable {
   package var hostsFile: String {
     let variables = user.map { "  vars:\n    ansible_user: \(yamlText($0))\n" } ?? ""
     return "# An Ansible inventory. The name of a host is also the name of its Kubernetes node.\n"
-      + "all:\n\(variables)  children:\n" + group("server", servers) + group("agent", agents)
+      + "all:\n\(variables)  children:\n" + groupYAML("server", servers) + groupYAML("agent", agents)
   }
 
   /// Alternative pod and Service networks, if a host's address is inside the k3s default networks.
@@ -35,14 +35,14 @@ package struct NewInventory: Sendable {
     return ("10.\(free).0.0/16", "10.\(free + 1).0.0/16")
   }
 
-  private func group(_ name: String, _ addresses: [String]) -> String {
+  private func groupYAML(_ name: String, _ addresses: [String]) -> String {
     let hosts = addresses.enumerated().map { index, address in
-      "        \(name)-\(index + 1):\n          ansible_host: \(Self.scalar(address))\n"
+      "        \(name)-\(index + 1):\n          ansible_host: \(Self.addressYAML(address))\n"
     }
     return "    \(name):\n      hosts:\n" + hosts.joined()
   }
 
-  private static func scalar(_ address: String) -> String {
+  private static func addressYAML(_ address: String) -> String {
     address.looksLikeAddress ? address : yamlText(address)
   }
 

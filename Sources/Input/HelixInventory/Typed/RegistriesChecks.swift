@@ -7,10 +7,10 @@ import HelixSpec
 /// Messages never quote values, because a misplaced value may be a password.
 struct RegistriesChecks {
   private static let text = Schema.text(example: "a")
-  private static let mirror: Schema = fields([
+  private static let mirrorSchema: Schema = fields([
     "endpoint": .list(of: text), "rewrite": .mapping(of: text),
   ])
-  private static let config: Schema = fields([
+  private static let configSchema: Schema = fields([
     "auth": fields(["username": text, "password": text, "auth": text, "identity_token": text]),
     "tls": fields([
       "ca_file": text, "cert_file": text, "key_file": text, "insecure_skip_verify": .bool,
@@ -19,7 +19,7 @@ struct RegistriesChecks {
   /// The schemas of the supported sections.
   ///
   /// `RegistriesFile` rejects all other sections except `auths`.
-  static let sections: [String: Schema] = ["mirrors": mirror, "configs": config]
+  static let sections: [String: Schema] = ["mirrors": mirrorSchema, "configs": configSchema]
 
   private(set) var warnings: [Diagnostic] = []
 

@@ -106,7 +106,7 @@ enum RolloutDocument {
   private static func commands(
     _ part: Fields, _ key: String, in hosts: Inventory, defaults: HookCommand = HookCommand("")
   ) -> [HookCommand] {
-    nodes(part, key).compactMap { node in
+    commandNodes(part, key).compactMap { node in
       guard let script = script(of: node) else { return nil }
       var command = defaults
       command.script = script
@@ -125,7 +125,7 @@ enum RolloutDocument {
     Fields(node)?.text("run")?.value ?? node.scalarText
   }
 
-  private static func nodes(_ part: Fields, _ key: String) -> [YAMLNode] {
+  private static func commandNodes(_ part: Fields, _ key: String) -> [YAMLNode] {
     part[key].map { $0.list ?? [$0] } ?? []
   }
 
@@ -142,9 +142,9 @@ enum RolloutDocument {
   /// Returns the errors in hooks and checks that the schema cannot detect.
   static func problems(_ top: Fields, in hosts: Inventory) -> [Diagnostic] {
     let hooks = hookSections(top).flatMap { part in
-      ["before", "after", "before-all", "after-all"].flatMap { nodes(part, $0) }
+      ["before", "after", "before-all", "after-all"].flatMap { commandNodes(part, $0) }
     }
-    let checks = top.fields("rollout").map { nodes($0, "checks") } ?? []
+    let checks = top.fields("rollout").map { commandNodes($0, "checks") } ?? []
     return problems(hooks, of: "hook", in: hosts) + problems(checks, of: "check", in: hosts)
       + checks.prefix(1).compactMap { checkWithoutWatch($0, top) }
   }

@@ -90,14 +90,14 @@ struct SecretDocument {
     }
     return SecretManifest(
       namespace: metadata.text("namespace")?.value ?? "default", name: name.value,
-      type: top.text("type")?.value ?? "Opaque", labels: texts(metadata.fields("labels")),
-      annotations: texts(metadata.fields("annotations")).filter {
+      type: top.text("type")?.value ?? "Opaque", labels: stringValues(metadata.fields("labels")),
+      annotations: stringValues(metadata.fields("annotations")).filter {
         $0.key != Self.lastAppliedAnnotation
       },
       data: try entries(), location: name.location)
   }
 
-  private func texts(_ fields: Fields?) -> [String: String] {
+  private func stringValues(_ fields: Fields?) -> [String: String] {
     let entries = fields?.mapping.entries ?? []
     return Dictionary(
       entries.map { ($0.key, $0.value.scalarText ?? "") }, uniquingKeysWith: { $1 })

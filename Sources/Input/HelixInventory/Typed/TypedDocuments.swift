@@ -26,7 +26,7 @@ struct TypedDocuments {
     let overrides = clusterOverrides(inventory.hosts)
     let variables = SharedVariables(inventory, folder: folder, extraVariables: extraVariables)
     var templates = ClusterTemplates(inventory, names: variables, reader: reader)
-    let cluster = document("cluster.yaml", ClusterDocument.schema) { document in
+    let cluster = readDocument("cluster.yaml", ClusterDocument.schema) { document in
       let document = overrides.map(document.overlaid) ?? document
       guard checkingHosts, ClusterTemplates.containsTemplate(document) else { return document }
       return templates.rendered(document)
@@ -85,7 +85,7 @@ struct TypedDocuments {
       problems +=
         manifests.problems + objects.problems + objects.kustomizeErrors.dropFirst(unbuilt.count)
     }
-    if let document = document("linode.yaml", LinodeDocument.schema) {
+    if let document = readDocument("linode.yaml", LinodeDocument.schema) {
       problems += LinodeDocument.problems(document)
       var files = UserDataFiles(reader: reader)
       inventory.linode = LinodeDocument.spec(document) {
@@ -93,7 +93,7 @@ struct TypedDocuments {
       }
       problems += files.problems
     }
-    if let document = document("aws.yaml", AWSDocument.schema) {
+    if let document = readDocument("aws.yaml", AWSDocument.schema) {
       problems += AWSDocument.problems(document)
       inventory.aws = AWSDocument.spec(document)
     }
@@ -117,7 +117,7 @@ struct TypedDocuments {
   }
 
   /// Parses a file and records its schema violations; returns the document even if it has violations.
-  private mutating func document(
+  private mutating func readDocument(
     _ name: String, _ schema: Schema, filling fill: (YAMLNode) -> YAMLNode = { $0 }
   ) -> YAMLNode? {
     let path = "\(folder)/\(name)"

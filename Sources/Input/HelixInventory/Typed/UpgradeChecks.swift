@@ -232,15 +232,15 @@ extension UpgradeChecks {
 extension UpgradeChecks {
   private mutating func check(window: Fields) {
     let times = ["start", "end"].compactMap { window.text($0) }
-    for time in times where Self.minutes(time.value) == nil {
+    for time in times where Self.minutesSinceMidnight(time.value) == nil {
       problems.append(
         Diagnostic(
           "invalid time of day \"\(time.value)\"",
           reason: "start and end must have the format HH:MM",
           remedy: "use a time such as \"02:00\"", at: time.location))
     }
-    if times.count == 2, let start = Self.minutes(times[0].value),
-      start == Self.minutes(times[1].value)
+    if times.count == 2, let start = Self.minutesSinceMidnight(times[0].value),
+      start == Self.minutesSinceMidnight(times[1].value)
     {
       problems.append(
         Diagnostic(
@@ -264,7 +264,7 @@ extension UpgradeChecks {
   }
 
   /// Parses HH:MM as minutes since midnight; returns nil if it is invalid.
-  private static func minutes(_ text: String) -> Int? {
+  private static func minutesSinceMidnight(_ text: String) -> Int? {
     let parts = text.split(separator: ":", omittingEmptySubsequences: false)
     guard parts.count == 2, (1...2).contains(parts[0].count), parts[1].count == 2,
       parts.joined().allSatisfy({ ("0"..."9").contains($0) }), let hours = Int(parts[0]),

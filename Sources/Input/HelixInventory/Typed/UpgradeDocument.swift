@@ -27,16 +27,16 @@ enum UpgradeDocument {
       "The URL of a release channel that the controller follows instead of"
         + " `k3s.version`. It requires the `controller` strategy and cannot be combined"
         + " with `through`."),
-    .optional("controller", controller, "Settings for installing system-upgrade-controller."),
+    .optional("controller", controllerSchema, "Settings for installing system-upgrade-controller."),
     .optional(
       "plans",
       .fields([
-        .optional("servers", plan, "Upgrade settings for servers."),
-        .optional("agents", plan, "Upgrade settings for agents."),
+        .optional("servers", planSchema, "Upgrade settings for servers."),
+        .optional("agents", planSchema, "Upgrade settings for agents."),
       ]), "Upgrade settings for each node role."),
   ])
 
-  private static let controller = Schema.fields([
+  private static let controllerSchema = Schema.fields([
     .optional(
       "version", .text(example: controllerVersion),
       "The version of system-upgrade-controller to install.", default: .text(controllerVersion)),
@@ -50,7 +50,7 @@ enum UpgradeDocument {
         + " to Docker Hub."),
   ])
 
-  private static let plan = Schema.fields([
+  private static let planSchema = Schema.fields([
     .optional(
       "concurrency", .integer(1...100),
       "The number of nodes to upgrade at the same time. For agents, it also applies"
@@ -74,7 +74,7 @@ enum UpgradeDocument {
         + " same time. Only the `controller` strategy uses this key.",
       default: .bool(defaultPlan.exclusive)),
     .optional(
-      "window", window,
+      "window", windowSchema,
       "The maintenance window in which upgrades may start. If unset, they may start"
         + " at any time. Only the `controller` strategy uses this key, and the default"
         + " controller version does not support it."),
@@ -121,7 +121,7 @@ enum UpgradeDocument {
       "A label selector for the pods to drain. Defaults to all pods."),
   ])
 
-  private static let window = Schema.fields([
+  private static let windowSchema = Schema.fields([
     .optional(
       "days", .list(of: .enumeration(days)), "The days of the week on which the window opens.",
       default: .list(of: days.map { .text($0) })),
@@ -153,11 +153,11 @@ enum UpgradeDocument {
       controller: UpgradeSpec.Controller(
         version: own?.text("version") ?? Located(controllerVersion, at: fields.location),
         manifests: own?.text("manifests"), registry: own?.text("registry")),
-      servers: plan(plans?.fields("servers"), at: fields.location),
-      agents: plan(plans?.fields("agents"), at: fields.location), location: fields.location)
+      servers: planSpec(plans?.fields("servers"), at: fields.location),
+      agents: planSpec(plans?.fields("agents"), at: fields.location), location: fields.location)
   }
 
-  private static func plan(
+  private static func planSpec(
     _ fields: Fields?, at location: SourceLocation
   ) -> UpgradeSpec.PlanSpec {
     guard let fields else { return UpgradeSpec.PlanSpec(location: location) }
@@ -166,7 +166,7 @@ enum UpgradeDocument {
     plan.cordon = fields.bool("cordon") ?? plan.cordon
     plan.tolerations = fields.mapping["tolerations"]?.list
     plan.exclusive = fields.bool("exclusive") ?? plan.exclusive
-    plan.window = window(fields.fields("window"))
+    plan.window = windowSpec(fields.fields("window"))
     plan.deadline = fields.seconds("deadline")
     plan.prepareImage = fields.text("prepare")
     return plan
@@ -189,7 +189,7 @@ enum UpgradeDocument {
     return drain
   }
 
-  private static func window(_ fields: Fields?) -> UpgradeSpec.Window? {
+  private static func windowSpec(_ fields: Fields?) -> UpgradeSpec.Window? {
     guard let fields, let start = fields.text("start"), let end = fields.text("end") else {
       return nil
     }

@@ -109,7 +109,7 @@ struct CallParser {
     if case .sourceFile(let rendered) = parameter.type {
       content =
         template.isConstant
-        ? file(entry, rendered: rendered) : .file(template, rendered: rendered)
+        ? fileContent(entry, rendered: rendered) : .file(template, rendered: rendered)
     } else if template.isConstant {
       let node = problems.catching { () throws(Diagnostic) in
         try Coercion(parameter, of: self.entry.key).coerced(entry.value)
@@ -126,7 +126,7 @@ struct CallParser {
   /// Loads a source file whose path is constant.
   ///
   /// The file is loaded during parsing, so that its errors are reported even if no host matches.
-  private func file(_ entry: Mapping.Entry, rendered: Bool) -> ModuleCall.Content? {
+  private func fileContent(_ entry: Mapping.Entry, rendered: Bool) -> ModuleCall.Content? {
     let place = entry.value.location
     guard let path = entry.value.text else {
       problems.add(KeywordReader.wrongType(of: entry.key, entry.value, wanted: "a path"))

@@ -48,13 +48,13 @@ struct CopySource {
       case .bytes(let bytes): call.bytes = bytes
       case .folder:
         call.module = "ansible.builtin.file"
-        call.arguments = Self.folder(call.arguments, mode: mode, at: place)
+        call.arguments = Self.directoryTaskArguments(call.arguments, mode: mode, at: place)
       }
       return call
     }
   }
 
-  private static func folder(
+  private static func directoryTaskArguments(
     _ copy: Mapping, mode: YAMLNode?, at place: SourceLocation
   ) -> Mapping {
     var arguments = Mapping()

@@ -47,7 +47,7 @@ final class SourceFiles {
       throw Diagnostic("\"src\" must not be empty", remedy: "set a value", at: place)
     }
     do throws(Diagnostic) {
-      for candidate in candidates(path, in: "files", beside: folder) {
+      for candidate in candidatePaths(path, in: "files", beside: folder) {
         if try isFolder(candidate) {
           // As in rsync, a trailing slash copies only the directory's contents.
           let name = path.hasSuffix("/") ? "" : "\(FilePath.name(of: candidate))/"
@@ -66,7 +66,7 @@ final class SourceFiles {
     } catch {
       throw withDefaultLocation(error, place)
     }
-    throw missingFileError(path, candidates(path, in: "files", beside: folder), at: place)
+    throw missingFileError(path, candidatePaths(path, in: "files", beside: folder), at: place)
   }
 
   private func contents(
@@ -117,7 +117,7 @@ final class SourceFiles {
     let file: (path: String, text: String)
     do { file = try findFile(path, in: "templates", beside: folder, at: place) } catch {
       // Delegate the play if the file is readable, because Ansible can render templates that are not valid UTF-8.
-      let isReadable = candidates(path, in: "templates", beside: folder)
+      let isReadable = candidatePaths(path, in: "templates", beside: folder)
         .contains { (try? reader.bytes(of: $0)) != nil }
       throw Diagnostics(isReadable ? error.delegated() : error)
     }
@@ -134,7 +134,7 @@ final class SourceFiles {
   func findFile(
     _ path: String, in subfolder: String, beside folder: String, at place: SourceLocation
   ) throws(Diagnostic) -> (path: String, text: String) {
-    let candidates = candidates(path, in: subfolder, beside: folder)
+    let candidates = candidatePaths(path, in: subfolder, beside: folder)
     for candidate in candidates {
       guard try !isFolder(candidate) else {
         throw Diagnostic(
@@ -155,7 +155,7 @@ final class SourceFiles {
     return error
   }
 
-  private func candidates(
+  private func candidatePaths(
     _ path: String, in subfolder: String, beside folder: String
   ) -> [String] {
     let inSubfolder = FilePath.joined(folder, "\(subfolder)/\(path)")

@@ -7,7 +7,7 @@ internal import HelixTemplates
 /// drop or alter.
 package struct FreeForm {
   /// The characters that Ansible treats as an escape sequence after a backslash.
-  private static let escapes = Set("\\'\"abfnrtvxuUN=".unicodeScalars)
+  private static let escapeCharacters = Set("\\'\"abfnrtvxuUN=".unicodeScalars)
 
   private let node: YAMLNode
   private let text: String
@@ -35,13 +35,13 @@ package struct FreeForm {
   package func entries() throws(Diagnostics) -> [Mapping.Entry] {
     var entries: [Mapping.Entry] = []
     var problems: [Diagnostic] = []
-    for word in try words() {
+    for word in try wordRanges() {
       guard let sign = word.first(where: { scalars[$0] == "=" }), sign > word.lowerBound else {
         problems.append(
           Diagnostic(
             "invalid \(noun) \"\(slice(word))\"",
             reason: "inline \(noun)s must have the form name=value",
-            remedy: "use name=value, or \(otherForm)", at: place(word)))
+            remedy: "use name=value, or \(otherForm)", at: sourceLocation(word)))
         continue
       }
       if let backslash = word.first(where: isEscape) {
@@ -49,15 +49,15 @@ package struct FreeForm {
           Diagnostic(
             "this backslash is not allowed in inline \(noun)s",
             reason: "Ansible would read it as an escape sequence", remedy: "use \(otherForm)",
-            at: place(backslash..<backslash + 1)))
+            at: sourceLocation(backslash..<backslash + 1)))
         continue
       }
       let key = word.lowerBound..<sign
       let value = unquoted(sign + 1..<word.upperBound)
       entries.append(
         .init(
-          key: slice(key), keyLocation: place(key),
-          value: YAMLNode(.text(slice(value)), at: place(value))))
+          key: slice(key), keyLocation: sourceLocation(key),
+          value: YAMLNode(.text(slice(value)), at: sourceLocation(value))))
     }
     guard problems.isEmpty else { throw Diagnostics(problems) }
     return entries
@@ -66,11 +66,11 @@ package struct FreeForm {
   private func isEscape(_ index: Int) -> Bool {
     guard scalars[index] == "\\" else { return false }
     let next = index + 1 < scalars.count ? scalars[index + 1] : " "
-    return next == " " || next == "\n" || Self.escapes.contains(next)
+    return next == " " || next == "\n" || Self.escapeCharacters.contains(next)
   }
 
   /// Splits the text at whitespace outside quotes, `{{ }}`, `{% %}` and `{# #}`.
-  private func words() throws(Diagnostics) -> [Range<Int>] {
+  private func wordRanges() throws(Diagnostics) -> [Range<Int>] {
     var words: [Range<Int>] = []
     var start: Int?
     var quote: (mark: Unicode.Scalar, index: Int)?
@@ -102,7 +102,7 @@ package struct FreeForm {
   private func unclosedQuote(_ quote: Int) -> Diagnostic {
     Diagnostic(
       "unclosed quotation mark", remedy: "add the closing quotation mark, or use \(otherForm)",
-      at: place(quote..<quote + 1))
+      at: sourceLocation(quote..<quote + 1))
   }
 
   private func unquoted(_ range: Range<Int>) -> Range<Int> {
@@ -118,7 +118,7 @@ package struct FreeForm {
     return String(view)
   }
 
-  private func place(_ range: Range<Int>) -> SourceLocation {
+  private func sourceLocation(_ range: Range<Int>) -> SourceLocation {
     TextOrigin.scalar(node.location, sources).location(of: range, in: text)
   }
 }

@@ -34,9 +34,9 @@ struct PlayParser {
     let play = PlaySyntax(
       name: keywords.name(), hosts: mapping["hosts"] ?? YAMLNode(.null, at: location),
       become: keywords.become(), variables: variables, tags: tags,
-      roles: keywords.list("roles").compactMap { role($0, tags: tags) },
-      tasksBeforeRoles: tasks("pre_tasks", tags, folder),
-      tasksAfterRoles: tasks("tasks", tags, folder) + tasks("post_tasks", tags, folder),
+      roles: keywords.list("roles").compactMap { parseRole($0, tags: tags) },
+      tasksBeforeRoles: parseTasks("pre_tasks", tags, folder),
+      tasksAfterRoles: parseTasks("tasks", tags, folder) + parseTasks("post_tasks", tags, folder),
       folder: folder, location: location)
     guard mapping["hosts"] != nil else {
       problems.add(
@@ -48,7 +48,7 @@ struct PlayParser {
     return play
   }
 
-  private func tasks(_ key: String, _ tags: Set<String>, _ folder: String) -> [TaskSyntax] {
+  private func parseTasks(_ key: String, _ tags: Set<String>, _ folder: String) -> [TaskSyntax] {
     keywords.list(key).compactMap { node in
       TaskParser(node, folder: folder, context: context)?.parse(inheritedTags: tags)
     }
@@ -82,7 +82,7 @@ struct PlayParser {
 
   // MARK: - Roles
 
-  private func role(_ node: YAMLNode, tags: Set<String>) -> RoleSyntax? {
+  private func parseRole(_ node: YAMLNode, tags: Set<String>) -> RoleSyntax? {
     let nameNode = node.mapping.flatMap { $0["role"] ?? $0["name"] } ?? node
     guard let name = nameNode.text else {
       problems.add(

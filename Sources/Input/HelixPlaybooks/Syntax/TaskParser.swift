@@ -30,10 +30,10 @@ struct TaskParser {
 
   /// Returns the parsed task, or nil if its module is unsupported or its arguments are invalid.
   func parse(inheritedTags: Set<String>) -> TaskSyntax? {
-    let chosen = module()
+    let chosen = findModule()
     let (name, become, tags) = (keywords.name(), keywords.become(), keywords.tags())
     let variables = keywords.variables()
-    let loop = loop()
+    let loop = parseLoop()
     guard let (entry, module) = chosen else { return nil }
     let parser = CallParser(module, entry, args: mapping.entry("args"), folder: folder, context)
     guard let call = parser.parse() else { return nil }
@@ -45,7 +45,7 @@ struct TaskParser {
   // MARK: - The module
 
   /// Returns the task's module, and reports unknown or unsupported keys.
-  private func module() -> (Mapping.Entry, ModuleSpec)? {
+  private func findModule() -> (Mapping.Entry, ModuleSpec)? {
     var found: [(Mapping.Entry, ModuleSpec)] = []
     var unknownKeys: [Mapping.Entry] = []
     var isExplained = false
@@ -121,7 +121,7 @@ struct TaskParser {
 
   // MARK: - Loops
 
-  private func loop() -> LoopSyntax? {
+  private func parseLoop() -> LoopSyntax? {
     let control = loopControl()
     guard let entry = mapping.entry("loop") ?? mapping.entry("with_items") else {
       if let control = mapping.entry("loop_control") {

@@ -46,7 +46,7 @@ package struct AWSSpec: Sendable {
     package var dns: DNSRecord?
     /// The Deployments to keep stopped during a drill, as `namespace/name`, in addition to the built-in list.
     package var deploymentsStoppedInDrills: [Located<String>] = []
-    /// The restore settings for node-bound volumes; nil if their data does not move with the cluster.
+    /// The restore settings for node-bound volumes; nil if their data is not restored on failover or failback.
     package var restore: Restore?
     /// The minimum and maximum size of the elastic agent group; nil if autoscaling is disabled.
     package var autoscale: ClosedRange<Int>?
@@ -97,7 +97,7 @@ package struct AWSSpec: Sendable {
     case command(String)
   }
 
-  /// The settings for restoring node-bound volumes after the cluster moves to another site.
+  /// The settings for restoring node-bound volumes after a failover or failback.
   package struct Restore: Sendable, Hashable {
     package static let defaultVeleroNamespace = "velero"
 
@@ -113,7 +113,7 @@ package struct AWSSpec: Sendable {
     package var excludedClaims: [String]
     /// The `namespace/name` of further workloads to pause during the restore.
     package var pausedWorkloads: [String]
-    /// The namespaces that move to an EKS target; empty for the whole cluster.
+    /// The namespaces that fail over to an EKS target; empty for the whole cluster.
     package var namespaces: [String] = []
 
     package init(_ method: Method, excluded: [String] = [], paused: [String] = []) {
