@@ -36,7 +36,7 @@ struct RemovalVolumeTests {
     try #require(plan.pendingChanges.first { "\($0.address)" == "\(host)/k3s-removal" })
   }
 
-  private func notes(of host: String, in plan: Plan) throws -> [String] {
+  private func volumeNotes(of host: String, in plan: Plan) throws -> [String] {
     try removal(of: host, in: plan).fields.compactMap { field in
       field.note.map { "\(field.name): \($0)" }
     }
@@ -46,7 +46,7 @@ struct RemovalVolumeTests {
   func removedNode() throws {
     let plan = try plan("remove worker-1")
     #expect(
-      try notes(of: "worker-1", in: plan) == [
+      try volumeNotes(of: "worker-1", in: plan) == [
         "claim shop/cache: its data is stranded in worker-1:/var/openebs/local/cache; no known backup",
         "claim shop/db: its data on worker-1 is deleted; newest backup 5 h ago",
         "claim shop/files: any Longhorn replica on worker-1 is lost, and may be the only one; no known backup",
@@ -62,7 +62,7 @@ struct RemovalVolumeTests {
   func lostNode() throws {
     let plan = try plan("lost master-2", "node master-2 voter", master2: "silent")
     #expect(
-      try notes(of: "master-2", in: plan).first
+      try volumeNotes(of: "master-2", in: plan).first
         == "claim shop/logs: its data is stranded in master-2:/var/lib/rancher/k3s/storage/logs; no known backup"
     )
   }
@@ -85,7 +85,7 @@ struct RemovalVolumeTests {
     arguments: ["remove worker-1", "reset backups"])
   func unknownVolumes(operation: String) throws {
     #expect(
-      try notes(of: "worker-1", in: plan(operation, volumes: "")) == [
+      try volumeNotes(of: "worker-1", in: plan(operation, volumes: "")) == [
         "volumes: unknown, because the Kubernetes API did not list them"
       ])
   }

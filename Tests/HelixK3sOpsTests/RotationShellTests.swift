@@ -44,7 +44,7 @@ struct RotationShellTests {
     try #require(result.status == 0, "\(result.all)")
   }
 
-  private func hash(_ file: String) throws -> String {
+  private func fileHash(_ file: String) throws -> String {
     try shell("\(ScriptLibrary.caHash)\nhelix_ca_hash <\(file)").output
   }
 
@@ -75,11 +75,11 @@ struct RotationShellTests {
           sha256sum | cut -c1-64 >\(host.path("root"))
         """)
       #expect(checked.status == 0, "\(checked.all)")
-      #expect(try hash("\(new)/server-ca.crt") == host.read("root"))
+      #expect(try fileHash("\(new)/server-ca.crt") == host.read("root"))
       // A resumed run reuses the generated CAs.
-      let before = try hash("\(new)/server-ca.crt")
+      let before = try fileHash("\(new)/server-ca.crt")
       try generateCAs()
-      #expect(try hash("\(new)/server-ca.crt") == before)
+      #expect(try fileHash("\(new)/server-ca.crt") == before)
       // Install the new CAs, so that the next rotation replaces them.
       _ = try shell("cp -r \(new)/. .")
     }
@@ -98,7 +98,7 @@ struct RotationShellTests {
 
   @Test("the CA hash is the SHA-256 of a single-certificate file, and empty for other text")
   func singleCertificateHash() throws {
-    #expect(try hash("server-ca.crt") == shell("sha256sum <server-ca.crt | cut -c1-64").output)
+    #expect(try fileHash("server-ca.crt") == shell("sha256sum <server-ca.crt | cut -c1-64").output)
     #expect(
       try shell("echo none >none\n\(ScriptLibrary.caHash)\nhelix_ca_hash <none").output.isEmpty)
   }
@@ -115,7 +115,7 @@ struct RotationShellTests {
       let record = Instruction.run(script: "echo new | {\n\(feed.script)\n}")
       #expect(try host.apply([record, record]).status == 0)
     }
-    #expect(try host.read("var/lib/helix-infra/k3s-authorities") == hash("server-ca.crt") + "new\n")
+    #expect(try host.read("var/lib/helix-infra/k3s-authorities") == fileHash("server-ca.crt") + "new\n")
   }
 
   @Test("saves the old and new tokens and passes them to curl only on stdin")

@@ -11,7 +11,7 @@ import Testing
 struct SQLitePlanTests {
   private static let snapshot = "on-demand-master-1-1700000000.sqlite.tar"
 
-  private static func state() throws -> String {
+  private static func hostStateOutput() throws -> String {
     try K3sScenario.profile("server", "k3s-state").replacing("etcd healthy", with: "etcd absent")
       .replacing("datastore etcd", with: "datastore sqlite")
   }
@@ -19,7 +19,7 @@ struct SQLitePlanTests {
   private func scenario(_ lines: String...) throws -> K3sScenario {
     var scenario = try K3sScenario(
       (["server master-1 server", "node master-1 ready"] + lines).joined(separator: "\n"))
-    scenario.answers["master-1/k3s-state"] = try Self.state()
+    scenario.answers["master-1/k3s-state"] = try Self.hostStateOutput()
     scenario.answers["master-1/etcd-metrics"] = "asked\n"
     try scenario.setConfigFile(
       of: "master-1", to: "node-name: master-1\ntoken-file: /etc/rancher/k3s/token\n")

@@ -59,7 +59,7 @@ struct SQLiteShellTests {
   }
 
   /// Simulates a power loss by killing the script when `program` is first called with arguments matching `pattern`.
-  private func interrupt(_ program: String, at pattern: String) throws {
+  private func stubInterruption(_ program: String, at pattern: String) throws {
     try host.program(
       program,
       """
@@ -233,7 +233,7 @@ struct SQLiteShellTests {
     ])
   func rollsBackInterruptedUpgrade(program: String, pattern: String) throws {
     let old = try host.read(Self.binary)
-    try interrupt(program, at: pattern)
+    try stubInterruption(program, at: pattern)
     #expect(try upgrade(starts: false, crossesMinor: true).status != 81)
     try host.output(of: "systemctl --no-block start k3s.service")
     // The next plan stages the new binary again only if it is not installed yet.

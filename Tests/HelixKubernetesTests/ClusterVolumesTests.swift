@@ -8,7 +8,7 @@ import Testing
 
 @Suite("the list of volumes")
 struct ClusterVolumesTests {
-  private func list(_ volumes: ListedVolume...) throws -> ClusterVolumes {
+  private func parseVolumes(_ volumes: ListedVolume...) throws -> ClusterVolumes {
     try ClusterVolumes(ListedVolume.answer(volumes))
   }
 
@@ -31,10 +31,10 @@ struct ClusterVolumesTests {
       ([:], .unknown("unknown volume type")),
     ]
     for (fields, storage) in cases {
-      #expect(try list(ListedVolume("a/b", on: nil, fields)).entries.map(\.storage) == [storage])
+      #expect(try parseVolumes(ListedVolume("a/b", on: nil, fields)).entries.map(\.storage) == [storage])
     }
     let pinned = ListedVolume("a/b", [.driver: "driver.longhorn.io", .localPath: ""])
-    #expect(try list(pinned).entries.map(\.storage) == [.nodeLocal("worker-1")])
+    #expect(try parseVolumes(pinned).entries.map(\.storage) == [.nodeLocal("worker-1")])
   }
 
   @Test("resolves the ID and the domain name of a node")
@@ -57,7 +57,7 @@ struct ClusterVolumesTests {
 
   @Test("lists retained volumes, but not ephemeral, unclaimed or reclaimed ones")
   func lastingData() throws {
-    let volumes = try list(
+    let volumes = try parseVolumes(
       ListedVolume("a/kept", [.phase: "Released", .reclaimPolicy: "Retain"]),
       ListedVolume("a/reclaimed", [.phase: "Released"]),
       ListedVolume("a/free", [.phase: "Available", .claimName: "", .claimNamespace: ""]),
@@ -68,9 +68,9 @@ struct ClusterVolumesTests {
   @Test("a newer backup does not make a saved plan stale, but a new claim does")
   func summary() throws {
     let summary = ClusterVolumes.fact.summary
-    let planned = summary(try list(ListedVolume("a/b", backupAge: 9000)))
-    #expect(summary(try list(ListedVolume("a/b", backupAge: 60))) == planned)
-    #expect(summary(try list(ListedVolume("a/b"), ListedVolume("a/c"))) != planned)
+    let planned = summary(try parseVolumes(ListedVolume("a/b", backupAge: 9000)))
+    #expect(summary(try parseVolumes(ListedVolume("a/b", backupAge: 60))) == planned)
+    #expect(summary(try parseVolumes(ListedVolume("a/b"), ListedVolume("a/c"))) != planned)
   }
 
   @Test(

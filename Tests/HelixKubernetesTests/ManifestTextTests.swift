@@ -18,7 +18,7 @@ struct ManifestTextTests {
   func roundTrip() throws {
     var random = SeededGenerator(seed: 5)
     let texts = awkwardTexts(1000, seed: 4)
-    let objects = (0..<tries(400)).map { _ in mapping(texts, depth: 3, &random) }
+    let objects = (0..<tries(400)).map { _ in randomMapping(texts, depth: 3, &random) }
     let scratch = try ScratchFolder()
     try scratch.write(objects.map(ManifestText.write).joined(separator: "\0"), to: "objects")
     let result = try run("/usr/bin/python3", ["-c", Self.reader, scratch.file("objects")])
@@ -32,7 +32,7 @@ struct ManifestTextTests {
     }
   }
 
-  private func mapping(
+  private func randomMapping(
     _ texts: [String], depth: Int, _ random: inout SeededGenerator
   ) -> Mapping {
     var mapping = Mapping()
@@ -56,7 +56,7 @@ struct ManifestTextTests {
       case 3: .text(text + "\n" + text)
       case 4, 5: .text(text)
       case 6: .list((0...2).map { _ in node(texts, depth: depth - 1, &random) })
-      default: .mapping(self.mapping(texts, depth: depth - 1, &random))
+      default: .mapping(self.randomMapping(texts, depth: depth - 1, &random))
       }
     return YAMLNode(value, at: testLocation)
   }

@@ -67,7 +67,7 @@ struct ContainerRestartTests {
   /// Adds a running container with the ID `POD-NAME`.
   ///
   /// If `group` is nil, the pod is not listed in the API.
-  private func add(
+  private func addContainer(
     _ pod: String, _ group: String?, name: String = "main", spec: String = "Always",
     created: Int = 900
   ) throws {
@@ -78,7 +78,7 @@ struct ContainerRestartTests {
   }
 
   /// Runs the restart step, with each wait limited to two polls.
-  private func restart(restoredAt time: Int = 1000, mayDefer: Bool = false) throws -> ProcessResult
+  private func runRestart(restoredAt time: Int = 1000, mayDefer: Bool = false) throws -> ProcessResult
   {
     let inventory = try K3sCaseCluster("server master-1 server\nagent worker-1 agent").inventory
     let cluster = try K3sCluster(try #require(inventory.cluster), inventory: inventory, managed: [])
@@ -99,53 +99,53 @@ struct ContainerRestartTests {
 
   @Test("restarts network plugins first and databases last, once per restore")
   func restartOrder() throws {
-    try add("db", "stateful")
-    try add("db", "stateful", name: "sidecar")
-    try add("dns", "other")
-    try add("network", "host")
-    let result = try restart()
+    try addContainer("db", "stateful")
+    try addContainer("db", "stateful", name: "sidecar")
+    try addContainer("dns", "other")
+    try addContainer("network", "host")
+    let result = try runRestart()
     #expect(result.status == 0, "\(result.all)")
     #expect(try stopCalls() == ["45 network-main", "45 dns-main", "45 db-main", "45 db-sidecar"])
     #expect(try host.read(Self.doneMarker) == "1000\n")
-    #expect(try restart().status == 0 && stopCalls().count == 4)
-    _ = try restart(restoredAt: 1200)
+    #expect(try runRestart().status == 0 && stopCalls().count == 4)
+    _ = try runRestart(restoredAt: 1200)
     #expect(try stopCalls().count == 8)
   }
 
   @Test("skips new containers, jobs, init containers and FUSE servers, but restarts static pods")
   func selection() throws {
-    try add("recent", "other", created: 1001)
-    try add("job", "none", spec: "OnFailure")
-    try add("starting", "other", name: "sidecar", spec: "Never")
-    try add("bucket", "host")
+    try addContainer("recent", "other", created: 1001)
+    try addContainer("job", "none", spec: "OnFailure")
+    try addContainer("starting", "other", name: "sidecar", spec: "Never")
+    try addContainer("bucket", "host")
     try host.write("0::/kubepods/cri-containerd-bucket-main.scope\n", to: "7/cgroup")
     try host.program("ls", #"echo "$ROOT/7/fd:"; echo 'lrwx------ 1 root root 3 -> /dev/fuse'"#)
-    try add("static", nil)
-    let result = try restart()
+    try addContainer("static", nil)
+    let result = try runRestart()
     #expect(result.status == 0 && result.output.contains("shop/job keeps running"), "\(result.all)")
     #expect(try stopCalls() == ["45 static-main"])
   }
 
   @Test("passes the exact arguments to a preStop hook, and ignores its failure")
   func runsPreStopHook() throws {
-    try add("db", "stateful", spec: "Always x7368 x x2a20275cc3a40a")
-    #expect(try restart().status == 0 && stopCalls().count == 1)
+    try addContainer("db", "stateful", spec: "Always x7368 x x2a20275cc3a40a")
+    #expect(try runRestart().status == 0 && stopCalls().count == 1)
     #expect(try host.read("hook") == "<db-main><sh><><* '\\ä\n>")
   }
 
   @Test("restarts the k3s agent only if it started before the restore", arguments: [1970, 2000])
   func restartsStaleAgent(year: Int) throws {
-    try add("dns", "other")
+    try addContainer("dns", "other")
     try startAgent(in: year)
-    #expect(try restart().status == 0)
+    #expect(try runRestart().status == 0)
     #expect(try host.calls.contains("--no-block restart k3s-agent.service") == (year == 1970))
   }
 
   @Test("reports containers that were not replaced and leaves the restart pending")
   func failure() throws {
-    try add("stuck", "other")
-    try add("broken", "other")
-    let result = try restart(mayDefer: true)
+    try addContainer("stuck", "other")
+    try addContainer("broken", "other")
+    let result = try runRestart(mayDefer: true)
     #expect(result.status == 1 && (try? host.read(Self.doneMarker)) == nil)
     #expect(result.output.contains("shop/stuck did not stop"))
     #expect(result.output.contains("shop/broken did not start again"))
@@ -155,18 +155,18 @@ struct ContainerRestartTests {
     "postpones the restart while the API is unavailable",
     arguments: [true, false])
   func withoutAPI(mayDefer: Bool) throws {
-    try add("dns", "other")
+    try addContainer("dns", "other")
     try host.remove("specs")
-    #expect(try restart(mayDefer: mayDefer).status == (mayDefer ? 0 : 2))
+    #expect(try runRestart(mayDefer: mayDefer).status == (mayDefer ? 0 : 2))
     #expect(try stopCalls().isEmpty)
     #expect((try? host.read(Self.doneMarker)) == nil)
   }
 
   @Test("does nothing if the datastore was not restored")
   func withoutRestore() throws {
-    try add("dns", "other")
+    try addContainer("dns", "other")
     try startAgent(in: 1970)
-    #expect(try restart(restoredAt: 0).status == 0)
+    #expect(try runRestart(restoredAt: 0).status == 0)
     #expect(try host.calls.allSatisfy { $0.hasPrefix("show ") })
   }
 

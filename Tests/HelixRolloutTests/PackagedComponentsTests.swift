@@ -56,13 +56,13 @@ struct PackagedComponentsTests {
     ])
   }
 
-  private func record(_ rows: String...) throws {
+  private func recordBaseline(_ rows: String...) throws {
     try setAPIResponse(rows)
     let result = try run(components.recordBaseline)
     try #require(result.status == 0, "\(result.all)")
   }
 
-  private func check(_ rows: String...) throws -> ProcessResult {
+  private func runCheck(_ rows: String...) throws -> ProcessResult {
     if rows.isEmpty { try host.remove("api") } else { try setAPIResponse(rows) }
     let id = StepID(ResourceAddress(host: "master-1", kind: ComponentCheck.kind), "check")
     return try run(components.check(id).instructions[0])
@@ -72,16 +72,16 @@ struct PackagedComponentsTests {
 
   @Test("reports the failing pod and the cause, and fails until the component is repaired")
   func imageCannotBePulled() throws {
-    try record(Self.availableRow)
-    let failed = try check(
+    try recordBaseline(Self.availableRow)
+    let failed = try runCheck(
       Self.unavailableRow, "pod|coredns-5d7-x2k|worker-1|Pending|False|||    ErrImagePull not found"
     )
     #expect(failed.status == 1 && isPending)
     #expect(failed.output.contains("coredns-5d7-x2k on worker-1: ErrImagePull not found"))
     #expect(try host.ask(K3sHostState.fact).hasPendingComponentCheck)
-    try record(Self.unavailableRow)
-    #expect(try check(Self.unavailableRow).status == 1)
-    #expect(try check(Self.availableRow).status == 0)
+    try recordBaseline(Self.unavailableRow)
+    #expect(try runCheck(Self.unavailableRow).status == 1)
+    #expect(try runCheck(Self.availableRow).status == 0)
     #expect(!isPending)
   }
 
@@ -89,13 +89,13 @@ struct PackagedComponentsTests {
     "does not count an outdated replica as available",
     arguments: ["workload|coredns|2|1|1|1|1|1|", "workload|coredns|2|2|1|2|1|1|"])
   func oldReplica(row: String) throws {
-    try record(Self.availableRow)
-    #expect(try check(row).status == 1)
+    try recordBaseline(Self.availableRow)
+    #expect(try runCheck(row).status == 1)
   }
 
   @Test("waits until k3s has written and applied its manifest", arguments: [true, false])
   func waitsForManifest(isWritten: Bool) throws {
-    try record(Self.availableRow)
+    try recordBaseline(Self.availableRow)
     let file = "\(Self.manifests)/coredns.yaml"
     if isWritten {
       try host.write("new", to: file)
@@ -103,22 +103,22 @@ struct PackagedComponentsTests {
       try host.setModificationTime(of: file, to: "2000-01-01")
     }
     try setAPIResponse([Self.unavailableRow], to: "later")
-    #expect(try check(Self.availableRow).status == 1)
+    #expect(try runCheck(Self.availableRow).status == 1)
   }
 
   @Test("ignores components that were already unavailable or are now disabled")
   func ignoresUnavailableOrDisabled() throws {
-    try record(Self.unavailableRow)
-    #expect(try check(Self.unavailableRow).status == 0)
-    try record(Self.availableRow)
+    try recordBaseline(Self.unavailableRow)
+    #expect(try runCheck(Self.unavailableRow).status == 0)
+    try recordBaseline(Self.availableRow)
     try host.remove("\(Self.manifests)/coredns.yaml")
-    #expect(try check(Self.unavailableRow).status == 0)
+    #expect(try runCheck(Self.unavailableRow).status == 0)
   }
 
   @Test("leaves the check pending if the API does not respond")
   func staysPendingWithoutAPI() throws {
-    try record(Self.availableRow)
-    #expect(try check().status == 3)
+    try recordBaseline(Self.availableRow)
+    #expect(try runCheck().status == 3)
     #expect(isPending)
   }
 
@@ -128,8 +128,8 @@ struct PackagedComponentsTests {
   func requiresTraefikJob(isLastServer: Bool) throws {
     try host.write("", to: "\(Self.manifests)/traefik.yaml")
     let traefik = "workload|traefik|1|1|1|1|1|1|"
-    try record(traefik, "chart|traefik|1", "job|helm-install-traefik|a|1")
-    let result = try check(
+    try recordBaseline(traefik, "chart|traefik|1", "job|helm-install-traefik|a|1")
+    let result = try runCheck(
       traefik, "chart|traefik|2", "job|helm-install-traefik|b|", "version|new",
       isLastServer ? "version|new" : "version|old",
       "log|Error: failed to fetch https://10.43.0.1:443/static/charts/traefik.tgz : 404 Not Found")

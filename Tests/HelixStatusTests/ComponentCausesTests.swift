@@ -9,7 +9,7 @@ struct ComponentCausesTests {
   ///
   /// The columns are kind, name, generations, suspend, Ready, Stalled, reason, dependsOn, source, revision, inventory,
   /// and the observed generation of the Ready condition.
-  private func row(
+  private func componentRow(
     _ kind: String, _ name: String, ready: String, stalled: String = "", reason: String = "",
     dependsOn: String = "", source: String = "", revision: String = "", inventory: String = "",
     suspend: String = "", observedGeneration: String = "3"
@@ -29,20 +29,20 @@ struct ComponentCausesTests {
     let report = try #require(
       ComponentCauses(
         ComponentState.read([
-          row("GitRepository", "home", ready: "True", revision: "main@2"),
-          row(
+          componentRow("GitRepository", "home", ready: "True", revision: "main@2"),
+          componentRow(
             "Kustomization", "apps", ready: "False", reason: "HealthCheckFailed", source: "home",
             revision: "main@1",
             inventory: "apps_nginx_helm.toolkit.fluxcd.io_HelmRelease apps_web__ConfigMap"),
-          row("HelmRelease", "nginx", ready: "False", stalled: "True", reason: "RetriesExceeded"),
-          row("HelmRelease", "loki", ready: "Unknown", reason: "Progressing"),
-          row(
+          componentRow("HelmRelease", "nginx", ready: "False", stalled: "True", reason: "RetriesExceeded"),
+          componentRow("HelmRelease", "loki", ready: "Unknown", reason: "Progressing"),
+          componentRow(
             "HelmRelease", "shop", ready: "False", reason: "DependencyNotReady",
             dependsOn: "/nginx "),
-          row("HelmRelease", "idle", ready: "True", suspend: "true"),
-          row("HelmRelease", "old", ready: "True", observedGeneration: "2"),
+          componentRow("HelmRelease", "idle", ready: "True", suspend: "true"),
+          componentRow("HelmRelease", "old", ready: "True", observedGeneration: "2"),
           // This Kustomization has never been ready, so the objects in its inventory are not the cause.
-          row(
+          componentRow(
             "Kustomization", "broken", ready: "False", reason: "BuildFailed", source: "home",
             inventory: "apps_idle_helm.toolkit.fluxcd.io_HelmRelease", observedGeneration: "-1"),
         ])
@@ -57,10 +57,10 @@ struct ComponentCausesTests {
   @Test("reports a chart as failed only if its Job has failed, regardless of restarts")
   func charts() throws {
     let rows = [
-      row("HelmChart", "good", ready: "", observedGeneration: ""),
-      row("HelmChart", "bad", ready: "", observedGeneration: ""),
-      row("HelmChart", "new", ready: "", observedGeneration: ""),
-      row("HelmChart", "lost", ready: "", observedGeneration: ""),
+      componentRow("HelmChart", "good", ready: "", observedGeneration: ""),
+      componentRow("HelmChart", "bad", ready: "", observedGeneration: ""),
+      componentRow("HelmChart", "new", ready: "", observedGeneration: ""),
+      componentRow("HelmChart", "lost", ready: "", observedGeneration: ""),
       ["installer", "apps", "helm-install-lost", "", "True"],
       ["installer", "apps", "helm-install-good", "True", ""],
       ["installer", "apps", "helm-install-bad", "", ""],

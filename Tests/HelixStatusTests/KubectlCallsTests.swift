@@ -19,16 +19,16 @@ struct KubectlCallsTests {
     let requests = try Project.load(request, catalogue: .all, reader: DiskSourceReader()).desired
       .requiredFacts
     for server: HostName in ["master-1", "master-2", "master-3"] {
-      let calls = try calls(for: try #require(requests[server]))
+      let calls = try kubectlCalls(for: try #require(requests[server]))
       #expect((1...3).contains(calls.count), "\(calls)")
     }
   }
 
   @Test("status calls kubectl seven times on the first server and once on each other server")
   func status() throws {
-    let rounds = try fixture("snapshot-too-old").observe().rounds
+    let rounds = try statusCase("snapshot-too-old").observe().rounds
     let counts = try ["master-1", "master-2", "master-3"].map { (server: HostName) in
-      try rounds.compactMap { $0[server] }.flatMap(calls).count
+      try rounds.compactMap { $0[server] }.flatMap(kubectlCalls).count
     }
     #expect(counts == [7, 1, 1])
   }
@@ -39,14 +39,14 @@ struct KubectlCallsTests {
     #expect(hosts.allSatisfy { host in hosts.count { $0 == host } <= 2 })
   }
 
-  private func fixture(_ name: String) throws -> StatusCase {
+  private func statusCase(_ name: String) throws -> StatusCase {
     try #require(StatusCase.all.first { $0.testDescription == name })
   }
 
   /// Runs the fact scripts against a kubectl stub, and returns the kubectl calls.
   ///
   /// The stub simulates a cluster with Flux, charts, UpgradePlans and a failed Job pod.
-  private func calls(for requests: [FactRequest]) throws -> [String] {
+  private func kubectlCalls(for requests: [FactRequest]) throws -> [String] {
     let root = try ScratchFolder()
     try root.program(
       "#!/bin/sh\nprintf '%s\\n' Id=k3s.service ActiveState=active ''\n", "bin/systemctl")

@@ -15,20 +15,20 @@ struct StatusBackupTests {
 
   @Test("warns about a failed backup only if no later backup has completed")
   func failures() throws {
-    let old = backup("Completed", Self.yesterday)
-    let running = backup("InProgress", "2023-11-14T22:00:00Z")
+    let old = backupRow("Completed", Self.yesterday)
+    let running = backupRow("InProgress", "2023-11-14T22:00:00Z")
     for phase in ["Failed", "PartiallyFailed"] {
       #expect(
-        try warnings(schedule(), backup(phase, Self.today), old, running) == [Self.failedSummary])
+        try warnings(scheduleRow(), backupRow(phase, Self.today), old, running) == [Self.failedSummary])
     }
-    let recovered = backup("Completed", Self.today)
-    #expect(try warnings(schedule(), recovered, backup("Failed", Self.yesterday)) == [])
+    let recovered = backupRow("Completed", Self.today)
+    #expect(try warnings(scheduleRow(), recovered, backupRow("Failed", Self.yesterday)) == [])
   }
 
   @Test("reports the validation error of a backup that never started")
   func failedValidation() throws {
-    let invalid = backup("FailedValidation", "", message: "no location")
-    let status = try report([schedule(), invalid, backup("Completed", Self.today)])
+    let invalid = backupRow("FailedValidation", "", message: "no location")
+    let status = try report([scheduleRow(), invalid, backupRow("Completed", Self.today)])
     #expect(status.isHealthy)
     #expect(
       status.problems.map(\.reason) == [
@@ -38,29 +38,29 @@ struct StatusBackupTests {
 
   @Test("a backup is overdue once the schedule's longest interval plus five hours has passed")
   func lateBackups() throws {
-    #expect(try warnings(schedule(), backup("Completed", "2023-11-13T17:13:20Z")) == [])
-    let late = backup("Completed", "2023-11-13T17:13:19Z")
-    #expect(try warnings(schedule(), late) == [Self.overdueSummary])
+    #expect(try warnings(scheduleRow(), backupRow("Completed", "2023-11-13T17:13:20Z")) == [])
+    let late = backupRow("Completed", "2023-11-13T17:13:19Z")
+    #expect(try warnings(scheduleRow(), late) == [Self.overdueSummary])
     #expect(
-      try warnings(schedule(), late, backup("InProgress", Self.today)) == [Self.overdueSummary])
-    #expect(try warnings(schedule("@weekly"), late) == [])
-    #expect(try warnings(schedule(paused: "true"), late) == [])
+      try warnings(scheduleRow(), late, backupRow("InProgress", Self.today)) == [Self.overdueSummary])
+    #expect(try warnings(scheduleRow("@weekly"), late) == [])
+    #expect(try warnings(scheduleRow(paused: "true"), late) == [])
   }
 
   @Test("gives a schedule time to complete a backup before reporting it as overdue")
   func noCompletedBackup() throws {
-    #expect(try warnings(schedule(created: Self.today)) == [])
-    #expect(try warnings(schedule(lastRun: Self.today)) == [])
-    #expect(try warnings(schedule()) == [Self.overdueSummary])
-    let stuck = backup("InProgress", Self.yesterday)
-    #expect(try warnings(schedule(lastRun: Self.today), stuck) == [Self.overdueSummary])
+    #expect(try warnings(scheduleRow(created: Self.today)) == [])
+    #expect(try warnings(scheduleRow(lastRun: Self.today)) == [])
+    #expect(try warnings(scheduleRow()) == [Self.overdueSummary])
+    let stuck = backupRow("InProgress", Self.yesterday)
+    #expect(try warnings(scheduleRow(lastRun: Self.today), stuck) == [Self.overdueSummary])
   }
 
   @Test("ignores manual backups and backups of other schedules")
   func otherBackups() throws {
-    let weekly = backup("Completed", Self.today, of: "weekly")
+    let weekly = backupRow("Completed", Self.today, of: "weekly")
     #expect(
-      try warnings(schedule(), weekly, backup("Failed", Self.today, of: "")) == [
+      try warnings(scheduleRow(), weekly, backupRow("Failed", Self.today, of: "")) == [
         Self.overdueSummary
       ])
   }
@@ -68,11 +68,11 @@ struct StatusBackupTests {
   @Test("warns if a schedule cannot be checked or backups cannot be listed")
   func warnsIfBackupsCannotBeChecked() throws {
     #expect(
-      try warnings(schedule("nightly", phase: "FailedValidation")) == [
+      try warnings(scheduleRow("nightly", phase: "FailedValidation")) == [
         "Velero Schedule velero/daily is invalid and creates no backups"
       ])
     #expect(
-      try warnings(schedule("0 0 30 2 *")) == [
+      try warnings(scheduleRow("0 0 30 2 *")) == [
         "cannot determine whether the backup of Velero Schedule velero/daily is overdue"
       ])
     #expect(try warnings("backups-unlisted error: timeout") == ["cannot list Velero's backups"])
@@ -104,7 +104,7 @@ struct StatusBackupTests {
     }
   }
 
-  private func schedule(
+  private func scheduleRow(
     _ expression: String = "0 2 * * *", phase: String = "Enabled",
     created: String = StatusBackupTests.longAgo, lastRun: String = "", paused: String = ""
   ) -> String {
@@ -113,7 +113,7 @@ struct StatusBackupTests {
   }
 
   /// Returns the row of a Backup that was created an hour ago, as if synchronised from storage.
-  private func backup(
+  private func backupRow(
     _ phase: String, _ started: String, of schedule: String = "daily", message: String = ""
   ) -> String {
     let created = "2023-11-14T21:13:20Z"

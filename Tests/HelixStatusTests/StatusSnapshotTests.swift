@@ -12,7 +12,7 @@ struct StatusSnapshotTests {
   private static let hour = 3600
 
   /// Returns the fact's output for a snapshot and an etcd member of the given ages in seconds.
-  private func answer(age: Int?, memberAge: Int = 9999 * hour, _ settings: String = "") -> String {
+  private func scheduleOutput(age: Int?, memberAge: Int = 9999 * hour, _ settings: String = "") -> String {
     "\(settings)\nmember-since \(StatusCase.now - memberAge)\n"
       + (age.map { "saved \(StatusCase.now - $0)\n" } ?? "") + "asked\n"
   }
@@ -37,49 +37,49 @@ struct StatusSnapshotTests {
   @Test("a snapshot is overdue 90 minutes after the schedule's longest interval")
   func limit() throws {
     let limit = 12 * Self.hour + 5400
-    #expect(try warnings(answer(age: limit)) == [])
-    #expect(try warnings(answer(age: limit + 1)) == [Self.overdue])
-    #expect(try warnings(answer(age: 3 * Self.hour, "schedule @hourly")) == [Self.overdue])
-    #expect(try warnings(answer(age: 72 * Self.hour, "schedule CRON_TZ=UTC 0 2 * * 1-5")) == [])
+    #expect(try warnings(scheduleOutput(age: limit)) == [])
+    #expect(try warnings(scheduleOutput(age: limit + 1)) == [Self.overdue])
+    #expect(try warnings(scheduleOutput(age: 3 * Self.hour, "schedule @hourly")) == [Self.overdue])
+    #expect(try warnings(scheduleOutput(age: 72 * Self.hour, "schedule CRON_TZ=UTC 0 2 * * 1-5")) == [])
   }
 
   @Test("a new or restored cluster has one interval for its first snapshot")
   func youngCluster() throws {
-    #expect(try warnings(answer(age: nil, memberAge: 13 * Self.hour)) == [])
-    #expect(try warnings(answer(age: 99 * Self.hour, memberAge: Self.hour)) == [])
-    #expect(try warnings(answer(age: nil, memberAge: 14 * Self.hour)) == [Self.overdue])
+    #expect(try warnings(scheduleOutput(age: nil, memberAge: 13 * Self.hour)) == [])
+    #expect(try warnings(scheduleOutput(age: 99 * Self.hour, memberAge: Self.hour)) == [])
+    #expect(try warnings(scheduleOutput(age: nil, memberAge: 14 * Self.hour)) == [Self.overdue])
   }
 
   @Test("a new server does not hide the missing snapshots of older servers")
   func newServer() throws {
-    let status = try report(answer(age: nil, memberAge: 60), answer(age: 30 * Self.hour))
+    let status = try report(scheduleOutput(age: nil, memberAge: 60), scheduleOutput(age: 30 * Self.hour))
     #expect(status.isHealthy && status.problems.map(\.summary) == [Self.overdue])
     #expect(status.latestSnapshot?.server == "master-2")
   }
 
   @Test("expects no snapshots if they are disabled, or with SQLite")
   func noSchedule() throws {
-    #expect(try warnings(answer(age: 99 * Self.hour, "disabled")) == [])
-    #expect(try warnings(answer(age: 99 * Self.hour), of: "sqlite") == [])
+    #expect(try warnings(scheduleOutput(age: 99 * Self.hour, "disabled")) == [])
+    #expect(try warnings(scheduleOutput(age: 99 * Self.hour), of: "sqlite") == [])
   }
 
   @Test("uses the reachable servers while another server is down")
   func unreachableServer() throws {
-    #expect(try warnings(answer(age: Self.hour), of: "server-down") == [])
-    #expect(try warnings(answer(age: 99 * Self.hour), of: "server-down") == [Self.overdue])
+    #expect(try warnings(scheduleOutput(age: Self.hour), of: "server-down") == [])
+    #expect(try warnings(scheduleOutput(age: 99 * Self.hour), of: "server-down") == [Self.overdue])
   }
 
   @Test("warns about a schedule that k3s ignores")
   func invalidSchedule() throws {
     #expect(
-      try warnings(answer(age: 60, "schedule 0 0 * * 7")) == [
+      try warnings(scheduleOutput(age: 60, "schedule 0 0 * * 7")) == [
         "k3s saves no scheduled snapshots on master-1"
       ])
   }
 
   // MARK: - The script
 
-  private func read(config: String, files: [String]) throws -> SnapshotSchedule {
+  private func readSchedule(config: String, files: [String]) throws -> SnapshotSchedule {
     let host = try ShellHost()
     try host.stub("systemctl", "true")
     try host.write(
@@ -98,18 +98,18 @@ struct StatusSnapshotTests {
     ]
     let files = names.map { "var/lib/rancher/k3s/server/db/snapshots/\($0)" }
     #expect(
-      try read(config: "", files: files)
+      try readSchedule(config: "", files: files)
         == SnapshotSchedule(
           expression: "0 */12 * * *", memberSince: 1_600_000_000, savedAt: 1_700_000_002))
   }
 
   @Test("reads the schedule and the directory that are in effect on the host")
   func hostSettings() throws {
-    let custom = try read(
+    let custom = try readSchedule(
       config: "etcd-snapshot-schedule-cron: '*/5 * * * *'\netcd-snapshot-dir: $ROOT/my backups\n",
       files: ["my backups/kept-a-1700000004.sqlite.tar"])
     #expect(custom.expression == "*/5 * * * *" && custom.savedAt == 1_700_000_004)
-    let disabled = try read(config: "etcd-disable-snapshots: true\n", files: [])
+    let disabled = try readSchedule(config: "etcd-disable-snapshots: true\n", files: [])
     #expect(disabled.expression == nil && disabled.savedAt == nil)
   }
 }

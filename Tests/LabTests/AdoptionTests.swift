@@ -72,7 +72,7 @@ extension EndToEndTests {
       try cluster.kubectl("delete pods --all")
       try adoption.helix("node", "remove", "--auto-approve", cluster.agent.name)
       try adoption.expectUninstalled(cluster.agent)
-      #expect(try adoption.versions().keys.sorted() == cluster.servers.map(\.name))
+      #expect(try adoption.nodeVersions().keys.sorted() == cluster.servers.map(\.name))
     }
 
     @Test("xanmanning.k3s: rolls back the failed migration of an agent running as k3s.service")
@@ -218,7 +218,7 @@ private struct Adoption {
   }
 
   /// Returns the k3s version of each Node.
-  func versions() throws -> [String: String] { try workingCopy.releases(from: "master-1") }
+  func nodeVersions() throws -> [String: String] { try workingCopy.releases(from: "master-1") }
 
   /// Runs a command that must succeed.
   @discardableResult
@@ -260,7 +260,7 @@ private struct Adoption {
     #expect(plan.output.contains("No changes."), "\(plan.all)")
     try workingCopy.expectAllNodesReady()
     let expected = Dictionary(uniqueKeysWithValues: cluster.nodes.map { ($0.name, version) })
-    #expect(try versions() == expected)
+    #expect(try nodeVersions() == expected)
     let now = try cluster.nodes.map(cluster.preservedState(on:))
     #expect(now == originalNodeState)
     #expect(try cluster.podData() == podData)

@@ -27,7 +27,7 @@ extension EndToEndTests {
     @Test("installs only verified age identities, and keeps Secrets in sync with their manifests")
     func bootstrap() throws {
       _ = try lab.shell("master-1", "k3s kubectl delete namespace flux-system --ignore-not-found")
-      let recipient = try prepare()
+      let recipient = try prepareSecrets()
       let watch = ProcessWatch(for: ["canary-c0ffee-of-github"])
       let applied = try workingCopy.helix("secrets", "bootstrap", "--auto-approve")
       watch.end()
@@ -37,13 +37,13 @@ extension EndToEndTests {
       // Join the plan's wrapped lines.
       let shown = applied.output.replacing(/\n */, with: " ")
       #expect(shown.contains("‹secret age identities›: \(recipient), opens 1 file"), "\(shown)")
-      #expect(try secret("github", "{.data.token}|base64 -d") == "canary-c0ffee-of-github")
-      #expect(try secret("github", "{.metadata.labels.app}") == "flux")
-      #expect(try secret("sops-age", "{.data.age\\.agekey}|base64 -d").contains(try identity()))
+      #expect(try readSecretField("github", "{.data.token}|base64 -d") == "canary-c0ffee-of-github")
+      #expect(try readSecretField("github", "{.metadata.labels.app}") == "flux")
+      #expect(try readSecretField("sops-age", "{.data.age\\.agekey}|base64 -d").contains(try readAgeIdentity()))
       #expect(!applied.all.contains("canary-c0ffee"))
-      #expect(!applied.all.contains(try identity()))
+      #expect(!applied.all.contains(try readAgeIdentity()))
       for name in ["github", "sops-age"] {
-        #expect(try secret(name, "{.metadata.annotations}").isEmpty)
+        #expect(try readSecretField(name, "{.metadata.annotations}").isEmpty)
       }
       let again = try workingCopy.helix("secrets", "bootstrap", "--auto-approve")
       #expect(again.status == 0, "\(again.all)")
@@ -58,20 +58,20 @@ extension EndToEndTests {
     @Test("does not install unrelated keys from the operator's key file")
     func unrelatedKey() throws {
       _ = try lab.shell("master-1", "k3s kubectl delete namespace flux-system --ignore-not-found")
-      _ = try prepare()
-      let projectKey = try identity()
-      try FileManager.default.removeItem(at: file(".age.key"))
+      _ = try prepareSecrets()
+      let projectKey = try readAgeIdentity()
+      try FileManager.default.removeItem(at: fileURL(".age.key"))
       try #require(try workingCopy.helix("secrets", "keygen").status == 0)
-      let unrelated = try identity()
-      try FileManager.default.removeItem(at: file(".age.key"))
+      let unrelated = try readAgeIdentity()
+      try FileManager.default.removeItem(at: fileURL(".age.key"))
       try workingCopy.editClusterFile { $0 = $0.replacing("  identity: .age.key\n", with: "") }
       try workingCopy.writeSecret("sops/age/keys.txt", "\(unrelated)\n\(projectKey)")
 
-      let home = "XDG_CONFIG_HOME=\(file("secrets").path)"
+      let home = "XDG_CONFIG_HOME=\(fileURL("secrets").path)"
       let applied = try workingCopy.runInLab(
         "env", [home, helixInfra, "secrets", "bootstrap", "--auto-approve"])
       try #require(applied.status == 0, "\(applied.all)")
-      let installed = try secret("sops-age", "{.data.age\\.agekey}|base64 -d")
+      let installed = try readSecretField("sops-age", "{.data.age\\.agekey}|base64 -d")
       #expect(installed.contains(projectKey))
       #expect(!installed.contains(unrelated))
     }
@@ -90,13 +90,13 @@ extension EndToEndTests {
       let applied = try workingCopy.helix("secrets", "bootstrap", "--auto-approve")
       #expect(applied.status == 0, "\(applied.all)")
       #expect(applied.output.contains("‹different value›"), "\(applied.all)")
-      #expect(try secret("github", "{.data.token}|base64 -d") == "canary-c0ffee-of-github")
-      #expect(try secret("github", "{.metadata.annotations}").isEmpty)
+      #expect(try readSecretField("github", "{.data.token}|base64 -d") == "canary-c0ffee-of-github")
+      #expect(try readSecretField("github", "{.metadata.annotations}").isEmpty)
     }
 
     /// Checks that bootstrap refuses an identity that cannot decrypt the repository's files.
     private func expectUnverifiedIdentityRefused() throws {
-      try FileManager.default.removeItem(at: file(".age.key"))
+      try FileManager.default.removeItem(at: fileURL(".age.key"))
       let other = try workingCopy.helix("secrets", "keygen")
       try #require(other.status == 0, "\(other.all)")
       let refused = try workingCopy.helix("secrets", "bootstrap", "--auto-approve")
@@ -110,8 +110,8 @@ extension EndToEndTests {
 
 extension EndToEndTests.BootstrapTests {
   /// Creates an age identity, a SOPS creation rule and an encrypted Secret, and returns the public key.
-  private func prepare() throws -> String {
-    let cluster = file("inventory/cluster.yaml")
+  private func prepareSecrets() throws -> String {
+    let cluster = fileURL("inventory/cluster.yaml")
     let text = try String(contentsOf: cluster, encoding: .utf8)
     try workingCopy.write(
       text + """
@@ -142,16 +142,16 @@ extension EndToEndTests.BootstrapTests {
     return recipient
   }
 
-  private func file(_ path: String) -> URL { workingCopy.folder.appendingPathComponent(path) }
+  private func fileURL(_ path: String) -> URL { workingCopy.folder.appendingPathComponent(path) }
 
   /// Returns the private key from `.age.key`.
-  private func identity() throws -> String {
-    let lines = try String(contentsOf: file(".age.key"), encoding: .utf8).split(separator: "\n")
+  private func readAgeIdentity() throws -> String {
+    let lines = try String(contentsOf: fileURL(".age.key"), encoding: .utf8).split(separator: "\n")
     return String(try #require(lines.last))
   }
 
   /// Reads a field of a Secret with kubectl; `query` is a JSONPath, optionally followed by `|` and a filter command.
-  private func secret(_ name: String, _ query: String) throws -> String {
+  private func readSecretField(_ name: String, _ query: String) throws -> String {
     let parts = query.split(separator: "|").map(String.init)
     let pipe = parts.count > 1 ? "| \(parts[1])" : ""
     let result = try lab.shell(

@@ -15,7 +15,7 @@ extension EndToEndTests {
 
     @Test("upgrades through system-upgrade-controller without losing an acknowledged write")
     func upgradesWithController() throws {
-      try configure("controller: { version: v0.13.4 }")
+      try configureUpgrade("controller: { version: v0.13.4 }")
       try workingCopy.editClusterFile { text in
         text = text.replacingOccurrences(
           of: "  artifacts:",
@@ -35,13 +35,13 @@ extension EndToEndTests {
       // Also upgrade the controller. The newest version cannot decode drain timeouts written for the oldest version.
       try workingCopy.setRelease(Lab.nextMinorRelease)
       let channel = try workingCopy.channel(to: Lab.nextMinorRelease)
-      try configure("controller: { version: v0.20.1 }\n  channel: \(channel)")
+      try configureUpgrade("controller: { version: v0.20.1 }\n  channel: \(channel)")
       try upgrade(to: Lab.nextMinorRelease)
 
       try writer.expectNoLostWrites()
     }
 
-    private func configure(_ settings: String) throws {
+    private func configureUpgrade(_ settings: String) throws {
       try workingCopy.setUpgradeSection(
         """
           strategy: controller

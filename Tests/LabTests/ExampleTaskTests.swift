@@ -35,67 +35,67 @@ extension EndToEndTests {
 
     private func install() throws {
       let results = [
-        try task("setup"), try task("apply", "--auto-approve"),
-        try task("plan", "--detailed-exitcode"), try task("status"),
+        try runTask("setup"), try runTask("apply", "--auto-approve"),
+        try runTask("plan", "--detailed-exitcode"), try runTask("status"),
       ]
       // Ignore the slow-disk warning, which depends on the machine's load.
       let lines = results.flatMap { $0.all.components(separatedBy: "\n") }
       #expect(lines.filter { $0.contains("warning:") && !$0.contains("too slow for etcd") } == [])
       try workingCopy.kubectl("get namespace apps")
       try workingCopy.kubectl("-n flux-system delete secret sops-age")
-      try task("bootstrap", "--auto-approve")
+      try runTask("bootstrap", "--auto-approve")
       try workingCopy.kubectl("-n flux-system get secret sops-age")
     }
 
     private func upgrade() throws {
       try workingCopy.setRelease(Lab.patchRelease)
-      try task("upgrade", "--auto-approve")
-      try task("upgrade:status")
+      try runTask("upgrade", "--auto-approve")
+      try runTask("upgrade:status")
       try workingCopy.expectAllNodesRun(Lab.patchRelease)
-      try task("os-update", "--auto-approve")
+      try runTask("os-update", "--auto-approve")
     }
 
     private func activateClouds() throws {
       try edit("inventory/clouds/aws.yaml", replacing: "agents: 2", with: "agents: 1")
-      try task("setup:clouds", "--auto-approve")
-      let secrets = try text(of: "secrets/cluster.sops.yaml")
-      try task("setup:aws", "--auto-approve")
-      #expect(try text(of: "secrets/cluster.sops.yaml") == secrets)
-      try task("apply", "--auto-approve")
-      try task("snapshot", "--auto-approve")
+      try runTask("setup:clouds", "--auto-approve")
+      let secrets = try fileText(of: "secrets/cluster.sops.yaml")
+      try runTask("setup:aws", "--auto-approve")
+      #expect(try fileText(of: "secrets/cluster.sops.yaml") == secrets)
+      try runTask("apply", "--auto-approve")
+      try runTask("snapshot", "--auto-approve")
     }
 
     private func failOverAndBack() throws {
-      try task("failover:status")
-      try task("failover:plan", "--planned")
-      let moved = try task("failover:apply", "--planned", "--auto-approve")
+      try runTask("failover:status")
+      try runTask("failover:plan", "--planned")
+      let moved = try runTask("failover:apply", "--planned", "--auto-approve")
       #expect(!moved.all.contains("no playbook includes"), "\(moved.all)")
       let written = try lab.shell("master-2", "k3s kubectl -n apps create configmap from-ec2")
       try #require(written.status == 0, "\(written.all)")
-      let back = try task("failover:back", "--auto-approve")
+      let back = try runTask("failover:back", "--auto-approve")
       #expect(back.all.contains("terminates the instances of "), "\(back.all)")
       try workingCopy.kubectl("-n apps get configmap from-ec2")
-      try task("apply", "--auto-approve")
+      try runTask("apply", "--auto-approve")
     }
 
     /// Adds a Linode in a fixed-size pool, because the tests do not build helix-autoscaler.
     private func addLinode() throws {
       try edit("inventory/linode.yaml", replacing: "maximum: 5", with: "minimum: 1\n    maximum: 1")
-      try task("linode", "--auto-approve")
+      try runTask("linode", "--auto-approve")
       #expect(linode.machines.map(\.name) == ["burst-1"])
       try workingCopy.expectAllNodesReady(agents: 2)
     }
 
-    private func text(of path: String) throws -> String {
+    private func fileText(of path: String) throws -> String {
       try String(contentsOf: workingCopy.folder.appending(path: path), encoding: .utf8)
     }
 
     private func edit(_ path: String, replacing old: String, with new: String) throws {
-      try workingCopy.write(try text(of: path).replacingOccurrences(of: old, with: new), to: path)
+      try workingCopy.write(try fileText(of: path).replacingOccurrences(of: old, with: new), to: path)
     }
 
     @discardableResult
-    private func task(_ name: String, _ arguments: String...) throws -> ProcessResult {
+    private func runTask(_ name: String, _ arguments: String...) throws -> ProcessResult {
       let environment = moto.environment.merging([
         "PATH": "\(repository.path)/Tests/Doubles/AWS:\(moto.environment["PATH"] ?? "")",
         "LAB_FOLDER": lab.folder.path, "LAB_NAME": lab.name, "LAB_SPARE": "master-2 master-3",

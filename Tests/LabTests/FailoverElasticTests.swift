@@ -14,14 +14,14 @@ extension EndToEndTests {
       site.environment["LAB_SPARE"] = "worker-3 worker-4 worker-2"
     }
 
-    private func instance(of group: String) throws -> String {
+    private func instanceID(of group: String) throws -> String {
       try site.aws(
         "autoscaling", "describe-auto-scaling-groups", "--auto-scaling-group-names",
         "\(Self.group)-\(group)",
         "--query", "AutoScalingGroups[].Instances[].InstanceId", "--output", "text")
     }
 
-    private func node(_ name: String, _ fields: String) throws -> String {
+    private func nodeFields(_ name: String, _ fields: String) throws -> String {
       try site.kubectl("worker-3", "get node \(name) -o 'jsonpath=\(fields)'")
     }
 
@@ -34,15 +34,15 @@ extension EndToEndTests {
       let moved = try site.failover("apply", "--planned", "--auto-approve", "pilot-light")
       try #require(!moved.errors.contains("was not started"), "\(moved.all)")
       try site.kubectl("worker-3", "-n kube-system get deployment cluster-autoscaler-aws")
-      let server = try instance(of: "servers")
+      let server = try instanceID(of: "servers")
       #expect(
-        try node("pilot-light-server-1", "{.spec.providerID}").wholeMatch(
+        try nodeFields("pilot-light-server-1", "{.spec.providerID}").wholeMatch(
           of: Regex("aws:///eu-.+/\(server)")) != nil)
 
       try site.aws(
         "autoscaling", "set-desired-capacity", "--auto-scaling-group-name", "\(Self.group)-elastic",
         "--desired-capacity", "1")
-      let elastic = try instance(of: "elastic")
+      let elastic = try instanceID(of: "elastic")
       _ = try site.lab.shell(
         "worker-3",
         "timeout 600 sh -c 'until k3s kubectl wait --for=condition=Ready node/\(elastic); do sleep 2; done'"
@@ -50,7 +50,7 @@ extension EndToEndTests {
       let fields =
         #"{.status.conditions[?(@.type=="Ready")].status} {.spec.taints[?(@.value=="true")].key} {.spec.providerID}"#
       #expect(
-        try node(elastic, fields).wholeMatch(
+        try nodeFields(elastic, fields).wholeMatch(
           of: Regex("True helix.infra/elastic aws:///eu-.+/\(elastic)")) != nil)
       let userData = try site.lab.shell("worker-2", "cat /var/lib/cloud/instance/cloud-config.txt")
         .output
@@ -61,20 +61,20 @@ extension EndToEndTests {
       )
       let cleanup = try site.lab.shell("worker-3", "systemctl start helix-elastic-nodes")
       #expect(
-        try cleanup.status == 0 && node(elastic, "{.metadata.name}") == elastic, "\(cleanup.all)")
+        try cleanup.status == 0 && nodeFields(elastic, "{.metadata.name}") == elastic, "\(cleanup.all)")
 
-      let lost = try instance(of: "agents")
+      let lost = try instanceID(of: "agents")
       try site.aws("ec2", "terminate-instances", "--instance-ids", lost)
       _ = try site.lab.shell(
         "worker-3",
         "k3s kubectl wait --for=condition=Ready=Unknown node/pilot-light-agent-1 --timeout=600s")
       try site.failover("apply", "--auto-approve", "pilot-light")
-      let agent = try instance(of: "agents")
+      let agent = try instanceID(of: "agents")
       #expect(
-        try agent != lost && node("pilot-light-agent-1", "{.spec.providerID}").hasSuffix(agent))
+        try agent != lost && nodeFields("pilot-light-agent-1", "{.spec.providerID}").hasSuffix(agent))
 
       try site.failover("back", "--auto-approve", "pilot-light")
-      #expect(try instance(of: "elastic") == "")
+      #expect(try instanceID(of: "elastic") == "")
       let remaining = try site.kubectl("master-1", "-n kube-system get deployments,secrets -o name")
       #expect(
         !remaining.contains("autoscaler") && !remaining.contains("bootstrap-token"), "\(remaining)")

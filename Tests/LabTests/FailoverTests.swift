@@ -55,7 +55,7 @@ extension EndToEndTests {
     /// Checks that a drill scales the `quiet` workloads to zero in the drill cluster only.
     ///
     /// The primary site must remain unchanged.
-    private func drill() throws {
+    private func runDrill() throws {
       let drilled = try site.failover("drill", "--auto-approve", "pilot-light")
       #expect(
         drilled.output.contains("A failover to pilot-light would have taken this long"),
@@ -194,7 +194,7 @@ extension EndToEndTests {
       let healthy = try site.failover("apply", "--auto-approve", "pilot-light", status: 4)
       #expect(healthy.errors.contains("is still running at the primary site"), "\(healthy.all)")
       try deleteAndRepairRecord()
-      try drill()
+      try runDrill()
       try failOverWithRejectedKey()
       let status = try workingCopy.helix("status")
       #expect(status.output.contains("the latest in S3 is"), "\(status.all)")
@@ -248,7 +248,7 @@ extension EndToEndTests {
       site.expectNoDeniedRequest()
       try workingCopy.expectEmptyPlan()
 
-      // When the record names another site, the primary site stops k3s automatically. This works even if the operator
+      // If the cluster record names another site, the primary site stops k3s itself. This works even if the operator
       // cannot reach the primary site.
       try uploadRecord(place: "pilot-light", generation: Int(Date().timeIntervalSince1970) + 60)
       #expect(try k3sStateAfterRecordCheck("master-1") == "inactive\n")

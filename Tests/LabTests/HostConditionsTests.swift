@@ -49,7 +49,7 @@ extension EndToEndTests {
     @Test("does not report a slow login as clock skew")
     func slowLogin() throws {
       try installHosts()
-      try prepare("worker-1", "sed -i '1i sleep 5' /home/ops/.bashrc")
+      try runSetupScript("worker-1", "sed -i '1i sleep 5' /home/ops/.bashrc")
       let status = try workingCopy.helix("status")
       #expect(status.all.contains(/worker-1 +agent .* %/), "\(status.all)")
       #expect(!status.mentions("the clock of"), "\(status.all)")
@@ -60,7 +60,7 @@ extension EndToEndTests {
     @Test("a host without package lists is not reported as up to date")
     func missingPackageLists() throws {
       try installHosts()
-      for host in workingCopy.hosts { try prepare(host, "rm -rf /var/lib/apt/lists/*") }
+      for host in workingCopy.hosts { try runSetupScript(host, "rm -rf /var/lib/apt/lists/*") }
       let planned = try workingCopy.helix("plan", "-v", Self.osUpdatePlaybook)
       #expect(planned.mentions("refresh the package lists on worker-1"), "\(planned.all)")
       #expect(!planned.mentions("os-update up to date"), "\(planned.all)")
@@ -69,7 +69,7 @@ extension EndToEndTests {
     @Test("an apt task waits while the package lists are locked")
     func lockedPackageLists() throws {
       try installHosts()
-      try prepare(
+      try runSetupScript(
         "worker-1",
         """
         systemd-run --unit lock-holder --service-type notify -p NotifyAccess=all python3 -c '
@@ -81,7 +81,7 @@ extension EndToEndTests {
         """)
       try writeTasks("{ apt: { name: jq, update_cache: true } }")
       let applied = try workingCopy.apply(Self.playbook) { _, _ in
-        try prepare("worker-1", "systemd-run sh -c 'sleep 8; systemctl stop lock-holder'")
+        try runSetupScript("worker-1", "systemd-run sh -c 'sleep 8; systemctl stop lock-holder'")
       }
       #expect(applied.status == 0, "\(applied.all)")
       #expect(try lab.shell("worker-1", "command -v jq").status == 0)
@@ -92,7 +92,7 @@ extension EndToEndTests {
       try installHosts()
       try lab.applyProfile("proxy-server", to: "master-1")
       try lab.applyProfile("behind-proxy", to: "worker-1", proxy: "http://10.77.0.11:8888")
-      try prepare("worker-1", "touch -d '2 days ago' /var/lib/apt/lists")
+      try runSetupScript("worker-1", "touch -d '2 days ago' /var/lib/apt/lists")
       let applied = try workingCopy.helix("apply", "--auto-approve", Self.osUpdatePlaybook)
       let lists = try lab.shell("worker-1", "ls /var/lib/apt/lists").output
       #expect(lists.contains("packages.test"), "\(applied.all)")
@@ -140,7 +140,7 @@ extension EndToEndTests {
     @Test("defers a node without a memory cgroup if an earlier play edits cmdline.txt")
     func memoryCgroup() throws {
       try installHosts()
-      try prepare(
+      try runSetupScript(
         "worker-1",
         """
         for file in /proc/cgroups /sys/fs/cgroup/cgroup.controllers; do
@@ -162,7 +162,7 @@ extension EndToEndTests {
       try installHosts()
       // Disable the firewall afterwards. Its rules belong to the node's network namespace and survive a reinstallation.
       defer { _ = try? lab.shell("master-1", "ufw disable") }
-      try prepare("master-1", "apt-get install --yes ufw; ufw allow 22/tcp; ufw --force enable")
+      try runSetupScript("master-1", "apt-get install --yes ufw; ufw allow 22/tcp; ufw --force enable")
       let planned = try workingCopy.helix("plan", Self.k3sPlaybook)
       #expect(planned.mentions("ufw on master-1 blocks 6443/tcp"), "\(planned.all)")
     }
@@ -170,7 +170,7 @@ extension EndToEndTests {
     @Test("refuses a data directory mounted with noexec")
     func noexecDataDirectory() throws {
       try installHosts()
-      try prepare(
+      try runSetupScript(
         "worker-1",
         "mkdir /var/lib/rancher; mount --bind -o noexec /var/lib/rancher /var/lib/rancher")
       let planned = try workingCopy.helix("plan", Self.k3sPlaybook)
@@ -180,7 +180,7 @@ extension EndToEndTests {
     @Test("reports a full disk as the reason why the lock cannot be acquired")
     func fullDisk() throws {
       try installHosts()
-      try prepare(
+      try runSetupScript(
         "master-1",
         """
         mkdir -p /var/lib/helix-infra
@@ -196,7 +196,7 @@ extension EndToEndTests {
 
     private func installHosts() throws { try lab.install(workingCopy.hosts) }
 
-    private func prepare(_ host: String, _ script: String) throws {
+    private func runSetupScript(_ host: String, _ script: String) throws {
       let result = try lab.shell(host, "set -e\n\(script)")
       try #require(result.status == 0, "\(result.all)")
     }

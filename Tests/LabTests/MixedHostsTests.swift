@@ -20,32 +20,32 @@ extension EndToEndTests {
 
     @Test("installs and resets a three-node cluster covering all host profiles", .long)
     func combinedProfiles() throws {
-      try prepare([
+      try prepareHosts([
         "master-1": ["sudo-rs", "behind-proxy"], "worker-1": ["hardened", "german", "tcsh"],
         "worker-2": ["fish"],
       ])
       try mistypePassword(hardened: "worker-1")
-      try install()
-      try reset()
+      try installCluster()
+      try resetCluster()
       try expectOnlyPackagesUsedTheProxy()
     }
 
     @Test("installs, rolls back, updates and resets six differently configured hosts", .long)
     func lifecycle() throws {
-      try prepare([
+      try prepareHosts([
         "master-1": ["hardened"], "master-2": ["sudo-rs"], "master-3": ["behind-proxy"],
         "worker-1": ["tcsh"], "worker-2": ["german"], "worker-3": ["fish"],
       ])
       try mistypePassword(hardened: "master-1")
-      try install()
+      try installCluster()
       try rollBack()
       try restartAllNodes()
       try updatePackages()
-      try reset()
+      try resetCluster()
       try expectOnlyPackagesUsedTheProxy()
     }
 
-    private func prepare(_ profiles: [String: [String]]) throws {
+    private func prepareHosts(_ profiles: [String: [String]]) throws {
       let servers = profiles.keys.count { $0.hasPrefix("master") }
       try workingCopy.writeInventory(servers: servers, agents: profiles.count - servers)
       try lab.install(workingCopy.hosts + [Self.proxyHost])
@@ -86,7 +86,7 @@ extension EndToEndTests {
       try setPassword(Self.password)
     }
 
-    private func install() throws {
+    private func installCluster() throws {
       try workingCopy.apply()
       try workingCopy.expectAllNodesReady()
       try workingCopy.expectEmptyPlan()
@@ -154,7 +154,7 @@ extension EndToEndTests {
       try workingCopy.expectEmptyPlan()
     }
 
-    private func reset() throws {
+    private func resetCluster() throws {
       let reset = try workingCopy.helix("reset", "--auto-approve")
       #expect(reset.status == 0 && !reset.all.contains("cannot open"), "\(reset.all)")
       let remaining = try workingCopy.runOnAllHosts(

@@ -44,7 +44,7 @@ extension EndToEndTests {
 
     /// Powers off one of the two remaining etcd members, and recovers from the lost quorum.
     private func recoverFromLostQuorum() throws {
-      try prepare("master-1", "k3s kubectl create configmap kept")
+      try runSetupScript("master-1", "k3s kubectl create configmap kept")
       try lab.control("kill", "master-2")
       let command = try suggestedCommand(for: "error: etcd has lost quorum", reportedBy: "status")
       try #require(command == "helix-infra apply --lost master-2")
@@ -53,13 +53,13 @@ extension EndToEndTests {
       try runInTerminal(command, answering: "master-2")
       try workingCopy.writeInventory(servers: 1, agents: 1)
       try requireHealthy()
-      try prepare("master-1", "k3s kubectl get configmap kept")
+      try runSetupScript("master-1", "k3s kubectl get configmap kept")
     }
 
     private func diagnoseCrashLoop() throws {
       let directory = "/etc/rancher/k3s/config.yaml.d"
       let restart = "systemctl --no-block restart k3s-agent"
-      try prepare(
+      try runSetupScript(
         "worker-1",
         """
         mkdir -p \(directory)
@@ -69,7 +69,7 @@ extension EndToEndTests {
       let log = try runInTerminal(
         try suggestedCommand(for: "crash loop on worker-1", reportedBy: "status"))
       #expect(log.contains(/level=fatal[^\r\n]*max-pods/), "\(log)")
-      try prepare("worker-1", "rm \(directory)/drill.yaml; \(restart)")
+      try runSetupScript("worker-1", "rm \(directory)/drill.yaml; \(restart)")
       try requireHealthy()
     }
 
@@ -78,7 +78,7 @@ extension EndToEndTests {
     /// The k3s directories do not fit on that file system, so they are bind-mounted.
     private func diagnoseFullDisk() throws {
       let volume = "/var/lib/rancher/k3s/storage/pvc-drill"
-      try prepare(
+      try runSetupScript(
         "worker-1",
         """
         mkdir /mnt/k3s
@@ -103,14 +103,14 @@ extension EndToEndTests {
       // Disable the firewall afterwards. Its rules belong to the node's network namespace and survive a reinstallation.
       defer { _ = try? lab.shell("master-1", "ufw disable") }
       // Block all nodes. Allow only 10.77.0.1, the address of both the workstation and the load balancer.
-      try prepare(
+      try runSetupScript(
         "master-1", "apt-get install --yes ufw; ufw allow from 10.77.0.1; ufw --force enable")
       // Restart the agent, because the firewall does not block established connections.
-      try prepare("worker-1", "systemctl --no-block restart k3s-agent")
+      try runSetupScript("worker-1", "systemctl --no-block restart k3s-agent")
       let probe = "curl -sk --noproxy '*' -m 3 https://10.77.0.11:6443/ping"
       try #require(try lab.shell("worker-1", probe).status != 0)
       try runInTerminal(try suggestedCommand(for: "ufw on master-1", reportedBy: "plan"))
-      try prepare("worker-1", probe)
+      try runSetupScript("worker-1", probe)
       try requireHealthy()
     }
 
@@ -162,7 +162,7 @@ extension EndToEndTests {
       try #require(isHealthy, "\(output)")
     }
 
-    private func prepare(_ host: String, _ script: String) throws {
+    private func runSetupScript(_ host: String, _ script: String) throws {
       let result = try lab.shell(host, "set -e\n\(script)")
       try #require(result.status == 0, "\(script)\n\(result.all)")
     }

@@ -19,7 +19,7 @@ extension EndToEndTests {
       """#
 
     /// Returns a HelmChart manifest for the lab's chart, with additional spec fields.
-    private static func chart(_ name: String, _ fields: String) -> String {
+    private static func helmChartManifest(_ name: String, _ fields: String) -> String {
       """
       apiVersion: helm.cattle.io/v1
       kind: HelmChart
@@ -86,7 +86,7 @@ extension EndToEndTests {
 
         """, to: Self.playbook)
       try workingCopy.write(
-        Self.chart("cilium", "bootstrap: true"), to: "platform/network/a.yaml")
+        Self.helmChartManifest("cilium", "bootstrap: true"), to: "platform/network/a.yaml")
       try workingCopy.write(Self.fluxManifests, to: "platform/flux/flux.yaml")
       try workingCopy.write(Self.appsManifest, to: "platform/apps/apps.yaml")
     }
@@ -123,7 +123,7 @@ extension EndToEndTests {
       // Save a plan, then complete the `once` phase with a separate apply. The saved plan must be refused, because the
       // objects of that phase have been handed over.
       try workingCopy.write(
-        Self.chart("dns", "set: { replicas: 2 }"), to: "platform/network/b.yaml")
+        Self.helmChartManifest("dns", "set: { replicas: 2 }"), to: "platform/network/b.yaml")
       let saved = try workingCopy.helix("plan", "--out", "once.plan", Self.playbook)
       try #require(saved.status == 0, "\(saved.all)")
       try workingCopy.apply(Self.playbook)
@@ -146,7 +146,7 @@ extension EndToEndTests {
       #expect(image.output == "lab/web:1", "\(image.all)")
 
       try workingCopy.write(
-        Self.chart("fails", "set: { replicas: -1 }, backOffLimit: 1"), to: "platform/apps/b.yaml")
+        Self.helmChartManifest("fails", "set: { replicas: -1 }, backOffLimit: 1"), to: "platform/apps/b.yaml")
       let failed = try workingCopy.apply(Self.playbook, expecting: 3)
       #expect(failed.errors.contains("HelmChart kube-system/fails"), "\(failed.all)")
       let status = try workingCopy.helix("status")

@@ -21,13 +21,13 @@ extension EndToEndTests {
       linode = try LabLinode(lab)
     }
 
-    private func pool(_ arguments: String..., status: Int32 = 0) throws -> ProcessResult {
+    private func runPoolCommand(_ arguments: String..., status: Int32 = 0) throws -> ProcessResult {
       let result = try workingCopy.start("/usr/bin/env", linode.poolCommand(arguments)).finish()
       #expect(result.status == status, "\(result.all)\n\(linode.log)")
       return result
     }
 
-    private func configure(_ change: (inout String) -> Void) throws {
+    private func editLinodeInventory(_ change: (inout String) -> Void) throws {
       let file = workingCopy.folder.appending(path: "inventory/linode.yaml")
       var text = try String(contentsOf: file, encoding: .utf8)
       change(&text)
@@ -49,8 +49,8 @@ extension EndToEndTests {
       "scales a pool from zero to three instances and down to one, and cleans up the removed nodes")
     func scalesUpAndDown() throws {
       try workingCopy.write("#!/bin/sh\r\ntouch /run/first\r\n", to: "files/first.sh")
-      try configure { $0 += "user-data: files/first.sh\n" }
-      _ = try pool("scale", "burst", "3", "--auto-approve")
+      try editLinodeInventory { $0 += "user-data: files/first.sh\n" }
+      _ = try runPoolCommand("scale", "burst", "3", "--auto-approve")
       #expect(try nodes == linode.machines.map { "\($0.name) linode://\($0.id)" })
       #expect(linode.machines.map(\.name) == ["burst-1", "burst-2", "burst-3"])
       let first = try lab.shell(
@@ -63,19 +63,19 @@ extension EndToEndTests {
       let taints = try lab.shell(
         "master-1", "k3s kubectl get node burst-1 -o jsonpath='{.spec.taints[*].key}'")
       #expect(taints.output.contains("helix.example.org/burst"), "\(taints.all)")
-      let listed = try pool("list")
+      let listed = try runPoolCommand("list")
       #expect(listed.output.contains("burst: 3 Linodes (min 0, max 5)"), "\(listed.all)")
       #expect(listed.output.contains("0.0225 USD per hour"), "\(listed.all)")
       try workingCopy.writeSchema("pools")
-      try workingCopy.write(try pool("list", "--json").output, to: "pools.json")
+      try workingCopy.write(try runPoolCommand("list", "--json").output, to: "pools.json")
       try workingCopy.assertInPython(
         "jsonschema.validate(load('pools.json'), load('pools.schema'))")
       let status = try workingCopy.helix("status")
       #expect(status.output.contains("burst: 3 of 3 nodes ready (min 0, max 5)"), "\(status.all)")
-      let again = try pool("scale", "burst", "3", "--auto-approve")
+      let again = try runPoolCommand("scale", "burst", "3", "--auto-approve")
       #expect(again.output.contains("No changes."), "\(again.all)")
 
-      _ = try pool("scale", "burst", "1", "--auto-approve")
+      _ = try runPoolCommand("scale", "burst", "1", "--auto-approve")
       #expect(linode.machines.map(\.name) == ["burst-1"])
       #expect(try nodes.count == 1)
       let secrets = try lab.shell(
@@ -84,9 +84,9 @@ extension EndToEndTests {
 
       // List the instances once to complete the deletion. The API returns a deleted instance one more time, and its
       // name cannot be reused until then.
-      _ = try pool("list")
-      try configure { $0.replace("pool: burst }", with: "pool: other }") }
-      _ = try pool("scale", "burst", "1", "--auto-approve")
+      _ = try runPoolCommand("list")
+      try editLinodeInventory { $0.replace("pool: burst }", with: "pool: other }") }
+      _ = try runPoolCommand("scale", "burst", "1", "--auto-approve")
       #expect(linode.machines.map(\.name) == ["burst-2"], "the instance was not replaced")
       #expect(try nodes.count == 1)
     }
@@ -103,13 +103,13 @@ extension EndToEndTests {
       try linode.restart()
       // Also drop the response to the next create request.
       try linode.injectFault("POST linode/instances lost")
-      _ = try pool("scale", "burst", "2", "--auto-approve")
+      _ = try runPoolCommand("scale", "burst", "2", "--auto-approve")
       #expect(linode.machines.map(\.name) == ["burst-1", "burst-2"])
       let joined = try lab.shell(
         "master-1",
         "for try in $(seq 60); do k3s kubectl get node burst-1 && exit; sleep 1; done; exit 1")
       #expect(joined.status == 0, "\(joined.all)\n\(linode.log)")
-      _ = try pool("scale", "burst", "0", "--auto-approve")
+      _ = try runPoolCommand("scale", "burst", "0", "--auto-approve")
       #expect(linode.machines.isEmpty)
       #expect(try nodes.isEmpty)
     }

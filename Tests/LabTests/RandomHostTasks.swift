@@ -40,7 +40,7 @@ struct RandomHostTasks {
   init(seed: UInt64, unitsOfEachType: Int) {
     random = SeededGenerator(seed: seed)
     for (index, unit) in (0..<unitsOfEachType).flatMap({ _ in Unit.allCases }).enumerated() {
-      addTask(for: unit, named: define(unit, "random-\(index)"))
+      addTask(for: unit, named: defineUnit(unit, "random-\(index)"))
     }
     for parameter in Self.parameters { addTask(for: parameter.name, parameter.values) }
     tasks += [
@@ -63,7 +63,7 @@ struct RandomHostTasks {
   }
 
   /// Adds a unit with a random state to the setup script, and returns the unit name to use in the task.
-  private mutating func define(_ unit: Unit, _ name: String) -> String {
+  private mutating func defineUnit(_ unit: Unit, _ name: String) -> String {
     let service = #"[Service]\nExecStart=/bin/sleep infinity\n"#
     let install = #"[Install]\nWantedBy=multi-user.target\n"#
     var (file, text, used) = ("\(name).service", service + install, name)

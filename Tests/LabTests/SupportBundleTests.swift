@@ -42,7 +42,7 @@ extension EndToEndTests {
       _ = try pollBlocking { try workingCopy.helix("status").status == 0 }
       try plantCanaries()
 
-      let healthy = try bundle("healthy", lastLine: "Nothing is missing.")
+      let healthy = try createBundle("healthy", lastLine: "Nothing is missing.")
       #expect(
         healthy["status.txt"]?.hasPrefix("helix: healthy") == true, "\(healthy["status.txt"] ?? "")"
       )
@@ -51,7 +51,7 @@ extension EndToEndTests {
       expect("master-3-", in: "etcd-members/master-1.json", of: healthy)
 
       for server in ["master-2", "master-3"] { _ = try lab.control("kill", server) }
-      let outage = try bundle("outage", lastLine: "Missing: master-2, master-3, ")
+      let outage = try createBundle("outage", lastLine: "Missing: master-2, master-3, ")
       expect("helix: unhealthy", in: "status.txt", of: outage)
       expect("secrets-encryption: true", in: "config/master-1.txt", of: outage)
       for part in ["master-2", "master-3", "events.txt"] {
@@ -126,7 +126,7 @@ extension EndToEndTests {
     }
 
     /// Writes and unpacks a bundle, checks that it has no canary, and returns its files.
-    private func bundle(_ name: String, lastLine: String) throws -> [String: String] {
+    private func createBundle(_ name: String, lastLine: String) throws -> [String: String] {
       let result = try workingCopy.helix("support-bundle", "-o", "\(name).tar.gz")
       try #require(result.status == 0, "\(result.all)")
       let scratch = try ScratchFolder()

@@ -24,7 +24,7 @@ extension EndToEndTests {
 
     @Test("moves the virtual IP only to a ready server, and removes an unused virtual IP")
     func followsReadyServer() throws {
-      try #require(try pollBlocking { try virtualIPHolders().count == 1 }, "\(logs())")
+      try #require(try pollBlocking { try virtualIPHolders().count == 1 }, "\(keepalivedLogs())")
       try workingCopy.expectEmptyPlan()
       try expectMoveAfterEtcdLoss(isLeader: false)
       try expectMoveAfterEtcdLoss(isLeader: true)
@@ -42,10 +42,10 @@ extension EndToEndTests {
         let hasMoved = try pollBlocking { try virtualIPHolders().contains { $0 != first } }
         let role = isLeader ? "the leader" : "a follower"
         print("the virtual IP moved \(ContinuousClock.now - start) after \(role) lost etcd")
-        try #require(hasMoved, "\(logs())")
+        try #require(hasMoved, "\(keepalivedLogs())")
       }
       let second = try virtualIPHolder()
-      #expect(second != first, "the virtual IP failed back: \(logs())")
+      #expect(second != first, "the virtual IP failed back: \(keepalivedLogs())")
     }
 
     private func expectNoMoveDuringElections() throws {
@@ -64,7 +64,7 @@ extension EndToEndTests {
       // Allow the virtual IP to move if k3s exited. A long election can make its controllers lose their leases, which
       // terminates k3s.
       let hasExited = try lab.shell(before, process).output != pid
-      #expect(try virtualIPHolders() == [before] || hasExited, "\(logs())")
+      #expect(try virtualIPHolders() == [before] || hasExited, "\(keepalivedLogs())")
     }
 
     private func expectHolderWithoutQuorum() throws {
@@ -72,7 +72,7 @@ extension EndToEndTests {
         try #require(try pollBlocking { try !Self.servers.contains(where: isReady) })
         // Wait long enough for two failed checks, which would release the address.
         Thread.sleep(forTimeInterval: 12)
-        #expect(try pollBlocking { try virtualIPHolders().count == 1 }, "\(logs())")
+        #expect(try pollBlocking { try virtualIPHolders().count == 1 }, "\(keepalivedLogs())")
       }
     }
 
@@ -92,7 +92,7 @@ extension EndToEndTests {
       }
       try workingCopy.apply()
       #expect(
-        try virtualIPHolders() == [server], "updating the check moved the virtual IP: \(logs())")
+        try virtualIPHolders() == [server], "updating the check moved the virtual IP: \(keepalivedLogs())")
     }
 
     private func expectRemovalWhenUnused() throws {
@@ -182,11 +182,11 @@ extension EndToEndTests {
 
     private func virtualIPHolder() throws -> String {
       let found = try virtualIPHolders()
-      try #require(found.count == 1, "\(found): \(logs())")
+      try #require(found.count == 1, "\(found): \(keepalivedLogs())")
       return found[0]
     }
 
-    private func logs() -> String {
+    private func keepalivedLogs() -> String {
       Self.servers.map {
         (try? lab.shell($0, "journalctl -u keepalived | grep -v 'skipping run' | tail -n 25").all)
           ?? ""

@@ -42,7 +42,7 @@ package struct AutoscalerObjects: Sendable {
     self.location = location
   }
 
-  private var release: String {
+  private var autoscalerVersion: String {
     let minors = Self.releases.keys.sorted()
     return Self.releases[minors.last { $0 <= minor } ?? minors[0]] ?? ""
   }
@@ -52,8 +52,8 @@ package struct AutoscalerObjects: Sendable {
     [
       ManifestValue.fields([]).object(
         "v1", "ServiceAccount", name, in: Self.namespace, at: location),
-      rules("ClusterRole", nil, clusterRules), binding("ClusterRoleBinding", "ClusterRole", nil),
-      rules("Role", Self.namespace, namespaceRules), binding("RoleBinding", "Role", Self.namespace),
+      rules("ClusterRole", nil, clusterRules), roleBinding("ClusterRoleBinding", "ClusterRole", nil),
+      rules("Role", Self.namespace, namespaceRules), roleBinding("RoleBinding", "Role", Self.namespace),
     ] + configuration + [deployment]
   }
 
@@ -61,16 +61,16 @@ package struct AutoscalerObjects: Sendable {
     let labels: ManifestValue = ["app.kubernetes.io/name": .text(name)]
     let spec: ManifestValue = [
       "strategy": ["type": "Recreate"], "selector": ["matchLabels": labels],
-      "template": ["metadata": ["labels": labels], "spec": pod],
+      "template": ["metadata": ["labels": labels], "spec": podSpec],
     ]
     return ManifestValue.fields([("spec", spec)]).object(
       "apps/v1", "Deployment", name, in: Self.namespace, at: location)
   }
 
-  private var pod: ManifestValue {
+  private var podSpec: ManifestValue {
     let container: [(String, ManifestValue)] = [
       ("name", "cluster-autoscaler"),
-      ("image", "registry.k8s.io/autoscaling/cluster-autoscaler:\(release)"),
+      ("image", "registry.k8s.io/autoscaling/cluster-autoscaler:\(autoscalerVersion)"),
       ("command", .list(command.map { .text($0) })),
       ("resources", ["requests": ["cpu": "50m", "memory": "100Mi"]]),
       (
@@ -122,40 +122,40 @@ extension ControlPlanePods {
 extension AutoscalerObjects {
   private var clusterRules: [ManifestValue] {
     [
-      rule("", ["events", "endpoints"], ["create", "patch"]),
-      rule("", ["endpoints"], ["get", "update"], names: [name]),
-      rule("", ["pods/eviction"], ["create"]), rule("", ["pods/status"], ["update"]),
-      rule("", ["nodes"], Self.readVerbs + ["update"]),
-      rule(
+      policyRule("", ["events", "endpoints"], ["create", "patch"]),
+      policyRule("", ["endpoints"], ["get", "update"], names: [name]),
+      policyRule("", ["pods/eviction"], ["create"]), policyRule("", ["pods/status"], ["update"]),
+      policyRule("", ["nodes"], Self.readVerbs + ["update"]),
+      policyRule(
         "",
         [
           "namespaces", "pods", "services", "replicationcontrollers", "persistentvolumeclaims",
           "persistentvolumes",
         ], Self.readVerbs),
-      rule("policy", ["poddisruptionbudgets"], Self.readVerbs),
-      rule("apps", ["statefulsets", "replicasets", "daemonsets"], Self.readVerbs),
-      rule("batch", ["jobs"], Self.readVerbs + ["patch"]),
-      rule(
+      policyRule("policy", ["poddisruptionbudgets"], Self.readVerbs),
+      policyRule("apps", ["statefulsets", "replicasets", "daemonsets"], Self.readVerbs),
+      policyRule("batch", ["jobs"], Self.readVerbs + ["patch"]),
+      policyRule(
         "storage.k8s.io",
         ["storageclasses", "csinodes", "csidrivers", "csistoragecapacities", "volumeattachments"],
         Self.readVerbs),
-      rule(
+      policyRule(
         "resource.k8s.io", ["deviceclasses", "resourceclaims", "resourceslices"], Self.readVerbs),
-      rule("coordination.k8s.io", ["leases"], ["create"]),
-      rule("coordination.k8s.io", ["leases"], ["get", "update"], names: [name]),
+      policyRule("coordination.k8s.io", ["leases"], ["create"]),
+      policyRule("coordination.k8s.io", ["leases"], ["get", "update"], names: [name]),
     ]
   }
 
   private var namespaceRules: [ManifestValue] {
     [
-      rule("", ["configmaps"], ["create", "list", "watch"]),
-      rule(
+      policyRule("", ["configmaps"], ["create", "list", "watch"]),
+      policyRule(
         "", ["configmaps"], ["delete", "get", "update", "watch"],
         names: ["\(name)-status", "cluster-autoscaler-priority-expander"]),
     ]
   }
 
-  private func rule(
+  private func policyRule(
     _ group: String, _ resources: [String], _ verbs: [String], names: [String] = []
   ) -> ManifestValue {
     let texts = { (texts: [String]) in ManifestValue.list(texts.map { .text($0) }) }
@@ -172,7 +172,7 @@ extension AutoscalerObjects {
       "\(Self.rbacGroup)/v1", kind, name, in: namespace, at: location)
   }
 
-  private func binding(_ kind: String, _ role: String, _ namespace: String?) -> ManifestObject {
+  private func roleBinding(_ kind: String, _ role: String, _ namespace: String?) -> ManifestObject {
     ManifestValue.fields([
       ("roleRef", ["apiGroup": .text(Self.rbacGroup), "kind": .text(role), "name": .text(name)]),
       (

@@ -70,7 +70,7 @@ extension DisruptionBudgets {
       case ("budget", 4...):
         result.budgets.append(
           Budget(
-            namespace: cells[1], name: cells[2], selector: try object(cells[3]),
+            namespace: cells[1], name: cells[2], selector: try parseObject(cells[3]),
             allowsUnreadyEviction: cells.last == "allows-unready"))
       case ("pod", 7...) where cells[4] == "Running" && !["DaemonSet", "Node"].contains(cells[5]):
         let isTerminating = cells.count > 8 && !cells[8].isEmpty
@@ -78,7 +78,7 @@ extension DisruptionBudgets {
         result.pods.append(
           Pod(
             namespace: cells[1], name: cells[2], node: cells[3],
-            labels: stringFields(try object(cells[6])),
+            labels: stringFields(try parseObject(cells[6])),
             isReady: cells.count > 7 && cells[7] == "True"))
       default: break
       }
@@ -86,7 +86,7 @@ extension DisruptionBudgets {
     return result
   }
 
-  private static func object(_ text: String) throws(Diagnostic) -> YAMLNode {
+  private static func parseObject(_ text: String) throws(Diagnostic) -> YAMLNode {
     try JSONReader.read(text.isEmpty ? "{}" : text, as: "the API response")
   }
 

@@ -13,7 +13,7 @@ package enum ManifestText {
       case .mapping(let inner) where !inner.isEmpty: return [key] + lines(inner).map(indented)
       case .list(let elements) where !elements.isEmpty: return [key] + lines(elements).map(indented)
       default:
-        let value = scalar(entry.value)
+        let value = scalarLines(entry.value)
         return ["\(key) \(value[0])"] + value.dropFirst().map(indented)
       }
     }
@@ -25,7 +25,7 @@ package enum ManifestText {
         switch element.value {
         case .mapping(let mapping) where !mapping.isEmpty: lines(mapping)
         case .list(let elements) where !elements.isEmpty: lines(elements)
-        default: scalar(element)
+        default: scalarLines(element)
         }
       return ["- \(inner[0])"] + inner.dropFirst().map(indented)
     }
@@ -34,16 +34,16 @@ package enum ManifestText {
   /// Renders a scalar as one or more lines.
   ///
   /// The caller puts the first line on the same line as the key.
-  private static func scalar(_ node: YAMLNode) -> [String] {
+  private static func scalarLines(_ node: YAMLNode) -> [String] {
     switch node.value {
-    case .text(let text): block(text) ?? [yamlText(text)]
+    case .text(let text): blockScalarLines(text) ?? [yamlText(text)]
     case .sensitive(let text): [text.displayText]
     case .null, .bool, .integer, .number, .list, .mapping: [JSONText.write(node)]
     }
   }
 
   /// Returns multi-line text as a literal block, or nil if it needs quoting.
-  private static func block(_ text: String) -> [String]? {
+  private static func blockScalarLines(_ text: String) -> [String]? {
     var lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
     guard lines.count > 1, let first = lines[0].first, first != " ", lines.allSatisfy(isPrintable)
     else { return nil }

@@ -144,7 +144,7 @@ package struct JoinScript {
       \(writeCommand(K3sPaths.config, "0600", settings.rendered))
       }
       put_files() {
-      \(joined(files.map { writeCommand($0.path, $0.mode, $0.content) }))}
+      \(joinedLines(files.map { writeCommand($0.path, $0.mode, $0.content) }))}
       start_agent() {
       \(start.joined(separator: "\n"))
       }
@@ -184,7 +184,7 @@ package struct JoinScript {
     "put \(mode) \(path) <<'end_of_file'\n\(content)end_of_file"
   }
 
-  private func joined(_ texts: [TemplateText]) -> TemplateText {
+  private func joinedLines(_ texts: [TemplateText]) -> TemplateText {
     texts.reduce("") { $0.followed(by: $1).followed(by: "\n") }
   }
 }

@@ -44,7 +44,7 @@ package struct AutoscalerService: Resource {
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let installed = try facts.read(fact, on: host)
     var writes: [FileWrite] = []
-    for file in try files(&facts) {
+    for file in try fileWrites(&facts) {
       let fingerprint = try facts.fingerprints.fingerprint(of: file.content)
       guard fingerprint == nil || installed.files[file.path] != fingerprint else { continue }
       writes.append(file)
@@ -73,13 +73,13 @@ package struct AutoscalerService: Resource {
         steps: [
           step(
             "install", "install and start helix-autoscaler on \(host)", on: host,
-            (isBinaryOutdated ? upload : []) + writes.map { .write($0) } + [
-              start, waitUntilHealthy,
+            (isBinaryOutdated ? uploadInstructions : []) + writes.map { .write($0) } + [
+              startInstruction, waitUntilHealthy,
             ], timeout: 600)
         ]))
   }
 
-  private var upload: [Instruction] {
+  private var uploadInstructions: [Instruction] {
     [
       .upload(
         FileUpload(localPath: program.path, path: "\(Self.binary).new", sha256: program.sha256)),
@@ -88,7 +88,7 @@ package struct AutoscalerService: Resource {
     ]
   }
 
-  private var start: Instruction {
+  private var startInstruction: Instruction {
     .run(
       script: """
         set -e
@@ -121,7 +121,7 @@ extension AutoscalerService {
     "\(Self.directory)/\(pool.name.value).user-data"
   }
 
-  private func files(_ facts: inout FactReader) throws(Diagnostic) -> [FileWrite] {
+  private func fileWrites(_ facts: inout FactReader) throws(Diagnostic) -> [FileWrite] {
     var configured: [ManifestValue] = []
     var userData: [FileWrite] = []
     for pool in pools {

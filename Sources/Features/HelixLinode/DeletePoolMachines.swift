@@ -76,13 +76,13 @@ struct StrandedMachines: Resource {
         .delete, fields: fields + volumes.fields, reason: "the cluster has moved to another site",
         disruption: volumes.disruption(
           after: clusterMachines.isEmpty ? nil : "deletes \(names) without draining"),
-        steps: steps(clusterMachines, nodes, clusterState, on: server.host)))
+        steps: deletionSteps(clusterMachines, nodes, clusterState, on: server.host)))
   }
 
   /// Returns the deletion steps.
   ///
   /// Machines are deleted before their nodes, so billing stops even if the Kubernetes API fails.
-  private func steps(
+  private func deletionSteps(
     _ machines: [LinodeMachine], _ nodes: [String: LiveNode], _ clusterState: ClusterState,
     on server: HostName
   ) -> [Step] {

@@ -116,7 +116,7 @@ package struct LinodePool: Resource {
       commaInLabelWarning(template, clusterMachines),
     ].compactMap { $0 }
     guard !state.namesToCreate.isEmpty || !state.removals.isEmpty || !state.lostNodes.isEmpty else {
-      return .unchanged(reason: description(state, type), warning: warnings.first)
+      return .unchanged(reason: poolSummary(state, type), warning: warnings.first)
     }
     var change = change(
       state, type, clusterState,
@@ -130,7 +130,7 @@ package struct LinodePool: Resource {
     return .change(change)
   }
 
-  private func description(_ state: PoolState, _ type: LinodeType) -> String {
+  private func poolSummary(_ state: PoolState, _ type: LinodeType) -> String {
     let joining =
       state.joiningMachines.isEmpty ? "" : ", \(state.joiningMachines.count) still joining"
     return "\(formatMachineCount(state.memberCount))\(joining); minimum \(pool.minimum), maximum"

@@ -57,19 +57,19 @@ struct FormerPools: Resource {
 
   static let address = ResourceAddress(.provider("linode"), kind: "former-pools")
   var address: ResourceAddress { Self.address }
-  private var machines: Fact<PoolMachines> {
+  private var machinesFact: Fact<PoolMachines> {
     PoolMachines.fact(cluster: api.cluster.name, pools: pools)
   }
   var dependencies: [Dependency] { Dependency.on(after) }
   var requiredFacts: [FactQuery] {
-    api.requiredFacts + api.cluster.volumeQueries + [FactQuery(machines, on: .linode)]
+    api.requiredFacts + api.cluster.volumeQueries + [FactQuery(machinesFact, on: .linode)]
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     if let failure = facts.observation.unreachableReason(of: .linode) { return .deferred(failure) }
     let clusterState = try ClusterState.read(api.cluster, &facts)
     let mark = clusterState.identity.map(LinodeMachine.caHashPrefix)
-    let former = try facts.read(machines, on: .linode).machines.filter {
+    let former = try facts.read(machinesFact, on: .linode).machines.filter {
       $0.cluster == mark && !pools.contains($0.pool) && !$0.isLeaving
     }
     guard !former.isEmpty else {

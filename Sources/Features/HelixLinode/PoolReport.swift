@@ -56,7 +56,7 @@ package struct PoolQuery: Sendable {
     PoolMachines.fact(cluster: cluster.name, pools: spec.pools.map(\.name.value))
   }
 
-  private func type(_ pool: LinodeSpec.Pool) -> Fact<LinodeType> {
+  private func typeFact(_ pool: LinodeSpec.Pool) -> Fact<LinodeType> {
     LinodeType.fact(pool.type.value, region: pool.region.value)
   }
 
@@ -65,7 +65,7 @@ package struct PoolQuery: Sendable {
   }
 
   package var requestsToLinode: [FactRequest] {
-    [machines.request] + spec.pools.map { type($0).request }
+    [machines.request] + spec.pools.map { typeFact($0).request }
   }
 
   /// Returns the report, or throws if Linode's API did not respond.
@@ -79,7 +79,7 @@ package struct PoolQuery: Sendable {
       let machines = all.filter { $0.pool == pool.name.value }.sorted {
         ($0.name.utf8.count, $0.name) < ($1.name.utf8.count, $1.name)
       }
-      let price = try type(pool).value(in: observation, of: .linode).price
+      let price = try typeFact(pool).value(in: observation, of: .linode).price
       pools.append(
         PoolReport.Pool(
           name: pool.name.value, type: pool.type.value, region: pool.region.value,

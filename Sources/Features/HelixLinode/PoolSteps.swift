@@ -13,7 +13,7 @@ extension LinodePool {
   ) -> ResourceChange {
     let steps = PoolSteps(pool: self, state: state, clusterState: clusterState, server: server)
     var change = ResourceChange(
-      action(state), fields: fields(state, type), reason: reason(state),
+      action(state), fields: fieldChanges(state, type), reason: changeReason(state),
       dependencies: Dependency.on(
         api.cluster.managedHosts.contains(server) && clusterState.runningServers.isEmpty
           ? [ClusterState.service(server)] : [])
@@ -48,7 +48,7 @@ extension LinodePool {
     return isReplacement && !state.removals.isEmpty ? .replace : .update
   }
 
-  private func fields(_ state: PoolState, _ type: LinodeType) -> [FieldChange] {
+  private func fieldChanges(_ state: PoolState, _ type: LinodeType) -> [FieldChange] {
     let before = state.memberCount + state.removals.count { $0.reason == .withoutNode }
     let leaving = { (why: PoolState.RemovalReason) in
       state.removals.filter { $0.reason == why }.map(\.machine.name)
@@ -74,7 +74,7 @@ extension LinodePool {
       }
   }
 
-  private func reason(_ state: PoolState) -> String {
+  private func changeReason(_ state: PoolState) -> String {
     if state.removals.contains(where: { $0.reason == .outdated }) {
       return
         "instance template has changed; new instances are created before the old ones are drained"
@@ -97,17 +97,17 @@ package struct PoolSteps {
   let server: HostName
 
   private var name: String { pool.pool.name.value }
-  private func id(_ step: String) -> StepID { StepID(pool.address, step) }
+  private func stepID(_ step: String) -> StepID { StepID(pool.address, step) }
 
   func allSteps(_ creation: MachineCreation) -> [Step] {
-    let new = state.namesToCreate.isEmpty ? [] : [create(creation), joinStep]
-    let last = new.last?.id ?? id("size")
-    return confirmationSteps + [saveSize] + new
+    let new = state.namesToCreate.isEmpty ? [] : [creationStep(creation), joinStep]
+    let last = new.last?.id ?? stepID("size")
+    return confirmationSteps + [saveSizeStep] + new
       + state.removals.map {
         MachineRemoval($0.machine, in: clusterState)
           .step(of: pool.address, on: server, after: [last])
       }
-      + state.lostNodes.map { deleteNode($0) }
+      + state.lostNodes.map { deleteNodeStep($0) }
   }
 
   /// The step that waits until the unconfirmed nodes are unreachable; empty if there are none.
@@ -133,7 +133,7 @@ package struct PoolSteps {
         """, timeout: 180, interval: 3)
     return [
       Step(
-        id("confirm"), title: "wait until \(wait.condition), on \(server)", on: server,
+        stepID("confirm"), title: "wait until \(wait.condition), on \(server)", on: server,
         [.wait(wait)])
     ]
   }
@@ -152,22 +152,22 @@ package struct PoolSteps {
   /// The step that saves the pool's desired size.
   ///
   /// It must run before any machine is created or deleted, or cluster-autoscaler would revert the change.
-  private var saveSize: Step {
+  private var saveSizeStep: Step {
     let token = Instruction.learn(
       LinodePool.joinToken,
       script: "\(K3sPaths.binary) token create --ttl 1h --description \(shellQuoted(name))"
         + " | tail -n 1")
     return Step(
-      id("size"), title: "save the desired size of pool \(name), on \(server)", on: server,
+      stepID("size"), title: "save the desired size of pool \(name), on \(server)", on: server,
       after: confirmationSteps.map(\.id),
       [.run(script: PoolSizes.script(pool: name, size: state.size))]
         + (state.namesToCreate.isEmpty ? [] : [deleteStalePasswords, token]))
   }
 
-  private func create(_ creation: MachineCreation) -> Step {
+  private func creationStep(_ creation: MachineCreation) -> Step {
     Step(
-      id("create"), title: "create \(creation.names.joined(separator: ", "))", on: .controller,
-      after: [id("size")], [.linode(.create(creation))],
+      stepID("create"), title: "create \(creation.names.joined(separator: ", "))", on: .controller,
+      after: [stepID("size")], [.linode(.create(creation))],
       // Linode's rate limit is ten new machines in 30 seconds.
       timeout: 300 + 10 * creation.names.count)
   }
@@ -190,15 +190,15 @@ package struct PoolSteps {
         """, timeout: PoolState.joinTimeout, interval: 3, diagnosis: Self.diagnosis.name,
       of: state.namesToCreate)
     return Step(
-      id("join"), title: "wait until \(wait.condition), on \(server)", on: server,
-      after: [id("create")], [.wait(wait)])
+      stepID("join"), title: "wait until \(wait.condition), on \(server)", on: server,
+      after: [stepID("create")], [.wait(wait)])
   }
 
-  private func deleteNode(_ name: String) -> Step {
+  private func deleteNodeStep(_ name: String) -> Step {
     Step(
-      id("delete-\(name)"), title: "delete node \(name), whose instance no longer exists",
+      stepID("delete-\(name)"), title: "delete node \(name), whose instance no longer exists",
       on: server,
-      after: [id("size")],
+      after: [stepID("size")],
       NodeDeletion(name: name).instructions(machineID: clusterState.nodes[name]?.machineID ?? ""))
   }
 

@@ -6,10 +6,10 @@ extension StatusFacts {
   /// Builds the status report from the facts, without running the health checks.
   func report(now: Int) -> StatusReport {
     let agents = cluster.agents.filter { query.selectedHosts.contains($0.host) }
-    let reference = Self.commonOffset((cluster.servers + agents).compactMap(clock(of:)))
+    let reference = Self.commonOffset((cluster.servers + agents).compactMap(clockReading(of:)))
     let declared =
-      cluster.servers.map { node($0, .server, now: now, clockReference: reference) }
-      + agents.map { node($0, .agent, now: now, clockReference: reference) }
+      cluster.servers.map { nodeReport($0, .server, now: now, clockReference: reference) }
+      + agents.map { nodeReport($0, .agent, now: now, clockReference: reference) }
     let members = cluster.servers + cluster.agents
     let names = Set(members.map(\.nodeName))
     let undeclared = liveNodes.keys.filter { !names.contains($0) }.sorted()
@@ -33,7 +33,7 @@ extension StatusFacts {
   }
 
   /// Returns the host's clock reading, or nil if it cannot be compared with the operator's clock.
-  private func clock(of member: K3sCluster.Member) -> ClockReading? {
+  private func clockReading(of member: K3sCluster.Member) -> ClockReading? {
     hosts[member.host]?.clock.flatMap { $0.localInterval == nil ? nil : $0 }
   }
 
@@ -100,7 +100,7 @@ extension StatusFacts {
 // MARK: - Nodes
 
 extension StatusFacts {
-  private func node(
+  private func nodeReport(
     _ member: K3sCluster.Member, _ role: K3sNodeRole, now: Int, clockReference: Int?
   ) -> StatusReport.Node {
     var node = StatusReport.Node(
@@ -109,9 +109,9 @@ extension StatusFacts {
     addAPIState(&node)
     guard let reading = hosts[member.host] else { return node }
     node.installed = reading.binary?.version?.description
-    node.service = service(reading, role)
+    node.service = serviceReport(reading, role)
     node.etcd = etcdMember(reading)
-    node.clockOffset = clock(of: member)?.offset(closestTo: clockReference ?? 0)
+    node.clockOffset = clockReading(of: member)?.offset(closestTo: clockReference ?? 0)
     node.certificate = reading.certificates?.earliest.map { first in
       // Round down, so that a certificate that expired an hour ago counts as expired.
       let days = Int((Double(first.expiresAt - now) / 86_400).rounded(.down))
@@ -156,7 +156,7 @@ extension StatusFacts {
     return plan.map { "UpgradePlan \($0.namespace)/\($0.name)" }
   }
 
-  private func service(
+  private func serviceReport(
     _ reading: HostReading, _ role: K3sNodeRole
   ) -> StatusReport.Service? {
     guard let unit = reading.state?.unit(role) else { return nil }

@@ -9,7 +9,7 @@ import Testing
 struct EffectiveSettingsTests {
   private static let config = K3sInstallation.config
 
-  private func values(_ host: K3sInstallation, _ role: K3sNodeRole = .server) throws -> [String:
+  private func effectiveValues(_ host: K3sInstallation, _ role: K3sNodeRole = .server) throws -> [String:
     [String]]
   {
     try #require(try host.settings(role)).all.values.mapValues(\.texts)
@@ -29,7 +29,7 @@ struct EffectiveSettingsTests {
           "cluster-domain: last\ntls-san+: two\ndisable+: [z]\netcd-arg: [r, s]\nnode-label+: [k=v]\n",
       ])
     #expect(
-      try values(host) == [
+      try effectiveValues(host) == [
         "cluster-domain": ["last"], "snapshotter": ["native"], "kubelet-arg": ["a=1", "b=2"],
         "tls-san": ["one", "two"], "disable": ["x", "y", "z"], "etcd-arg": ["r", "s"],
         "node-label": ["k=v"],
@@ -48,7 +48,7 @@ struct EffectiveSettingsTests {
         + " --etcd-snapshot-schedule-cron 0 */5 * * * --selinux=1",
       files: [Self.config: "disable: coredns\ncluster-domain: a\ndebug: true\n"])
     #expect(
-      try values(host) == [
+      try effectiveValues(host) == [
         "disable": ["coredns", "traefik", "servicelb"], "cluster-domain": ["c"],
         "node-ip": ["192.0.2.1"], "secrets-encryption": ["true"], "debug": ["false"],
         "kubelet-arg": ["--max-pods=9"], "etcd-snapshot-schedule-cron": ["0 */5 * * *"],
@@ -73,7 +73,7 @@ struct EffectiveSettingsTests {
         """, Self.config: "resolv-conf: /config\n",
       ])
     #expect(
-      try values(host, .agent) == [
+      try effectiveValues(host, .agent) == [
         "server": ["https://192.0.2.10:6443"], "token": ["a\"b"], "node-name": ["flag"],
         "resolv-conf": ["/config"], "node-label": ["a=b"], "debug": ["true"],
         "log": ["/var/log/k3s$.log"],
@@ -89,7 +89,7 @@ struct EffectiveSettingsTests {
           "ARGUMENTS=\"agent \\\n  --node-label a=b\n  -i 192.0.2.1\"\nDISK=/s\\\nrv\n"
       ])
     #expect(
-      try values(host, .agent) == [
+      try effectiveValues(host, .agent) == [
         "node-label": ["a=b"], "node-ip": ["192.0.2.1"], "data-dir": ["/srv/k3s"],
       ])
     let state = try host.makeHost().ask(K3sHostState.fact)
@@ -103,7 +103,7 @@ struct EffectiveSettingsTests {
     let host = K3sInstallation(
       command: "--debug=true --data-dir /srv/k3s server --disable b",
       files: [Self.config: "disable: a\n"])
-    #expect(try values(host) == ["debug": ["true"], "disable": ["a", "b"]])
+    #expect(try effectiveValues(host) == ["debug": ["true"], "disable": ["a", "b"]])
     #expect(try host.makeHost().ask(K3sHostState.fact).dataDirectory.path != "/srv/k3s")
     let running =
       #"["--debug","true","--data-dir","/srv/k3s","server","--disable","a","--disable","b"]"#

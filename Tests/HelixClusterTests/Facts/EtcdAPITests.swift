@@ -49,25 +49,25 @@ struct EtcdAPITests {
         [ ! -d "$ROOT/after/$call" ] || cp "$ROOT/after/$call"/* "$ROOT/etcd"
         """)
       try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/snap/db")
-      try replay("members", as: EtcdAPITests.memberListCall)
-      try replay("members-after-removal", as: "cluster-member-remove")
-      try replay("status", as: "maintenance-status")
-      try replay("range", as: "kv-range")
-      try replay("alarms", as: "maintenance-alarm")
-      try replay("alarms", as: "disarm")
+      try stubResponse("members", as: EtcdAPITests.memberListCall)
+      try stubResponse("members-after-removal", as: "cluster-member-remove")
+      try stubResponse("status", as: "maintenance-status")
+      try stubResponse("range", as: "kv-range")
+      try stubResponse("alarms", as: "maintenance-alarm")
+      try stubResponse("alarms", as: "disarm")
       try host.write("{}", to: "etcd/maintenance-defragment")
       try host.write("{}", to: "etcd/maintenance-transfer-leadership")
-      try metrics()
+      try stubMetrics()
     }
 
-    func replay(_ recording: String, as call: String, after earlier: String? = nil) throws {
+    func stubResponse(_ recording: String, as call: String, after earlier: String? = nil) throws {
       let file = fixtureDirectory(of: "HelixClusterTests").appending(path: "etcd/\(recording).json")
       let text = try String(contentsOf: file, encoding: .utf8)
       try host.write(
-        variant == .spaced ? text.replacing(",", with: ", ") : text, to: path(call, after: earlier))
+        variant == .spaced ? text.replacing(",", with: ", ") : text, to: responsePath(call, after: earlier))
     }
 
-    func metrics(leader: Int = 1, size: String = "1.2e+09", after earlier: String? = nil) throws {
+    func stubMetrics(leader: Int = 1, size: String = "1.2e+09", after earlier: String? = nil) throws {
       try host.write(
         """
         etcd_debugging_mvcc_current_revision 2.500000001e+09
@@ -77,10 +77,10 @@ struct EtcdAPITests {
         etcd_network_active_peers{Local="df6d956a48e68b2e",Remote="d66b54fce4e642fd"} 1
         etcd_server_is_leader \(leader)
 
-        """, to: path("metrics", after: earlier))
+        """, to: responsePath("metrics", after: earlier))
     }
 
-    private func path(_ call: String, after earlier: String?) -> String {
+    private func responsePath(_ call: String, after earlier: String?) -> String {
       earlier.map { "after/\($0)/\(call)" } ?? "etcd/\(call)"
     }
 
@@ -96,7 +96,7 @@ struct EtcdAPITests {
   @Test("removing a dead member is idempotent", arguments: Variant.allCases)
   func removal(_ variant: Variant) throws {
     let server = try Server(variant)
-    try server.replay(
+    try server.stubResponse(
       "members-after-removal", as: Self.memberListCall, after: "cluster-member-remove")
     for _ in 1...2 {
       let result = try server.run(EtcdAPI.removalScript(ofMember: "master-3"))
@@ -126,7 +126,7 @@ struct EtcdAPITests {
   @Test("retries a removal that etcd has rejected")
   func retriesRejectedRemoval() throws {
     let server = try Server()
-    try server.replay(
+    try server.stubResponse(
       "members-after-removal", as: Self.memberListCall, after: "cluster-member-remove")
     try FileManager.default.removeItem(atPath: server.host.path("etcd/cluster-member-remove"))
     try server.host.program("sleep", #"echo '{}' >"$ROOT/etcd/cluster-member-remove""#)
@@ -144,7 +144,7 @@ struct EtcdAPITests {
   @Test("transfers leadership to another member", arguments: Variant.allCases)
   func leadership(_ variant: Variant) throws {
     let server = try Server(variant)
-    try server.metrics(leader: 0, after: "maintenance-transfer-leadership")
+    try server.stubMetrics(leader: 0, after: "maintenance-transfer-leadership")
     #expect(try server.run(EtcdLeadership.transferScript).status == 0)
     #expect(try server.host.read("etcd/metrics").contains("is_leader 0"))
     #expect(try server.callCount(with: Self.master2) == 0 && !server.fileExists(Self.leaderMarker))
@@ -180,7 +180,7 @@ struct EtcdAPITests {
   @Test("defragmentation clears the NOSPACE alarm", arguments: Variant.allCases)
   func clearsNoSpaceAlarm(_ variant: Variant) throws {
     let server = try Server(variant)
-    try server.replay("no-alarms", as: "maintenance-alarm", after: "disarm")
+    try server.stubResponse("no-alarms", as: "maintenance-alarm", after: "disarm")
     let result = try defragment(server)
     #expect(result.status == 0, "\(result.all)")
     #expect(try server.host.read("etcd/maintenance-alarm") == "{}\n")
@@ -197,9 +197,9 @@ struct EtcdAPITests {
   @Test("defragmentation fails if a fragmented database does not shrink", arguments: [true, false])
   func requiresDatabaseToShrink(shrinks: Bool) throws {
     let server = try Server()
-    try server.replay("no-alarms", as: "maintenance-alarm")
-    try server.metrics(size: "4.4e+09")
-    if shrinks { try server.metrics(size: "3.3e+09", after: "maintenance-defragment") }
+    try server.stubResponse("no-alarms", as: "maintenance-alarm")
+    try server.stubMetrics(size: "4.4e+09")
+    if shrinks { try server.stubMetrics(size: "3.3e+09", after: "maintenance-defragment") }
     let result = try defragment(server)
     #expect((result.status == 0) == shrinks, "\(result.all)")
   }

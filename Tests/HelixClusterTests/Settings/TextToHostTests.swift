@@ -16,7 +16,7 @@ struct TextToHostTests {
     let texts = awkwardTexts(tries(300), seed: 4)
     let settings = K3sSettings(["node-label": .list(texts), "node-name": .text(texts[1])])
     let written = try #require(settings.rendered.plain)
-    let read = try data(ofYAML: written)["node-label"]
+    let read = try parsedValues(ofYAML: written)["node-label"]
     #expect(read == .texts(texts.map { ExactText($0) }))
     // helix-infra's own parser must agree, with both LF and CRLF line endings.
     for text in [written, written.replacing("\n", with: "\r\n")] {
@@ -86,7 +86,7 @@ struct TextToHostTests {
       "kubelet-arg:\n" + texts.map { "  - \($0)" }.joined(separator: "\n")
     ).settings(of: "s1", .server)
     #expect(settings["kubelet-arg"]?.texts == texts)
-    let read = try data(ofYAML: try #require(settings.rendered.plain))["kubelet-arg"]
+    let read = try parsedValues(ofYAML: try #require(settings.rendered.plain))["kubelet-arg"]
     #expect(read == .texts(texts.map { ExactText($0) }))
   }
 
@@ -122,7 +122,7 @@ struct TextToHostTests {
         default: "something else"
         }
       }.joined()
-      let data = try data(ofYAML: written)
+      let data = try parsedValues(ofYAML: written)
       #expect(data["mirrors"] == .texts(texts.map { ExactText($0) }))
       #expect(data["configs"] == .texts([ExactText(text)]), "\(text.debugDescription)")
     }
@@ -134,7 +134,7 @@ struct TextToHostTests {
     case other(String)
   }
 
-  private func data(ofYAML text: String) throws -> [String: ParsedValue] {
+  private func parsedValues(ofYAML text: String) throws -> [String: ParsedValue] {
     let head = "apiVersion: v1\nkind: ConfigMap\nmetadata: { name: x }\ndata:\n"
     let body = text.split(separator: "\n").map { "  \($0)\n" }.joined()
     let result = try run(

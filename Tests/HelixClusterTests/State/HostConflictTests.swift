@@ -7,7 +7,7 @@ import Testing
 
 @Suite("hosts whose state conflicts with their cluster")
 struct HostConflictTests {
-  private func problems(_ scenario: K3sScenario) throws -> [Diagnostic] {
+  private func statusProblems(_ scenario: K3sScenario) throws -> [Diagnostic] {
     let inventory = scenario.cluster.inventory
     let query = try StatusQuery(
       #require(inventory.cluster), inventory: inventory, shown: inventory.hosts.map(\.name))
@@ -32,7 +32,7 @@ struct HostConflictTests {
     #expect(refusal.summary.contains("has split: the datastore is SQLite on \(host),"))
     #expect(refusal.remedy?.contains("mv /var/lib/rancher/k3s/server/db ") == true)
     #expect(plan.graph.steps.count == 0)
-    #expect(try problems(scenario).first?.summary == refusal.summary)
+    #expect(try statusProblems(scenario).first?.summary == refusal.summary)
   }
 
   @Test(
@@ -44,7 +44,7 @@ struct HostConflictTests {
   func nodeIP(value: String, expected: [Diagnostic.Severity]) throws {
     var scenario = try K3sScenario("server master-1 server also=fd00::1")
     try scenario.setHostFiles(of: "master-1", [K3sInstallation.config: "node-ip: \(value)\n"])
-    let found = try problems(scenario).filter { $0.summary.contains("address of master-1") }
+    let found = try statusProblems(scenario).filter { $0.summary.contains("address of master-1") }
     #expect(found.map(\.severity) == expected)
   }
 
@@ -56,7 +56,7 @@ struct HostConflictTests {
       "server master-1 server", "server master-2 server", "server master-3 stopped-server",
       "node master-3 unhealthy ip=192.0.2.77")
     try scenario.setHostFiles(of: "master-3", [K3sInstallation.config: config])
-    let found = try problems(scenario).filter {
+    let found = try statusProblems(scenario).filter {
       $0.severity == .error && $0.place == .host("master-3", address: "192.0.2.13")
     }
     #expect(found.map(\.summary) == ["the address of master-3 has changed"])

@@ -37,7 +37,7 @@ struct NodeNameTests {
     return try K3sCluster(try #require(inventory.cluster), inventory: inventory, managed: [])
   }
 
-  private func titles(_ plan: Plan) -> [String] { plan.graph.steps.map(\.title) }
+  private func stepTitles(_ plan: Plan) -> [String] { plan.graph.steps.map(\.title) }
 
   @Test("plans no changes if node-name matches the registered names")
   func matchingNamesNeedNoChange() throws {
@@ -67,8 +67,8 @@ struct NodeNameTests {
   func removal(_ names: String) throws {
     let plan = try scenario(Self.names, "remove \(names)").plan()
     #expect(plan.refusals == [])
-    #expect(titles(plan).count { $0.hasPrefix("delete node c ") } == 1)
-    #expect(titles(plan).contains("uninstall k3s on 192.0.2.13"))
+    #expect(stepTitles(plan).count { $0.hasPrefix("delete node c ") } == 1)
+    #expect(stepTitles(plan).contains("uninstall k3s on 192.0.2.13"))
   }
 
   @Test("--lost accepts the host name or the node name", arguments: ["c", "192.0.2.13"])
@@ -78,7 +78,7 @@ struct NodeNameTests {
     #expect(scenario.cluster.inventory.lostNodes.servers == ["192.0.2.13"])
     let plan = try scenario.plan()
     #expect(plan.refusals == [])
-    #expect(titles(plan).contains { $0.hasPrefix("delete node c ") })
+    #expect(stepTitles(plan).contains { $0.hasPrefix("delete node c ") })
   }
 
   @Test(
@@ -103,7 +103,7 @@ struct NodeNameTests {
     let old = "node old ip=192.0.2.21 machine=\(K3sCaseCluster.machineID("worker-1"))"
     let plan = try K3sScenario("server master-1 server", host, old, "remove old").plan()
     #expect(plan.refusals == [])
-    #expect(titles(plan).contains { $0.hasPrefix("delete node old ") })
+    #expect(stepTitles(plan).contains { $0.hasPrefix("delete node old ") })
   }
 
   @Test("cluster-wide settings in k3s_config apply if all servers have them")

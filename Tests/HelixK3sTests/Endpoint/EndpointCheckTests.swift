@@ -11,7 +11,7 @@ struct EndpointCheckTests {
   /// Returns the check's warning for the given probe results.
   ///
   /// `results` contains each server's result for the endpoint. `own` is the result for the first server's address.
-  private func warning(_ results: [String], own: String = Self.ca) throws -> Diagnostic? {
+  private func endpointWarning(_ results: [String], own: String = Self.ca) throws -> Diagnostic? {
     let scenario = try K3sScenario("endpoint 192.0.2.10", "server s1 server", "server s2 server")
     let check = try #require(EndpointCheck(scenario.cluster.inventory))
     var observation = Observation()
@@ -25,17 +25,17 @@ struct EndpointCheckTests {
 
   @Test("warns and suggests a virtual IP if no server reaches the endpoint")
   func unreachableEndpoint() throws {
-    let found = try #require(try warning(["nothing", "nothing"]))
+    let found = try #require(try endpointWarning(["nothing", "nothing"]))
     #expect(found.severity == .warning)
     #expect(found.remedy?.hasSuffix("endpoint: { address: 192.0.2.10 }") == true)
   }
 
   @Test("does not warn if at least one server reaches the endpoint")
-  func reachableEndpoint() throws { #expect(try warning(["nothing", Self.ca]) == nil) }
+  func reachableEndpoint() throws { #expect(try endpointWarning(["nothing", Self.ca]) == nil) }
 
   @Test("does not warn if the servers are down or cannot be probed")
   func ignoresInconclusiveProbes() throws {
-    #expect(try warning(["nothing", "nothing"], own: "nothing") == nil)
-    #expect(try warning(["unknown", "unknown"], own: "unknown") == nil)
+    #expect(try endpointWarning(["nothing", "nothing"], own: "nothing") == nil)
+    #expect(try endpointWarning(["unknown", "unknown"], own: "unknown") == nil)
   }
 }

@@ -27,12 +27,12 @@ struct UndeclaredVirtualIPTests {
     return try planCluster(cluster, observation)
   }
 
-  private func removals(_ plan: Plan) -> [HostName?] {
+  private func hostsWithRemoval(_ plan: Plan) -> [HostName?] {
     plan.graph.steps.filter { $0.title.hasPrefix("remove the keepalived") }.map(\.host)
   }
 
   private func expectKept(_ plan: Plan, because reason: String) {
-    #expect(removals(plan).isEmpty)
+    #expect(hostsWithRemoval(plan).isEmpty)
     let warnings = plan.warnings.filter { $0.summary.hasPrefix("keepalived still provides") }
     #expect(warnings.map { $0.reason?.hasPrefix(reason) } == [true], "\(plan.warnings)")
   }
@@ -44,7 +44,7 @@ struct UndeclaredVirtualIPTests {
     ])
   func removesUnusedAddress(line: String, answer: String) throws {
     #expect(
-      removals(try plan(line, servers: Self.runningKeepalivedOutput + answer)) == [
+      hostsWithRemoval(try plan(line, servers: Self.runningKeepalivedOutput + answer)) == [
         "master-1", "master-2",
       ])
   }
@@ -98,13 +98,13 @@ struct UndeclaredVirtualIPTests {
 
   @Test("keeps the virtual IP if the run does not include all nodes")
   func keepsAddressInLimitedRun() throws {
-    #expect(removals(try plan("limit master-1 master-2")).isEmpty)
+    #expect(hostsWithRemoval(try plan("limit master-1 master-2")).isEmpty)
   }
 
   @Test("removes the keepalived configuration once the user has disabled keepalived")
   func handover() throws {
     let planned = try plan("endpoint \(Self.address)", servers: "address \(Self.address)\n")
-    #expect(removals(planned) == ["master-1", "master-2"])
+    #expect(hostsWithRemoval(planned) == ["master-1", "master-2"])
   }
 
   @Test(

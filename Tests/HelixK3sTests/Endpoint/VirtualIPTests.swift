@@ -28,7 +28,7 @@ struct VirtualIPTests {
 
   @Test("configures a free virtual IP with a distinct priority for each server")
   func freeAddress() throws {
-    let texts = try configurations(plan([:]))
+    let texts = try keepalivedConfigs(plan([:]))
     #expect(texts.count == 3)
     let priorities = texts.values.compactMap { $0.firstMatch(of: /priority (\d+)/)?.1 }
     #expect(Set(priorities).count == 3)
@@ -61,7 +61,7 @@ struct VirtualIPTests {
   private func runningServerOutputs(
     edit: (_ config: inout String, _ check: inout String) -> Void = { _, _ in }
   ) throws -> [HostName: String] {
-    let (configs, checks) = (try configurations(plan([:])), try files("k3s-api", plan([:])))
+    let (configs, checks) = (try keepalivedConfigs(plan([:])), try writtenFiles("k3s-api", plan([:])))
     var answers: [HostName: String] = [:]
     for (host, planned) in configs {
       var (config, check) = (planned, checks[host] ?? "")
@@ -129,7 +129,7 @@ struct VirtualIPTests {
     for number in 1...3 {
       answers[HostName("master-\(number)")] = "source 192.0.2.\(number)\ninterface eth0\n"
     }
-    let script = try #require(try files("k3s-api", plan(answers))["master-1"])
+    let script = try #require(try writtenFiles("k3s-api", plan(answers))["master-1"])
     let host = try ShellHost()
     try host.program("sleep", ":")
     // curl(1): 7 is a refused connection, 22 an HTTP error with --fail, 28 a timeout, and 58 a bad certificate.
@@ -263,11 +263,11 @@ struct VirtualIPTests {
   }
 
   /// Returns the planned keepalived.conf of each server.
-  private func configurations(_ plan: Plan) throws -> [HostName: String] {
-    try files("keepalived.conf", plan)
+  private func keepalivedConfigs(_ plan: Plan) throws -> [HostName: String] {
+    try writtenFiles("keepalived.conf", plan)
   }
 
-  private func files(_ name: String, _ plan: Plan) throws -> [HostName: String] {
+  private func writtenFiles(_ name: String, _ plan: Plan) throws -> [HostName: String] {
     var texts: [HostName: String] = [:]
     for step in plan.graph.steps {
       for case .write(let file) in step.instructions where file.path.hasSuffix("/\(name)") {

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("arguments of Kubernetes components")
 struct ComponentArgumentsTests {
-  private func arguments(_ lines: String, _ role: K3sNodeRole = .server) throws
+  private func componentArguments(_ lines: String, _ role: K3sNodeRole = .server) throws
     -> ComponentArguments
   {
     let cluster = try K3sCaseCluster(
@@ -36,7 +36,7 @@ struct ComponentArgumentsTests {
     let host = try ShellHost()
     try host.write(Self.fakeBinaryContents, to: "var/lib/rancher/k3s/data/current/bin/k3s")
     try host.write("kubelet-arg:\n  - known-before=1\n", to: "etc/rancher/k3s/config.yaml")
-    let arguments = try arguments("config kubelet-arg [\(argument)]")
+    let arguments = try componentArguments("config kubelet-arg [\(argument)]")
     let found = try host.ask(#require(arguments.unknownFlagsFact))
     #expect(found == expected)
     let warning = arguments.warning(found)
@@ -62,7 +62,7 @@ struct ComponentArgumentsTests {
     func list(_ texts: String) -> [String] {
       texts.split(separator: ",").map { "service-account-issuer=\($0)" }
     }
-    let arguments = try arguments(
+    let arguments = try componentArguments(
       "server-config kube-apiserver-arg [\(list(after).joined(separator: ","))]")
     let refusal = try arguments.stagedChangeRefusal(
       from: K3sSettings(["kube-apiserver-arg": .list(list(before))]), PlainFingerprints())
@@ -71,12 +71,12 @@ struct ComponentArgumentsTests {
 
   @Test("refuses to change encryption-provider-config and warns about a new cpu-manager-policy")
   func encryptionConfigAndCPUPolicy() throws {
-    let encrypted = try arguments(
+    let encrypted = try componentArguments(
       "server-config kube-apiserver-arg [encryption-provider-config=/etc/keys.yaml]")
     #expect(
       try encrypted.stagedChangeRefusal(from: K3sSettings(), PlainFingerprints())?.remedy?.contains(
         "encrypt-data") == true)
-    let pinned = try arguments("config kubelet-arg [cpu-manager-policy=static]", .agent)
+    let pinned = try componentArguments("config kubelet-arg [cpu-manager-policy=static]", .agent)
     #expect(try pinned.stagedChangeRefusal(from: K3sSettings(), PlainFingerprints()) == nil)
     #expect(
       try pinned.warnings(from: K3sSettings(), PlainFingerprints()).first?.remedy?.contains(

@@ -36,7 +36,7 @@ struct K3sEnvironmentTests {
     return scenario
   }
 
-  private func value(_ name: String, _ scenario: K3sScenario) throws -> String {
+  private func writtenValue(_ name: String, _ scenario: K3sScenario) throws -> String {
     let host = try ShellHost()
     try host.write(
       try #require(try scenario.writtenContent(Self.path, on: "worker-1")), to: Self.path)
@@ -101,7 +101,7 @@ struct K3sEnvironmentTests {
     scenario.cluster.environment?.set(
       .init(key: "PLAIN", keyLocation: location, value: YAMLNode(.text(text), at: location)))
     scenario.secrets["hidden"] = "canary\(text)"
-    #expect(try value("PLAIN", scenario) == text && value("SECRET", scenario) == "canary\(text)")
+    #expect(try writtenValue("PLAIN", scenario) == text && writtenValue("SECRET", scenario) == "canary\(text)")
     let fields = try scenario.plan().changes.flatMap(\.fields)
     #expect(fields.contains(FieldChange("SECRET", after: "‹secret hidden›")))
     #expect(scenario.cluster.inventory.cluster?.k3s.secrets.contains(SecretName("hidden")) == true)
@@ -175,16 +175,16 @@ struct K3sEnvironmentTests {
   @Test("NO_PROXY combines the user's entries, the node's subnet and the cluster networks")
   func derivedNoProxy() throws {
     let derived = "localhost,127.0.0.0/8,::1,192.0.2.0/24,\(Self.clusterNoProxyEntries)"
-    #expect(try value("NO_PROXY", scenario(Self.proxy)) == derived)
+    #expect(try writtenValue("NO_PROXY", scenario(Self.proxy)) == derived)
     let own = try scenario(
       #"\#(Self.proxy),"no_proxy":".corp, localhost","CONTAINERD_NO_PROXY":{"secret":"list"}"#)
-    #expect(try value("NO_PROXY", own) == ".corp,\(derived)")
-    #expect(try value("no_proxy", own) == ".corp,\(derived)")
-    #expect(try value("CONTAINERD_NO_PROXY", own) == "list,\(derived)")
+    #expect(try writtenValue("NO_PROXY", own) == ".corp,\(derived)")
+    #expect(try writtenValue("no_proxy", own) == ".corp,\(derived)")
+    #expect(try writtenValue("CONTAINERD_NO_PROXY", own) == "list,\(derived)")
     let pods = "10.42.0.0/16,fd00:42::/56"
     var dualStack = try scenario(Self.proxy, "server-config cluster-cidr \(pods)")
     try dualStack.setConfig(of: "master-1", adding: "node-ip: 192.0.2.11", "cluster-cidr: \(pods)")
-    #expect(try value("NO_PROXY", dualStack).contains(",192.0.2.0/24,2001:db8:0:1::/64,"))
+    #expect(try writtenValue("NO_PROXY", dualStack).contains(",192.0.2.0/24,2001:db8:0:1::/64,"))
   }
 
   @Test(

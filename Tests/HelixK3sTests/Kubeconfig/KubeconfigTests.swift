@@ -17,11 +17,11 @@ struct KubeconfigTests {
   init() throws {
     host = try ShellHost()
     folder = try ScratchFolder()
-    try host.write(Self.config(named: "default"), to: "etc/rancher/k3s/k3s.yaml")
+    try host.write(Self.kubeconfigText(named: "default"), to: "etc/rancher/k3s/k3s.yaml")
   }
 
   /// Returns a kubeconfig in the layout of `WriteClientKubeConfig` in k3s's pkg/clientaccess/kubeconfig.go.
-  private static func config(
+  private static func kubeconfigText(
     named name: String, server: String = "https://127.0.0.1:6443", ca: String = "b3Vycw==",
     key: String = "a2V5"
   ) -> String {
@@ -97,7 +97,7 @@ struct KubeconfigTests {
     return result.output
   }
 
-  private func namespace() throws -> String {
+  private func currentNamespace() throws -> String {
     try kubectl("view", "-o", #"jsonpath={.contexts[?(@.name=="helix")].context.namespace}"#)
   }
 
@@ -106,7 +106,7 @@ struct KubeconfigTests {
   @Test(
     "warns and makes a backup before replacing another cluster with the same name",
     arguments: [
-      config(named: "helix", server: "https://192.0.2.8:6443", ca: "b3RoZXI="),
+      kubeconfigText(named: "helix", server: "https://192.0.2.8:6443", ca: "b3RoZXI="),
       """
       kind: Config
       clusters: [{ name: helix, cluster: { server: "https://192.0.2.8:6443" } }]
@@ -135,7 +135,7 @@ struct KubeconfigTests {
   @Test("makes a backup before overwriting another cluster with the same name when merge is off")
   func backsUpWithoutMerge() throws {
     try folder.write(
-      Self.config(named: "helix", server: "https://192.0.2.8:6443", ca: "b3RoZXI="), to: "config")
+      Self.kubeconfigText(named: "helix", server: "https://192.0.2.8:6443", ca: "b3RoZXI="), to: "config")
     #expect(try apply(merge: false).count == 1)
     #expect(backups.count == 1)
   }
@@ -143,9 +143,9 @@ struct KubeconfigTests {
   @Test(
     "makes no backup for a moved cluster, a rebuilt cluster or entries with another name",
     arguments: [
-      config(named: "helix", server: "https://192.0.2.8:6443"),
-      config(named: "helix", server: address, ca: "b3RoZXI="),
-      config(named: "other", server: "https://192.0.2.8:6443", ca: "b3RoZXI="),
+      kubeconfigText(named: "helix", server: "https://192.0.2.8:6443"),
+      kubeconfigText(named: "helix", server: address, ca: "b3RoZXI="),
+      kubeconfigText(named: "other", server: "https://192.0.2.8:6443", ca: "b3RoZXI="),
     ])
   func sameCluster(existing: String) throws {
     try folder.write(existing, to: "config")
@@ -160,9 +160,9 @@ struct KubeconfigTests {
     try apply(merge: merge)
     try kubectl("set-context", "helix", "--namespace", "media")
     #expect(try planKubeconfig(merge: merge).0.action == .none)
-    try host.write(Self.config(named: "default", key: "bmV3"), to: "etc/rancher/k3s/k3s.yaml")
+    try host.write(Self.kubeconfigText(named: "default", key: "bmV3"), to: "etc/rancher/k3s/k3s.yaml")
     #expect(try apply(merge: merge) == [])
-    #expect(try namespace() == "media")
+    #expect(try currentNamespace() == "media")
   }
 
   @Test("plans no change for an equivalent kubeconfig in JSON", .needsKubectl)
@@ -174,8 +174,8 @@ struct KubeconfigTests {
 
   @Test("renames the entries to the cluster name even if write-kubeconfig-name is set")
   func replacesCustomEntryName() throws {
-    try host.write(Self.config(named: "site-a"), to: "etc/rancher/k3s/k3s.yaml")
+    try host.write(Self.kubeconfigText(named: "site-a"), to: "etc/rancher/k3s/k3s.yaml")
     try apply(merge: false)
-    #expect(folder.text(of: "config") == Self.config(named: "helix", server: Self.address))
+    #expect(folder.text(of: "config") == Self.kubeconfigText(named: "helix", server: Self.address))
   }
 }

@@ -50,7 +50,7 @@ struct NodeLabelTests {
     #expect(script.contains("gpu=,node-role.kubernetes.io/worker=true,zone=a"))
   }
 
-  private func template(_ setting: String) throws -> PoolTemplate {
+  private func poolTemplate(_ setting: String) throws -> PoolTemplate {
     let cluster = try K3sCaseCluster("server master-1 server\npool burst 1 1\n\(setting)")
     let desired = try cluster.desired(hosts: ["master-1"])
     var observation = try cluster.observation { _, _ in nil }
@@ -66,13 +66,13 @@ struct NodeLabelTests {
 
   @Test("splits the labels of pool machines without changing the template digest")
   func splitsPoolLabels() throws {
-    let split = try template("config node-label rack=a1,disk=ssd")
+    let split = try poolTemplate("config node-label rack=a1,disk=ssd")
     #expect(split.script.settings.words(of: "node-label").starts(with: ["rack=a1", "disk=ssd"]))
     // The digest must use the unsplit label, to match the digests of earlier releases.
-    #expect(try split.digest != template("config node-label [rack=a1,disk=ssd]").digest)
-    let role = try template("config node-label node-role.kubernetes.io/worker")
+    #expect(try split.digest != poolTemplate("config node-label [rack=a1,disk=ssd]").digest)
+    let role = try poolTemplate("config node-label node-role.kubernetes.io/worker")
     #expect(!role.script.settings.rendered.displayText.contains("node-role"))
-    #expect(try role.digest == template("").digest)
+    #expect(try role.digest == poolTemplate("").digest)
   }
 
   @Test("diagnoses a label that the API rejects")

@@ -27,7 +27,7 @@ struct NodeTaintTests {
     plan.graph.steps.filter { $0.id.address.kind == "k3s-node" }
   }
 
-  private func calls(_ step: Step?) throws -> [String] {
+  private func kubectlCalls(_ step: Step?) throws -> [String] {
     let kubectl = try FakeKubectl()
     let result = try kubectl.perform(try #require(step?.instructions.first?.script))
     #expect(result.status == 0, "\(result.all)")
@@ -77,7 +77,7 @@ struct NodeTaintTests {
       "a:NoExecute,b:NoExecute,gpu:NoSchedule", annotation: names,
       #"marks master-1 \#(names) {} [{"key":"b","effect":"NoExecute"}]"#
     ).plan()
-    #expect(try calls(taintSteps(plan).first) == ["taint node master-1 --overwrite gpu:NoSchedule"])
+    #expect(try kubectlCalls(taintSteps(plan).first) == ["taint node master-1 --overwrite gpu:NoSchedule"])
   }
 
   @Test("records a new node's startup taint in the annotation without reapplying it")
@@ -86,7 +86,7 @@ struct NodeTaintTests {
     let scenario = try K3sScenario("server master-1 fresh", "config node-taint [\(taint)]")
     #expect(try scenario.writtenConfig(on: "master-1")?["node-taint"]?.texts == [taint])
     #expect(
-      try calls(taintSteps(scenario.plan()).first) == [
+      try kubectlCalls(taintSteps(scenario.plan()).first) == [
         "annotate node master-1 --overwrite helix.infra/marks=taint/\(taint)"
       ])
   }
@@ -109,7 +109,7 @@ struct NodeTaintTests {
       #expect(earlier.contains(taintStep.id))
     }
     #expect(
-      try calls(taintSteps.last).dropFirst() == [
+      try kubectlCalls(taintSteps.last).dropFirst() == [
         "taint node worker-2 --overwrite db:NoExecute",
         "annotate node worker-2 --overwrite helix.infra/marks=taint/db:NoExecute",
       ])
@@ -119,7 +119,7 @@ struct NodeTaintTests {
   func hookOrderAndLastNode() throws {
     let plan = try scenario("db:NoExecute", "config debug true\nturns before-all: a").plan()
     #expect(taintSteps(plan).first?.after.contains { $0.address == BeforeAllHook.address } == true)
-    #expect(try calls(taintSteps(plan).last).first?.hasPrefix("get pods") == true)
+    #expect(try kubectlCalls(taintSteps(plan).last).first?.hasPrefix("get pods") == true)
   }
 
   @Test("fails if evicted pods have no ready replacements", arguments: ["True", "False"])

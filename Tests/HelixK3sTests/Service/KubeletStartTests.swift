@@ -8,7 +8,7 @@ struct KubeletStartTests {
   ///
   /// k3s starts at second 0. The API returns each lease renewal time in order, and then keeps returning the last time.
   /// After a rollback, the kubelet is healthy.
-  private func restart(renewals: [Int], ready: String, year: Int = 2001) throws -> Int32 {
+  private func restartExitStatus(renewals: [Int], ready: String, year: Int = 2001) throws -> Int32 {
     let scenario = try RestartScenario(before: RestartScenario.healthyConditions)
     for restart in 1...2 {
       try scenario.setAPIState(RestartScenario.healthyConditions, afterRestart: restart)
@@ -36,12 +36,12 @@ struct KubeletStartTests {
       ([1, 9], "False 2001-01-01T00:00:01Z"),
     ])
   func acceptsStartedKubelet(renewals: [Int], ready: String) throws {
-    #expect(try restart(renewals: renewals, ready: ready) == 0)
+    #expect(try restartExitStatus(renewals: renewals, ready: ready) == 0)
   }
 
   @Test("requires repeated lease renewals after the clock was set back", arguments: [2, 3])
   func clockSetBack(count: Int) throws {
-    let status = try restart(
+    let status = try restartExitStatus(
       renewals: Array(1...count), ready: "True 2000-01-01T00:00:01Z", year: 2000)
     #expect(status == (count == 3 ? 0 : 81))
   }
@@ -53,6 +53,6 @@ struct KubeletStartTests {
       ([1], "False 2001-01-01T00:00:01Z"), ([0], "True 2001-01-01T00:00:01Z"),
     ])
   func rollsBackExitedKubelet(renewals: [Int], ready: String) throws {
-    #expect(try restart(renewals: renewals, ready: ready) == 81)
+    #expect(try restartExitStatus(renewals: renewals, ready: ready) == 81)
   }
 }

@@ -22,7 +22,7 @@ struct SELinuxLabelTests {
   enum Writer: CaseIterable {
     case write, install, rewrite
 
-    func script(_ path: String) -> String {
+    func writeScript(_ path: String) -> String {
       switch self {
       case .write:
         "echo new | sh -c \(shellQuoted(HostScripts.write)) helix \(path) 0644 0 0 4 nonce '' '' ''"
@@ -34,7 +34,7 @@ struct SELinuxLabelTests {
   }
 
   private func replace(_ name: String, by writer: Writer, _ selinux: FakeSELinux) throws {
-    let result = try run(script: asRoot(selinux.enabled(in: writer.script(host.path(name)))))
+    let result = try run(script: asRoot(selinux.enabled(in: writer.writeScript(host.path(name)))))
     #expect(try result.status == 0 && host.read(name) == "new\n", "\(result.all)")
   }
 

@@ -15,11 +15,11 @@ struct ServiceFilesTests {
   init() throws {
     host = try ShellHost()
     try host.write("K3S_TOKEN=canary\n", to: Self.file)
-    try restart(id: "first", at: "2001-01-01")
+    try simulateRestart(id: "first", at: "2001-01-01")
   }
 
   /// Stubs systemctl with the output of systemd 257 for a process that started on `day`.
-  private func restart(id: String, at day: String) throws {
+  private func simulateRestart(id: String, at day: String) throws {
     try host.program(
       "systemctl",
       """
@@ -36,7 +36,7 @@ struct ServiceFilesTests {
 
   /// Records missing checksums as `apply` does, and returns whether any were missing.
   @discardableResult
-  private func record() throws -> Bool {
+  private func recordFiles() throws -> Bool {
     let answer = FactAnswer(status: 0, output: try host.askRaw(K3sHostState.fact).1)
     let scripts = ServiceFiles.pendingRecordScripts(
       in: Observation(hosts: ["master-1": .answered([K3sHostState.fact.request.id: answer])]))
@@ -54,14 +54,14 @@ struct ServiceFilesTests {
   @Test("detects changes only after apply has recorded a baseline")
   func requiresBaseline() throws {
     #expect(try changedFiles() == [] && host.files(below: ["var/lib/helix-infra"]) == [:])
-    #expect(try record() && !record() && changedFiles() == [])
+    #expect(try recordFiles() && !recordFiles() && changedFiles() == [])
     try host.write("K3S_TOKEN=canary\nA=1\n", to: Self.file)
-    #expect(try !record() && changedFiles() == [Self.file])
+    #expect(try !recordFiles() && changedFiles() == [Self.file])
   }
 
   @Test("ignores unchanged content, empty files, staged files and helix-place.conf")
   func sameContent() throws {
-    try record()
+    try recordFiles()
     try host.write("K3S_TOKEN=canary\n", to: Self.file)
     try host.write("", to: "etc/default/k3s")
     for name in ["helix-place.conf", "a.conf.next"] {
@@ -72,7 +72,7 @@ struct ServiceFilesTests {
 
   @Test("detects added and removed files")
   func detectsAddedAndRemovedFiles() throws {
-    try record()
+    try recordFiles()
     try host.write("[Service]\n", to: "\(Self.directory)/a.conf")
     try host.remove(Self.file)
     #expect(try changedFiles() == ["\(Self.directory)/a.conf", Self.file])
@@ -81,11 +81,11 @@ struct ServiceFilesTests {
   @Test(
     "ignores a change if k3s was restarted afterwards", arguments: ["2001-01-01", "2101-01-03"])
   func externalRestart(day: String) throws {
-    try record()
+    try recordFiles()
     try host.write("A=1\n", to: Self.file)
-    try restart(id: "second", at: day)
+    try simulateRestart(id: "second", at: day)
     let isApplied = day.hasPrefix("2101")
-    #expect(try changedFiles() == (isApplied ? [] : [Self.file]) && record() == isApplied)
+    #expect(try changedFiles() == (isApplied ? [] : [Self.file]) && recordFiles() == isApplied)
   }
 
   @Test(

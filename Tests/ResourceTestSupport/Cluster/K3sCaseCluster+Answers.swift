@@ -65,7 +65,7 @@ extension K3sCaseCluster {
     let answers = try requests.map { request -> (FactID, FactAnswer) in
       let text =
         switch LinodeQuery(request.command) {
-        case .machines: try json(["machines": machines.map(machine)])
+        case .machines: try json(["machines": machines.map(parseMachine)])
         case .type(let type, _):
           try json(LinodeType(id: type, price: 7500, memory: 1024, disk: 25600, cores: 1))
         case .image: try json(["support": imageSupport])
@@ -82,7 +82,7 @@ extension K3sCaseCluster {
     String(decoding: try JSONEncoder().encode(value), as: UTF8.self)
   }
 
-  private func machine(_ words: [String]) -> LinodeMachine {
+  private func parseMachine(_ words: [String]) -> LinodeMachine {
     let mark = words.contains("other") ? "another" : LinodeMachine.caHashPrefix(Self.ca)
     let digest = words.first { $0.hasPrefix("template=") }?.replacing("template=", with: "")
     return LinodeMachine(

@@ -15,8 +15,8 @@ extension K3sCaseCluster {
         }
         return Located(version, at: placeholderLocation)
       }
-    case "upgrade-servers": spec.servers = plan(rest)
-    default: spec.agents = plan(rest)
+    case "upgrade-servers": spec.servers = parsePlanSpec(rest)
+    default: spec.agents = parsePlanSpec(rest)
     }
     upgrade = spec
   }
@@ -30,7 +30,7 @@ extension K3sCaseCluster {
       location: placeholderLocation)
   }
 
-  private func plan(_ words: [String]) -> UpgradeSpec.PlanSpec {
+  private func parsePlanSpec(_ words: [String]) -> UpgradeSpec.PlanSpec {
     var plan = UpgradeSpec.PlanSpec(location: placeholderLocation)
     for word in words {
       let halves = word.split(separator: "=").map(String.init)
@@ -46,7 +46,7 @@ extension K3sCaseCluster {
   }
 
   func osUpdateSpec(_ words: [String]) -> OSUpdateSpec {
-    let plan = plan(words)
+    let plan = parsePlanSpec(words)
     let reboot = words.first { $0.hasPrefix("reboot=") }?.dropFirst(7)
     var update = OSUpdateSpec()
     update.reboot = reboot.flatMap { OSUpdateSpec.Reboot(rawValue: String($0)) } ?? .whenRequired

@@ -124,7 +124,7 @@ struct K3sCaseCluster: Sendable {
     switch word {
     case "version": version = rest[0]
     case "endpoint": endpoint = rest[0]
-    case "server", "agent": add(rest, isServer: word == "server")
+    case "server", "agent": addHost(rest, isServer: word == "server")
     case "limit": limit = rest.map { HostName($0) }
     case "config", "server-config", "agent-config":
       settings[word, default: []].append(entry(rest[0], rest.dropFirst().joined(separator: " ")))
@@ -156,7 +156,7 @@ struct K3sCaseCluster: Sendable {
         namespace: Located(rest[0], at: placeholderLocation),
         name: Located(rest[1], at: placeholderLocation))
     case "manifest":
-      let manifest = manifest(rest)
+      let manifest = parseSecretManifest(rest)
       bootstrap?.manifests.append(manifest)
     case "identities": identities = identityCheck(rest)
     case "runs": installedVersion = rest[0]
@@ -172,7 +172,7 @@ struct K3sCaseCluster: Sendable {
     case "marks": labelsAndTaints[rest[0]] = Array(rest.dropFirst())
     case "prune": prunesObjects = rest[0] == "true"
     case "phase": phases.append(rest)
-    case "pool": pools.append(pool(rest))
+    case "pool": pools.append(parsePool(rest))
     case "machine": machines.append(rest)
     case "scale": operation = ScalePool(name: rest[0], size: Int(rest[1]) ?? 0)
     case "pool-image": imageSupport = rest[0]
@@ -202,7 +202,7 @@ struct K3sCaseCluster: Sendable {
     }
   }
 
-  private mutating func add(_ words: [String], isServer: Bool) {
+  private mutating func addHost(_ words: [String], isServer: Bool) {
     let number = hosts.count { $0.isServer == isServer } + 1
     let address = "192.0.2.\((isServer ? 10 : 20) + number)"
     let values = { (key: String) in
@@ -215,7 +215,7 @@ struct K3sCaseCluster: Sendable {
         nodeName: values("as=").first ?? words[0]))
   }
 
-  private func pool(_ words: [String]) -> LinodeSpec.Pool {
+  private func parsePool(_ words: [String]) -> LinodeSpec.Pool {
     LinodeSpec.Pool(
       name: Located(words[0], at: placeholderLocation),
       region: Located("eu-central", at: placeholderLocation),
@@ -225,7 +225,7 @@ struct K3sCaseCluster: Sendable {
       taints: ["example.org/burst=true:NoSchedule"])
   }
 
-  private func manifest(_ words: [String]) -> SecretManifest {
+  private func parseSecretManifest(_ words: [String]) -> SecretManifest {
     var manifest = SecretManifest(
       namespace: words[0], name: words[1], data: [], location: placeholderLocation)
     for word in words.dropFirst(2) {

@@ -230,7 +230,7 @@ extension StatusCase {
     let values = [
       "version": Self.release, "ca": Self.ca, "served": endpointProbeRows, "nodes": nodeRows,
       "api": apiResponse,
-      "leader": host.name == leader?.name ? "1" : "0", "lock": lock(host.name.rawValue),
+      "leader": host.name == leader?.name ? "1" : "0", "lock": lockOutput(host.name.rawValue),
     ]
     return FactAnswer(
       status: 0,
@@ -246,7 +246,7 @@ extension StatusCase {
       .joined(separator: "\n")
   }
 
-  private func lock(_ host: String) -> String {
+  private func lockOutput(_ host: String) -> String {
     guard let words = locks[host] else { return "helix-lock seen free" }
     let times = words[3...].map { $0.replacingOccurrences(of: "=", with: " ") }
     return
@@ -269,11 +269,11 @@ extension StatusCase {
     return (known + others).sorted { $0.0 < $1.0 }
   }
 
-  private func release(_ words: [String]) -> String {
+  private func k3sVersion(_ words: [String]) -> String {
     words.first { $0.hasPrefix("release=") }.map { String($0.dropFirst(8)) } ?? Self.release
   }
 
-  private func value(_ key: String, _ words: [String]) -> String {
+  private func optionValue(_ key: String, _ words: [String]) -> String {
     words.first { $0.hasPrefix(key) }.map { String($0.dropFirst(key.count)) } ?? ""
   }
 
@@ -281,12 +281,12 @@ extension StatusCase {
     members.map { name, isServer, words in
       let ready = words.contains("NodeStatusUnknown") ? "Unknown" : "False"
       return [
-        "node", name, "machine-\(name)", release(words),
+        "node", name, "machine-\(name)", k3sVersion(words),
         words.contains("not-ready") ? ready : "True",
         isServer && !words.contains("sqlite")
           ? (words.contains("learner") ? "False:MemberIsLearner" : "True:MemberNotLearner") : ":",
-        "", "", value("pool=", words), "", value("turn=", words), value("owes=", words),
-        value("keys=", words),
+        "", "", optionValue("pool=", words), "", optionValue("turn=", words), optionValue("owes=", words),
+        optionValue("keys=", words),
       ].joined(separator: "\t")
     }.joined(separator: "\n")
   }

@@ -67,8 +67,8 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     lines.filter { $0[0] == word }.map { Array($0.dropFirst()) }
   }
 
-  private func first(_ word: String) -> [String]? { rows(word).first }
-  private var isFresh: Bool { first("fresh") != nil }
+  private func firstRow(_ word: String) -> [String]? { rows(word).first }
+  private var isFresh: Bool { firstRow("fresh") != nil }
   private let placeholderLocation = SourceLocation(
     file: "inventory/cluster.yaml", line: 9, column: 3)
 
@@ -80,7 +80,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
 
   private var cluster: K3sCaseCluster {
     get throws {
-      let version = first("version")?[0] ?? "v1.29.15+k3s1"
+      let version = firstRow("version")?[0] ?? "v1.29.15+k3s1"
       var text = "version \(version)\n"
       for node in nodes(true) { text += "server \(node[0]) \(isFresh ? "fresh" : "server")\n" }
       for node in nodes(false) { text += "agent \(node[0]) \(isFresh ? "fresh" : "agent")\n" }
@@ -92,7 +92,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
 
   private func located(_ text: String) -> Located<String> { Located(text, at: placeholderLocation) }
 
-  private func plan(_ words: [String]) -> UpgradeSpec.PlanSpec {
+  private func parsePlanSpec(_ words: [String]) -> UpgradeSpec.PlanSpec {
     var plan = UpgradeSpec.PlanSpec(location: placeholderLocation)
     for word in words {
       let parts = word.split(separator: "=", maxSplits: 1).map(String.init)
@@ -117,20 +117,20 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
 
   private var upgrade: UpgradeSpec {
     UpgradeSpec(
-      strategy: first("strategy").flatMap { .init(rawValue: $0[0]) } ?? .controller,
+      strategy: firstRow("strategy").flatMap { .init(rawValue: $0[0]) } ?? .controller,
       through: rows("through").compactMap { K3sVersion($0[0]) }.map {
         Located($0, at: placeholderLocation)
       },
-      channel: first("channel").map { located($0[0]) },
-      controller: .init(version: located(first("release")?[0] ?? "v0.13.4")),
-      servers: plan(first("servers") ?? []), agents: plan(first("agents") ?? []),
+      channel: firstRow("channel").map { located($0[0]) },
+      controller: .init(version: located(firstRow("release")?[0] ?? "v0.13.4")),
+      servers: parsePlanSpec(firstRow("servers") ?? []), agents: parsePlanSpec(firstRow("agents") ?? []),
       location: placeholderLocation)
   }
 
   var inventory: Inventory {
     get throws {
       var inventory = try cluster.inventory
-      inventory.cluster?.upgrade = first("strategy")?[0] == "none" ? nil : upgrade
+      inventory.cluster?.upgrade = firstRow("strategy")?[0] == "none" ? nil : upgrade
       inventory.cluster?.rollout.checks = rows("check").map {
         HookCommand($0.joined(separator: " "))
       }
@@ -207,7 +207,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
 
   private func answer(_ id: FactID, _ host: HostName) throws -> String {
     let name = id.rawValue
-    if name == K3sProcesses.fact.request.id.rawValue { return processes(host.rawValue) }
+    if name == K3sProcesses.fact.request.id.rawValue { return processOutput(host.rawValue) }
     if id == UpgradeVerification.fact.request.id {
       return rows("unverified").filter { $0[0] == host.rawValue }.map { "from \($0[1])\n" }.joined()
     }
@@ -220,10 +220,10 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
       return isFresh ? "silent" : disruptionBudgetRows
     }
     guard name.hasPrefix("object:") else { throw Diagnostic("unexpected fact \(name)") }
-    return first("controller")?[0] == "absent" ? "absent\nwhole\n" : "same\nwhole\n"
+    return firstRow("controller")?[0] == "absent" ? "absent\nwhole\n" : "same\nwhole\n"
   }
 
-  private func processes(_ host: String) -> String {
+  private func processOutput(_ host: String) -> String {
     let unit = nodes(true).contains { $0[0] == host } ? "k3s" : "k3s-agent"
     let own = rows("process").filter { $0[0] == host }.map { Array($0.dropFirst()) }
     let usual = ["812", "host", "there", "/usr/local/bin/k3s", unit + ".service"]
@@ -250,7 +250,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     let plans = try rows("plan").map(planRow) + rows("foreign").map(unmanagedPlanRow)
     let jobs = rows("job").map(jobRow)
     let controller =
-      first("controller")?[0] == "absent"
+      firstRow("controller")?[0] == "absent"
       ? [] : ["controller rancher/system-upgrade-controller:v0.13.4\t1"]
     return (nodes + plans + jobs + controller + ["whole"]).joined(separator: "\n") + "\n"
   }
@@ -365,7 +365,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
   }
 
   /// Returns a container status for text such as `drain ImagePullBackOff` or `upgrade Error MESSAGE`.
-  private func container(_ text: Substring) -> String {
+  private func containerStatus(_ text: Substring) -> String {
     let words = words(of: text)
     let image =
       words[0] == "drain" ? "rancher/kubectl:v1.29.2" : "rancher/k3s-upgrade:v1.29.15-k3s1"
@@ -390,7 +390,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     let pods = rows("pod").map { words in
       let containers = words.dropFirst(3).joined(separator: " ").split(separator: "|")
       return ["pod \(words[0])-x", words[0], words[1], words[2], "2026-03-01T10:00:00Z\t"]
-        .joined(separator: "\t") + containers.map(container).joined()
+        .joined(separator: "\t") + containers.map(containerStatus).joined()
     }
     let logs = rows("log").map { words in
       "log \(words[0])-x\t\(words.dropFirst().joined(separator: " "))"

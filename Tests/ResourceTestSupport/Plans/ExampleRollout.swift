@@ -89,7 +89,7 @@ package struct ExampleRollout: Sendable {
       guard let next = running.indices.min(by: { running[$0].end < running[$1].end }) else { break }
       let (step, startTime, end) = running.remove(at: next)
       var outcome = StepOutcome.done
-      if ending == .rollback, step.quorumCost != nil { outcome = .failed(Self.rollback(step, log)) }
+      if ending == .rollback, step.quorumCost != nil { outcome = .failed(Self.rollbackError(step, log)) }
       if ending == .interruption, step.quorumCost != nil, step.watch == nil {
         events.append((startTime + 5, .runStopping(.init(running: [step.id], atOnce: true))))
         outcome = .interrupted
@@ -108,7 +108,7 @@ package struct ExampleRollout: Sendable {
     return events + [(now, .runEnded(.init(verdict: verdict, steps: [:], seconds: now)))]
   }
 
-  private static func rollback(_ step: Step, _ log: String) -> Diagnostic {
+  private static func rollbackError(_ step: Step, _ log: String) -> Diagnostic {
     Diagnostic(
       "\(step.id.address.scope.name) failed its health check; the change was rolled back",
       evidence: .init(

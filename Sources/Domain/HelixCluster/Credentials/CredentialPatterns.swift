@@ -27,7 +27,7 @@ package struct CredentialPatterns {
     var scanner = CredentialPatterns(text: text)
     var start = 0
     while start < text.count {
-      let end = scanner.end(from: start, while: isWordByte)
+      let end = scanner.endOfRun(from: start, while: isWordByte)
       if end > start { scanner.scanWord(start..<end) }
       start = end + 1
     }
@@ -46,23 +46,23 @@ package struct CredentialPatterns {
 
   private mutating func scanWord(_ word: Range<Int>) {
     let next = word.upperBound
-    if has("://", at: next) {
+    if hasLiteral("://", at: next) {
       findUserInfo(from: next + 3)
-    } else if has("::server:", at: next) || has("::node:", at: next)
-      || has("::", at: next) && has("K10", at: word.lowerBound)
+    } else if hasLiteral("::server:", at: next) || hasLiteral("::node:", at: next)
+      || hasLiteral("::", at: next) && hasLiteral("K10", at: word.lowerBound)
     {
       // A k3s token is K10CA-HASH::USER:PASSWORD (k3s pkg/clientaccess/token.go).
       credentialRanges.append(unquotedValue(from: next + 2))
-    } else if equals(word, "Running"), has(" ", at: next) {
+    } else if equals(word, "Running"), hasLiteral(" ", at: next) {
       credentialRanges += LoggedArguments.ranges(
-        in: text[next + 1..<end(from: next) { $0 != 0x0A }])
+        in: text[next + 1..<endOfRun(from: next) { $0 != 0x0A }])
     } else if hasCredentialFormat(word) {
       credentialRanges.append(word.lowerBound..<unquotedValue(from: next).upperBound)
-    } else if has("KEY-----", at: word.lowerBound), has("PRIVATE ", at: word.lowerBound - 8) {
+    } else if hasLiteral("KEY-----", at: word.lowerBound), hasLiteral("PRIVATE ", at: word.lowerBound - 8) {
       findPrivateKey(at: word)
     } else if equals(word, "Bearer") || equals(word, "Basic") {
       let value = unquotedValue(from: next + 1)
-      if has(" ", at: next), !isProse(value) { credentialRanges.append(value) }
+      if hasLiteral(" ", at: next), !isProse(value) { credentialRanges.append(value) }
     } else if equals(word, "-u") || equals(word, "--user") {
       // curl takes USER:PASSWORD.
       let value = quotedValue(from: next + 1) ?? unquotedValue(from: next + 1)
@@ -79,11 +79,11 @@ package struct CredentialPatterns {
     guard word.count >= 20 else { return false }
     let start = word.lowerBound
     if ["eyJ", "AGE-SECRET-KEY-", "AKIA", "ASIA", "LS0tLS1CRUdJTi"].contains(where: {
-      has($0, at: start)
+      hasLiteral($0, at: start)
     }) {
       return true
     }
-    return word.count == 23 && has(".", at: start + 6)
+    return word.count == 23 && hasLiteral(".", at: start + 6)
       && text[word].count(where: Self.isAlphanumeric) == 22
       && text[word].contains { $0 >= 0x30 && $0 <= 0x39 }
   }
@@ -92,8 +92,8 @@ package struct CredentialPatterns {
   ///
   /// The part ends at the last `@`, because a password may contain `/` and `@`.
   private mutating func findUserInfo(from start: Int) {
-    let rest = start..<end(from: start) { $0 > 0x20 && $0 != UInt8(ascii: "\"") }
-    guard let at = rest.last(where: { has("@", at: $0) && !has("@sha256:", at: $0) }),
+    let rest = start..<endOfRun(from: start) { $0 > 0x20 && $0 != UInt8(ascii: "\"") }
+    guard let at = rest.last(where: { hasLiteral("@", at: $0) && !hasLiteral("@sha256:", at: $0) }),
       text[start..<at].first(where: { ":/".utf8.contains($0) }) != UInt8(ascii: "/")
     else { return }
     credentialRanges.append(start..<at)
@@ -101,8 +101,8 @@ package struct CredentialPatterns {
 
   private mutating func findPrivateKey(at word: Range<Int>) {
     let start = word.lowerBound
-    let dashes = (max(0, start - 40)..<start).last { has("-----", at: $0) } ?? start
-    if has("-----BEGIN", at: dashes) {
+    let dashes = (max(0, start - 40)..<start).last { hasLiteral("-----", at: $0) } ?? start
+    if hasLiteral("-----BEGIN", at: dashes) {
       recordUnterminatedKey()
       keyStart = start + "KEY-----".utf8.count
     } else {
@@ -120,18 +120,18 @@ package struct CredentialPatterns {
 
   /// Finds the value in `name=value`, `name: value`, `"name":"value"` and `--name value`.
   private mutating func findValue(named name: Range<Int>) {
-    let separator = end(from: name.upperBound) { $0 == 0x5C || Self.isQuote($0) }
-    let isAssigned = has("=", at: separator)
+    let separator = endOfRun(from: name.upperBound) { $0 == 0x5C || Self.isQuote($0) }
+    let isAssigned = hasLiteral("=", at: separator)
     guard
-      isAssigned || has(":", at: separator)
-        || has(" ", at: separator) && has("--", at: name.lowerBound),
+      isAssigned || hasLiteral(":", at: separator)
+        || hasLiteral(" ", at: separator) && hasLiteral("--", at: name.lowerBound),
       Self.isCredentialName(text[name])
     else { return }
-    let start = isAssigned ? separator + 1 : end(from: separator + 1) { $0 == 0x20 }
+    let start = isAssigned ? separator + 1 : endOfRun(from: separator + 1) { $0 == 0x20 }
     let quoted = quotedValue(from: start)
     let value = quoted ?? unquotedValue(from: start)
-    guard !has("‹", at: value.lowerBound),
-      !has(CredentialPatterns.fingerprintPrefix, at: value.lowerBound),
+    guard !hasLiteral("‹", at: value.lowerBound),
+      !hasLiteral(CredentialPatterns.fingerprintPrefix, at: value.lowerBound),
       !equals(value, "true"), !equals(value, "false"),
       quoted != nil || isAssigned || !isProse(value)
     else { return }
@@ -141,16 +141,16 @@ package struct CredentialPatterns {
   /// Finds the value of a variable in `{"name":"A","value":"b"}` and in Go's `{Name:"A", Value:"b"}`.
   private mutating func findVariable(after key: Range<Int>) {
     guard let name = quotedField(after: key.upperBound) else { return }
-    let next = end(from: name.upperBound) { "\\\", \t\n".utf8.contains($0) }
-    guard has("value", at: next) || has("Value", at: next),
+    let next = endOfRun(from: name.upperBound) { "\\\", \t\n".utf8.contains($0) }
+    guard hasLiteral("value", at: next) || hasLiteral("Value", at: next),
       let value = quotedField(after: next + "value".utf8.count)
     else { return }
     credentialRanges.append(value)
   }
 
   private func quotedField(after key: Int) -> Range<Int>? {
-    let colon = end(from: key) { $0 == 0x5C || Self.isQuote($0) }
-    return has(":", at: colon) ? quotedValue(from: end(from: colon + 1) { $0 == 0x20 }) : nil
+    let colon = endOfRun(from: key) { $0 == 0x5C || Self.isQuote($0) }
+    return hasLiteral(":", at: colon) ? quotedValue(from: endOfRun(from: colon + 1) { $0 == 0x20 }) : nil
   }
 
   /// Whether a value looks like ordinary text instead of a credential, as in `invalid token: connection refused`.
@@ -162,7 +162,7 @@ package struct CredentialPatterns {
 
   private func unquotedValue(from start: Int) -> Range<Int> {
     let start = min(start, text.count)
-    var end = self.end(from: start) { $0 > 0x20 && !Self.isQuote($0) }
+    var end = self.endOfRun(from: start) { $0 > 0x20 && !Self.isQuote($0) }
     // Exclude trailing backslashes, which escape the following quote.
     while end > start, text[end - 1] == 0x5C { end -= 1 }
     return start..<end
@@ -172,30 +172,30 @@ package struct CredentialPatterns {
   ///
   /// The closing quote must be preceded by as many backslashes as the opening quote.
   private func quotedValue(from start: Int) -> Range<Int>? {
-    let quote = end(from: start) { $0 == 0x5C }
+    let quote = endOfRun(from: start) { $0 == 0x5C }
     guard quote < text.count, Self.isQuote(text[quote]) else { return nil }
     var position = quote + 1
     while position < text.count, text[position] != 0x0A {
-      let next = end(from: position) { $0 == 0x5C }
+      let next = endOfRun(from: position) { $0 == 0x5C }
       if next < text.count, text[next] == text[quote], next - position == quote - start { break }
       position = next + 1
     }
     return quote + 1..<min(position, text.count)
   }
 
-  private func end(from start: Int, while test: (UInt8) -> Bool) -> Int {
+  private func endOfRun(from start: Int, while test: (UInt8) -> Bool) -> Int {
     var end = start
     while end < text.count, test(text[end]) { end += 1 }
     return end
   }
 
-  private func has(_ literal: String, at position: Int) -> Bool {
+  private func hasLiteral(_ literal: String, at position: Int) -> Bool {
     position >= 0 && position < text.count && text[position] == literal.utf8.first
       && text[position...].starts(with: literal.utf8)
   }
 
   private func equals(_ range: Range<Int>, _ literal: String) -> Bool {
-    range.count == literal.utf8.count && has(literal, at: range.lowerBound)
+    range.count == literal.utf8.count && hasLiteral(literal, at: range.lowerBound)
   }
 
   private static func isAlphanumeric(_ byte: UInt8) -> Bool {

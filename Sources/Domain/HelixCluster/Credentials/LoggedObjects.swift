@@ -71,7 +71,7 @@ package struct LoggedObjects {
     self.text = text
     let markers = Self.markers
     for position in text.indices {
-      for marker in markers[Int(text[position])] where has(marker, at: position) {
+      for marker in markers[Int(text[position])] where hasMarker(marker, at: position) {
         positions[marker, default: []].append(position)
       }
     }
@@ -80,7 +80,7 @@ package struct LoggedObjects {
   /// Returns the byte ranges of the application data, which may overlap or be empty.
   static func ranges(in text: [UInt8]) -> [Range<Int>] {
     let objects = LoggedObjects(text: text)
-    return fields.flatMap { objects.values(of: $0) } + objects.byteLists
+    return fields.flatMap { objects.valueRanges(of: $0) } + objects.byteLists
   }
 
   /// Returns the byte ranges of values that are cut off at the start or end of a journal excerpt.
@@ -124,31 +124,31 @@ package struct LoggedObjects {
     field.closings.flatMap { positions[$0] ?? [] }.sorted()
   }
 
-  private func values(of field: Field) -> [Range<Int>] {
+  private func valueRanges(of field: Field) -> [Range<Int>] {
     let (starts, closings) = (valueStartPositions(of: field), closings(of: field))
     var values: [Range<Int>] = []
     var rest = closings[...]
     var orphans: [Int] = []
     for (start, next) in zip(starts, starts.dropFirst() + [text.count]) {
       while let closing = rest.first, closing < start { orphans.append(rest.removeFirst()) }
-      var end = line(at: start).upperBound
+      var end = lineRange(at: start).upperBound
       let limit = min(next, field.isMultiline ? max(end, start + Self.maximumValueLength) : end)
       if let first = rest.first, first < limit {
         // Use the last closing delimiter on the line, because the value itself may contain the delimiter.
-        let last = min(next, line(at: first).upperBound)
+        let last = min(next, lineRange(at: first).upperBound)
         while let closing = rest.first, closing < last { end = rest.removeFirst() }
       }
       values.append(start..<end)
     }
     guard field.isMultiline else { return values }
-    return values + (orphans + rest).map { line(at: $0).lowerBound..<$0 }
+    return values + (orphans + rest).map { lineRange(at: $0).lowerBound..<$0 }
   }
 
   private func valueStart(of field: Field, at opening: Int) -> Int? {
     var position = opening + field.opening.count
     guard !field.separator.isEmpty else { return position }
     while position < text.count, !", {\n".utf8.contains(text[position]) { position += 1 }
-    return has(field.separator, at: position) ? position + field.separator.count : nil
+    return hasMarker(field.separator, at: position) ? position + field.separator.count : nil
   }
 
   /// The ranges of decimal byte lists, including the short tail of a list that was split across lines.
@@ -164,7 +164,7 @@ package struct LoggedObjects {
         guard end < text.count, text[end] == 0x20 else { break }
       }
       if count >= Self.minimumByteListLength
-        || count > 1 && ["] [", "]]]"].contains(where: { has(Array($0.utf8), at: position) })
+        || count > 1 && ["] [", "]]]"].contains(where: { hasMarker(Array($0.utf8), at: position) })
       {
         lists.append(start..<position)
       }
@@ -179,7 +179,7 @@ package struct LoggedObjects {
     return end > start ? end : nil
   }
 
-  private func line(at position: Int) -> Range<Int> {
+  private func lineRange(at position: Int) -> Range<Int> {
     let feeds = positions[[0x0A]] ?? []
     var (low, high) = (0, feeds.count)
     while low < high {
@@ -189,7 +189,7 @@ package struct LoggedObjects {
     return (low > 0 ? feeds[low - 1] + 1 : 0)..<(low < feeds.count ? feeds[low] : text.count)
   }
 
-  private func has(_ marker: [UInt8], at position: Int) -> Bool {
+  private func hasMarker(_ marker: [UInt8], at position: Int) -> Bool {
     guard position + marker.count <= text.count else { return false }
     var offset = 0
     while offset < marker.count, text[position + offset] == marker[offset] { offset += 1 }

@@ -75,10 +75,10 @@ extension K3sCluster {
     self.registries = registries
     self.environment = environment
     facts = Facts(endpointProbes: EndpointProbe.fact([]), ports: [:], clusterState: [])
-    facts = Self.facts(of: self)
+    facts = Self.clusterFacts(of: self)
   }
 
-  private static func facts(of cluster: K3sCluster) -> Facts {
+  private static func clusterFacts(of cluster: K3sCluster) -> Facts {
     let probes = EndpointProbe.fact(cluster.probeTargets)
     let clusterState = cluster.servers.flatMap { server in
       [
@@ -196,14 +196,14 @@ extension K3sCluster {
   ) -> K3sSettings {
     var settings = K3sSettings()
     for entry in mapping.entries {
-      if let value = value(entry, &problems) {
+      if let value = parseValue(entry, &problems) {
         settings[entry.key] = value
       }
     }
     return settings
   }
 
-  private static func value(
+  private static func parseValue(
     _ entry: Mapping.Entry, _ problems: inout [Diagnostic]
   ) -> K3sConfigValue? {
     if let secret = entry.value.namedSecret {

@@ -114,14 +114,14 @@ extension EffectiveSettings {
     return Set(running.values.keys).union(installed.values.keys).subtracting(ignored).filter {
       key in
       // Ignore unknown keys, which a server skips when it reads its config files.
-      K3sFlags.type(of: key) != nil && !Self.matches(running, installed, key, fingerprints)
+      K3sFlags.type(of: key) != nil && !Self.valuesMatch(running, installed, key, fingerprints)
     }.sorted()
   }
 
   /// Returns whether a key has the same value in the running and the installed settings.
   ///
   /// If redact.awk masked a running value without a fingerprint, the value counts as a match.
-  private static func matches(
+  private static func valuesMatch(
     _ running: K3sSettings, _ installed: K3sSettings, _ key: String,
     _ fingerprints: (any Fingerprinter)?
   ) -> Bool {

@@ -46,10 +46,10 @@ package struct EtcdMetrics: Sendable, Hashable {
       hasLeader: page["etcd_server_has_leader"].map { $0 == 1 },
       isLeader: page["etcd_server_is_leader"] == 1,
       isLearner: page["etcd_server_is_learner"] == 1,
-      leaderChanges: page.count("etcd_server_leader_changes_seen_total"),
-      databaseBytes: page.count("etcd_mvcc_db_total_size_in_bytes"),
-      usedBytes: page.count("etcd_mvcc_db_total_size_in_use_in_bytes"),
-      quotaBytes: page.count("etcd_server_quota_backend_bytes"),
+      leaderChanges: page.integerValue("etcd_server_leader_changes_seen_total"),
+      databaseBytes: page.integerValue("etcd_mvcc_db_total_size_in_bytes"),
+      usedBytes: page.integerValue("etcd_mvcc_db_total_size_in_use_in_bytes"),
+      quotaBytes: page.integerValue("etcd_server_quota_backend_bytes"),
       fsyncP99Seconds: page.quantile(0.99, of: "etcd_disk_wal_fsync_duration_seconds"))
   }
 
@@ -77,7 +77,7 @@ private struct MetricsPage {
   subscript(name: String) -> Double? { samples.first { $0.series == name }?.value }
 
   /// Returns a sample rounded to an integer, or nil if it is missing or out of range.
-  func count(_ name: String) -> Int? { self[name].flatMap { Int(exactly: $0.rounded()) } }
+  func integerValue(_ name: String) -> Int? { self[name].flatMap { Int(exactly: $0.rounded()) } }
 
   /// Returns a quantile of the histogram `name`, in seconds, or nil if it has no observations.
   ///

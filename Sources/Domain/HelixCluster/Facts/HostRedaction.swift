@@ -49,14 +49,14 @@ extension ScriptLibrary {
     "redact.sh", PackageResources.redact_sh,
     [
       "helix_redact_program": renderScript(PackageResources.redact_awk),
-      "helix_secret_keys": keys(.always), "helix_mixed_keys": keys(.sometimes),
-      "helix_public_keys": keys(.never),
+      "helix_secret_keys": flagKeys(.always), "helix_mixed_keys": flagKeys(.sometimes),
+      "helix_public_keys": flagKeys(.never),
       "helix_inspected_arguments": ComponentArgument.inspectedNames.joined(separator: " "),
       "helix_hidden_mark": CredentialPatterns.fingerprintPrefix,
       "helix_generated_mark": GeneratedFile.marker,
     ])
 
-  private static func keys(_ secrecy: K3sFlag.Secrecy) -> String {
+  private static func flagKeys(_ secrecy: K3sFlag.Secrecy) -> String {
     K3sFlags.all.filter { $0.secrecy == secrecy }.flatMap {
       [$0.name, $0.alias].compactMap(\.self)
     }.joined(separator: " ")

@@ -74,10 +74,10 @@ package struct NodeList: Sendable, Hashable {
         machineID: String(cells[2]), version: K3sVersion(cells[3]), isReady: cells[4] == "True",
         isReporting: cells[4] == "True" || cells[4] == "False",
         etcd: EtcdMember(cell: cells[5]),
-        isCordoned: cells.count > 6 && cells[6] == "true", cordonReason: text(cells, 7),
-        pool: text(cells, 8), providerID: text(cells, 9), pendingHooks: text(cells, 10),
-        hasPendingAfterAll: text(cells, 11) != nil, encryptionConfigHash: text(cells, 12),
-        addresses: words(of: text(cells, 13) ?? ""), arguments: text(cells, 14))
+        isCordoned: cells.count > 6 && cells[6] == "true", cordonReason: cellText(cells, 7),
+        pool: cellText(cells, 8), providerID: cellText(cells, 9), pendingHooks: cellText(cells, 10),
+        hasPendingAfterAll: cellText(cells, 11) != nil, encryptionConfigHash: cellText(cells, 12),
+        addresses: words(of: cellText(cells, 13) ?? ""), arguments: cellText(cells, 14))
     }
     switch statusLine {
     case "answered": return NodeList(nodes: nodes)
@@ -90,7 +90,7 @@ package struct NodeList: Sendable, Hashable {
   /// Returns the text of a column, or nil if the column is empty or missing.
   ///
   /// Recorded output may have fewer columns.
-  private static func text(_ cells: [Substring], _ index: Int) -> String? {
+  private static func cellText(_ cells: [Substring], _ index: Int) -> String? {
     cells.count > index && !cells[index].isEmpty ? String(cells[index]) : nil
   }
 

@@ -80,10 +80,10 @@ package struct InstalledUnit: Sendable, Hashable {
     }
     return InstalledUnit(
       service: lines["service"], arguments: lines.all("argument"),
-      settingVariables: pairs(exported), commandDropIns: lines.all("command-drop-in"),
+      settingVariables: keyValuePairs(exported), commandDropIns: lines.all("command-drop-in"),
       text: lines.has("unit") ? text : nil, environmentMode: lines["environment"],
-      variableNames: lines.all("variable"), scriptChecksums: pairs(lines.all("script").map(words)),
-      links: pairs(lines.all("link").map(words)).compactMapValues(Link.init(rawValue:)))
+      variableNames: lines.all("variable"), scriptChecksums: keyValuePairs(lines.all("script").map(words)),
+      links: keyValuePairs(lines.all("link").map(words)).compactMapValues(Link.init(rawValue:)))
   }
 
   /// Whether helix-infra wrote the unit.
@@ -92,7 +92,7 @@ package struct InstalledUnit: Sendable, Hashable {
   /// Whether another tool installed the unit.
   package var isAdopted: Bool { !isManaged && !arguments.isEmpty }
 
-  private static func pairs(_ lines: [[String]]) -> [String: String] {
+  private static func keyValuePairs(_ lines: [[String]]) -> [String: String] {
     let parts = lines.filter { $0.count == 2 }
     return Dictionary(parts.map { ($0[0], $0[1]) }, uniquingKeysWith: { first, _ in first })
   }

@@ -5,15 +5,15 @@ enum X509 {
   /// Returns the expiry time of a DER certificate in seconds since 1970, or nil if it is malformed.
   static func notAfter(_ der: [UInt8]) -> Int? {
     var outer = DERReader(der[...])
-    guard var certificate = outer.enter(0x30), var body = certificate.enter(0x30) else {
+    guard var certificate = outer.readElement(0x30), var body = certificate.readElement(0x30) else {
       return nil
     }
-    _ = body.enter(0xA0)  // Skip the version, which v1 certificates omit.
+    _ = body.readElement(0xA0)  // Skip the version, which v1 certificates omit.
     // The serial number, algorithm and issuer precede the validity period.
-    guard body.enter(0x02) != nil, body.enter(0x30) != nil, body.enter(0x30) != nil,
-      var validity = body.enter(0x30), validity.time() != nil
+    guard body.readElement(0x02) != nil, body.readElement(0x30) != nil, body.readElement(0x30) != nil,
+      var validity = body.readElement(0x30), validity.readTime() != nil
     else { return nil }
-    return validity.time()
+    return validity.readTime()
   }
 }
 
@@ -24,7 +24,7 @@ private struct DERReader {
   init(_ bytes: ArraySlice<UInt8>) { rest = bytes }
 
   /// Consumes the next value and returns a reader for its contents, or nil if it has another tag.
-  mutating func enter(_ tag: UInt8) -> DERReader? {
+  mutating func readElement(_ tag: UInt8) -> DERReader? {
     guard rest.first == tag else { return nil }
     var after = rest.dropFirst()
     guard let first = after.popFirst() else { return nil }
@@ -41,13 +41,13 @@ private struct DERReader {
   }
 
   /// Consumes the next value as a time, in seconds since 1970.
-  mutating func time() -> Int? {
-    if let short = enter(0x17) { return short.seconds(yearDigits: 2) }
-    return enter(0x18)?.seconds(yearDigits: 4)
+  mutating func readTime() -> Int? {
+    if let short = readElement(0x17) { return short.unixTime(yearDigits: 2) }
+    return readElement(0x18)?.unixTime(yearDigits: 4)
   }
 
   /// Parses `YYMMDDhhmmssZ` or `YYYYMMDDhhmmssZ`.
-  private func seconds(yearDigits: Int) -> Int? {
+  private func unixTime(yearDigits: Int) -> Int? {
     let digits: [Int] = rest.dropLast().map { Int($0) - 0x30 }
     guard rest.last == UInt8(ascii: "Z"), digits.count == yearDigits + 10,
       digits.allSatisfy({ (0...9).contains($0) })

@@ -19,11 +19,11 @@ enum ConfigEncoder {
   }
 
   private static func lines(_ entries: [Entry], indent: String) -> [TemplateText.Part] {
-    entries.flatMap { [.literal("\(indent)\($0.key):")] + value($0.value, indent: indent + "  ") }
+    entries.flatMap { [.literal("\(indent)\($0.key):")] + valueParts($0.value, indent: indent + "  ") }
   }
 
   /// Renders the value after a key or a list dash, including the final newline.
-  private static func value(_ node: Node, indent: String) -> [TemplateText.Part] {
+  private static func valueParts(_ node: Node, indent: String) -> [TemplateText.Part] {
     switch node {
     case .scalar(let text): return [.literal(" \(text)\n")]
     case .secret(let text, let comment):
@@ -33,7 +33,7 @@ enum ConfigEncoder {
       return [.literal(entries.isEmpty ? " {}\n" : "\n")] + lines(entries, indent: indent)
     case .list(let items):
       let lines: [TemplateText.Part] = items.flatMap {
-        [.literal("\(indent)-")] + value($0, indent: indent + "  ")
+        [.literal("\(indent)-")] + valueParts($0, indent: indent + "  ")
       }
       return [.literal(items.isEmpty ? " []\n" : "\n")] + lines
     }

@@ -10,7 +10,7 @@ package struct EnvironmentFile: Sendable {
   init(_ declared: Located<Mapping>, _ problems: inout [Diagnostic]) {
     location = declared.location
     for entry in declared.value.entries {
-      guard let value = Self.value(entry.value) else {
+      guard let value = Self.parseValue(entry.value) else {
         problems.append(Self.invalidValueType(entry))
         continue
       }
@@ -32,7 +32,7 @@ package struct EnvironmentFile: Sendable {
     return TemplateText(joining: [.literal("# \(GeneratedFile.marker)\n")] + lines)
   }
 
-  private static func value(_ node: YAMLNode) -> TemplateText? {
+  private static func parseValue(_ node: YAMLNode) -> TemplateText? {
     if let secret = node.namedSecret { return "\(secret: secret)" }
     switch node.value {
     case .sensitive(let text): return text

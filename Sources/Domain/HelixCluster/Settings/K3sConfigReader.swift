@@ -9,7 +9,7 @@ package enum K3sConfigReader {
   /// Returns a file's entries without merging `key+`, or nil if the file has an unsupported structure.
   package static func entries(_ text: String) -> K3sSettings? {
     // Use the manifest parser, because k3s and kubectl both use go-yaml v2 (pkg/configfilearg/parser.go).
-    entries(try? YAMLReader.readManifests(text, file: "config.yaml").documents, scalar: argument)
+    entries(try? YAMLReader.readManifests(text, file: "config.yaml").documents, scalar: argumentText)
   }
 
   /// Parses the entries with Ansible's rules for scalars, as earlier versions of the `init` command did.
@@ -33,14 +33,14 @@ package enum K3sConfigReader {
     guard let mapping = document.mapping else { return nil }
     var settings = K3sSettings()
     for entry in mapping.entries {
-      settings[entry.key] = value(entry.value) { scalar($0, entry.key) }
+      settings[entry.key] = configValue(entry.value) { scalar($0, entry.key) }
       // Allow any value for an unknown key, which servers skip (k3s pkg/configfilearg/parser.go, `stripInvalidFlags`).
       if settings[entry.key] == nil, K3sFlags[entry.key] != nil { return nil }
     }
     return settings
   }
 
-  private static func value(_ node: YAMLNode, scalar: (YAMLNode) -> String?) -> K3sConfigValue? {
+  private static func configValue(_ node: YAMLNode, scalar: (YAMLNode) -> String?) -> K3sConfigValue? {
     if node.value == .null, node.sourceText?.isEmpty != false { return .list([]) }
     let elements = node.list ?? [node]
     let words = elements.compactMap(scalar).map { K3sConfigValue.Word(reported: $0) }
@@ -49,7 +49,7 @@ package enum K3sConfigReader {
   }
 
   /// Converts a YAML scalar to an argument string, as k3s does (pkg/configfilearg, `ToString`).
-  private static func argument(_ node: YAMLNode, of key: String) -> String? {
+  private static func argumentText(_ node: YAMLNode, of key: String) -> String? {
     let digits = (node.sourceText ?? "").replacing("_", with: "")
     // Do not normalize a value that may be secret, because the host fingerprints the original text.
     let isVerbatim = SettingCredentials.canBeSecret(key)

@@ -58,19 +58,19 @@ package struct RegistriesFile: Sendable, Hashable {
 
 extension RegistriesFile {
   private static func entries(_ mapping: Mapping) -> [ConfigEncoder.Entry] {
-    mapping.entries.map { (scalar($0.key), value($0.value)) }
+    mapping.entries.map { (scalarText($0.key), encoderNode($0.value)) }
   }
 
-  private static func value(_ node: YAMLNode) -> ConfigEncoder.Node {
+  private static func encoderNode(_ node: YAMLNode) -> ConfigEncoder.Node {
     if let secret = node.namedSecret { return .secret("\(secret: secret)") }
     switch node.value {
     case .null: return .scalar("null")
     case .bool(let flag): return .scalar(String(flag))
     case .integer(let number): return .scalar(node.sourceText ?? String(number))
     case .number(let number): return .scalar(node.sourceText ?? number.description)
-    case .text(let text): return .scalar(scalar(text))
+    case .text(let text): return .scalar(scalarText(text))
     case .sensitive(let text): return .secret(text)
-    case .list(let items): return .list(items.map(value))
+    case .list(let items): return .list(items.map(encoderNode))
     case .mapping(let mapping): return .mapping(entries(mapping))
     }
   }
@@ -79,7 +79,7 @@ extension RegistriesFile {
   ///
   /// Text that begins with a letter is plain or single-quoted, and other text is double-quoted. Changing this spelling
   /// would needlessly restart k3s on every node.
-  private static func scalar(_ text: String) -> String {
+  private static func scalarText(_ text: String) -> String {
     let hasPlainStart = text.first.map { $0.isLetter || $0 == "/" } ?? false
     if !isPrintable(text) || hasPlainStart && !["true", "false"].contains(text) {
       return yamlText(text)

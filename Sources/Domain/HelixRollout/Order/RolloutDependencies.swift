@@ -26,7 +26,7 @@ extension ClusterState {
     guard node.role == .agent else {
       let index = servers(before: node).count
       let isHealthy =
-        [.rolloutUnfinished, .healthy, .leader].contains(health(node.member))
+        [.rolloutUnfinished, .healthy, .leader].contains(serverHealth(node.member))
         && isReady(node.member)
       return RolloutDependencies(
         position: RolloutPosition(
@@ -110,7 +110,7 @@ extension ClusterState {
   /// 4. The etcd leader, so that leadership moves only once.
   package func inRolloutOrder(_ servers: [K3sCluster.Member]) -> [K3sCluster.Member] {
     guard isRunning else { return servers }
-    return Health.allCases.flatMap { health in servers.filter { self.health($0) == health } }
+    return Health.allCases.flatMap { health in servers.filter { self.serverHealth($0) == health } }
   }
 
   /// Returns the managed servers that precede a node in the rollout.
@@ -123,7 +123,7 @@ extension ClusterState {
     case notVoting, unhealthyVoter, rolloutUnfinished, healthy, leader
   }
 
-  private func health(_ server: K3sCluster.Member) -> Health {
+  private func serverHealth(_ server: K3sCluster.Member) -> Health {
     let votes = tracker.votes
     if isStopped(server.host) || votes.learners.contains(server.nodeName) { return .notVoting }
     guard votes.unhealthyVoters.contains(server.nodeName) else {

@@ -34,8 +34,8 @@ package struct NodeDrain: Sendable {
   ///
   /// If a budget still blocks the drain after the wait, the node is deferred.
   package var cordonAndAwaitBudgets: [Instruction] {
-    guard let drain, let blockers else { return [cordon] }
-    return [cordon, .launch(awaitBudgets(blockers, drain))]
+    guard let drain, let blockers else { return [cordonInstruction] }
+    return [cordonInstruction, .launch(awaitBudgets(blockers, drain))]
   }
 
   /// The instruction that uncordons the node, unless a user has cordoned it.
@@ -61,7 +61,7 @@ package struct NodeDrain: Sendable {
       using: [.kubectl])
   }
 
-  private var cordon: Instruction {
+  private var cordonInstruction: Instruction {
     .run(
       titled: "cordon \(node.name)",
       renderScript(
@@ -74,7 +74,7 @@ package struct NodeDrain: Sendable {
       "drain \(node.name)",
       script: """
         \(ScriptLibrary.drain)
-        if ! helix_drain \(name) \(drain.timeout) \(Self.flags(drain).joined(separator: " ")); then
+        if ! helix_drain \(name) \(drain.timeout) \(Self.drainFlags(drain).joined(separator: " ")); then
           helix_report_blocking_budgets
           false
         fi
@@ -83,7 +83,7 @@ package struct NodeDrain: Sendable {
       timeout: drain.timeout > 0 ? drain.timeout + 60 : 24 * 3600)
   }
 
-  private static func flags(_ drain: UpgradeSpec.Drain) -> [String] {
+  private static func drainFlags(_ drain: UpgradeSpec.Drain) -> [String] {
     let flags: [String?] = [
       drain.ignoreDaemonSets ? "--ignore-daemonsets" : nil,
       drain.deleteEmptyDirData ? "--delete-emptydir-data" : nil,
@@ -152,7 +152,7 @@ extension NodeDrain {
     ]
   }
 
-  private func deferral(_ blockers: String) -> Diagnostic {
+  private func deferralWarning(_ blockers: String) -> Diagnostic {
     Diagnostic(
       "cannot drain \(node.name): eviction is blocked by \(blockers)",
       reason:
@@ -177,9 +177,9 @@ extension NodeDrain {
       script: renderScript(
         PackageResources.await_budgets_sh,
         ["node": node.name, "seconds": drain.budgetTimeout, "deferred": status],
-        arguments: Self.flags(dryRun) + [selector], using: [.drain]),
+        arguments: Self.drainFlags(dryRun) + [selector], using: [.drain]),
       timeout: drain.budgetTimeout + 120,
-      failures: [status: deferral(blockers)])
+      failures: [status: deferralWarning(blockers)])
   }
 }
 

@@ -53,7 +53,7 @@ package struct DeprecatedAPIs: Sendable, Hashable {
     gatewayAPIOwner = lines["gateway-api"]
     usesTraefikNginxProvider = lines.has("traefik-nginx")
     apis = lines.all("deprecated").compactMap { line in
-      let labels = Self.labels(line)
+      let labels = Self.parseLabels(line)
       guard let resource = labels["resource"], let removed = labels["removed_release"],
         !removed.isEmpty
       else { return nil }
@@ -65,7 +65,7 @@ package struct DeprecatedAPIs: Sendable, Hashable {
   }
 
   /// Parses labels such as `group="policy",version="v1beta1"`; their values contain no quotation marks.
-  private static func labels(_ text: String) -> [String: String] {
+  private static func parseLabels(_ text: String) -> [String: String] {
     let pairs = text.split(separator: "\",").compactMap { pair -> (String, String)? in
       let parts = pair.split(separator: "=", maxSplits: 1)
       guard parts.count == 2 else { return nil }

@@ -55,13 +55,13 @@ package enum KnownReleases {
     }
   }
 
-  private static let buildMonths: [(release: K3sVersion, month: Int)] = lines(buildMonthTable)
+  private static let buildMonths: [(release: K3sVersion, month: Int)] = tableRows(buildMonthTable)
     .flatMap { words in
       let date = words[0].split(separator: "-").compactMap { Int($0) }
       return words.dropFirst().compactMap { K3sVersion($0) }.map { ($0, date[0] * 12 + date[1]) }
     }
 
-  private static let etcdVersions: [(release: K3sVersion, etcd: EtcdVersion)] = lines(
+  private static let etcdVersions: [(release: K3sVersion, etcd: EtcdVersion)] = tableRows(
     etcdVersionTable
   ).compactMap {
     words in
@@ -69,7 +69,7 @@ package enum KnownReleases {
     return K3sVersion(words[0]).map { ($0, EtcdVersion(minor: numbers[1], patch: numbers[2])) }
   }
 
-  private static func lines(_ table: String) -> [[String]] {
+  private static func tableRows(_ table: String) -> [[String]] {
     table.split(separator: "\n").map { $0.split(separator: " ").map(String.init) }
   }
 }

@@ -32,11 +32,11 @@ struct UndeclaredVirtualIP: LeftoverResource {
     guard let value = state.address else {
       return .unchanged(reason: "keepalived is not configured")
     }
-    guard state.isEnabled else { return removal(of: value, reason: "keepalived is disabled") }
+    guard state.isEnabled else { return removalOutcome(of: value, reason: "keepalived is disabled") }
     var found = endpointUse(of: value, facts.observation)
     if found == nil { found = try nodeUse(of: value, &facts) }
     guard let use = found else {
-      return removal(of: value, reason: "neither the endpoint nor any node uses \(value)")
+      return removalOutcome(of: value, reason: "neither the endpoint nor any node uses \(value)")
     }
     let observation = facts.observation
     let first = cluster.servers.first {
@@ -52,7 +52,7 @@ struct UndeclaredVirtualIP: LeftoverResource {
     VirtualIPUse.fact(endpoint: cluster.endpoint, cluster.dataDirectory(of: node, role))
   }
 
-  private func removal(of value: String, reason: String) -> ComparisonOutcome {
+  private func removalOutcome(of value: String, reason: String) -> ComparisonOutcome {
     .change(
       ResourceChange(
         .delete, fields: [FieldChange("virtual IP", before: value)], reason: reason,
@@ -108,7 +108,7 @@ extension UndeclaredVirtualIP {
   {
     for role in K3sNodeRole.allCases {
       for member in cluster.members(role) {
-        if let use = try use(of: value, by: member.host, role, &facts) { return use }
+        if let use = try reasonToKeep(of: value, by: member.host, role, &facts) { return use }
       }
     }
     let nodes = try ClusterState.read(cluster, &facts).nodes
@@ -118,7 +118,7 @@ extension UndeclaredVirtualIP {
     }
   }
 
-  private func use(
+  private func reasonToKeep(
     of value: String, by node: HostName, _ role: K3sNodeRole, _ facts: inout FactReader
   ) throws(Diagnostic) -> ReasonToKeep? {
     guard facts.isReachable(node) else {

@@ -63,7 +63,7 @@ struct VirtualIP: Resource {
         + files.filter { $0.1 != $0.2 }.map {
           FieldChange($0.0, diff: unifiedDiff(from: $0.1, to: $0.2)).markedAsGenerated
         },
-      reason: reason(state), steps: [step(config: text, check: check)])
+      reason: changeReason(state), steps: [step(config: text, check: check)])
     // Active peers must list a new server before it sends VRRP advertisements.
     change.dependencies = Dependency.on(
       state.isActive ? [] : serverStates.filter(\.value.isActive).keys.sorted().map(Self.address),
@@ -71,7 +71,7 @@ struct VirtualIP: Resource {
     return .change(change)
   }
 
-  private func reason(_ state: VirtualIPState) -> String {
+  private func changeReason(_ state: VirtualIPState) -> String {
     guard state.isActive else { return "keepalived is not running for virtual IP \(ipAddress)" }
     return state.hasLegacyCheck
       ? "this version of helix-infra has a new health check" : "keepalived configuration differs"
@@ -145,7 +145,7 @@ extension VirtualIP {
   }
 
   /// Returns the addresses of the other servers in the network of the virtual IP.
-  private func peers(_ serverStates: [HostName: VirtualIPState]) -> [String] {
+  private func peerAddresses(_ serverStates: [HostName: VirtualIPState]) -> [String] {
     cluster.servers.filter { $0.host != member.host }.map {
       serverStates[$0.host]?.sourceAddress ?? $0.address
     }
@@ -159,7 +159,7 @@ extension VirtualIP {
   private func keepalivedConfig(_ state: VirtualIPState, _ serverStates: [HostName: VirtualIPState])
     -> String
   {
-    let peers = peers(serverStates).map { "    \($0)\n" }.joined()
+    let peers = peerAddresses(serverStates).map { "    \($0)\n" }.joined()
     let rank = cluster.servers.firstIndex(of: member) ?? 0
     return """
       \(Self.configHeader): the servers of \(cluster.name) hold \(ipAddress) together.
@@ -199,7 +199,7 @@ extension VirtualIP {
     renderScript(
       PackageResources.vip_check_sh,
       ["port": cluster.apiPort, "tls": cluster.dataDirectory(of: member.host, .server).tls],
-      arguments: peers(serverStates).map(cluster.hostAndPort)) + "\n"
+      arguments: peerAddresses(serverStates).map(cluster.hostAndPort)) + "\n"
   }
 
   /// A script that sets the SELinux type of the health check.

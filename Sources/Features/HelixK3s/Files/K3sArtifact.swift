@@ -59,13 +59,13 @@ struct K3sArtifact: ServicePart {
         }
         let binary = StartupFile.artifact(placed)
         let label = hasSELinux && placement == .inPlace ? [SELinuxState.labelBinary] : []
-        return self.change(
+        return self.installChange(
           [binary.instruction(placement)] + label, sha256, installed, context.round)
       }
     }
   }
 
-  private func change(
+  private func installChange(
     _ install: [Instruction], _ sha256: String, _ installed: InstalledBinary?, _ round: UpgradeRound
   ) -> ResourceChange {
     let wanted = round.target
@@ -81,7 +81,7 @@ struct K3sArtifact: ServicePart {
             after: abbreviatedHash(sha256),
             note: "changes to that of \(wanted)")
       ],
-      reason: reason(installed, round),
+      reason: installReason(installed, round),
       steps: [
         step(
           "install", "install k3s \(wanted) on \(node.host)", on: node.host, install, timeout: 900
@@ -89,7 +89,7 @@ struct K3sArtifact: ServicePart {
       ])
   }
 
-  private func reason(_ installed: InstalledBinary?, _ round: UpgradeRound) -> String {
+  private func installReason(_ installed: InstalledBinary?, _ round: UpgradeRound) -> String {
     switch installed?.version {
     case nil where installed == nil: return "k3s is not installed"
     case nil: return "the file at \(K3sPaths.binary) is not a k3s binary"

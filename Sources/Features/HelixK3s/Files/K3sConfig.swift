@@ -63,7 +63,7 @@ struct K3sConfig: CorrectableResource {
     let installed = try facts.read(InstalledConfig.fact, on: node.host)
     let unit = try facts.read(InstalledUnit.fact(node.role), on: node.host)
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
-      try self.outcome(self.inputs(corrections, installed, unit, context, &facts), &facts)
+      try self.outcome(self.makeInputs(corrections, installed, unit, context, &facts), &facts)
     }
   }
 
@@ -82,12 +82,12 @@ struct K3sConfig: CorrectableResource {
       return PartOutcome(outcome)
     }
     return try change(
-      inputs, difference, reason: reason(inputs.installedConfig, difference, adopted),
-      fields: fields(inputs, difference),
+      inputs, difference, reason: changeReason(inputs.installedConfig, difference, adopted),
+      fields: fieldChanges(inputs, difference),
       warnings: [postponed].compactMap(\.self) + warnings(inputs, &facts))
   }
 
-  private func inputs(
+  private func makeInputs(
     _ corrections: Corrections, _ installed: InstalledConfig, _ unit: InstalledUnit,
     _ context: NodeContext, _ facts: inout FactReader
   ) throws(Diagnostic) -> Inputs {
@@ -176,7 +176,7 @@ struct K3sConfig: CorrectableResource {
         inputs.installedConfig.exists ? .update : .create, fields: fields, reason: reason,
         warnings: warnings,
         needsRestart: difference == .settings,
-        steps: [writeStep(instructions(inputs, difference, placement))])
+        steps: [writeStep(writeInstructions(inputs, difference, placement))])
     }
     guard difference == .settings else { return PartOutcome(.change(change(.inPlace))) }
     return replace([inputs.access.file(inputs.desiredSettings)], inputs.context, change: change)
@@ -210,10 +210,10 @@ struct K3sConfig: CorrectableResource {
     return node.role == .agent ? keys.union(["server"]) : keys
   }
 
-  private func reason(
+  private func changeReason(
     _ installed: InstalledConfig, _ difference: Difference, _ adopted: AdoptedSettings?
   ) -> String {
-    var text = reason(installed, difference)
+    var text = changeReason(installed, difference)
     // List the keys whose values change, because the diff also shows settings that are merely moved into the file.
     if let adopted, !adopted.effectiveSettings.isMigrated {
       let keys = adopted.changedKeys.joined(separator: ", ")
@@ -226,7 +226,7 @@ struct K3sConfig: CorrectableResource {
       "\(text); overridden by config.yaml.d: \(installed.dropInSummaries.joined(separator: ", "))"
   }
 
-  private func reason(_ installed: InstalledConfig, _ difference: Difference) -> String {
+  private func changeReason(_ installed: InstalledConfig, _ difference: Difference) -> String {
     switch difference {
     case .settings: installed.exists ? "config file differs" : "config file does not exist"
     case .joinConfig where installed.settings?["cluster-init"] == nil: MissingJoinAddress.reason
@@ -238,7 +238,7 @@ struct K3sConfig: CorrectableResource {
     }
   }
 
-  private func fields(_ inputs: Inputs, _ difference: Difference) throws(Diagnostic)
+  private func fieldChanges(_ inputs: Inputs, _ difference: Difference) throws(Diagnostic)
     -> [FieldChange]
   {
     var fields: [FieldChange] = []
@@ -293,7 +293,7 @@ struct K3sConfig: CorrectableResource {
     difference == .mode && inputs.access.isPrivate
   }
 
-  private func instructions(
+  private func writeInstructions(
     _ inputs: Inputs, _ difference: Difference, _ placement: StartupFile.Placement
   )
     -> [Instruction]

@@ -46,7 +46,7 @@ struct K3sEnvironment: ServicePart {
         bypass?.proxiedTrafficWarning(context.clusterState), bypass?.overrideWarning(variables),
       ].compactMap(\.self)
       var outdated: [FileWrite] = []
-      for file in self.files(wanted, service: context.state.unit(self.node.role).name) {
+      for file in self.fileWrites(wanted, service: context.state.unit(self.node.role).name) {
         let fingerprint = try facts.fingerprints.fingerprint(of: file.content)
         if installed.fingerprints[file.path] != fingerprint { outdated.append(file) }
       }
@@ -55,7 +55,7 @@ struct K3sEnvironment: ServicePart {
         return PartOutcome(.unchanged(reason: "already up to date", warning: warnings.first))
       }
       let fields =
-        outdated.flatMap { self.fields($0, wanted) }
+        outdated.flatMap { self.fieldChanges($0, wanted) }
         + (fixesMode ? [FieldChange("mode", before: installed.mode, after: "600 root")] : [])
       func change(_ placement: StartupFile.Placement) -> ResourceChange {
         let instructions =
@@ -75,7 +75,7 @@ struct K3sEnvironment: ServicePart {
     }
   }
 
-  private func files(_ wanted: EnvironmentFile, service: String) -> [FileWrite] {
+  private func fileWrites(_ wanted: EnvironmentFile, service: String) -> [FileWrite] {
     [
       FileWrite(path: K3sPaths.declaredEnvironment, content: wanted.content, mode: "0600"),
       FileWrite(path: K3sPaths.environmentDropIn(service), content: Self.dropInText),
@@ -85,7 +85,7 @@ struct K3sEnvironment: ServicePart {
   /// Returns the plan fields for a file, showing secrets by name only.
   ///
   /// Previous values are not shown, because they never leave the host.
-  private func fields(
+  private func fieldChanges(
     _ file: FileWrite, _ wanted: EnvironmentFile
   ) -> [FieldChange] {
     guard file.path == K3sPaths.declaredEnvironment else {

@@ -47,11 +47,11 @@ struct K3sImages: ServicePart {
       return PartOutcome(.unchanged(reason: "all image archives are present"))
     }
     return try node.compareInCluster(&facts) { (_, context) throws(Diagnostic) in
-      PartOutcome(.change(self.change(installs, installed, context)))
+      PartOutcome(.change(self.installChange(installs, installed, context)))
     }
   }
 
-  private func change(
+  private func installChange(
     _ installs: [ArtifactInstall], _ installed: InstalledImages, _ context: NodeContext
   ) -> ResourceChange {
     let fields = installs.map { install in

@@ -41,12 +41,12 @@ struct K3sRegistries: ServicePart {
   ) -> ResourceChange {
     let title = "write registries.yaml on \(node.host)"
     return ResourceChange(
-      installed == nil ? .create : .update, fields: fields(installed, wanted, isSame: isSame),
-      reason: reason(installed, isSame: isSame), needsRestart: !isSame,
+      installed == nil ? .create : .update, fields: fieldChanges(installed, wanted, isSame: isSame),
+      reason: changeReason(installed, isSame: isSame), needsRestart: !isSame,
       steps: [step("write", title, on: node.host, [instruction])])
   }
 
-  private func fields(
+  private func fieldChanges(
     _ installed: InstalledRegistries?, _ wanted: RegistriesFile, isSame: Bool
   ) -> [FieldChange] {
     var fields: [FieldChange] = []
@@ -62,7 +62,7 @@ struct K3sRegistries: ServicePart {
     return fields
   }
 
-  private func reason(_ installed: InstalledRegistries?, isSame: Bool) -> String {
+  private func changeReason(_ installed: InstalledRegistries?, isSame: Bool) -> String {
     if isSame { return "file mode differs" }
     return installed == nil ? "registries.yaml does not exist" : "registries.yaml differs"
   }

@@ -67,10 +67,10 @@ package struct K3sToken: CorrectableResource {
       guard !isUnused else {
         return PartOutcome(.unchanged(reason: "the token file will be written at the next restart"))
       }
-      let content = self.content(nodeCredentials, context, isNewCA: isNewCA)
+      let content = self.tokenFileContent(nodeCredentials, context, isNewCA: isNewCA)
       let fields =
         installed.map {
-          self.fields($0, keepsPassword ? nil : nodeCredentials, context, isNewCA: isNewCA)
+          self.fieldChanges($0, keepsPassword ? nil : nodeCredentials, context, isNewCA: isNewCA)
         }
         ?? [FieldChange("token", after: content.displayText.trimmingWhitespace)]
       guard !fields.isEmpty else {
@@ -80,7 +80,7 @@ package struct K3sToken: CorrectableResource {
         return PartOutcome(.unchanged(reason: reason))
       }
       let file = StartupFile.text(FileWrite(path: K3sPaths.token, content: content, mode: "0600"))
-      return self.write(file, fields, context, isNew: installed == nil)
+      return self.writeOutcome(file, fields, context, isNew: installed == nil)
     }
   }
 
@@ -117,7 +117,7 @@ package struct K3sToken: CorrectableResource {
   }
 
   /// Returns the changed fields of the token file; the password is not compared if `wanted` is nil.
-  private func fields(
+  private func fieldChanges(
     _ installed: TokenFile, _ wanted: Credentials?, _ context: NodeContext, isNewCA: Bool
   ) -> [FieldChange] {
     var fields: [FieldChange] = []
@@ -163,7 +163,7 @@ package struct K3sToken: CorrectableResource {
     }
   }
 
-  private func content(
+  private func tokenFileContent(
     _ credentials: Credentials, _ context: NodeContext, isNewCA: Bool
   ) -> TemplateText {
     let (user, secret) = ("::\(credentials.user):", credentials.secret)
@@ -176,7 +176,7 @@ package struct K3sToken: CorrectableResource {
     }
   }
 
-  private func write(
+  private func writeOutcome(
     _ file: StartupFile, _ fields: [FieldChange], _ context: NodeContext, isNew: Bool
   ) -> PartOutcome {
     let point = context.membership.joinPoint

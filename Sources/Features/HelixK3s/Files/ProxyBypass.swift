@@ -94,9 +94,9 @@ extension ProxyBypass {
     else { return nil }
     let entries = Self.entries(of: list.lowercased())
     let networks = entries.compactMap { CIDR(addressOrNetwork: $0) }
-    let uncovered = destinations(clusterState).filter { destination in
+    let uncovered = clusterDestinations(clusterState).filter { destination in
       guard let address = IPAddress(destination) else {
-        return !entries.contains { Self.matches(destination.lowercased(), $0) }
+        return !entries.contains { Self.matchesEntry(destination.lowercased(), $0) }
       }
       return !networks.contains { $0.contains(address) }
     }
@@ -109,7 +109,7 @@ extension ProxyBypass {
   }
 
   /// The addresses that the node connects to: agents connect only to the endpoint and the servers.
-  private func destinations(_ clusterState: ClusterState) -> [String] {
+  private func clusterDestinations(_ clusterState: ClusterState) -> [String] {
     let cluster = node.cluster
     let roles = node.role == .server ? K3sNodeRole.allCases : [.server]
     let nodes = roles.flatMap { role in
@@ -127,7 +127,7 @@ extension ProxyBypass {
   /// Returns whether a host name matches a `NO_PROXY` entry (golang.org/x/net/http/httpproxy).
   ///
   /// `example.com` matches the domain and its subdomains. `.example.com` matches only the subdomains.
-  private static func matches(_ name: String, _ entry: String) -> Bool {
+  private static func matchesEntry(_ name: String, _ entry: String) -> Bool {
     let domain = entry.hasPrefix("*.") ? String(entry.dropFirst()) : entry
     return domain.hasPrefix(".")
       ? name.hasSuffix(domain) : name == domain || name.hasSuffix(".\(domain)")

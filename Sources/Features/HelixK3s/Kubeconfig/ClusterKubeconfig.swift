@@ -61,7 +61,7 @@ package struct ClusterKubeconfig: Resource {
     if !isRequested, clusterState.isStopped, local?.mode == "600" {
       return .unchanged(reason: "not compared, because no server is running")
     }
-    var change = change(
+    var change = makeChange(
       local, isRequested ? avoidingStoppedServers(rewrite, clusterState) : rewrite, source,
       isRenewed ? "the certificates are being rotated" : nil)
     if let local, try replacesAnotherCluster(local, rewrite, source, &facts) {
@@ -78,7 +78,7 @@ package struct ClusterKubeconfig: Resource {
     let local = try facts.read(localFact, on: .controller)
     if let local, wouldOverwriteOthers(in: local) { throw otherClustersError }
     guard let rewrite else { throw Diagnostic("cluster \(cluster.name) has no server") }
-    var change = change(local, rewrite, source, "the snapshot may have other CAs")
+    var change = makeChange(local, rewrite, source, "the snapshot may have other CAs")
     change.fields[0].before = local.map { _ in "current" }
     if let local, try replacesAnotherCluster(local, rewrite, source, &facts) {
       addBackup(
@@ -195,7 +195,7 @@ package struct ClusterKubeconfig: Resource {
         at: spec.path.location, severity: .warning))
   }
 
-  private func change(
+  private func makeChange(
     _ local: KubeconfigContent?, _ rewrite: KubeconfigRewrite, _ source: HostName, _ reason: String?
   ) -> ResourceChange {
     let fetch = Fetch(
@@ -242,9 +242,9 @@ struct KubeconfigRewrite: Sendable, Hashable {
   /// The original entries are named `default` unless `write-kubeconfig-name` is set (k3s 469d009fb,
   /// pkg/clientaccess/kubeconfig.go).
   var script: String {
-    let quoted = Self.escaped(yamlText(name))
+    let quoted = Self.escapedForSed(yamlText(name))
     let expressions =
-      [#"s|^\( *server:\) .*|\1 \#(Self.escaped(server))|"#]
+      [#"s|^\( *server:\) .*|\1 \#(Self.escapedForSed(server))|"#]
       + ["name", "cluster", "user", "current-context"].map { key in
         #"s|^\([ -]*\#(key):\) [^{].*|\1 \#(quoted)|"#
       }
@@ -254,7 +254,7 @@ struct KubeconfigRewrite: Sendable, Hashable {
   }
 
   /// Escapes text for use as the replacement string in sed's `s|…|…|`.
-  private static func escaped(_ text: String) -> String {
+  private static func escapedForSed(_ text: String) -> String {
     text.map { #"\|&"#.contains($0) ? "\\\($0)" : "\($0)" }.joined()
   }
 }

@@ -126,8 +126,8 @@ extension LabelsAndTaintsUpdate {
         "labels": (labels + removedLabels.map { "\($0)-" }).joined(separator: ","),
         "taints": changedTaints.map(desiredState.flag).joined(separator: ","),
         "removed_taints": removedTaints.map(\.description).joined(separator: ","),
-        "annotation_before": interim == liveState.recordedNames ? "" : annotation(interim),
-        "annotation_after": interim == namesToRecord ? "" : annotation(namesToRecord),
+        "annotation_before": interim == liveState.recordedNames ? "" : annotationValue(interim),
+        "annotation_after": interim == namesToRecord ? "" : annotationValue(namesToRecord),
         "wait": wait,
       ], using: [.kubectl, Self.evictedPodsLibrary])
   }
@@ -136,7 +136,7 @@ extension LabelsAndTaintsUpdate {
     "evicted-pods.sh", PackageResources.evicted_pods_sh)
 
   /// Returns the argument of `kubectl annotate` that records the managed names.
-  private func annotation(_ names: Set<String>) -> String {
+  private func annotationValue(_ names: Set<String>) -> String {
     LiveLabelsAndTaints.annotation + (Self.commaSeparated(names).map { "=\($0)" } ?? "-")
   }
 }

@@ -59,7 +59,7 @@ struct ComponentCheck: K3sResource {
   func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     if case .change(let recording) = try baseline.compare(&facts) {
       // Run the check even after a rollback, because a rollback also replaces the components.
-      var change = self.change(
+      var change = self.checkChange(
         "after the server's upgrade",
         after: Dependency.on(lastResources([node.member], .server), .finished))
       change.rollout = recording.rollout
@@ -86,7 +86,7 @@ struct ComponentCheck: K3sResource {
     let servers = lastResources(precedesServers ? [node.member] : cluster.servers, .server)
     let agents = lastResources(precedesAgents ? [] : cluster.agents, .agent)
     let order = isRepair ? "; it runs last, because this run changes how nodes get images" : ""
-    var change = self.change(
+    var change = self.checkChange(
       "the check has not passed since the server's upgrade\(order)",
       after: Dependency.on(servers + agents, .succeededIfChanged))
     if isRepair, !upgrades.isEmpty { change.warnings.append(lateCheckWarning) }
@@ -113,7 +113,7 @@ struct ComponentCheck: K3sResource {
     members.flatMap { node.cluster.lastRolloutResources(of: $0.host, role) }
   }
 
-  private func change(_ reason: String, after dependencies: [Dependency]) -> ResourceChange {
+  private func checkChange(_ reason: String, after dependencies: [Dependency]) -> ResourceChange {
     ResourceChange(
       .update, fields: [FieldChange("packaged components", after: "checked")], reason: reason,
       dependencies: dependencies,

@@ -83,7 +83,7 @@ struct K3sRestart {
         "files": files.map(\.path).joined(separator: " "),
         "removed": files.filter(\.isRemoval).map(\.path).joined(separator: " "),
         "digest": RolledBackChange.digest(of: files), "can_roll_back": canRollBack,
-        "rotation": rotation, "watch": watchSeconds, "longest": Self.healthTimeout,
+        "rotation": rotationSubject, "watch": watchSeconds, "longest": Self.healthTimeout,
         "watch_setting": node.cluster.rollout.watchSeconds,
         "known_errors": Self.knownErrors, "fatal_errors": Self.fatalErrors,
         "resumes": isResuming, "snapshot_prefix": pathPrefix(ofSnapshot: snapshot?.name),
@@ -97,7 +97,7 @@ struct K3sRestart {
       ])
   }
 
-  private var rotation: String {
+  private var rotationSubject: String {
     switch node.cluster.rotation?.subject {
     case .certificates: "certificates"
     case .authorities: "authorities"
@@ -107,10 +107,10 @@ struct K3sRestart {
   }
 
   /// The log patterns of known errors, computed once because a plan may have hundreds of restarts.
-  private static let knownErrors = patterns { _ in true }
-  private static let fatalErrors = patterns(where: \.isFatal)
+  private static let knownErrors = errorPatterns { _ in true }
+  private static let fatalErrors = errorPatterns(where: \.isFatal)
 
-  private static func patterns(where isIncluded: (TimeoutDiagnosis.KnownError) -> Bool) -> String {
+  private static func errorPatterns(where isIncluded: (TimeoutDiagnosis.KnownError) -> Bool) -> String {
     JoinDiagnosis.afterRestart.knownErrors.filter(isIncluded).map(\.pattern).joined(separator: "\n")
   }
 }

@@ -79,7 +79,7 @@ package struct K3sService: K3sResource {
       if self.node.role == .agent {
         steps.isTokenUpdateOptional = try !token.outcome(.postponed, &facts).needsRestart
       }
-      return .change(self.change(steps))
+      return .change(self.makeChange(steps))
     }
   }
 
@@ -213,7 +213,7 @@ package struct K3sService: K3sResource {
       severity: .warning)
   }
 
-  private func change(_ steps: ServiceSteps) -> ResourceChange {
+  private func makeChange(_ steps: ServiceSteps) -> ResourceChange {
     var steps = steps
     let (decision, context, files) = (steps.decision, steps.context, steps.files)
     let removals = files.filter(\.isRemoval).map { FieldChange($0.path, before: "present") }

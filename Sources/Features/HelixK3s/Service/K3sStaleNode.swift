@@ -47,7 +47,7 @@ struct K3sStaleNode: K3sResource {
         return .change(
           self.changeKeepingNode(apiServer, context, NodeAddressUpdate(self.node, stale, machine)))
       }
-      return .change(self.change(stale, apiServer, context))
+      return .change(self.deletionChange(stale, apiServer, context))
     }
   }
 
@@ -78,7 +78,7 @@ struct K3sStaleNode: K3sResource {
         ]))
   }
 
-  private func change(
+  private func deletionChange(
     _ stale: LiveNode, _ apiServer: K3sCluster.Member, _ context: NodeContext
   ) -> ResourceChange {
     let isVoter = stale.isVoter != nil

@@ -5,7 +5,7 @@ import HelixPlan
 import HelixRollout
 import HelixSpec
 
-/// Removes one node from the cluster; `steps` lists the phases.
+/// Removes one node from the cluster; `removalSteps` lists the phases.
 struct NodeRemoval: Resource {
   let cluster: K3sCluster
   let leavingNode: LeavingNode
@@ -43,7 +43,7 @@ struct NodeRemoval: Resource {
   ///
   /// k3s is stopped before the node is deleted, because a running server rejoins etcd automatically. A removed server
   /// can also create a second cluster if it starts with its old data (k3s issues 4023 and 13623).
-  private func steps(_ found: Findings) -> [Step] {
+  private func removalSteps(_ found: Findings) -> [Step] {
     guard found.isNeededForQuorum else {
       return inOrder([
         drainNode(found),
@@ -171,7 +171,7 @@ struct NodeRemoval: Resource {
         disruption: disruption(found, clusterState),
         dependencies: Dependency.on(serverURLUpdates, .succeededIfChanged),
         warnings: warnings(state) + [mounts?.warning].compactMap(\.self) + volumes.warnings
-          + (drain?.warnings ?? []), steps: steps(found))
+          + (drain?.warnings ?? []), steps: removalSteps(found))
     )
   }
 

@@ -59,10 +59,10 @@ struct AuthorityRotation: Resource {
     if let diagnostic = try checks.refusal(&facts) ?? checks.oldVersionRefusal(clusterState) {
       return .refused(diagnostic)
     }
-    return .change(change(clusterState, on: cluster.servers[0].host))
+    return .change(rotationChange(clusterState, on: cluster.servers[0].host))
   }
 
-  private func change(_ clusterState: ClusterState, on server: HostName) -> ResourceChange {
+  private func rotationChange(_ clusterState: ClusterState, on server: HostName) -> ResourceChange {
     ResourceChange(
       .replace,
       fields: [
@@ -170,20 +170,20 @@ extension AuthorityRotation {
 struct NewAuthoritiesSnapshot: Resource {
   let cluster: K3sCluster
 
-  private var save: SnapshotSave {
+  private var snapshotSave: SnapshotSave {
     SnapshotSave(cluster: cluster, name: "new-certificate-authorities")
   }
-  var address: ResourceAddress { save.address }
+  var address: ResourceAddress { snapshotSave.address }
   var dependencies: [Dependency] {
     Dependency.on(cluster.managedServers.map { ClusterState.service($0.host) })
   }
-  var requiredFacts: [FactQuery] { save.requiredFacts }
+  var requiredFacts: [FactQuery] { snapshotSave.requiredFacts }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     guard dependencies.targets(.succeeded).contains(where: { facts.changing($0) != nil }) else {
       return .unchanged(reason: "no server switches to a new CA")
     }
-    let outcome = try save.compare(&facts)
+    let outcome = try snapshotSave.compare(&facts)
     guard case .change(var change) = outcome else { return outcome }
     let server = cluster.servers[0].host
     change.steps.append(

@@ -46,12 +46,12 @@ struct SecretsKeyRotation: Resource {
         reason: stage.outdatedServers.isEmpty
           ? "all servers have the same keys" : "an earlier run already changed the keys")
     }
-    var change = change(command, stage, on: server ?? cluster.servers[0].host)
+    var change = rotationChange(command, stage, on: server ?? cluster.servers[0].host)
     if server == nil { change.warnings.append(keyLossWarning) }
     return .change(change)
   }
 
-  private func change(
+  private func rotationChange(
     _ command: Command?, _ stage: SecretsKeyStage, on server: HostName
   ) -> ResourceChange {
     var fields = stage.stuckServers.map {

@@ -48,10 +48,10 @@ struct TokenRotation: Resource {
         return .refused(checks.pendingUpgradeRefusal(diagnostic.summary))
       }
     }
-    return .change(change(to: token, on: cluster.servers[0].host))
+    return .change(rotationChange(to: token, on: cluster.servers[0].host))
   }
 
-  private func change(to token: TemplateText, on server: HostName) -> ResourceChange {
+  private func rotationChange(to token: TemplateText, on server: HostName) -> ResourceChange {
     ResourceChange(
       .replace,
       fields: [
@@ -83,8 +83,8 @@ extension K3sCluster {
 struct NewTokenSnapshot: Resource {
   let cluster: K3sCluster
 
-  private var save: SnapshotSave { SnapshotSave(cluster: cluster, name: "new-token") }
-  var address: ResourceAddress { save.address }
+  private var snapshotSave: SnapshotSave { SnapshotSave(cluster: cluster, name: "new-token") }
+  var address: ResourceAddress { snapshotSave.address }
   var dependencies: [Dependency] {
     Dependency.on(cluster.managedServers.map { ClusterState.service($0.host) })
   }
@@ -92,7 +92,7 @@ struct NewTokenSnapshot: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     for token in cluster.serverTokens {
-      if case .change = try token.compare(&facts) { return try save.compare(&facts) }
+      if case .change = try token.compare(&facts) { return try snapshotSave.compare(&facts) }
     }
     return .unchanged(reason: "no server switches to a new token")
   }

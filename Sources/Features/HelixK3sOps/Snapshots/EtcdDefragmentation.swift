@@ -45,20 +45,20 @@ struct EtcdDefragmentation: Resource {
     }
     members = members.filter { !$0.etcd.isLeader } + members.filter(\.etcd.isLeader)
     let steps = inOrder(
-      members.map { [defragment($0.server, isLast: $0.server == members.last?.server)] })
+      members.map { [defragmentStep($0.server, isLast: $0.server == members.last?.server)] })
     return .change(
       ResourceChange(
         .update,
         fields: members.map { server, etcd in
           FieldChange(
-            "etcd on \(server.host)", before: etcd.databaseBytes.map(Self.size),
-            after: etcd.usedBytes.map { "about \(Self.size($0))" })
+            "etcd on \(server.host)", before: etcd.databaseBytes.map(Self.mebibyteText),
+            after: etcd.usedBytes.map { "about \(Self.mebibyteText($0))" })
         }, reason: "requested", steps: steps))
   }
 
-  private static func size(_ bytes: Int) -> String { "\(bytes >> 20) MiB" }
+  private static func mebibyteText(_ bytes: Int) -> String { "\(bytes >> 20) MiB" }
 
-  private func defragment(_ server: K3sCluster.Member, isLast: Bool) -> Step {
+  private func defragmentStep(_ server: K3sCluster.Member, isLast: Bool) -> Step {
     let node = cluster.node(server, .server, at: location ?? cluster.version.location)
     let healthy = HealthGate(node: node).etcdIsHealthy
     let script = renderScript(

@@ -37,13 +37,13 @@ struct NodeSummary: Sendable, Hashable {
       conditions[String(row[2])] = NodeSummary(
         isServer: row[1] == "server", isCordoned: row[3] == "true",
         cordonPurpose: row[5].isEmpty ? nil : String(row[5]), pressures: pressures,
-        planHashes: hashes(row[4]), reason: String(rest.first ?? ""),
+        planHashes: parseHashes(row[4]), reason: String(rest.first ?? ""),
         message: rest.dropFirst().joined(separator: " "))
     }
     return conditions
   }
 
-  private static func hashes(_ text: Substring) -> [String: String] {
+  private static func parseHashes(_ text: Substring) -> [String: String] {
     let pairs = text.split(separator: " ").map { $0.split(separator: ":", maxSplits: 1) }
     return Dictionary(
       pairs.filter { $0.count == 2 }.map { (String($0[0]), String($0[1])) },

@@ -47,24 +47,24 @@ extension SystemFacts {
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> SystemFacts {
     let lines = FactLines(answer.output)
-    guard let kernel = text(lines["kernel"]), answer.lines.last == "asked" else {
+    guard let kernel = trimmedNonEmpty(lines["kernel"]), answer.lines.last == "asked" else {
       throw Diagnostic(
         "the host did not report its operating system", reason: "incomplete or empty response")
     }
     let disk = lines.all("disk").last.map { words(of: $0) } ?? []
     return SystemFacts(
-      distribution: text(lines["os-id"]), release: text(lines["os-version"]),
-      kernel: kernel, virtualisation: text(lines["virtualisation"]), cpus: lines.number("cpus"),
+      distribution: trimmedNonEmpty(lines["os-id"]), release: trimmedNonEmpty(lines["os-version"]),
+      kernel: kernel, virtualisation: trimmedNonEmpty(lines["virtualisation"]), cpus: lines.number("cpus"),
       availableMemory: lines.number("MemAvailable"), totalSwap: lines.number("SwapTotal"),
       freeSwap: lines.number("SwapFree"), totalRoot: disk.count == 6 ? Int(disk[1]) : nil,
       freeRoot: disk.count == 6 ? Int(disk[3]) : nil, uptime: lines.number("uptime"),
-      timezone: text(lines["zone"]).map { TimezoneResource.name(of: $0) }
-        ?? text(lines["zone-copy"]),
-      systemdVersion: text(lines["Version"]), systemdState: text(lines["SystemState"]),
+      timezone: trimmedNonEmpty(lines["zone"]).map { TimezoneResource.name(of: $0) }
+        ?? trimmedNonEmpty(lines["zone-copy"]),
+      systemdVersion: trimmedNonEmpty(lines["Version"]), systemdState: trimmedNonEmpty(lines["SystemState"]),
       network: Network(lines), login: HostFacts.Login(lines))
   }
 
-  private static func text(_ value: String?) -> String? {
+  private static func trimmedNonEmpty(_ value: String?) -> String? {
     (value?.trimmingWhitespace).flatMap { $0.isEmpty ? nil : $0 }
   }
 
@@ -92,13 +92,13 @@ extension SystemFacts.Network {
       ("route4", { !$0.contains(":") }), ("route6", { $0.contains(":") }),
     ] as [(String, (String) -> Bool)] {
       for line in lines.all(word) {
-        guard let route = route(words(of: line), isOfFamily) else { continue }
+        guard let route = parseRoute(words(of: line), isOfFamily) else { continue }
         defaultRoutes.append(route)
       }
     }
   }
 
-  private func route(
+  private func parseRoute(
     _ words: [String], _ isOfFamily: (String) -> Bool
   ) -> HostFacts.Network.Route? {
     func word(after name: String) -> String? {
