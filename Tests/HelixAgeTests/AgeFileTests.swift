@@ -40,7 +40,9 @@ struct AgeFileTests {
 
   @Test("rejects incompatible recipients and an empty recipient list")
   func rejectsIncompatibleRecipients() throws {
-    let (classic, quantum) = (try makeKeyPair(.x25519).recipient, try makeKeyPair(.hybrid).recipient)
+    let (classic, quantum) = (
+      try makeKeyPair(.x25519).recipient, try makeKeyPair(.hybrid).recipient
+    )
     let word = try PassphraseRecipient(SecretValue("open sesame"), logN: 1)
     let other = try PassphraseRecipient(SecretValue("open sesame"), logN: 1)
     for recipients in [

@@ -64,7 +64,9 @@ struct HeaderTests {
     try expectPayloadError(
       sealed + sealed[head...], cutTo: sealed.count + 2 * Payload.encryptedChunkSize,
       releases: pseudorandomBytes(2 * size))
-    let problem = try #require(throws: AgeProblem.self) { try decryptFile(Array(sealed[..<(head - 1)])) }
+    let problem = try #require(throws: AgeProblem.self) {
+      try decryptFile(Array(sealed[..<(head - 1)]))
+    }
     #expect(problem == .header("the file is truncated before the payload"))
   }
 

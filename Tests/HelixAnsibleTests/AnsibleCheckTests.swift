@@ -288,7 +288,8 @@ struct AnsibleCheckTests {
   @Test("fully masks a secret whose base64 encoding contains a shorter secret", .long)
   func masksOverlappingSecrets() throws {
     // The base64 of the password starts with Y29ycmVjdCBo.
-    try folder.write(runAnsibleVault("encrypt_string", "--name", "code", "29"), to: "group_vars/worker.yaml")
+    try folder.write(
+      runAnsibleVault("encrypt_string", "--name", "code", "29"), to: "group_vars/worker.yaml")
     let tasks = try checkWithPassword(copyTask("{{ password | b64encode }}\n"))
     #expect(tasks.map { $0.diff.split(separator: "\n").last } == ["+‹secret vault_password›"])
   }
@@ -296,7 +297,8 @@ struct AnsibleCheckTests {
   @Test("truncates a long diff without revealing the start of a secret")
   func truncatedDiff() throws {
     let secret = "Q" + String(repeating: "z", count: 300)
-    try folder.write(runAnsibleVault("encrypt_string", "--name", "long", secret), to: "group_vars/all.yaml")
+    try folder.write(
+      runAnsibleVault("encrypt_string", "--name", "long", secret), to: "group_vars/all.yaml")
     let task = try copyTask("{% for number in range(100) %}{{ long }} {% endfor %}")
     let shown = try check("- hosts: a1\n  gather_facts: false\n  tasks:\n" + task).tasks.map(\.diff)
     #expect(shown.count == 1 && shown[0].contains("‹secret long›") && !shown[0].contains("Qz"))

@@ -26,15 +26,18 @@ struct DriftOriginTests {
   @Test("does not count follow-up changes, such as hooks and restarts, as drift")
   func consequences() throws {
     #expect(
-      driftLines(try fixturePlan("turns-around-agents")) == (1...3).map { "worker-\($0)/k3s-config" })
+      driftLines(try fixturePlan("turns-around-agents"))
+        == (1...3).map { "worker-\($0)/k3s-config" })
     let upgrade = driftLines(try fixturePlan("turns-around-an-upgrade"))
     #expect(!upgrade.isEmpty && upgrade.allSatisfy { $0.hasSuffix("/k3s-artifact") }, "\(upgrade)")
   }
 
   @Test("counts pending hooks and restarts as drift if no file changed")
   func pendingHooksAndRestarts() throws {
-    #expect(driftLines(try fixturePlan("turns-owed")) == ["worker-1/after:restart", "cluster/after-all"])
-    #expect(driftLines(try fixturePlan("restart-forgotten")).contains { $0.hasSuffix("/k3s-service") })
+    #expect(
+      driftLines(try fixturePlan("turns-owed")) == ["worker-1/after:restart", "cluster/after-all"])
+    #expect(
+      driftLines(try fixturePlan("restart-forgotten")).contains { $0.hasSuffix("/k3s-service") })
   }
 
   @Test("the plan records an unreachable host")
@@ -76,7 +79,9 @@ struct DriftOriginTests {
       ], graph: try StepGraph([step]))
   }
 
-  private func recordsAfterApplying(_ plan: Plan, to records: Records = [:], sources: String?) -> Records {
+  private func recordsAfterApplying(_ plan: Plan, to records: Records = [:], sources: String?)
+    -> Records
+  {
     appliedState(records).records(
       after: plan, done: Set(plan.graph.steps.map(\.id)), sources: sources,
       settledBy: K3sService.kind)
@@ -112,7 +117,8 @@ struct DriftOriginTests {
     "does not mistake changes from a different helix-infra build for drift on the host",
     arguments: [true, false], ["1234", nil] as [String?])
   func newerVersion(asDiff: Bool, recordedBuild: String?) throws {
-    var records = recordsAfterApplying(try filePlan("one", over: "", asDiff: asDiff), sources: "files")
+    var records = recordsAfterApplying(
+      try filePlan("one", over: "", asDiff: asDiff), sources: "files")
     records[Self.host]?[AppliedState.buildKey] = recordedBuild
     let newer = try filePlan("two", over: "one", asDiff: asDiff)
     #expect(driftOrigin(newer, records, sources: "files") == "unknown")
@@ -129,7 +135,8 @@ struct DriftOriginTests {
     let added = try filePlan("one", over: "", asDiff: true)
     let earlier: Records = [Self.host: ["sources": "files"]]
     #expect(driftOrigin(added, earlier, sources: "files") == "unknown")
-    let records = recordsAfterApplying(try fixturePlan("nothing-to-do"), to: earlier, sources: "files")
+    let records = recordsAfterApplying(
+      try fixturePlan("nothing-to-do"), to: earlier, sources: "files")
     #expect(records[Self.host]?[AppliedState.buildKey].flatMap { Int($0) } != nil)
     #expect(driftOrigin(added, records, sources: "files") == "host")
   }
@@ -138,7 +145,8 @@ struct DriftOriginTests {
   func kubeconfig() throws {
     var plan = try fixturePlan("fresh-three-servers-four-agents")
     let records = recordsAfterApplying(plan, sources: "files")
-    appliedState(records).assignOrigins(&plan, sources: "files", except: Catalogue.selfDriftingTypes)
+    appliedState(records).assignOrigins(
+      &plan, sources: "files", except: Catalogue.selfDriftingTypes)
     let change = try #require(plan.pendingChanges.first { $0.address == .kubeconfig })
     #expect(change.origin == nil)
   }
@@ -147,10 +155,12 @@ struct DriftOriginTests {
   func afterRestore() throws {
     let created = try filePlan("one", over: "", asDiff: true)
     let edited = try filePlan("one", over: "edited", asDiff: true)
-    let restored = appliedState(recordsAfterApplying(created, sources: "files")).intentionalDriftRecords
+    let restored = appliedState(recordsAfterApplying(created, sources: "files"))
+      .intentionalDriftRecords
     #expect(driftOrigin(edited, restored, sources: "files") == "unknown")
     // Pass no source digest, like a key rotation or an apply of a single playbook.
-    let repaired = recordsAfterApplying(try fixturePlan("nothing-to-do"), to: restored, sources: nil)
+    let repaired = recordsAfterApplying(
+      try fixturePlan("nothing-to-do"), to: restored, sources: nil)
     #expect(driftOrigin(edited, repaired, sources: "edited files") == "host")
   }
 }

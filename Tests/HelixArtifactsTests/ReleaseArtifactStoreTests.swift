@@ -15,7 +15,9 @@ struct ReleaseArtifactStoreTests {
 
   @Test("downloads a file once and then serves it from the cache")
   func fetchedOnce() async throws {
-    let server = try ScratchServer { .file($0.path == listPath ? checksumListText() : binary, for: $0) }
+    let server = try ScratchServer {
+      .file($0.path == listPath ? checksumListText() : binary, for: $0)
+    }
     let path = try await makeStore(server).file(of: k3s)
     #expect(try String(contentsOfFile: path, encoding: .utf8) == binary)
     #expect(server.requests.map(\.path) == [listPath, filePath])
@@ -29,7 +31,9 @@ struct ReleaseArtifactStoreTests {
 
   @Test("requests files without compression")
   func noCompression() async throws {
-    let server = try ScratchServer { .file($0.path == listPath ? checksumListText() : binary, for: $0) }
+    let server = try ScratchServer {
+      .file($0.path == listPath ? checksumListText() : binary, for: $0)
+    }
     _ = try await makeStore(server).file(of: k3s)
     #expect(server.requests.allSatisfy { $0.headers["accept-encoding"] == "identity" })
   }
@@ -122,7 +126,9 @@ struct ReleaseArtifactStoreTests {
 
   @Test("discards a partial download whose content is wrong")
   func mismatchedPartialDownload() async throws {
-    let server = try ScratchServer { .file($0.path == listPath ? checksumListText() : binary, for: $0) }
+    let server = try ScratchServer {
+      .file($0.path == listPath ? checksumListText() : binary, for: $0)
+    }
     try scratch.write(
       String(repeating: "x", count: 5000), to: "cache/sha256/\(sha256(binary)).part")
     let path = try await makeStore(server).file(of: k3s)
@@ -132,7 +138,9 @@ struct ReleaseArtifactStoreTests {
 
   @Test("skips the download if the partial file is already complete")
   func completePartialDownload() async throws {
-    let server = try ScratchServer { .file($0.path == listPath ? checksumListText() : binary, for: $0) }
+    let server = try ScratchServer {
+      .file($0.path == listPath ? checksumListText() : binary, for: $0)
+    }
     try scratch.write(binary, to: "cache/sha256/\(sha256(binary)).part")
     _ = try await makeStore(server).file(of: k3s)
     #expect(server.requests.map(\.path) == [listPath])
@@ -142,7 +150,9 @@ struct ReleaseArtifactStoreTests {
   func rangeRequests(excess: Int) async throws {
     let large =
       String(repeating: "0123456789abcdef", count: 2 << 21) + String(binary.prefix(excess))
-    let server = try ScratchServer { .file($0.path == listPath ? checksumListText(large) : large, for: $0) }
+    let server = try ScratchServer {
+      .file($0.path == listPath ? checksumListText(large) : large, for: $0)
+    }
     _ = try await makeStore(server).file(of: k3s)
     let starts = server.requests.filter { $0.path == filePath }.map(\.start)
     #expect(starts == Array([0, 32 << 20, 64 << 20].prefix(2 + excess)))
@@ -231,7 +241,9 @@ struct ReleaseArtifactStoreTests {
 
   @Test("reports a checksum mismatch and does not cache the file")
   func corruptedDownload() async throws {
-    let server = try ScratchServer { .file($0.path == listPath ? checksumListText() : "evil", for: $0) }
+    let server = try ScratchServer {
+      .file($0.path == listPath ? checksumListText() : "evil", for: $0)
+    }
     let problem = try await requireDownloadError { try await makeStore(server).file(of: k3s) }
     #expect(
       problem.summary == "checksum mismatch for k3s of release v1.29.1+k3s2")
@@ -246,7 +258,9 @@ struct ReleaseArtifactStoreTests {
 
   @Test("a damaged cached file is downloaded again")
   func damagedCache() async throws {
-    let server = try ScratchServer { .file($0.path == listPath ? checksumListText() : binary, for: $0) }
+    let server = try ScratchServer {
+      .file($0.path == listPath ? checksumListText() : binary, for: $0)
+    }
     try scratch.write("damaged", to: "cache/sha256/\(sha256(binary))")
     let path = try await makeStore(server).file(of: k3s)
     #expect(try String(contentsOfFile: path, encoding: .utf8) == binary)
@@ -287,7 +301,9 @@ struct ReleaseArtifactStoreTests {
     let server = try ScratchServer { .file("\(sha256("x"))  k3s-arm64\n", for: $0) }
     let reference = ArtifactReference(
       release: k3s.release, file: "k3s-arm46", checksums: k3s.checksums)
-    let problem = try await requireDownloadError { try await makeStore(server).checksum(of: reference) }
+    let problem = try await requireDownloadError {
+      try await makeStore(server).checksum(of: reference)
+    }
     #expect(problem.summary == "release v1.29.1+k3s2 has no file \"k3s-arm46\"")
     #expect(problem.remedy == "did you mean \"k3s-arm64\"?")
   }
@@ -329,7 +345,8 @@ struct ReleaseArtifactStoreTests {
 
   // MARK: - Helpers
 
-  private func makeStore(_ server: ScratchServer, idleTimeout: Int = 10) throws -> ReleaseArtifactStore
+  private func makeStore(_ server: ScratchServer, idleTimeout: Int = 10) throws
+    -> ReleaseArtifactStore
   {
     try ReleaseArtifactStore(
       origin: .mirror(server.address), cache: "\(scratch.path)/cache", idleTimeout: idleTimeout)

@@ -17,7 +17,9 @@ struct ClaimReplacementTests {
     restore.pausedWorkloads = ["\(cluster.namespace)/operator"]
   }
 
-  private static func podTemplate(_ claim: String?, image: String = "app", policy: String = "Always")
+  private static func podTemplate(
+    _ claim: String?, image: String = "app", policy: String = "Always"
+  )
     -> String
   {
     let volumes = claim.map { "{ name: data, persistentVolumeClaim: { claimName: \($0) } }" } ?? ""
@@ -62,8 +64,10 @@ struct ClaimReplacementTests {
       Self.workloadManifest("Deployment", "cache", Self.podTemplate("cache")),
       Self.workloadManifest("Deployment", "media", Self.podTemplate("shared")),
       Self.workloadManifest("Deployment", "operator", Self.podTemplate(nil)),
-      Self.workloadManifest("Deployment", "flux", Self.podTemplate(nil, image: "ghcr.io/fluxcd/helm-controller")),
-      Self.workloadManifest("DaemonSet", "indexer", Self.podTemplate("uploads"), "minReadySeconds: 0"),
+      Self.workloadManifest(
+        "Deployment", "flux", Self.podTemplate(nil, image: "ghcr.io/fluxcd/helm-controller")),
+      Self.workloadManifest(
+        "DaemonSet", "indexer", Self.podTemplate("uploads"), "minReadySeconds: 0"),
       Self.workloadManifest(
         "StatefulSet", "db", Self.podTemplate(nil),
         """

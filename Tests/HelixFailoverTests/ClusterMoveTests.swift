@@ -141,11 +141,14 @@ struct ClusterMoveTests {
     #expect(String(decoding: try encoder.encode(record), as: UTF8.self) == stored)
   }
 
-  @Test("trusts a cluster record only if its generation is current and it accounts for all machines")
+  @Test(
+    "trusts a cluster record only if its generation is current and it accounts for all machines")
   func verifiesRecordAgainstEvidence() {
     var record = ClusterRecord(cluster: "c")
     record.number = 5
-    func recordFault(_ stored: ClusterRecord?, seen: Int?, machines: [SiteName] = []) -> RecordFault? {
+    func recordFault(_ stored: ClusterRecord?, seen: Int?, machines: [SiteName] = [])
+      -> RecordFault?
+    {
       let evidence = RecordEvidence(generations: [seen], targetsWithMachines: machines)
       guard case .failure(let fault) = evidence.verify(stored, initial: .init(cluster: "c"))
       else { return nil }

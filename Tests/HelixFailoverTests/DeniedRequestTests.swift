@@ -109,7 +109,8 @@ struct DeniedRequestTests: AWSShell {
   @Test(
     "aborts a wait on a denied DescribeInstances, but tolerates a denied DescribeScalingActivities")
   func groupWait() throws {
-    try stubAWSError("describe-scaling-activities", "DescribeScalingActivities", code: "AccessDenied")
+    try stubAWSError(
+      "describe-scaling-activities", "DescribeScalingActivities", code: "AccessDenied")
     let wait = try instructions(of: group).last
     #expect(try diagnosedCause(of: wait)?.isFatal == false)
     try stubAWSError("describe-instances", "DescribeInstances", code: "UnauthorizedOperation")

@@ -14,7 +14,8 @@ struct RecordRepairTests {
 
   private func survey(home: String, target: String? = nil) throws -> SiteSurvey {
     SiteSurvey(
-      home: try statusReport(home), targets: try target.map { ["aws": try statusReport($0)] } ?? [:],
+      home: try statusReport(home),
+      targets: try target.map { ["aws": try statusReport($0)] } ?? [:],
       machines: ["aws": .success(TargetMachines(stage: nil, all: []))],
       evidence: RecordEvidence(generations: [7], targetsWithMachines: target == nil ? [] : ["aws"]),
       record: .failure(Diagnostic("missing")), version: nil)

@@ -87,7 +87,8 @@ struct SiteScriptTests {
 
   @Test("tolerates denied ECS access when listing the stacks of removed targets")
   func formerStacks() throws {
-    try stubProgram("aws", "case $1 in ecs) echo AccessDenied >&2; exit 254 ;; *) echo '[]' ;; esac")
+    try stubProgram(
+      "aws", "case $1 in ecs) echo AccessDenied >&2; exit 254 ;; *) echo '[]' ;; esac")
     let stacks = RemovedTargetStacks(
       region: "eu-central-1", account: nil, cluster: "home", declared: [])
     let listed = try run(try #require(stacks.requiredFacts.last).request.command)

@@ -76,18 +76,21 @@ struct VeleroRestoreTests {
     func coverage(_ restore: AWSSpec.Restore?, _ backup: String? = nil) throws -> VolumeCoverage {
       VolumeCoverage(try cluster.objects(), cluster.target(restore), backup: backup)
     }
-    #expect(try coverage(restore).restoreProblem?.summary.hasSuffix("has no completed backup") == true)
+    #expect(
+      try coverage(restore).restoreProblem?.summary.hasSuffix("has no completed backup") == true)
     try createBackup("monday", day: 1, Self.completedVolumeBackups)
     try createBackup("tuesday", day: 2, ["files uploads Failed -", "spool empty Completed -"])
     try createBackup("wednesday", day: 3, phase: "PartiallyFailed", Self.completedVolumeBackups)
 
     let newest = try coverage(restore)
     #expect(newest.backup?.name == "tuesday" && newest.entries[0].status == .covered)
-    #expect(newest.restoreProblem?.reason?.contains("/uploads (no completed PodVolumeBackup") == true)
+    #expect(
+      newest.restoreProblem?.reason?.contains("/uploads (no completed PodVolumeBackup") == true)
     #expect(newest.restoreProblem?.remedy?.contains("--backup monday") == true)
     #expect(try coverage(restore, "monday").restoreProblem == nil)
     #expect(
-      try coverage(restore, "wednesday").restoreProblem?.summary.contains("PartiallyFailed") == true)
+      try coverage(restore, "wednesday").restoreProblem?.summary.contains("PartiallyFailed") == true
+    )
 
     try cluster.create(
       VolumeCluster.volume("logs", .hostPath), VolumeCluster.volume("manual", isManual: true))
@@ -125,9 +128,12 @@ struct VeleroRestoreTests {
       #"patch podvolumebackups.velero.io \#(saved) --type merge -p '{"status":{"progress":{"totalBytes":1073741825}}}'"#
     )
     let objects = try cluster.objects()
-    #expect(restoreProblemSummary(objects)?.hasSuffix("/uploads do not fit into the claim's size") == true)
+    #expect(
+      restoreProblemSummary(objects)?.hasSuffix("/uploads do not fit into the claim's size") == true
+    )
     target.storageClasses = ["fast"]
-    #expect(restoreProblemSummary(objects)?.contains(#"has the storage class "local-path""#) == true)
+    #expect(
+      restoreProblemSummary(objects)?.contains(#"has the storage class "local-path""#) == true)
   }
 
   @Test("warns if the node agent would not run on elastic nodes", .long)
@@ -192,7 +198,9 @@ struct VeleroRestoreTests {
     #expect(try !veleroPhases().canContinue(restoring: "monday"))
     try cluster.run(veleroPhases().restore("monday"))
     let name = try cluster.get("restores.velero.io", "{.items[*].metadata.name}")
-    #expect(try veleroPhases().canContinue(restoring: "monday") && !veleroPhases().canContinue(restoring: "x"))
+    #expect(
+      try veleroPhases().canContinue(restoring: "monday")
+        && !veleroPhases().canContinue(restoring: "x"))
 
     try cluster.create("{ apiVersion: v1, kind: ServiceAccount, metadata: { name: app } }")
     for pod in ["shop.1", "shopx1"] { try restorePod(pod, with: name) }

@@ -93,7 +93,9 @@ struct ConnectionGuardTests {
   }
 
   /// Starts the timer for a change of /etc/nftables.conf, and returns the change's exit status.
-  private func runGuardedChange(_ change: String, _ rollback: RollbackTimer.Rollback) throws -> Int32 {
+  private func runGuardedChange(_ change: String, _ rollback: RollbackTimer.Rollback) throws
+    -> Int32
+  {
     let instructions = ConnectionGuard.guarding(
       change, on: "node-1", title: "change", files: ["/etc/motd", "/etc/nftables.conf"],
       rollback: rollback)
@@ -128,7 +130,9 @@ struct ConnectionGuardTests {
     "the timer restores a kernel parameter, unless a newer run has logged in",
     arguments: [false, true])
   func restoresKernelParameter(hasNewerRun: Bool) throws {
-    #expect(try runGuardedChange("echo 1 >/run/value", .parameter(file: "/run/value", value: "0 it's")) == 0)
+    #expect(
+      try runGuardedChange("echo 1 >/run/value", .parameter(file: "/run/value", value: "0 it's"))
+        == 0)
     if hasNewerRun { _ = try host.apply("echo newer >\(LockQuery.fencePath)") }
     _ = try host.apply("sh \(Self.stateDirectory)/script")
     #expect(try host.apply("cat /run/value").output == (hasNewerRun ? "1\n" : "0 it's\n"))

@@ -142,10 +142,12 @@ struct EarlierTaskTests {
     let package: (String, [String: Value]) = (
       "apt", ["name": .text("ntp"), "state": .text("absent")]
     )
-    let combined = try plan([installChronyTask, file, package], ["file-attributes": Self.missingFile])
+    let combined = try plan(
+      [installChronyTask, file, package], ["file-attributes": Self.missingFile])
     #expect(try change("file", combined).action == .delete)
     #expect(try change("package", combined).action == .delete)
-    let before = try plan([file, package, installChronyTask], ["file-attributes": Self.missingFile])
+    let before = try plan(
+      [file, package, installChronyTask], ["file-attributes": Self.missingFile])
     #expect(before.pendingChanges.map(\.address.name) == ["chrony"])
   }
 

@@ -212,7 +212,9 @@ struct FileComparisonTests {
   }
 
   /// Applies a playbook natively and with Ansible, and expects identical files and no remaining changes.
-  private func expectSameResultAsAnsible(_ make: (_ root: String) -> (setup: String, playbook: String)) async throws {
+  private func expectSameResultAsAnsible(
+    _ make: (_ root: String) -> (setup: String, playbook: String)
+  ) async throws {
     let (theirs, ours) = (folder.file("theirs"), folder.file("ours"))
     for root in [theirs, ours] {
       try #require(try run(script: "umask 022\n" + make(root).setup).status == 0)

@@ -156,7 +156,8 @@ struct HostShellTests {
     try folder.write(
       "# net.ipv4.ip_forward=9\nvm.swappiness = 10\r\n-net/ipv4/ip_forward=0\nplain words\n"
         + "net.ipv4.ip_forward = 0\nkernel.panic=5", to: "k3s.conf", mode: 0o600)
-    try await runner.expectConvergence("sysctl", sysctlArguments("net.ipv4.ip_forward", "1"), .update)
+    try await runner.expectConvergence(
+      "sysctl", sysctlArguments("net.ipv4.ip_forward", "1"), .update)
     #expect(
       try folder.text(of: "k3s.conf")
         == "# net.ipv4.ip_forward=9\nvm.swappiness = 10\r\nnet.ipv4.ip_forward=1\nplain words\n"
@@ -182,7 +183,8 @@ struct HostShellTests {
   func sysctlRemoval() async throws {
     try folder.write("kernel.panic = 5\nvm.swappiness=1\nkernel/panic=\n", to: "k3s.conf")
     try await runner.expectConvergence(
-      "sysctl", sysctlArguments("kernel.panic", "1").merging(["state": .text("absent")]) { $1 }, .delete)
+      "sysctl", sysctlArguments("kernel.panic", "1").merging(["state": .text("absent")]) { $1 },
+      .delete)
     #expect(try folder.text(of: "k3s.conf") == "vm.swappiness=1\n")
   }
 

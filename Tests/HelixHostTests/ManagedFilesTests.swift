@@ -74,7 +74,9 @@ struct ManagedFilesTests {
     for request in requests {
       #expect(try warnings("", request, after: records).isEmpty)
       #expect(
-        try warnings("", after: recordsAfterApplying("", request, to: records)) == [Self.unmanagedFileWarning])
+        try warnings("", after: recordsAfterApplying("", request, to: records)) == [
+          Self.unmanagedFileWarning
+        ])
     }
   }
 
@@ -91,7 +93,8 @@ struct ManagedFilesTests {
 
   @Test("does not report a file that was deferred, or applied only by an earlier version")
   func neverRecorded() throws {
-    let deferred = try recordsAfterApplying(Self.copyTask, status: .deferred(Diagnostic("deferred")))
+    let deferred = try recordsAfterApplying(
+      Self.copyTask, status: .deferred(Diagnostic("deferred")))
     #expect(try warnings("", after: deferred).isEmpty)
     #expect(try warnings("", after: ["a": ["a/file:/etc/app/conf\tcontent": "00"]]).isEmpty)
   }

@@ -104,7 +104,8 @@ struct TaskUserTests {
         task("file", "home/old", ["state": "absent"]),
       ], on: MultiUserShell(hasSudo: hasSudo))
     #expect(
-      try ownersAndModes("home/d home/d/bin/tool.conf home/new home/new/plain home/script home/link")
+      try ownersAndModes(
+        "home/d home/d/bin/tool.conf home/new home/new/plain home/script home/link")
         == ["750", "600", "750", "640", "750", "777"].map { "65534:65534 \($0)" })
     #expect(plan.warnings == [])
     #expect(
@@ -156,7 +157,9 @@ struct TaskUserTests {
       task("copy", "home/other", ["owner": "daemon"]),
     ])
     #expect(
-      try ownersAndModes("home/own home/left home/other") == ["65534:65534 664", "0:0 600", "1:0 644"])
+      try ownersAndModes("home/own home/left home/other") == [
+        "65534:65534 664", "0:0 600", "1:0 644",
+      ])
     #expect(plan.graph.steps.map { $0.user != nil } == [true, false, false])
     #expect(plan.warnings.count == 2)
   }

@@ -53,7 +53,8 @@ struct UnitTaskTests {
     ])
   func enable(state: String, install: String, also: String, isChanged: Bool) throws {
     try stubUnit("UnitFileState=\(state)", install: install, also: also)
-    #expect(try systemctlCommands(["enabled": "true"]) == (isChanged ? ["enable -- a.service"] : []))
+    #expect(
+      try systemctlCommands(["enabled": "true"]) == (isChanged ? ["enable -- a.service"] : []))
   }
 
   @Test("enables a static unit if an earlier task replaces the unit file")
@@ -84,7 +85,8 @@ struct UnitTaskTests {
   func disableIndirect(also: String) throws {
     try stubUnit("UnitFileState=indirect", install: "Also=a.timer", also: also)
     #expect(
-      try systemctlCommands(["enabled": "false"]) == (also == "enabled" ? ["disable -- a.service"] : []))
+      try systemctlCommands(["enabled": "false"])
+        == (also == "enabled" ? ["disable -- a.service"] : []))
   }
 
   @Test(
@@ -92,7 +94,8 @@ struct UnitTaskTests {
     arguments: [true, false])
   func runtimeMask(isMasked: Bool) throws {
     try stubUnit("LoadState=masked UnitFileState=masked-runtime")
-    #expect(try systemctlCommands(["masked": "\(isMasked)"]) == (isMasked ? ["mask -- a.service"] : []))
+    #expect(
+      try systemctlCommands(["masked": "\(isMasked)"]) == (isMasked ? ["mask -- a.service"] : []))
   }
 
   @Test("disables a unit after unmasking it")
@@ -112,7 +115,9 @@ struct UnitTaskTests {
   @Test("reruns a oneshot unit only if an earlier task makes a change")
   func oneshot() throws {
     try stubUnit("UnitFileState=static Type=oneshot RemainAfterExit=no ConditionResult=no")
-    for _ in 1...2 { #expect(try systemctlCommands(["state": "started"]) == ["start -- a.service"]) }
+    for _ in 1...2 {
+      #expect(try systemctlCommands(["state": "started"]) == ["start -- a.service"])
+    }
     let plan = try host.plan([
       ("copy", ["dest": "/etc/a.conf", "content": "a"]),
       ("systemd", ["name": "a", "state": "started"]),

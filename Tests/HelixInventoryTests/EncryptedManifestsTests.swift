@@ -14,7 +14,9 @@ struct EncryptedManifestsTests {
   private static let bootstrap: String =
     "secrets: { bootstrap: { namespace: a, name: b, secrets: [m/a.yaml] } }"
 
-  private static func encryptedValue(_ data: String) -> String { "\"ENC[AES256_GCM,data:\(data)]\"" }
+  private static func encryptedValue(_ data: String) -> String {
+    "\"ENC[AES256_GCM,data:\(data)]\""
+  }
 
   /// An in-memory reader that returns the file `built` as the output of kustomize.
   private struct Reader: SourceReader {

@@ -115,7 +115,8 @@ struct RotationShellTests {
       let record = Instruction.run(script: "echo new | {\n\(feed.script)\n}")
       #expect(try host.apply([record, record]).status == 0)
     }
-    #expect(try host.read("var/lib/helix-infra/k3s-authorities") == fileHash("server-ca.crt") + "new\n")
+    #expect(
+      try host.read("var/lib/helix-infra/k3s-authorities") == fileHash("server-ca.crt") + "new\n")
   }
 
   @Test("saves the old and new tokens and passes them to curl only on stdin")

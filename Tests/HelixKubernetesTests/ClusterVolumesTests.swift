@@ -31,7 +31,8 @@ struct ClusterVolumesTests {
       ([:], .unknown("unknown volume type")),
     ]
     for (fields, storage) in cases {
-      #expect(try parseVolumes(ListedVolume("a/b", on: nil, fields)).entries.map(\.storage) == [storage])
+      #expect(
+        try parseVolumes(ListedVolume("a/b", on: nil, fields)).entries.map(\.storage) == [storage])
     }
     let pinned = ListedVolume("a/b", [.driver: "driver.longhorn.io", .localPath: ""])
     #expect(try parseVolumes(pinned).entries.map(\.storage) == [.nodeLocal("worker-1")])

@@ -53,7 +53,8 @@ struct AgeSecretTests {
   @Test("apply warns about an unrelated key, and bootstrap removes it")
   func unrelatedKey() throws {
     try installKeys(
-      [alice, unrelatedKeyPair].map { "# public key: \($0.recipient)\n\(privateKeyText($0))\n" }.joined())
+      [alice, unrelatedKeyPair].map { "# public key: \($0.recipient)\n\(privateKeyText($0))\n" }
+        .joined())
     let kept = try apply(.keep, as: [bob])
     #expect(kept.hasPrefix("unchanged") && kept.hasSuffix("project: \(unrelatedKeyPair.recipient)"))
     try encrypt("b.yaml", for: [bob])
@@ -127,7 +128,8 @@ struct AgeSecretTests {
     projectKey: String? = nil
   ) throws -> String {
     let sources = IdentitySources(
-      environment: ["SOPS_AGE_KEY": pairs.map(privateKeyText).joined(separator: "\n")], home: project.path,
+      environment: ["SOPS_AGE_KEY": pairs.map(privateKeyText).joined(separator: "\n")],
+      home: project.path,
       configuredFile: projectKey, keys: AgeKeys(), run: { _ in [] })
     let scan = RepositoryScan(
       of: project.files(below: ".").map { project.file($0) }, config: nil, workingFolder: "/",

@@ -90,7 +90,8 @@ struct HandedOverObjectsTests {
     let applied =
       "entry \(Self.chartEntryKey) helm.cattle.io/v1 HelmChart kube-system cilium\nstale \(Self.chartEntryKey) ours\n"
     let kept = try reasons(
-      object: "same", phases: "left \(Self.chartEntryKey)\n", applied: applied, phase: [], isListed: false)
+      object: "same", phases: "left \(Self.chartEntryKey)\n", applied: applied, phase: [],
+      isListed: false)
     #expect(kept[Self.chartAddress] == nil)
     let deleted = try reasons(object: "same", applied: applied, phase: [], isListed: false)
     #expect(deleted[Self.chartAddress]?.hasPrefix("object was removed from the manifests") == true)

@@ -8,7 +8,8 @@ import Testing
 @Suite("the diagnosis of a rollout that does not complete")
 struct PodDiagnosisTests {
   private static let pod = "web-776447f6-xvq8j"
-  private static let podSecurityViolation = #"is forbidden: violates PodSecurity "restricted:latest""#
+  private static let podSecurityViolation =
+    #"is forbidden: violates PodSecurity "restricted:latest""#
   private let cluster: WaitCase
   private let waitInstructions: [Instruction]
 
@@ -26,13 +27,17 @@ struct PodDiagnosisTests {
       (pod, "Unhealthy: Startup probe failed: dial tcp 10.42.0.7:80: connection refused", "probe"),
       (pod, "FailedCreatePodSandBox: Failed to create pod sandbox: rpc error", "sandbox"),
       (pod, "FailedAttachVolume: Multi-Attach error for volume \"data\"", "volume"),
-      ("web-776447f6", "FailedCreate: Error creating: pods \"\(pod)\" \(podSecurityViolation)", "rejects"),
+      (
+        "web-776447f6", "FailedCreate: Error creating: pods \"\(pod)\" \(podSecurityViolation)",
+        "rejects"
+      ),
       // For a StatefulSet, DaemonSet or Job, the event is recorded on the workload itself.
       ("web", "FailedCreate: create Pod web-0 in StatefulSet web failed error: pods", "rejects"),
     ])
   func events(object: String, event: String, cause: String) throws {
     try cluster.answer("events", "\(object)\tWarning\t\(event)", "webhook\tWarning\tFailedMount: x")
-    #expect(try cluster.diagnose(waitInstructions).finding?.knownError.cause.contains(cause) == true)
+    #expect(
+      try cluster.diagnose(waitInstructions).finding?.knownError.cause.contains(cause) == true)
   }
 
   @Test(
@@ -41,7 +46,8 @@ struct PodDiagnosisTests {
   func reportsExitedContainer(terminated: String, cause: String) throws {
     try cluster.answer("events", "\(Self.pod)\tWarning\tUnhealthy: Readiness probe failed: EOF")
     try cluster.answer("pods", "\(Self.pod)\t \t\(terminated)")
-    #expect(try cluster.diagnose(waitInstructions).finding?.knownError.cause.contains(cause) == true)
+    #expect(
+      try cluster.diagnose(waitInstructions).finding?.knownError.cause.contains(cause) == true)
   }
 
   @Test("prints a message once when it repeats for several pods")

@@ -42,7 +42,8 @@ struct AptTaskTests {
 
   @Test("an installation removes a conflicting package only if the plan lists it")
   func conflict() throws {
-    let host = try ShellHost.withApt("publish aa 1; publish bb 1 'Conflicts: aa'; \(Self.refreshCommand)")
+    let host = try ShellHost.withApt(
+      "publish aa 1; publish bb 1 'Conflicts: aa'; \(Self.refreshCommand)")
     let earlier = try host.plan(apt: [["name": .text("bb")]])
     try host.output(of: "apt-get -qq install aa")
     let refused = try host.apply(combinedScript(of: earlier.graph.steps))
@@ -98,7 +99,8 @@ struct AptTaskTests {
       ("rm var/lib/apt/lists/*Packages*", 3600, "aa=2"),
     ])
   func cacheValidTime(change: String, seconds: Int, installed: String) throws {
-    let host = try ShellHost.withApt("publish aa 1; \(Self.refreshCommand); publish aa 2; \(change)")
+    let host = try ShellHost.withApt(
+      "publish aa 1; \(Self.refreshCommand); publish aa 2; \(change)")
     try host.converge(["cache_valid_time": .integer(seconds)], ["name": .text("aa")])
     #expect(try host.packages() == [installed])
   }

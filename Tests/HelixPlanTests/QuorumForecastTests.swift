@@ -37,7 +37,8 @@ struct QuorumForecastTests {
     return StubResource(address: address, tracker: votes) { _ in .change(work) }
   }
 
-  private func restartResource(_ number: Int, after: [String] = [], _ votes: QuorumTracker) -> StubResource
+  private func restartResource(_ number: Int, after: [String] = [], _ votes: QuorumTracker)
+    -> StubResource
   {
     let host = HostName("m\(number)")
     return changedResource(
@@ -64,7 +65,8 @@ struct QuorumForecastTests {
       [
         [restartResource(1, votes), .new("m1/file", after: ["m1/restart"]), .new("m2/file")],
         [
-          changedResource("m2/join", quorumCost: .membership, healthyVoterOnSuccess: "m2", votes: votes)
+          changedResource(
+            "m2/join", quorumCost: .membership, healthyVoterOnSuccess: "m2", votes: votes)
         ],
       ]
     ])
@@ -100,7 +102,8 @@ struct QuorumForecastTests {
     let result = try plan([
       [
         [
-          restartResource(1, after: repairs, votes), restartResource(2, after: repairs + ["m1/restart"], votes),
+          restartResource(1, after: repairs, votes),
+          restartResource(2, after: repairs + ["m1/restart"], votes),
           restartResource(4, votes), restartResource(5, after: ["m4/restart"], votes),
         ]
       ]
@@ -119,7 +122,12 @@ struct QuorumForecastTests {
   func refusedDependency() throws {
     let votes = Self.quorumTracker(3, down: [3])
     let result = try plan([
-      [[restartResource(1, votes), restartResource(3, after: ["m1/restart", "m2/restart"], votes)]]
+      [
+        [
+          restartResource(1, votes),
+          restartResource(3, after: ["m1/restart", "m2/restart"], votes),
+        ]
+      ]
     ])
     #expect(
       result.refusals.map(\.summary) == ["restarting k3s on m1 would make the cluster unavailable"])
@@ -154,7 +162,8 @@ struct QuorumForecastTests {
   func replacedMember() throws {
     let votes = Self.quorumTracker(3, down: [3])
     let forget = changedResource("m3/forget", quorumCost: .membership, votes: votes)
-    let join = changedResource("m3/join", quorumCost: .membership, healthyVoterOnSuccess: "m3", votes: votes)
+    let join = changedResource(
+      "m3/join", quorumCost: .membership, healthyVoterOnSuccess: "m3", votes: votes)
     #expect(try plan([[[restartResource(1, votes), forget, join]]]).refusals.isEmpty)
   }
 

@@ -113,7 +113,9 @@ struct QuorumTrackerTests {
     let removal = QuorumTracker.Claim(.removal, subject: host(5))
     #expect(isGranted(tracker(5, etcdStatuses(5, down: [4, 5])).decide(removal, held: [])))
     #expect(!isGranted(tracker(5, etcdStatuses(5, down: [3, 4, 5])).decide(removal, held: [])))
-    #expect(!isGranted(tracker(5, etcdStatuses(5, down: [4, 5])).decide(removal, held: [grantedClaim(1)])))
+    #expect(
+      !isGranted(
+        tracker(5, etcdStatuses(5, down: [4, 5])).decide(removal, held: [grantedClaim(1)])))
   }
 
   @Test("in a new cluster, members join one at a time")
@@ -230,7 +232,8 @@ struct QuorumTrackerTests {
   @Test("detects a split brain and refuses to stop a server")
   func twoClusters() {
     #expect(
-      tracker(3, withMemberList(etcdStatuses(3), threeVoters, on: [1, 2, 3])).votes.splitBrain == nil)
+      tracker(3, withMemberList(etcdStatuses(3), threeVoters, on: [1, 2, 3])).votes.splitBrain
+        == nil)
     var reset = withMemberList(etcdStatuses(3), threeVoters, on: [2, 3])
     reset[host(1)]?.member = "m1-00000001"
     reset[host(1)]?.members = ["m1-00000001": true]
@@ -271,7 +274,8 @@ struct QuorumTrackerTests {
     #expect(message.contains("m2, which an upgrade job may restart"))
     // The fix must refer to the upgrade job, because the server is running and needs no recovery.
     #expect(tracker.remedy.hasSuffix(": helix-infra upgrade status"))
-    #expect(self.tracker(3, self.etcdStatuses(3, down: [2])).remedy.hasPrefix("recover the unhealthy"))
+    #expect(
+      self.tracker(3, self.etcdStatuses(3, down: [2])).remedy.hasPrefix("recover the unhealthy"))
     #expect(tracker.blockingReason(to: claim(1)) != nil)
     #expect(isGranted(tracker.decide(claim(2), held: [])))
     var five = self.etcdStatuses(5)

@@ -85,7 +85,9 @@ struct RolloutOrderTests {
     func finishes(_ host: Host, before other: Host) -> Bool {
       let own = steps.values.filter { $0.id.address.host?.rawValue == host.name }
       let later = steps.values.filter { $0.id.address.host?.rawValue == other.name }
-      return later.allSatisfy { step in own.allSatisfy { dependsTransitively(step, for: $0.id, steps) } }
+      return later.allSatisfy { step in
+        own.allSatisfy { dependsTransitively(step, for: $0.id, steps) }
+      }
     }
     let canary = changed.firstIndex { $0.isHealthy }
     for (index, host) in changed.enumerated() {
@@ -100,7 +102,8 @@ struct RolloutOrderTests {
     }
   }
 
-  private func dependsTransitively(_ step: Step, for other: StepID, _ steps: [StepID: Step]) -> Bool {
+  private func dependsTransitively(_ step: Step, for other: StepID, _ steps: [StepID: Step]) -> Bool
+  {
     var open = step.after
     var seen: Set<StepID> = []
     while let next = open.popLast() {

@@ -52,8 +52,11 @@ struct BecomeTests {
   @Test("inventory variables and -e override become keywords")
   func variables() throws {
     let named: [String: Value] = ["ansible_become_user": .text("app")]
-    #expect(try becomeUser(task: "become_user: root,", appUserConnection, inventory: named) == .user("app"))
-    #expect(try becomeUser(task: "become: true,", extra: ["ansible_become": .bool(false)]) == .never)
+    #expect(
+      try becomeUser(task: "become_user: root,", appUserConnection, inventory: named)
+        == .user("app"))
+    #expect(
+      try becomeUser(task: "become: true,", extra: ["ansible_become": .bool(false)]) == .never)
   }
 
   @Test("task variables override play and inventory variables, but not -e")

@@ -155,7 +155,8 @@ struct FirewallTests {
   }
 
   /// Returns the firewall fact output for a host with ufw enabled and the given `nft` and `iptables` stubs.
-  private func firewallAnswer(on host: ShellHost, nft: String = "", iptables: String = "") throws -> String
+  private func firewallAnswer(on host: ShellHost, nft: String = "", iptables: String = "") throws
+    -> String
   {
     try host.write("ENABLED=yes\n", to: "etc/ufw/ufw.conf")
     try host.program("nft", nft)

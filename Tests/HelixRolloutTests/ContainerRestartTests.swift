@@ -78,7 +78,8 @@ struct ContainerRestartTests {
   }
 
   /// Runs the restart step, with each wait limited to two polls.
-  private func runRestart(restoredAt time: Int = 1000, mayDefer: Bool = false) throws -> ProcessResult
+  private func runRestart(restoredAt time: Int = 1000, mayDefer: Bool = false) throws
+    -> ProcessResult
   {
     let inventory = try K3sCaseCluster("server master-1 server\nagent worker-1 agent").inventory
     let cluster = try K3sCluster(try #require(inventory.cluster), inventory: inventory, managed: [])

@@ -120,7 +120,8 @@ struct BrokenPeerTests {
     let listener = try Listener { sendText("hello\n", to: $0) }
     defer { listener.stop() }
     let port = listener.port
-    try await concurrently(0..<20) { _ in _ = try await requireLoginError(peerSettings(port: port)) }
+    try await concurrently(0..<20) { _ in _ = try await requireLoginError(peerSettings(port: port))
+    }
     let ends = try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").filter { name in
       guard let number = Int32(name) else { return false }
       return peerPort(of: number) == port

@@ -81,7 +81,8 @@ struct LiveLoginTests {
   @Test("lists the rejected keys when RSA retries exceed MaxAuthTries")
   func rsaRetriesExceedMaxAuthTries() async throws {
     let keys = [
-      try await generateKey("r1", "rsa"), try await generateKey("r2", "rsa"), try await generateKey("r3", "rsa"),
+      try await generateKey("r1", "rsa"), try await generateKey("r2", "rsa"),
+      try await generateKey("r3", "rsa"),
       try await generateKey("e1"),
     ]
     let error = try await bench.loginError(bench.settings { $0.identityFiles = keys })

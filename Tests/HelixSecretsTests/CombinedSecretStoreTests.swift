@@ -61,8 +61,11 @@ struct CombinedSecretStoreTests {
     let place = SecretName(place: file, ["stringData", "tls.crt"])
     #expect(revealedText(try store.value(of: place)) == "pem")
     #expect(
-      revealedText(try store.value(of: SecretName(place: "\(file)#2", ["stringData", "a"]))) == "second")
-    #expect(revealedText(try store.value(of: .ageIdentities)).contains("# public key: \(pair.recipient)\n"))
+      revealedText(try store.value(of: SecretName(place: "\(file)#2", ["stringData", "a"])))
+        == "second")
+    #expect(
+      revealedText(try store.value(of: .ageIdentities)).contains(
+        "# public key: \(pair.recipient)\n"))
   }
 
   @Test("reports duplicate secrets, missing secrets and unreadable files")
@@ -81,6 +84,8 @@ struct CombinedSecretStoreTests {
     let broken = "\(scratch.path)/broken.sops.yaml"
     try NewFile.write(Array("sops: [\n".utf8), to: broken)
     // The unreadable file may define the secret, so the lookup must not fall back to another source.
-    #expect(throws: Diagnostic.self) { try makeStore([broken, file]).value(of: SecretName("twice")) }
+    #expect(throws: Diagnostic.self) {
+      try makeStore([broken, file]).value(of: SecretName("twice"))
+    }
   }
 }

@@ -87,13 +87,15 @@ struct IdentitySourcesTests {
   func formatsClusterKeyFile() throws {
     let pair = try makeKeyPair()
     let found = sources(
-      ["SOPS_AGE_KEY": identityText(try makeKeyPair())], configured: try writeKeyFile("configured.key", pair)
+      ["SOPS_AGE_KEY": identityText(try makeKeyPair())],
+      configured: try writeKeyFile("configured.key", pair)
     ).findings()
     let keyFile = try ClusterAgeIdentities(found).text()
     #expect(
       String(decoding: keyFile.reveal(), as: UTF8.self)
         == "# public key: \(pair.recipient)\n\(identityText(pair))\n")
-    let broken = sources(["SOPS_AGE_KEY": identityText(try makeKeyPair())], configured: "/none").findings()
+    let broken = sources(["SOPS_AGE_KEY": identityText(try makeKeyPair())], configured: "/none")
+      .findings()
     #expect(throws: Diagnostic.self, "a missing configured file must be an error") {
       try ClusterAgeIdentities(broken).text()
     }

@@ -34,7 +34,8 @@ struct ComponentCausesTests {
             "Kustomization", "apps", ready: "False", reason: "HealthCheckFailed", source: "home",
             revision: "main@1",
             inventory: "apps_nginx_helm.toolkit.fluxcd.io_HelmRelease apps_web__ConfigMap"),
-          componentRow("HelmRelease", "nginx", ready: "False", stalled: "True", reason: "RetriesExceeded"),
+          componentRow(
+            "HelmRelease", "nginx", ready: "False", stalled: "True", reason: "RetriesExceeded"),
           componentRow("HelmRelease", "loki", ready: "Unknown", reason: "Progressing"),
           componentRow(
             "HelmRelease", "shop", ready: "False", reason: "DependencyNotReady",

@@ -19,7 +19,9 @@ struct StatusBackupTests {
     let running = backupRow("InProgress", "2023-11-14T22:00:00Z")
     for phase in ["Failed", "PartiallyFailed"] {
       #expect(
-        try warnings(scheduleRow(), backupRow(phase, Self.today), old, running) == [Self.failedSummary])
+        try warnings(scheduleRow(), backupRow(phase, Self.today), old, running) == [
+          Self.failedSummary
+        ])
     }
     let recovered = backupRow("Completed", Self.today)
     #expect(try warnings(scheduleRow(), recovered, backupRow("Failed", Self.yesterday)) == [])
@@ -42,7 +44,9 @@ struct StatusBackupTests {
     let late = backupRow("Completed", "2023-11-13T17:13:19Z")
     #expect(try warnings(scheduleRow(), late) == [Self.overdueSummary])
     #expect(
-      try warnings(scheduleRow(), late, backupRow("InProgress", Self.today)) == [Self.overdueSummary])
+      try warnings(scheduleRow(), late, backupRow("InProgress", Self.today)) == [
+        Self.overdueSummary
+      ])
     #expect(try warnings(scheduleRow("@weekly"), late) == [])
     #expect(try warnings(scheduleRow(paused: "true"), late) == [])
   }

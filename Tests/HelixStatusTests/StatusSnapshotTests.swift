@@ -12,7 +12,9 @@ struct StatusSnapshotTests {
   private static let hour = 3600
 
   /// Returns the fact's output for a snapshot and an etcd member of the given ages in seconds.
-  private func scheduleOutput(age: Int?, memberAge: Int = 9999 * hour, _ settings: String = "") -> String {
+  private func scheduleOutput(age: Int?, memberAge: Int = 9999 * hour, _ settings: String = "")
+    -> String
+  {
     "\(settings)\nmember-since \(StatusCase.now - memberAge)\n"
       + (age.map { "saved \(StatusCase.now - $0)\n" } ?? "") + "asked\n"
   }
@@ -40,7 +42,8 @@ struct StatusSnapshotTests {
     #expect(try warnings(scheduleOutput(age: limit)) == [])
     #expect(try warnings(scheduleOutput(age: limit + 1)) == [Self.overdue])
     #expect(try warnings(scheduleOutput(age: 3 * Self.hour, "schedule @hourly")) == [Self.overdue])
-    #expect(try warnings(scheduleOutput(age: 72 * Self.hour, "schedule CRON_TZ=UTC 0 2 * * 1-5")) == [])
+    #expect(
+      try warnings(scheduleOutput(age: 72 * Self.hour, "schedule CRON_TZ=UTC 0 2 * * 1-5")) == [])
   }
 
   @Test("a new or restored cluster has one interval for its first snapshot")
@@ -52,7 +55,8 @@ struct StatusSnapshotTests {
 
   @Test("a new server does not hide the missing snapshots of older servers")
   func newServer() throws {
-    let status = try report(scheduleOutput(age: nil, memberAge: 60), scheduleOutput(age: 30 * Self.hour))
+    let status = try report(
+      scheduleOutput(age: nil, memberAge: 60), scheduleOutput(age: 30 * Self.hour))
     #expect(status.isHealthy && status.problems.map(\.summary) == [Self.overdue])
     #expect(status.latestSnapshot?.server == "master-2")
   }

@@ -28,7 +28,8 @@ struct K3sProcessesTests {
   private func findProcesses() throws -> K3sProcesses {
     let fact = K3sProcesses.fact
     let moved = Fact<K3sProcesses>(
-      "moved", command: fact.request.command.replacingOccurrences(of: "/proc", with: procDirectory.path),
+      "moved",
+      command: fact.request.command.replacingOccurrences(of: "/proc", with: procDirectory.path),
       parse: fact.parse, summary: fact.summary)
     defer { try? FileManager.default.removeItem(at: procDirectory) }
     return try ShellHost().ask(moved)

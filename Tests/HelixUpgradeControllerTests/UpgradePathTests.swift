@@ -69,7 +69,8 @@ struct UpgradePathTests {
   func hops(
     servers: [String], agents: [String], through: [String], wanted: String, expected: String
   ) throws {
-    let next = try Self.nextUpgradeStep(servers: servers, agents: agents, wanted: wanted, through: through)
+    let next = try Self.nextUpgradeStep(
+      servers: servers, agents: agents, wanted: wanted, through: through)
     #expect(Self.describe(next) == expected)
   }
 
@@ -102,7 +103,8 @@ struct UpgradePathTests {
   func skippedMinorVersion(
     servers: [String], agents: [String], through: [String], wanted: String, fix: String
   ) throws {
-    let next = try Self.nextUpgradeStep(servers: servers, agents: agents, wanted: wanted, through: through)
+    let next = try Self.nextUpgradeStep(
+      servers: servers, agents: agents, wanted: wanted, through: through)
     guard case .refused(let why) = next else {
       Issue.record("\(next)")
       return

@@ -5,7 +5,8 @@ import Testing
 
 @Suite("Comparison with kubectl's manifest parsing")
 struct KubectlOracleTests {
-  private static let manifestHeader = "apiVersion: example.org/v1\nkind: Test\nmetadata: { name: a }\nspec:\n"
+  private static let manifestHeader =
+    "apiVersion: example.org/v1\nkind: Test\nmetadata: { name: a }\nspec:\n"
   private static let pieces = """
     0 0 1 1 7 8 9 00 22 30 59 1000 65536 : : . . _ - + e E e- e+ 0x 0X 0o 0O 0b 0B f A x
     y Y n N yes Yes yEs NO on Off true TRUE False Null ~ inf .Inf .nan = 2024-01-01 T10:00:00Z
@@ -30,7 +31,8 @@ struct KubectlOracleTests {
   }
 
   private func expectMatchesKubectl(_ items: [String]) throws {
-    try expectMatchesKubectl(Self.manifestHeader + items.map { "- \($0)" }.joined(separator: "\n"), items)
+    try expectMatchesKubectl(
+      Self.manifestHeader + items.map { "- \($0)" }.joined(separator: "\n"), items)
   }
 
   @Test("parses random scalars like kubectl, as values and as keys", arguments: 0..<tries(6))

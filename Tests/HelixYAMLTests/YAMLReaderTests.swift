@@ -108,7 +108,9 @@ struct YAMLReaderTests {
       text += "a\(level): &a\(level) [\(aliases)]\n"
     }
     #expect(
-      problemMessages(text).map { $0.drop { $0 != " " } } == [" this file expands to too many values"])
+      problemMessages(text).map { $0.drop { $0 != " " } } == [
+        " this file expands to too many values"
+      ])
   }
 
   @Test("reads empty input, multiple documents, a byte order mark and CRLF line endings")
@@ -125,6 +127,7 @@ struct YAMLReaderTests {
   func depth() {
     #expect(problemMessages(String(repeating: "[", count: 5000)).count == 1)
     #expect(
-      problemMessages(String(repeating: "[", count: 300) + String(repeating: "]", count: 300)).isEmpty)
+      problemMessages(String(repeating: "[", count: 300) + String(repeating: "]", count: 300))
+        .isEmpty)
   }
 }

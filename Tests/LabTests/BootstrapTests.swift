@@ -39,7 +39,9 @@ extension EndToEndTests {
       #expect(shown.contains("‹secret age identities›: \(recipient), opens 1 file"), "\(shown)")
       #expect(try readSecretField("github", "{.data.token}|base64 -d") == "canary-c0ffee-of-github")
       #expect(try readSecretField("github", "{.metadata.labels.app}") == "flux")
-      #expect(try readSecretField("sops-age", "{.data.age\\.agekey}|base64 -d").contains(try readAgeIdentity()))
+      #expect(
+        try readSecretField("sops-age", "{.data.age\\.agekey}|base64 -d").contains(
+          try readAgeIdentity()))
       #expect(!applied.all.contains("canary-c0ffee"))
       #expect(!applied.all.contains(try readAgeIdentity()))
       for name in ["github", "sops-age"] {

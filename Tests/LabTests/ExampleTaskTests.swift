@@ -91,7 +91,8 @@ extension EndToEndTests {
     }
 
     private func edit(_ path: String, replacing old: String, with new: String) throws {
-      try workingCopy.write(try fileText(of: path).replacingOccurrences(of: old, with: new), to: path)
+      try workingCopy.write(
+        try fileText(of: path).replacingOccurrences(of: old, with: new), to: path)
     }
 
     @discardableResult

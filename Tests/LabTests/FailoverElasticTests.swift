@@ -61,7 +61,8 @@ extension EndToEndTests {
       )
       let cleanup = try site.lab.shell("worker-3", "systemctl start helix-elastic-nodes")
       #expect(
-        try cleanup.status == 0 && nodeFields(elastic, "{.metadata.name}") == elastic, "\(cleanup.all)")
+        try cleanup.status == 0 && nodeFields(elastic, "{.metadata.name}") == elastic,
+        "\(cleanup.all)")
 
       let lost = try instanceID(of: "agents")
       try site.aws("ec2", "terminate-instances", "--instance-ids", lost)
@@ -71,7 +72,8 @@ extension EndToEndTests {
       try site.failover("apply", "--auto-approve", "pilot-light")
       let agent = try instanceID(of: "agents")
       #expect(
-        try agent != lost && nodeFields("pilot-light-agent-1", "{.spec.providerID}").hasSuffix(agent))
+        try agent != lost
+          && nodeFields("pilot-light-agent-1", "{.spec.providerID}").hasSuffix(agent))
 
       try site.failover("back", "--auto-approve", "pilot-light")
       #expect(try instanceID(of: "elastic") == "")

@@ -162,7 +162,8 @@ extension EndToEndTests {
       try installHosts()
       // Disable the firewall afterwards. Its rules belong to the node's network namespace and survive a reinstallation.
       defer { _ = try? lab.shell("master-1", "ufw disable") }
-      try runSetupScript("master-1", "apt-get install --yes ufw; ufw allow 22/tcp; ufw --force enable")
+      try runSetupScript(
+        "master-1", "apt-get install --yes ufw; ufw allow 22/tcp; ufw --force enable")
       let planned = try workingCopy.helix("plan", Self.k3sPlaybook)
       #expect(planned.mentions("ufw on master-1 blocks 6443/tcp"), "\(planned.all)")
     }

@@ -146,7 +146,8 @@ extension EndToEndTests {
       #expect(image.output == "lab/web:1", "\(image.all)")
 
       try workingCopy.write(
-        Self.helmChartManifest("fails", "set: { replicas: -1 }, backOffLimit: 1"), to: "platform/apps/b.yaml")
+        Self.helmChartManifest("fails", "set: { replicas: -1 }, backOffLimit: 1"),
+        to: "platform/apps/b.yaml")
       let failed = try workingCopy.apply(Self.playbook, expecting: 3)
       #expect(failed.errors.contains("HelmChart kube-system/fails"), "\(failed.all)")
       let status = try workingCopy.helix("status")

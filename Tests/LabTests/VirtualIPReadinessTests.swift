@@ -92,7 +92,8 @@ extension EndToEndTests {
       }
       try workingCopy.apply()
       #expect(
-        try virtualIPHolders() == [server], "updating the check moved the virtual IP: \(keepalivedLogs())")
+        try virtualIPHolders() == [server],
+        "updating the check moved the virtual IP: \(keepalivedLogs())")
     }
 
     private func expectRemovalWhenUnused() throws {

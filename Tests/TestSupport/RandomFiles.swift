@@ -58,7 +58,8 @@ package struct RandomFiles {
     case 2...4:
       let path = newPath()
       files.append(path)
-      let content = chance(4) ? randomChoice(Self.contents) : quoted(texts[tasks.count % texts.count])
+      let content =
+        chance(4) ? randomChoice(Self.contents) : quoted(texts[tasks.count % texts.count])
       return
         "copy: { dest: \(quoted(path)), content: \(content)\(randomForceOption())\(attributes(of: path)) }"
     case 5:

@@ -59,7 +59,8 @@ struct Download: Sendable {
     }
     guard found == sum else {
       unlink(part)
-      throw Problem.checksumMismatch(artifact, from: source, expected: sum, got: found, list: checksumListPath)
+      throw Problem.checksumMismatch(
+        artifact, from: source, expected: sum, got: found, list: checksumListPath)
     }
   }
 

@@ -101,7 +101,8 @@ actor Progress: RunProgress {
 
   private var screen: RunScreen? {
     state.map {
-      RunScreen(state: $0, style: console.errors, width: terminalSize.width, height: terminalSize.height)
+      RunScreen(
+        state: $0, style: console.errors, width: terminalSize.width, height: terminalSize.height)
     }
   }
 

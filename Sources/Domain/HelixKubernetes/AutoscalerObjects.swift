@@ -52,8 +52,10 @@ package struct AutoscalerObjects: Sendable {
     [
       ManifestValue.fields([]).object(
         "v1", "ServiceAccount", name, in: Self.namespace, at: location),
-      rules("ClusterRole", nil, clusterRules), roleBinding("ClusterRoleBinding", "ClusterRole", nil),
-      rules("Role", Self.namespace, namespaceRules), roleBinding("RoleBinding", "Role", Self.namespace),
+      rules("ClusterRole", nil, clusterRules),
+      roleBinding("ClusterRoleBinding", "ClusterRole", nil),
+      rules("Role", Self.namespace, namespaceRules),
+      roleBinding("RoleBinding", "Role", Self.namespace),
     ] + configuration + [deployment]
   }
 

@@ -44,7 +44,9 @@ extension JSONReader {
   private mutating func node(
     startingWith token: JSONParser.Token, depth: Int = 0
   ) throws(Diagnostic) -> YAMLNode {
-    guard depth < Self.maximumDepth else { throw Self.invalidJSONError("values are nested too deeply") }
+    guard depth < Self.maximumDepth else {
+      throw Self.invalidJSONError("values are nested too deeply")
+    }
     switch token.kind {
     case .mapStart:
       var mapping = Mapping()
@@ -86,7 +88,8 @@ extension JSONReader {
       return try parser.next()
     } catch {
       let isTruncated = error.problem == .missingValue && !parser.hasMoreInput()
-      throw Self.invalidJSONError(isTruncated ? "unexpected end of input" : reason(for: error.problem))
+      throw Self.invalidJSONError(
+        isTruncated ? "unexpected end of input" : reason(for: error.problem))
     }
   }
 

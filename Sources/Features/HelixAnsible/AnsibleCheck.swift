@@ -86,7 +86,9 @@ struct AnsibleCheck: Sendable {
       case "helix-failed":
         throw Diagnostic(
           field(0), remedy: field(1).isEmpty ? nil : field(1),
-          at: parseSourceLocation(field(2).split(separator: ":"), below: directory).map { .source($0) })
+          at: parseSourceLocation(field(2).split(separator: ":"), below: directory).map {
+            .source($0)
+          })
       default: otherLines.append(line)
       }
     }

@@ -60,7 +60,9 @@ extension FactReader {
     firstChangedFile(on: host) { $0.hasPrefix("\(directory)/") }
   }
 
-  private func firstChangedFile(on host: HostName, where matches: (String) -> Bool) -> ResourceAddress? {
+  private func firstChangedFile(on host: HostName, where matches: (String) -> Bool)
+    -> ResourceAddress?
+  {
     changing("file", on: host).first {
       matches(FileContentResource.pathInDirectory($0.change) ?? $0.resource.address.name)
     }?.resource.address

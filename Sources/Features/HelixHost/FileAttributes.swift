@@ -124,10 +124,13 @@ extension FileAttributes {
   ) throws(Diagnostic) -> FileAttributes {
     var resolved = self
     let existing = observed.filter { $0.type != .nothing }
-    if existing.contains(where: changesOwner), let fact = Self.numericIDFact(of: owner, in: "passwd") {
+    if existing.contains(where: changesOwner),
+      let fact = Self.numericIDFact(of: owner, in: "passwd")
+    {
       resolved.ownerID = try facts.read(fact, on: host)
     }
-    if existing.contains(where: changesGroup), let fact = Self.numericIDFact(of: group, in: "group") {
+    if existing.contains(where: changesGroup), let fact = Self.numericIDFact(of: group, in: "group")
+    {
       resolved.groupID = try facts.read(fact, on: host)
     }
     return resolved

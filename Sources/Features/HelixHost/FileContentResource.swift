@@ -157,12 +157,14 @@ package struct FileContentResource: TaskResource, FileTask {
     let work =
       contentFields.isEmpty
       ? step("write", "set mode and owner of \(path)", on: host, run: attributes.script(for: path))
-      : step("write", title, on: host, [.write(fileWrite(over: observed, mayExist: provider != nil))])
+      : step(
+        "write", title, on: host, [.write(fileWrite(over: observed, mayExist: provider != nil))])
     return ConnectionGuard.change(
       of: path,
       ResourceChange(
         link != nil ? .replace : observed.type == .nothing ? .create : .update, fields: fields,
-        reason: link != nil ? "path is a symlink" : changeReason(observed, provider), steps: [work]))
+        reason: link != nil ? "path is a symlink" : changeReason(observed, provider), steps: [work])
+    )
   }
 
   private func typeConflict(_ observed: FileState) -> Diagnostic {

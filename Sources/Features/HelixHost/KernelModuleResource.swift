@@ -39,7 +39,9 @@ package struct KernelModuleResource: TaskResource {
   }
 
   /// A regular expression for the module name that treats "-" and "_" as equivalent, like modprobe(8).
-  private var moduleNameRegex: String { name.replacing("-", with: "_").replacing("_", with: "[-_]") }
+  private var moduleNameRegex: String {
+    name.replacing("-", with: "_").replacing("_", with: "[-_]")
+  }
 
   private var fact: Fact<ModuleState> {
     Fact(

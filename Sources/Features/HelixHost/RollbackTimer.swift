@@ -49,7 +49,8 @@ struct RollbackTimer {
     renderScript(
       PackageResources.guard_change_sh,
       [
-        "change": change, "seconds": rollbackDelaySeconds, "rollback": rollbackScript(backups, rollback),
+        "change": change, "seconds": rollbackDelaySeconds,
+        "rollback": rollbackScript(backups, rollback),
         "rolled_back": BackgroundScript.rolledBackStatus,
       ], using: [library])
   }
@@ -61,7 +62,8 @@ struct RollbackTimer {
     [
       .wait(
         Wait(
-          "\(host) accepts a new SSH connection", script: "true", timeout: rollbackDelaySeconds + 210,
+          "\(host) accepts a new SSH connection", script: "true",
+          timeout: rollbackDelaySeconds + 210,
           isOnNewConnection: true)),
       .launch(
         BackgroundScript(

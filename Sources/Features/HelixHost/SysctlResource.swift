@@ -169,7 +169,8 @@ package struct SysctlResource: TaskResource {
     }
     var change = ResourceChange(
       observed.persistedValue == nil ? .create : .update, fields: fields.compactMap(\.self),
-      reason: changeReason(for: observed, value, setting: mustSet), warnings: warning.map { [$0] } ?? [],
+      reason: changeReason(for: observed, value, setting: mustSet),
+      warnings: warning.map { [$0] } ?? [],
       steps: [step("set", title, on: host, instructions)])
     if former != nil { change.rollout = ConnectionGuard.rollout }
     return .change(change)

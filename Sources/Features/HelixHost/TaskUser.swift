@@ -75,7 +75,9 @@ struct TaskUser: Sendable {
   func queries(_ own: [FactQuery]) -> [FactQuery] {
     let shared = own + [FactQuery(Account.fact, on: host)]
     guard become != .root else { return shared }
-    let paths = [pathAccessFact, inDirectory?.pathAccessFact].compactMap(\.self).map { FactQuery($0, on: host) }
+    let paths = [pathAccessFact, inDirectory?.pathAccessFact].compactMap(\.self).map {
+      FactQuery($0, on: host)
+    }
     return shared.map { $0.optional(as: .root) } + (shared + paths).map { $0.optional(as: become) }
   }
 

@@ -34,7 +34,8 @@ package struct LinodePool: Resource {
 
   package var address: ResourceAddress {
     ResourceAddress(
-      .provider("linode"), kind: approvalStage == .main ? Self.kind : Self.kindWithVolumes, name: name)
+      .provider("linode"), kind: approvalStage == .main ? Self.kind : Self.kindWithVolumes,
+      name: name)
   }
   package var location: SourceLocation? { pool.name.location }
   package var dependencies: [Dependency] {

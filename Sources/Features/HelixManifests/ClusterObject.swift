@@ -170,7 +170,8 @@ package struct ClusterObject: Resource {
           .update, [field], reason: "the Job must not run again after its TTL expires", on: host))
     case .present(let live, let after, let failure?):
       // Exclude the TTL from the comparison, because it is never applied to a failed Job.
-      return compareWithDryRun(live, after.replacing(ExpiringJob.ttlPath, with: nil), failure, on: host)
+      return compareWithDryRun(
+        live, after.replacing(ExpiringJob.ttlPath, with: nil), failure, on: host)
     case .absent, .same, .present, .refused: return nil
     }
   }
@@ -367,7 +368,8 @@ extension ClusterObject {
       let patch = expiringJob.completionPatch
       instructions.append(
         differs
-          ? applyInstruction(json, skippedIfHandedOver: checksRecord, .nothing, completionPatch: patch)
+          ? applyInstruction(
+            json, skippedIfHandedOver: checksRecord, .nothing, completionPatch: patch)
           : PhaseRecord.write(patch, titled: "record that \(title) has completed"))
       instructions = instructions.map(expiringJob.skippedIfExpired)
     }

@@ -98,7 +98,9 @@ struct InstalledAgeKeys {
           + " unknown whether Flux can decrypt the files",
         remedy: "run this on the machine that has the key: helix-infra secrets bootstrap")
     }
-    let undecryptable = decryptablePaths(for: check.recipients).subtracting(decryptablePaths(for: recipients)).sorted()
+    let undecryptable = decryptablePaths(for: check.recipients).subtracting(
+      decryptablePaths(for: recipients)
+    ).sorted()
     guard let first = undecryptable.first else { return nil }
     return warning(
       "\(name) cannot decrypt \(first)"

@@ -78,7 +78,8 @@ struct LiveSecret: Sendable, Hashable {
       type: type, values: parseKeyValuePairs(lines.all("value")),
       identities: Set(identities.compactMap(\.first)),
       identitiesByEntry: entries, recipients: recipients, ownership: ownership ?? Mapping(),
-      labels: parseKeyValuePairs(lines.all("label")), annotations: parseKeyValuePairs(lines.all("annotation")),
+      labels: parseKeyValuePairs(lines.all("label")),
+      annotations: parseKeyValuePairs(lines.all("annotation")),
       hasLastApplied: lines.has("copied"), isImmutable: lines.has("immutable"))
   }
 

@@ -63,7 +63,8 @@ struct ManifestSecret: PhaseMember {
       return try secret.compare(&facts)
     }
     if let diagnostic = try ownershipConflict(with: live, &facts) { return .refused(diagnostic) }
-    let outcome = try secret.comparison(with: live, adoption: adoptionChange(of: live), on: host, &facts)
+    let outcome = try secret.comparison(
+      with: live, adoption: adoptionChange(of: live), on: host, &facts)
     guard case .change(var change) = outcome, LiveObject.hasManualFields(live.ownership) else {
       return outcome
     }

@@ -63,8 +63,10 @@ extension ObjectDifference {
     case (nil, .mapping(let new)) where !new.isEmpty: collectEntryDifferences(path, Mapping(), new)
     case (.mapping(let old), nil) where !old.isEmpty: collectEntryDifferences(path, old, Mapping())
     case (.list(let old), .list(let new)): collectElementDifferences(path, old, new)
-    case (nil, .list(let new)) where Self.holdsMappings(new): collectElementDifferences(path, [], new)
-    case (.list(let old), nil) where Self.holdsMappings(old): collectElementDifferences(path, old, [])
+    case (nil, .list(let new)) where Self.holdsMappings(new):
+      collectElementDifferences(path, [], new)
+    case (.list(let old), nil) where Self.holdsMappings(old):
+      collectElementDifferences(path, old, [])
     default: add(path, old, new)
     }
   }
@@ -75,7 +77,9 @@ extension ObjectDifference {
     }
   }
 
-  private mutating func collectElementDifferences(_ path: String, _ old: [YAMLNode], _ new: [YAMLNode]) {
+  private mutating func collectElementDifferences(
+    _ path: String, _ old: [YAMLNode], _ new: [YAMLNode]
+  ) {
     if let before = Self.indexByName(old), let after = Self.indexByName(new) {
       for name in before.names + after.names.filter({ before.nodes[$0] == nil }) {
         collectDifferences("\(path)[\(name)]", before.nodes[name], after.nodes[name])

@@ -15,7 +15,8 @@ enum ServiceAllocations {
     guard manifest.group.isEmpty, manifest.kind == "Service" else { return fields }
     let known = Set(allocatedValues(in: manifest.body) + allocatedValues(in: live))
     return fields.map { field in
-      guard allocatedFieldNames.contains(where: { field.name.hasSuffix(".\($0)") }), field.name.hasPrefix("spec."),
+      guard allocatedFieldNames.contains(where: { field.name.hasSuffix(".\($0)") }),
+        field.name.hasPrefix("spec."),
         let after = field.after,
         !words(of: after.filter { !"[],".contains($0) }).allSatisfy(known.contains)
       else { return field }
@@ -23,7 +24,9 @@ enum ServiceAllocations {
     }
   }
 
-  private static let allocatedFieldNames = ["clusterIP", "clusterIPs", "healthCheckNodePort", "nodePort"]
+  private static let allocatedFieldNames = [
+    "clusterIP", "clusterIPs", "healthCheckNodePort", "nodePort",
+  ]
 
   private static func allocatedValues(in service: Mapping) -> [String] {
     guard let spec = service["spec"]?.mapping else { return [] }

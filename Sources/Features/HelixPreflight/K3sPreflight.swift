@@ -74,7 +74,9 @@ package struct K3sPreflight: NodeResource {
         of: node.member, node.role, declared: node.dataDirectory, found)
       if let conflict { return refusedResults(conflict) }
     }
-    if case .inconsistent(let diagnostic) = clusterState.status { return refusedResults(diagnostic) }
+    if case .inconsistent(let diagnostic) = clusterState.status {
+      return refusedResults(diagnostic)
+    }
     let refusals = [
       membershipConflict(state, clusterState), unsupportedMachine(machine),
       duplicateMachineID(machine, try ClusterPeers.read(node.cluster, &facts)),

@@ -216,7 +216,8 @@ extension NodeUpgrades {
     return PackagedComponents(on: host).check(stepID(node, "components"))
   }
 
-  private func verificationStep(_ node: UpgradeNode, _ action: UpgradeVerification.Action) -> Step? {
+  private func verificationStep(_ node: UpgradeNode, _ action: UpgradeVerification.Action) -> Step?
+  {
     guard let host = plan.hosts[node.name]?.node.host,
       let verification = self.verification(of: node)
     else { return nil }

@@ -250,7 +250,9 @@ extension UpgradeLints {
   private func overlapWarning(_ one: LiveUpgradePlan, _ other: LiveUpgradePlan) -> Diagnostic? {
     let nodes = rollout.liveObjects.nodes.filter { one.selects($0) && other.selects($0) }.map(
       \.name)
-    guard !nodes.isEmpty, let (what, why, fix) = planConflictExplanation(one, other) else { return nil }
+    guard !nodes.isEmpty, let (what, why, fix) = planConflictExplanation(one, other) else {
+      return nil
+    }
     return Diagnostic(
       "UpgradePlans \(one.namespace)/\(one.name) and \(other.namespace)/\(other.name) \(what)"
         + " \(shortList(nodes))",

@@ -166,7 +166,8 @@ struct UpgradePlanSteps {
     }
     let obsolete = rollout.nodesWithObsoleteJob(role)
     if !obsolete.isEmpty {
-      parts.append("the Job for a different k3s version will be cancelled on \(joinedNames(obsolete))")
+      parts.append(
+        "the Job for a different k3s version will be cancelled on \(joinedNames(obsolete))")
     }
     if !failedJobs.isEmpty { parts.append("a failed Job blocks the upgrade until it is retried") }
     if !userCordonedNodes.isEmpty {
@@ -176,7 +177,8 @@ struct UpgradePlanSteps {
     }
     let blocked = rollout.blockedNodes(role)
     if !blocked.isEmpty {
-      parts.append("deferred if a budget still blocks the drain after a cordon: \(joinedNames(blocked))")
+      parts.append(
+        "deferred if a budget still blocks the drain after a cordon: \(joinedNames(blocked))")
     }
     let excluded = rollout.nodesExcludedByUser(role)
     if !excluded.isEmpty {

@@ -60,7 +60,8 @@ struct UpgradeRollout: Sendable {
         by: .inventory(through: cluster.upgrade?.intermediateVersions), usesSQLite: usesSQLite)
     }
     // A channel's version is known only after the controller has polled it.
-    guard let release = resolvedVersion(of: channel.value, view).flatMap(K3sVersion.init(imageTag:)),
+    guard
+      let release = resolvedVersion(of: channel.value, view).flatMap(K3sVersion.init(imageTag:)),
       case .refused(let diagnostic) = UpgradePath.next(
         servers: servers, agents: agents, wanted: Located(release, at: channel.location),
         by: .channel, usesSQLite: usesSQLite)

@@ -94,7 +94,8 @@ extension UpgradeStatus {
     var failure: Diagnostic?
     for server in cluster.servers {
       do throws(Diagnostic) {
-        guard let view = try observedValue(UpgradeObjects.fact, server.host, observation) ?? nil else {
+        guard let view = try observedValue(UpgradeObjects.fact, server.host, observation) ?? nil
+        else {
           failure = failure ?? observation.unreachableReason(of: server.host)
           continue
         }

@@ -63,7 +63,9 @@ package enum CronSchedule {
     repeat {
       let digits = rest.prefix(while: isNumeric)
       let name = rest[digits.endIndex...].prefix { !isNumeric($0) }
-      guard let number = Double(String(digits)), let unit = secondsPerUnit[String(name)] else { return nil }
+      guard let number = Double(String(digits)), let unit = secondsPerUnit[String(name)] else {
+        return nil
+      }
       seconds += number * unit
       rest = rest[name.endIndex...]
     } while !rest.isEmpty

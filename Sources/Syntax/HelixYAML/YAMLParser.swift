@@ -37,7 +37,9 @@ package struct YAMLParser {
     _ bytes: [UInt8], memory: Int? = nil, onlyFirst: Bool = false
   ) throws(ParseError) -> (tree: TextTree, padded: [UInt8]) {
     var parser = try YAMLParser(bytes, memory: memory ?? TextLimit.memory(for: bytes.count))
-    while let state = parser.state, !(onlyFirst && state == .document) { try parser.parseNext(state) }
+    while let state = parser.state, !(onlyFirst && state == .document) {
+      try parser.parseNext(state)
+    }
     parser.tree.comments = parser.scanner.comments
     return (parser.tree, parser.scanner.text)
   }

@@ -76,7 +76,8 @@ struct SavedPlanTests {
     #expect(saved.changedSources(now: ["a": "1"]) == [])
     #expect(saved.keyMismatchError(now: fingerprinter("a")) == nil)
     #expect(
-      saved.keyMismatchError(now: fingerprinter("b"))?.remedy?.contains("HELIX_FINGERPRINT_KEY_FILE") == true)
+      saved.keyMismatchError(now: fingerprinter("b"))?.remedy?.contains(
+        "HELIX_FINGERPRINT_KEY_FILE") == true)
     // Older saved plans have no identifier of the fingerprint key.
     saved.sources = ["a": "1"]
     #expect(saved.keyMismatchError(now: fingerprinter("b")) == nil)

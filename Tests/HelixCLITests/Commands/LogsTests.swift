@@ -110,7 +110,8 @@ struct LogsTests {
   @Test("reports unreachable hosts and missing journals while showing the remaining logs")
   func reportsHostProblems() async throws {
     let result = try await ScriptedJournals([
-      "a": [unreachable], "b": [journalPage([])], "c": [journalPage([], "absent")], "d": [journalPage([1])],
+      "a": [unreachable], "b": [journalPage([])], "c": [journalPage([], "absent")],
+      "d": [journalPage([1])],
     ]).read()
     #expect(result.events == ["a failed", "b empty true", "c empty false", "d 1"])
     #expect(result.status == 255)
@@ -121,7 +122,9 @@ struct LogsTests {
   @Test("--follow resumes after an outage but skips hosts that never responded")
   func followsAcrossOutage() async throws {
     let hosts = ScriptedJournals([
-      "a": [journalPage([1]), journalPage([1, 2]), unreachable, unreachable, journalPage([2, 3])], "b": [unreachable],
+      "a": [
+        journalPage([1]), journalPage([1, 2]), unreachable, unreachable, journalPage([2, 3]),
+      ], "b": [unreachable],
     ])
     let result = try await hosts.read(followingUntil: "a 3")
     #expect(result.events == ["b failed", "a 1", "a 2", "a failed", "a recovered", "a 3"])
@@ -131,7 +134,9 @@ struct LogsTests {
 
   @Test("--follow keeps reading other hosts when one host hangs")
   func hangingHost() async throws {
-    let hosts = ScriptedJournals(["a": [journalPage([1])], "b": [journalPage([2]), journalPage([2]), journalPage([2, 3])]])
+    let hosts = ScriptedJournals([
+      "a": [journalPage([1])], "b": [journalPage([2]), journalPage([2]), journalPage([2, 3])],
+    ])
     #expect(try await hosts.read(followingUntil: "b 3").events == ["a 1", "b 2", "b 3"])
   }
 

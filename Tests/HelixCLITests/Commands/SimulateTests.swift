@@ -40,7 +40,8 @@ struct SimulateTests {
     #expect(
       try faultDiagnostic("kind=fail,step=master-2/k3s-service#restar")?.remedy
         == "did you mean \"master-2/k3s-service#restart\"?")
-    #expect(try faultDiagnostic("kind=lost")?.summary == "--fault \"kind=lost\" does not specify a host")
+    #expect(
+      try faultDiagnostic("kind=lost")?.summary == "--fault \"kind=lost\" does not specify a host")
     #expect(try faultDiagnostic("hots=x")?.summary == "invalid --fault \"hots=x\"")
     #expect(try faultDiagnostic("kind=broken,host=master-2") == nil)
     #expect(try faultDiagnostic("kind=voter-dies,host=master-1,step=master-2/*") == nil)

@@ -86,7 +86,9 @@ struct TeamTests {
     let check = try shell("\(removingRule)\nhelix-infra secrets check", succeeds: false)
     #expect(!check.contains("canary"))
     let encrypt = try suggestedCommand("helix-infra secrets encrypt", in: check)
-    if !removingRule.isEmpty { try shell(suggestedCommand("printf ", in: shell(encrypt, succeeds: false))) }
+    if !removingRule.isEmpty {
+      try shell(suggestedCommand("printf ", in: shell(encrypt, succeeds: false)))
+    }
     let staged = try shell("git add -A && \(encrypt) && helix-infra secrets check", succeeds: false)
     try shell(suggestedCommand("git add", in: staged))
     #expect(try !shell("helix-infra secrets check && helix-infra validate").contains("warning"))

@@ -9,7 +9,8 @@ import Testing
 struct EffectiveSettingsTests {
   private static let config = K3sInstallation.config
 
-  private func effectiveValues(_ host: K3sInstallation, _ role: K3sNodeRole = .server) throws -> [String:
+  private func effectiveValues(_ host: K3sInstallation, _ role: K3sNodeRole = .server) throws
+    -> [String:
     [String]]
   {
     try #require(try host.settings(role)).all.values.mapValues(\.texts)

@@ -64,10 +64,12 @@ struct EtcdAPITests {
       let file = fixtureDirectory(of: "HelixClusterTests").appending(path: "etcd/\(recording).json")
       let text = try String(contentsOf: file, encoding: .utf8)
       try host.write(
-        variant == .spaced ? text.replacing(",", with: ", ") : text, to: responsePath(call, after: earlier))
+        variant == .spaced ? text.replacing(",", with: ", ") : text,
+        to: responsePath(call, after: earlier))
     }
 
-    func stubMetrics(leader: Int = 1, size: String = "1.2e+09", after earlier: String? = nil) throws {
+    func stubMetrics(leader: Int = 1, size: String = "1.2e+09", after earlier: String? = nil) throws
+    {
       try host.write(
         """
         etcd_debugging_mvcc_current_revision 2.500000001e+09

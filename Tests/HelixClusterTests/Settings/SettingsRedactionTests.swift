@@ -13,7 +13,9 @@ struct SettingsRedactionTests {
   private static let tokenFileLine = "token-file: /etc/rancher/k3s/token\n"
 
   /// Returns the raw output of the host's settings facts for a cluster with the given declarations.
-  private func settingsFactsOutput(of adopted: K3sInstallation, declaring lines: String = "") throws -> String {
+  private func settingsFactsOutput(of adopted: K3sInstallation, declaring lines: String = "") throws
+    -> String
+  {
     let facts = try SettingsFacts(K3sScenario("server master-1 server", lines).redaction)
     let host = try adopted.makeHost()
     return try (facts.requests(.server) + [facts.registries]).map {
@@ -52,7 +54,8 @@ struct SettingsRedactionTests {
       "etcd-s3-secret-key: 'canary'\n\(arguments)\(server)\(Self.tokenFileLine)",
       applied: (isFirstServer ? "cluster-init: true\n" + named : named + server)
         + Self.tokenFileLine)
-    let report = try settingsFactsOutput(of: host, declaring: "server-config etcd-s3-secret-key {s3}")
+    let report = try settingsFactsOutput(
+      of: host, declaring: "server-config etcd-s3-secret-key {s3}")
     #expect(
       report.contains("eviction-hard=a<5%") && report.contains("--id=a,b")
         && !report.contains("canary"), "\(report)")
@@ -70,7 +73,8 @@ struct SettingsRedactionTests {
       command:
         "server --kubelet-arg id=canary canary --etcd-s3-proxy=u:canary@p --tokn canary --kubelet-arg=max-pods=110",
       files: [Self.config: "kubelet-arg: [\"policy=static\", other=canary]\ntokn: canary\n"])
-    let report = try settingsFactsOutput(of: host, declaring: "config kubelet-arg [id=public,other=public]")
+    let report = try settingsFactsOutput(
+      of: host, declaring: "config kubelet-arg [id=public,other=public]")
     #expect(
       !report.contains("canary") && report.contains("policy=static")
         && report.contains("max-pods=110"), "\(report)")
@@ -80,7 +84,9 @@ struct SettingsRedactionTests {
   func declaredSecret() throws {
     let host = K3sInstallation(
       command: "server", files: [Self.config: "kubelet-arg: id=canary\n\(Self.tokenFileLine)"])
-    #expect(try !settingsFactsOutput(of: host, declaring: "config kubelet-arg {argument}").contains("canary"))
+    #expect(
+      try !settingsFactsOutput(of: host, declaring: "config kubelet-arg {argument}").contains(
+        "canary"))
   }
 
   @Test(

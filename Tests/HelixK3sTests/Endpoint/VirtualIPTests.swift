@@ -61,7 +61,9 @@ struct VirtualIPTests {
   private func runningServerOutputs(
     edit: (_ config: inout String, _ check: inout String) -> Void = { _, _ in }
   ) throws -> [HostName: String] {
-    let (configs, checks) = (try keepalivedConfigs(plan([:])), try writtenFiles("k3s-api", plan([:])))
+    let (configs, checks) = (
+      try keepalivedConfigs(plan([:])), try writtenFiles("k3s-api", plan([:]))
+    )
     var answers: [HostName: String] = [:]
     for (host, planned) in configs {
       var (config, check) = (planned, checks[host] ?? "")

@@ -101,7 +101,9 @@ struct K3sEnvironmentTests {
     scenario.cluster.environment?.set(
       .init(key: "PLAIN", keyLocation: location, value: YAMLNode(.text(text), at: location)))
     scenario.secrets["hidden"] = "canary\(text)"
-    #expect(try writtenValue("PLAIN", scenario) == text && writtenValue("SECRET", scenario) == "canary\(text)")
+    #expect(
+      try writtenValue("PLAIN", scenario) == text
+        && writtenValue("SECRET", scenario) == "canary\(text)")
     let fields = try scenario.plan().changes.flatMap(\.fields)
     #expect(fields.contains(FieldChange("SECRET", after: "‹secret hidden›")))
     #expect(scenario.cluster.inventory.cluster?.k3s.secrets.contains(SecretName("hidden")) == true)

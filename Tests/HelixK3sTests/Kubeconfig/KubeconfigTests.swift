@@ -135,7 +135,8 @@ struct KubeconfigTests {
   @Test("makes a backup before overwriting another cluster with the same name when merge is off")
   func backsUpWithoutMerge() throws {
     try folder.write(
-      Self.kubeconfigText(named: "helix", server: "https://192.0.2.8:6443", ca: "b3RoZXI="), to: "config")
+      Self.kubeconfigText(named: "helix", server: "https://192.0.2.8:6443", ca: "b3RoZXI="),
+      to: "config")
     #expect(try apply(merge: false).count == 1)
     #expect(backups.count == 1)
   }
@@ -160,7 +161,8 @@ struct KubeconfigTests {
     try apply(merge: merge)
     try kubectl("set-context", "helix", "--namespace", "media")
     #expect(try planKubeconfig(merge: merge).0.action == .none)
-    try host.write(Self.kubeconfigText(named: "default", key: "bmV3"), to: "etc/rancher/k3s/k3s.yaml")
+    try host.write(
+      Self.kubeconfigText(named: "default", key: "bmV3"), to: "etc/rancher/k3s/k3s.yaml")
     #expect(try apply(merge: merge) == [])
     #expect(try currentNamespace() == "media")
   }

@@ -77,7 +77,9 @@ struct NodeTaintTests {
       "a:NoExecute,b:NoExecute,gpu:NoSchedule", annotation: names,
       #"marks master-1 \#(names) {} [{"key":"b","effect":"NoExecute"}]"#
     ).plan()
-    #expect(try kubectlCalls(taintSteps(plan).first) == ["taint node master-1 --overwrite gpu:NoSchedule"])
+    #expect(
+      try kubectlCalls(taintSteps(plan).first) == ["taint node master-1 --overwrite gpu:NoSchedule"]
+    )
   }
 
   @Test("records a new node's startup taint in the annotation without reapplying it")

@@ -102,7 +102,8 @@ struct EarlierLaunchTests {
     #expect(error?.summary == "the change was rolled back")
     #expect(machine.text(of: "state/events") == Self.endedLog)
     // The finished record does not affect the next run.
-    try await TestRun(shells: [machine], identity: runIdentity("run-2")).perform(launchInstruction())
+    try await TestRun(shells: [machine], identity: runIdentity("run-2")).perform(
+      launchInstruction())
     #expect(machine.text(of: "state/events") == Self.endedLog + "new\n")
   }
 

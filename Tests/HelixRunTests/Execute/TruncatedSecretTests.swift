@@ -41,7 +41,8 @@ struct TruncatedSecretTests {
       .wait(Wait("it is", script: "it", timeout: 0, interval: 1, diagnosis: "journal")),
     ])
   func width(instruction: Instruction) async throws {
-    let output = CommandOutput(status: 1, output: Self.lineEndingInSecret, errors: Self.lineEndingInSecret)
+    let output = CommandOutput(
+      status: 1, output: Self.lineEndingInSecret, errors: Self.lineEndingInSecret)
     let (lines, everything) = try await apply(instruction, on: scriptedShell(output))
     #expect(lines?.last == Self.redactedLine)
     #expect(!everything.contains("c4n4ry"))
@@ -67,7 +68,8 @@ struct TruncatedSecretTests {
   func severalLines() async throws {
     let key = "c4n4ry-first\nc4n4ry-second\nAQ=="
     let output = CommandOutput(status: 1, errors: key + String(repeating: "\nmore", count: 18))
-    let (lines, _) = try await apply(.run(script: "it"), on: scriptedShell(output), secret: key + "\n")
+    let (lines, _) = try await apply(
+      .run(script: "it"), on: scriptedShell(output), secret: key + "\n")
     #expect(lines == ["‹secret token›"] + Array(repeating: "more", count: 18))
   }
 
@@ -115,7 +117,8 @@ struct TruncatedSecretTests {
       CommandOutput(status: 0, output: running),
       CommandOutput(status: 0, output: running + "token c4n4ry-01"),
       CommandOutput(status: 0, output: running + Self.lineEndingInSecret),
-      CommandOutput(status: 0, output: "helix-step finished 1 1 run-1 alice\n" + Self.lineEndingInSecret))
+      CommandOutput(
+        status: 0, output: "helix-step finished 1 1 run-1 alice\n" + Self.lineEndingInSecret))
     let (lines, everything) = try await apply(
       .launch(BackgroundScript("it", script: "it", timeout: 60)), on: outputs)
     #expect(lines == [Self.redactedLine])
@@ -145,7 +148,9 @@ struct TruncatedSecretTests {
     let observer = Observer(
       shells: HostShells(
         hosts: [host("web-1")],
-        remote: ScriptedProvider([scriptedShell(CommandOutput(status: 2, errors: Self.lineEndingInSecret))])),
+        remote: ScriptedProvider([
+          scriptedShell(CommandOutput(status: 2, errors: Self.lineEndingInSecret))
+        ])),
       key: SecretValue(Self.secret), clock: ManualClock(), events: EventLog())
     let observation = try await observer.observe(["web-1": []])
     let failure = try #require(observation.unreachableReason(of: "web-1"))

@@ -108,7 +108,8 @@ struct LocalShellTests {
       let output = try await run(
         words.map(shellQuoted).joined(separator: " "),
         input: .text(String(decoding: call.input, as: UTF8.self)))
-      #expect(escalation.unwrapOutput(output) == .success(CommandOutput(status: 3, output: expected)))
+      #expect(
+        escalation.unwrapOutput(output) == .success(CommandOutput(status: 3, output: expected)))
     }
   }
 

@@ -115,7 +115,8 @@ final class ClusterHistoryTests {
     let step = StepID(ResourceAddress(host: "a", kind: "k"), "s")
     await store(
       "1",
-      phaseEvents(hosts: (1...2000).map { "worker-\($0)" }, detail: String(repeating: "é", count: 999))
+      phaseEvents(
+        hosts: (1...2000).map { "worker-\($0)" }, detail: String(repeating: "é", count: 999))
         + [.stepEnded(.init(step: step, outcome: .failed(why), seconds: 1))])
     let lines = try #require(servers[0].text(of: "state/history")).split(separator: "\n")
     #expect(lines.count == ClusterHistory.maxRuns)

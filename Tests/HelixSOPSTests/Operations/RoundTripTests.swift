@@ -91,7 +91,8 @@ struct GeneratedText {
   private mutating func appendDotenv() {
     for _ in 0..<pick([2, 5]) {
       if pick([true, false]) { text += "# words\n" }
-      text += "\(randomKey())=\(pick(["", "one", "\"kept\"", "a=b # c", "two\\nlines", " blank "]))\n"
+      text +=
+        "\(randomKey())=\(pick(["", "one", "\"kept\"", "a=b # c", "two\\nlines", " blank "]))\n"
       if pick([true, false, false]) { text += "\n" }
     }
   }

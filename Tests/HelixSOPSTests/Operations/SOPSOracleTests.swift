@@ -71,7 +71,8 @@ private struct CommentedYAML {
       if index > 0 || first == nil { appendComments(indent) }
       let key = "k\(nextNumber()):"
       let start = index == 0 ? first.map { $0 + key } : nil
-      appendValue(indent: indent, depth: depth, start ?? key, at: start == nil ? indent : indent - 2)
+      appendValue(
+        indent: indent, depth: depth, start ?? key, at: start == nil ? indent : indent - 2)
     }
     if chance(2) { appendComments(indent) }
   }

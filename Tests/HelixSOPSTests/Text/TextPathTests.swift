@@ -68,25 +68,36 @@ struct TextPathTests {
   @Test("missing keys are added after existing ones")
   func appendsMissingKeys() throws {
     #expect(
-      try textAfterSetting("a: 1\n\n# end\n", [.key("b"), .key("c")], "2") == "a: 1\nb:\n    c: 2\n\n# end\n")
+      try textAfterSetting("a: 1\n\n# end\n", [.key("b"), .key("c")], "2")
+        == "a: 1\nb:\n    c: 2\n\n# end\n")
     #expect(
       try textAfterSetting("a:\n  b: 1\nc: 2\n", [.key("a"), .key("d")], "\"x: y\"")
         == "a:\n  b: 1\n  d: \"x: y\"\nc: 2\n")
     #expect(
-      try textAfterSetting("a:\n- 1\nc: 2\n", [.key("a"), .index(9)], "{\"d\": 3}") == "a:\n- 1\n- d: 3\nc: 2\n")
-    #expect(try textAfterSetting("a: 1\nsops:\n  mac: x\n", [.key("b")], "2") == "a: 1\nb: 2\nsops:\n  mac: x\n")
-    #expect(try textAfterSetting("sops:\n  mac: x\n", [.key("b")], "2") == "b: 2\nsops:\n  mac: x\n")
-    #expect(try textAfterSetting("a: |+\n  x\n\nc: 2\n", [.key("d")], "1") == "a: |+\n  x\n\nc: 2\nd: 1\n")
+      try textAfterSetting("a:\n- 1\nc: 2\n", [.key("a"), .index(9)], "{\"d\": 3}")
+        == "a:\n- 1\n- d: 3\nc: 2\n")
+    #expect(
+      try textAfterSetting("a: 1\nsops:\n  mac: x\n", [.key("b")], "2")
+        == "a: 1\nb: 2\nsops:\n  mac: x\n")
+    #expect(
+      try textAfterSetting("sops:\n  mac: x\n", [.key("b")], "2") == "b: 2\nsops:\n  mac: x\n")
+    #expect(
+      try textAfterSetting("a: |+\n  x\n\nc: 2\n", [.key("d")], "1") == "a: |+\n  x\n\nc: 2\nd: 1\n"
+    )
     #expect(try textAfterSetting("a: |+\n  x\n\n", [.key("d")], "1") == "a: |+\n  x\n\nd: 1\n")
     #expect(try textAfterSetting("{a: 1}\n", [.key("b")], "[1]") == "{a: 1, \"b\": [1]}\n")
     #expect(try textAfterSetting("a: []\n", [.key("a"), .index(0)], "1") == "a: [1]\n")
     #expect(throws: Diagnostic.self) { try textAfterSetting("", [.key("a")], "1") }
     #expect(try textAfterSetting("---\n", [.key("a")], "1") == "---\na: 1\n")
-    #expect(try textAfterSetting("A=1\nsops_v=1\n", [.key("B")], "\"x\"", .dotenv) == "A=1\nB=x\nsops_v=1\n")
+    #expect(
+      try textAfterSetting("A=1\nsops_v=1\n", [.key("B")], "\"x\"", .dotenv)
+        == "A=1\nB=x\nsops_v=1\n")
     #expect(
       try textAfterSetting("[s]\na = 1\n\n[t]\nb = 2\n", [.key("s"), .key("c")], "\"x;y\"", .ini)
         == "[s]\na = 1\nc = `x;y`\n\n[t]\nb = 2\n")
-    #expect(try textAfterSetting("a = 1\n", [.key("u"), .key("c")], "\"x\"", .ini) == "a = 1\n[u]\nc = x\n")
+    #expect(
+      try textAfterSetting("a = 1\n", [.key("u"), .key("c")], "\"x\"", .ini)
+        == "a = 1\n[u]\nc = x\n")
   }
 
   @Test("preserves JSON formatting when setting a value")
@@ -95,12 +106,16 @@ struct TextPathTests {
       try textAfterSetting("{\n\t\"a\": 1\n}\n", [.key("b")], "{\"c\": 1}", .json)
         == "{\n\t\"a\": 1,\n\t\"b\": {\n\t\t\"c\": 1\n\t}\n}\n")
     #expect(
-      try textAfterSetting("{\n\t\"a\": {\n\t\t\"b\": 1\n\t}\n}\n", [.key("a"), .key("c")], "2", .json)
+      try textAfterSetting(
+        "{\n\t\"a\": {\n\t\t\"b\": 1\n\t}\n}\n", [.key("a"), .key("c")], "2", .json)
         == "{\n\t\"a\": {\n\t\t\"b\": 1,\n\t\t\"c\": 2\n\t}\n}\n")
-    #expect(try textAfterSetting("{\"a\": []}", [.key("a"), .index(0)], "1", .json) == "{\"a\": [1]}")
-    #expect(try textAfterSetting("{\"sops\": {}}", [.key("a")], "1", .json) == "{\"a\": 1,\"sops\": {}}")
     #expect(
-      try textAfterSetting("{\"a\": \"x\"}", [.key("a")], "[1, {\"b\": 2}]", .json) == "{\"a\": [1, {\"b\": 2}]}"
+      try textAfterSetting("{\"a\": []}", [.key("a"), .index(0)], "1", .json) == "{\"a\": [1]}")
+    #expect(
+      try textAfterSetting("{\"sops\": {}}", [.key("a")], "1", .json) == "{\"a\": 1,\"sops\": {}}")
+    #expect(
+      try textAfterSetting("{\"a\": \"x\"}", [.key("a")], "[1, {\"b\": 2}]", .json)
+        == "{\"a\": [1, {\"b\": 2}]}"
     )
   }
 

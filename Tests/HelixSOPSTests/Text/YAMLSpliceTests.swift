@@ -56,7 +56,8 @@ struct YAMLSpliceTests {
       try SOPSText.parse(text).items.map(\.path).map(\.last) == [.key("x"), .key("x"), .key("c")])
     #expect(throws: Diagnostic.self) { try editedText(text, [0: sampleCiphertext]) }
     #expect(throws: Diagnostic.self) { try editedText(text, [1: sampleCiphertext]) }
-    #expect(try editedText(text, [2: sampleCiphertext]) == "a: &n\n  x: 1\nb: *n\nc: ENC[x,data:y]\n")
+    #expect(
+      try editedText(text, [2: sampleCiphertext]) == "a: &n\n  x: 1\nb: *n\nc: ENC[x,data:y]\n")
   }
 
   @Test("preserves the type of each written value")
@@ -139,7 +140,8 @@ struct YAMLSpliceTests {
 
   @Test("appends metadata to every document in the SOPS 3.13 layout")
   func appendsMetadata() throws {
-    #expect(try editedText("a: 1\n", [:], Self.sampleMetadata) == "a: 1\n" + Self.serializedMetadata)
+    #expect(
+      try editedText("a: 1\n", [:], Self.sampleMetadata) == "a: 1\n" + Self.serializedMetadata)
     #expect(
       try editedText("a: 1\n---\nb: 1\n# end\n", [:], Self.sampleMetadata)
         == "a: 1\n" + Self.serializedMetadata + "---\nb: 1\n# end\n" + Self.serializedMetadata)
@@ -150,7 +152,8 @@ struct YAMLSpliceTests {
       try editedText("a: 1\r\n", [:], Self.sampleMetadata)
         == "a: 1\r\n" + Self.serializedMetadata.replacing("\n", with: "\r\n"))
     #expect(
-      try editedText("a: 1", [:], Self.sampleMetadata) == "a: 1\n" + Self.serializedMetadata.dropLast())
+      try editedText("a: 1", [:], Self.sampleMetadata) == "a: 1\n"
+        + Self.serializedMetadata.dropLast())
     #expect(
       try editedText("a: |\n  x", [:], Self.sampleMetadata) == "a: |-\n  x\n"
         + Self.serializedMetadata.dropLast())

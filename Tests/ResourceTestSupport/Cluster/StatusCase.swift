@@ -285,7 +285,8 @@ extension StatusCase {
         words.contains("not-ready") ? ready : "True",
         isServer && !words.contains("sqlite")
           ? (words.contains("learner") ? "False:MemberIsLearner" : "True:MemberNotLearner") : ":",
-        "", "", optionValue("pool=", words), "", optionValue("turn=", words), optionValue("owes=", words),
+        "", "", optionValue("pool=", words), "", optionValue("turn=", words),
+        optionValue("owes=", words),
         optionValue("keys=", words),
       ].joined(separator: "\t")
     }.joined(separator: "\n")

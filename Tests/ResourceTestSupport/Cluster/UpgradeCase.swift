@@ -123,7 +123,8 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
       },
       channel: firstRow("channel").map { located($0[0]) },
       controller: .init(version: located(firstRow("release")?[0] ?? "v0.13.4")),
-      servers: parsePlanSpec(firstRow("servers") ?? []), agents: parsePlanSpec(firstRow("agents") ?? []),
+      servers: parsePlanSpec(firstRow("servers") ?? []),
+      agents: parsePlanSpec(firstRow("agents") ?? []),
       location: placeholderLocation)
   }
 

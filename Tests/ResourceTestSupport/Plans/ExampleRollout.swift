@@ -89,7 +89,9 @@ package struct ExampleRollout: Sendable {
       guard let next = running.indices.min(by: { running[$0].end < running[$1].end }) else { break }
       let (step, startTime, end) = running.remove(at: next)
       var outcome = StepOutcome.done
-      if ending == .rollback, step.quorumCost != nil { outcome = .failed(Self.rollbackError(step, log)) }
+      if ending == .rollback, step.quorumCost != nil {
+        outcome = .failed(Self.rollbackError(step, log))
+      }
       if ending == .interruption, step.quorumCost != nil, step.watch == nil {
         events.append((startTime + 5, .runStopping(.init(running: [step.id], atOnce: true))))
         outcome = .interrupted

@@ -15,7 +15,9 @@ enum Bech32 {
   static func encode(prefix: String, _ bytes: [UInt8]) -> String {
     let low = Array(prefix.lowercased().utf8)
     var values = regroupBits(bytes, from: 8, to: 5) ?? []
-    let sum = checksumPolynomial(expandPrefix(low) + values + [UInt8](repeating: 0, count: checksumLength)) ^ 1
+    let sum =
+      checksumPolynomial(expandPrefix(low) + values + [UInt8](repeating: 0, count: checksumLength))
+      ^ 1
     values += (0..<checksumLength).map { UInt8(sum >> UInt32(5 * (5 - $0)) & 31) }
     let text = String(
       decoding: low + [separator] + values.map { alphabet[Int($0)] }, as: UTF8.self)

@@ -38,7 +38,8 @@ extension SOPSConfigReader {
     }
     return CreationRule(
       number: number, location: node.location, pathPattern: pattern, keyGroups: keys.groups,
-      keyLocations: keys.keyLocations, shamirThreshold: threshold, selection: selectionRule(in: fields),
+      keyLocations: keys.keyLocations, shamirThreshold: threshold,
+      selection: selectionRule(in: fields),
       macOnlyEncrypted: macOnlyEncrypted)
   }
 

@@ -88,7 +88,9 @@ extension TreeEdit {
   // MARK: Whole blocks
 
   /// Serializes the block as SOPS 3.13 does, with a trailing line break.
-  private func yamlMetadataBlock(_ metadata: MetadataValue, _ document: TextTree.Document) -> [UInt8] {
+  private func yamlMetadataBlock(_ metadata: MetadataValue, _ document: TextTree.Document)
+    -> [UInt8]
+  {
     let root = tree.nodes[document.root]
     let writer = YAMLBlockWriter(
       lineBreak: layout.lineBreak, baseColumn: root.kind == .map ? root.column : 0)
@@ -187,7 +189,8 @@ extension TreeEdit {
   ) {
     let root = tree.nodes[document.root]
     let writer = writer(document)
-    let member = writer.lineBreakAndIndent(1) + writer.member(Self.metadataField(metadata), level: 1)
+    let member =
+      writer.lineBreakAndIndent(1) + writer.member(Self.metadataField(metadata), level: 1)
     guard root.next > document.root + 1 else {
       let inside = (root.start + 1)..<(root.end - 1)
       return splices.replace(inside, with: member + writer.lineBreakAndIndent(0))

@@ -218,7 +218,8 @@ struct TreeWalk {
   private mutating func visitScalar(_ node: Int, _ source: Int, _ step: PathStep) {
     let frame = frames[frames.count - 1]
     if let alias = frame.alias {
-      return appendItem(source, step, at: .alias(alias), location: location(tree.nodes[alias].start))
+      return appendItem(
+        source, step, at: .alias(alias), location: location(tree.nodes[alias].start))
     }
     flushComments(before: tree.nodes[node].start, next: frames.count - 1)
     let place = location(tree.nodes[node].start)

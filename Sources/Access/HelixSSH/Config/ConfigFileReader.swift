@@ -122,7 +122,8 @@ struct ConfigFileReader {
     switch keyword.kind {
     case .host: return .host(try patternArguments(line).map(\.value))
     case .match: return .match(try MatchRule(line))
-    case .include: return .include(try patternArguments(line).flatMap { readIncludedFiles($0, depth) })
+    case .include:
+      return .include(try patternArguments(line).flatMap { readIncludedFiles($0, depth) })
     default:
       return try SSHConfigSetting(keyword: keyword, line: line, origin: .file).effect()
         .map { .set($0) }
@@ -142,7 +143,9 @@ struct ConfigFileReader {
 // MARK: - Included files
 
 extension ConfigFileReader {
-  private mutating func readIncludedFiles(_ pattern: Located<String>, _ depth: Int) -> [SSHConfigFile] {
+  private mutating func readIncludedFiles(_ pattern: Located<String>, _ depth: Int)
+    -> [SSHConfigFile]
+  {
     guard owner == .user || !pattern.value.hasPrefix("~") else {
       problems.append(
         Diagnostic(

@@ -106,7 +106,9 @@ extension SSHArgumentReader {
     _ line: ConfigLine, _ argument: Located<String>
   ) throws(ConfigLine.Problem) {
     let name = line.keyword.value
-    guard let keyword = ConfigKeyword.named(name) else { return reportUnknownOption(name, argument) }
+    guard let keyword = ConfigKeyword.named(name) else {
+      return reportUnknownOption(name, argument)
+    }
     switch keyword.kind {
     case .host, .match, .include:
       return reportInvalidArgument(

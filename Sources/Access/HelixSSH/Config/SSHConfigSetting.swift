@@ -39,7 +39,8 @@ struct SSHConfigSetting {
     case .port:
       return set(
         \.port,
-        try parsedArgument(SSHConfigValue.port, "is not a valid port", "it must be a number from 1 to 65535")
+        try parsedArgument(
+          SSHConfigValue.port, "is not a valid port", "it must be a number from 1 to 65535")
       )
     case .family:
       return set(

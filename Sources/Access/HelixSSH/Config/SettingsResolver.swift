@@ -109,7 +109,9 @@ extension SettingsResolver {
   /// Returns the host key policy for a `StrictHostKeyChecking` value.
   ///
   /// Config files cannot disable host key checking, so `no` and `ask` use the policy from the command line.
-  private func effectiveHostKeyPolicy(_ checking: SSHOptions.StrictHostKeyChecking?) -> HostKeyPolicy {
+  private func effectiveHostKeyPolicy(_ checking: SSHOptions.StrictHostKeyChecking?)
+    -> HostKeyPolicy
+  {
     switch checking {
     case .yes: .strict
     case .acceptNew: .acceptNew

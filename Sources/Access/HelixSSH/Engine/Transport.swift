@@ -64,7 +64,9 @@ final class Transport {
         return transport.receive(UnsafeMutableRawBufferPointer(start: bytes, count: count))
       },
       { _, _, message, count, _, _, context in
-        guard let message, count > 0, let transport = Transport.fromContext(context, nil) else { return }
+        guard let message, count > 0, let transport = Transport.fromContext(context, nil) else {
+          return
+        }
         let bytes = UnsafeRawBufferPointer(start: message, count: Int(count))
         transport.disconnectMessage = printable(bytes)
       })

@@ -177,7 +177,8 @@ struct Certificate: Hashable, Sendable {
     let plain = String(algorithm.dropLast(Self.suffix.count))
     var reader = WireReader(shown.blob)
     guard reader.string() != nil, reader.string() != nil,
-      let key = Self.readCertifiedKey(plain, from: &reader), reader.bytes(8) != nil, reader.number() == 1,
+      let key = Self.readCertifiedKey(plain, from: &reader), reader.bytes(8) != nil,
+      reader.number() == 1,
       let id = reader.string(), reader.string() != nil, let start = reader.bytes(8),
       let end = reader.bytes(8)
     else { return nil }

@@ -78,7 +78,10 @@ struct OpenSSHArguments: Sendable {
     let policy = settings.hostKeyPolicy == .acceptNew && !isPinned ? "accept-new" : "yes"
     var options = [
       ("StrictHostKeyChecking", policy),
-      ("UserKnownHostsFile", quotedPathList(isPinned ? [folder.knownHosts] : settings.userKnownHostsFiles)),
+      (
+        "UserKnownHostsFile",
+        quotedPathList(isPinned ? [folder.knownHosts] : settings.userKnownHostsFiles)
+      ),
       ("GlobalKnownHostsFile", quotedPathList(isPinned ? [] : settings.globalKnownHostsFiles)),
       ("CheckHostIP", "no"), ("UpdateHostKeys", "no"), ("NoHostAuthenticationForLocalhost", "no"),
     ]

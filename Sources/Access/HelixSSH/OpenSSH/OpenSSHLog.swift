@@ -209,7 +209,9 @@ extension OpenSSHLog {
     }
     if let banner = nonSSHGreeting { return .notSSH(serverMessage: banner) }
     let ends = ["Connection closed by", "Connection reset by", "kex_exchange_identification"]
-    guard disconnectMessage != nil || ends.contains(where: { firstMessage($0) != nil }) else { return nil }
+    guard disconnectMessage != nil || ends.contains(where: { firstMessage($0) != nil }) else {
+      return nil
+    }
     return .disconnected(stage, serverMessage: disconnectMessage)
   }
 

@@ -50,7 +50,9 @@ struct KnownHosts: Sendable {
     var number = 0
     for line in text.split(separator: "\n", omittingEmptySubsequences: false) {
       number += 1
-      if let entry = Self.parseEntry(line, at: Place(file: file, line: number)) { entries.append(entry) }
+      if let entry = Self.parseEntry(line, at: Place(file: file, line: number)) {
+        entries.append(entry)
+      }
     }
   }
 

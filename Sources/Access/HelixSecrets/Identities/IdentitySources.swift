@@ -128,11 +128,13 @@ package struct IdentitySources: Sendable {
   package var identitiesOfRecipient: (@Sendable (_ recipient: String) -> [any AgeIdentity])? {
     guard Self.keyCommandVariables.contains(where: { variable($0) != nil }) else { return nil }
     return { recipient in
-      Self.keyCommandVariables.compactMap { self.findingFromProgram($0, for: recipient) }.flatMap(\.identities)
+      Self.keyCommandVariables.compactMap { self.findingFromProgram($0, for: recipient) }.flatMap(
+        \.identities)
     }
   }
 
-  private func findingFromProgram(_ name: String, for recipient: String? = nil) -> IdentityFinding? {
+  private func findingFromProgram(_ name: String, for recipient: String? = nil) -> IdentityFinding?
+  {
     guard let line = variable(name) else { return nil }
     return finding(as: name, isFromEnvironment: true) { () throws(Diagnostic) in
       let output = try run(

@@ -56,7 +56,8 @@ package final class CombinedSecretStore: SecretStore {
 
   package func isMissing(_ name: SecretName) -> Bool {
     do throws(Diagnostic) {
-      for file in files where try sopsSecrets.valueIfPresent(at: secretLocation(of: name, in: file)) != nil {
+      for file in files
+      where try sopsSecrets.valueIfPresent(at: secretLocation(of: name, in: file)) != nil {
         return false
       }
       return try !folder.names().contains(name)

@@ -75,7 +75,9 @@ extension FaultRequest {
   package static func resolve(
     _ requests: [FaultRequest], in setup: SimulationSetup
   ) throws(Diagnostics) -> [SimulatedFault] {
-    try flatMapCollectingErrors(requests) { (request) throws(Diagnostic) in try request.resolved(in: setup) }
+    try flatMapCollectingErrors(requests) { (request) throws(Diagnostic) in
+      try request.resolved(in: setup)
+    }
   }
 
   private func resolved(in setup: SimulationSetup) throws(Diagnostic) -> [SimulatedFault] {

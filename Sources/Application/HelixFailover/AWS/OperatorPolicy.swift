@@ -126,7 +126,8 @@ extension OperatorPolicy {
   private func statement(_ scope: Scope, _ actions: [String]) -> String {
     var fields = [
       "\"Sid\": \(quoted(scope.rawValue))", "\"Effect\": \"Allow\"",
-      "\"Action\": \(Self.jsonStringOrArray(actions))", "\"Resource\": \(Self.jsonStringOrArray(resources(of: scope)))",
+      "\"Action\": \(Self.jsonStringOrArray(actions))",
+      "\"Resource\": \(Self.jsonStringOrArray(resources(of: scope)))",
     ]
     if let condition = condition(of: scope) { fields.append("\"Condition\": \(condition)") }
     return "{\n\(fields.joined(separator: ",\n").indented(by: 2))\n}"

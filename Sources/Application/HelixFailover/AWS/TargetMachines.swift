@@ -71,7 +71,8 @@ package struct TargetMachines: Sendable, Hashable {
   static func fact(_ template: TargetTemplate) -> Fact<TargetMachines> {
     Fact<TargetMachines>(
       "aws-machines:\(template.name)",
-      command: renderScript(PackageResources.aws_machines_fact_sh, using: [scriptLibrary(template)]),
+      command: renderScript(
+        PackageResources.aws_machines_fact_sh, using: [scriptLibrary(template)]),
       parse: { (answer) throws(Diagnostic) in try parse(answer, of: template) },
       summary: { "\($0.all.map(\.id).joined(separator: " "))" })
   }

@@ -56,7 +56,10 @@ extension TargetTemplate {
     return [secret]
       + launchTemplate(
         "Elastic", policies: [("join", read)], config: "\nruncmd:\n  - |\n\(join.indented(by: 4))")
-      + [autoScalingGroup("ElasticAgents", ElasticGroup.name, size: maximum, from: "Elastic", tags: tags)]
+      + [
+        autoScalingGroup(
+          "ElasticAgents", ElasticGroup.name, size: maximum, from: "Elastic", tags: tags)
+      ]
   }
 
   /// Returns a launch template with its own role; `config` is additional cloud-config.

@@ -27,7 +27,8 @@ extension TargetTemplate {
         .init(
           "Logs", "AWS::Logs::LogGroup",
           properties: "LogGroupName: /ecs/\(name)\nRetentionInDays: 30"),
-      ] + loadBalancerResources + target.services.flatMap { [taskDefinition(of: $0)] + serviceResources($0) }
+      ] + loadBalancerResources
+      + target.services.flatMap { [taskDefinition(of: $0)] + serviceResources($0) }
   }
 
   private var secretAccessPolicies: [(name: String, document: String)] {

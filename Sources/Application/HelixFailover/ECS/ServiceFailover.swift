@@ -200,7 +200,9 @@ private struct ECSServices: TargetServices {
     }
     let use = "\(command.rawValue) \(UUID().uuidString.prefix(8).lowercased())"
     try await runner.apply(
-      change("claim \(name) for this \(command.rawValue)", [tagInstruction(ECSState.usageTag, use, state)]),
+      change(
+        "claim \(name) for this \(command.rawValue)",
+        [tagInstruction(ECSState.usageTag, use, state)]),
       at: home)
     runner.checkOwnership = { [home, target, name] in
       guard try await home.read(target.ecsState, of: target).usage != use else { return }
@@ -215,7 +217,8 @@ private struct ECSServices: TargetServices {
     try await runner.apply(
       change(
         "start the services of \(name)",
-        services.map { scaleInstruction($0.name, to: $0.count) } + services.map { waitUntilStable($0.name) }),
+        services.map { scaleInstruction($0.name, to: $0.count) }
+          + services.map { waitUntilStable($0.name) }),
       at: home)
   }
 
@@ -244,7 +247,8 @@ private struct ECSServices: TargetServices {
     // Scale down the services that ECS reports, because aws.yaml may have changed since they were started.
     var instructions = state.desiredTaskCounts.keys.sorted().map { scaleInstruction($0, to: 0) }
     if passedDrill {
-      instructions.append(tagInstruction(ECSState.drillTag, "\(Int(Date().timeIntervalSince1970))", state))
+      instructions.append(
+        tagInstruction(ECSState.drillTag, "\(Int(Date().timeIntervalSince1970))", state))
     }
     instructions.append(
       ecsInstruction(

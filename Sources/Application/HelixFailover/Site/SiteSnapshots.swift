@@ -57,7 +57,9 @@ struct SiteSnapshots {
   }
 
   /// Returns an error if the snapshot needs a different token, or if its token cannot be verified.
-  func restoreProblem(for snapshot: ClusterRecord.Snapshot, _ token: EtcdSnapshot.Token) -> Diagnostic? {
+  func restoreProblem(for snapshot: ClusterRecord.Snapshot, _ token: EtcdSnapshot.Token)
+    -> Diagnostic?
+  {
     switch token {
     case .matches: nil
     case .other:
@@ -150,7 +152,8 @@ struct SiteSnapshots {
       var own = bucket
       own.folder = directory
       let old = try own.list(secrets).filter { snapshotTime(in: $0.name) != nil }
-        .sorted { $0.timestampFromName > $1.timestampFromName }.dropFirst(Self.retainedSnapshotCount)
+        .sorted { $0.timestampFromName > $1.timestampFromName }.dropFirst(
+          Self.retainedSnapshotCount)
       // Also delete the metadata object that k3s stores for each snapshot (pkg/etcd/s3/s3.go).
       for key in old.flatMap({ ["\(directory)/.metadata/\($0.name)", "\(directory)/\($0.name)"] }) {
         let answer = try bucket.runS3API(["delete-object", "--key", key], secrets)

@@ -121,7 +121,8 @@ struct VeleroPhases {
     return PhaseChange(
       type: "volumes", title: "restore Velero backup \(backup)", host: objects.api.host,
       fields: volumes.map { FieldChange("\($0.claim)", after: "files of \(backup)") },
-      reason: "the claims are empty", instructions: creations + waitInstructions(for: "Restore", name))
+      reason: "the claims are empty",
+      instructions: creations + waitInstructions(for: "Restore", name))
   }
 
   /// Returns an error unless every claim with files in the backup has a completed PodVolumeRestore.
@@ -167,7 +168,8 @@ struct VeleroPhases {
         script: pollingScript(reading: "phase", of: kind, name, "'' | New) exit 1"), timeout: 1800),
       Wait(
         "Velero has finished \(kind) \(name)",
-        script: pollingScript(reading: "phase", of: kind, name, isFinal), timeout: 86_400, interval: 2),
+        script: pollingScript(reading: "phase", of: kind, name, isFinal), timeout: 86_400,
+        interval: 2),
     ].map(Instruction.wait)
   }
 

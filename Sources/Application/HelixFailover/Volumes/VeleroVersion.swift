@@ -27,7 +27,8 @@ extension ClusterObjects {
         .images
         .first,
       let tag = image.firstRange(of: ":v1."),
-      let minor = Int(image[tag.upperBound...].prefix { $0 != "." }), minor < use.minimumVersion.minor
+      let minor = Int(image[tag.upperBound...].prefix { $0 != "." }),
+      minor < use.minimumVersion.minor
     else { return nil }
     return Diagnostic(
       "Velero 1.\(minor) is too old for a \(use)", reason: use.minimumVersion.reason,

@@ -16,7 +16,9 @@ struct FactsText {
   }
 
   private func render(_ facts: HostFacts, of host: HostName) -> String {
-    let lines = machineLines(facts) + networkLines(facts.network) + softwareLines(facts) + identityLines(facts)
+    let lines =
+      machineLines(facts) + networkLines(facts.network) + softwareLines(facts)
+      + identityLines(facts)
     let width = lines.map(\.name.count).max() ?? 0
     let body = lines.map { line in
       let gap = String(repeating: " ", count: width - line.name.count + 2)
@@ -36,7 +38,8 @@ struct FactsText {
           machine.virtualisation == "none" ? "bare metal" : machine.virtualisation,
         ])
       ),
-      ("memory", usageDescription(facts.memory)), ("swap", facts.swap.total == 0 ? "none" : usageDescription(facts.swap)),
+      ("memory", usageDescription(facts.memory)),
+      ("swap", facts.swap.total == 0 ? "none" : usageDescription(facts.swap)),
       ("root disk", usageDescription(facts.rootDisk)),
     ]
   }
@@ -99,7 +102,9 @@ extension FactsText {
 
   private func usageDescription(_ space: HostFacts.Space) -> String {
     guard let total = space.total else { return "unknown" }
-    return commaSeparated([formattedSize(total), space.available.map { "\(formattedSize($0)) available" }])
+    return commaSeparated([
+      formattedSize(total), space.available.map { "\(formattedSize($0)) available" },
+    ])
   }
 
   private func formattedSize(_ bytes: Int) -> String {

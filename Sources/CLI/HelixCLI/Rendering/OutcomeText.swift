@@ -11,7 +11,10 @@ struct OutcomeText {
   /// The rendered text, which is empty if the run succeeded and the plan has no goals to report.
   var text: String {
     let hooks = outcome.summary?.pendingHooksMessage
-    let sentences = [interruptionMessage] + goals.map(outcome.resultMessage) + [rollbackMessage, hooks, nextStepAdvice]
+    let sentences =
+      [interruptionMessage] + goals.map(outcome.resultMessage) + [
+        rollbackMessage, hooks, nextStepAdvice,
+      ]
     let last = sentences.compactMap(\.self).map { printable($0) }.joined(separator: " ")
     let leftOut = (outcome.plan.deferredScopes + (outcome.summary?.deferredScopes ?? [])).uniqued()
     let skipped = RunText.unappliedSummary(leftOut: leftOut, rolledBackHosts: []) ?? ""

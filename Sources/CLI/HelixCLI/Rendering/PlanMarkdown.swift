@@ -17,7 +17,8 @@ struct PlanMarkdown {
     let time = estimate.flatMap { EstimateText.line($0, of: plan) }.map { $0 + "\n" } ?? ""
     let warnings = plan.warnings.isEmpty ? "" : DiagnosticText().render(plan.warnings) + "\n"
     let summary = codeBlock(warnings + body(plan, .summary), limit: Self.maxCharacters / 3)
-    let top = [heading, time, summaryTable(plan), summary].filter { !$0.isEmpty }.joined(separator: "\n")
+    let top = [heading, time, summaryTable(plan), summary].filter { !$0.isEmpty }.joined(
+      separator: "\n")
     let all = body(plan, .changes)
     guard !all.isEmpty else { return top }
     let (before, after) = ("\n<details><summary>All changes</summary>\n\n", "\n</details>\n")

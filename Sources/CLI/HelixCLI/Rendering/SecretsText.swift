@@ -8,7 +8,8 @@ struct DoctorText {
 
   func render(_ reading: DoctorInput) -> String {
     let parts = [
-      identitiesSection(reading), rulesSection(reading), filesSection(reading), explanationsSection(reading),
+      identitiesSection(reading), rulesSection(reading), filesSection(reading),
+      explanationsSection(reading),
       cluster(reading.cluster),
     ]
     return parts.filter { !$0.isEmpty }.joined(separator: "\n")

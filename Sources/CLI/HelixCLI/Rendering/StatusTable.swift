@@ -74,7 +74,8 @@ extension StatusTable {
   private func row(_ node: StatusReport.Node, _ report: StatusReport) -> [Cell] {
     [
       (printable(node.name), nil), (node.role.rawValue + (node.isUndeclared ? "?" : ""), nil),
-      versionCell(node, report), stateCell(node, report), etcdCell(node), fsyncCell(node), clockCell(node, report),
+      versionCell(node, report), stateCell(node, report), etcdCell(node), fsyncCell(node),
+      clockCell(node, report),
       certificateCell(node), diskCell(node), podsCell(node),
     ]
   }

@@ -50,7 +50,8 @@ extension StatusText {
 
   private func overview(_ report: StatusReport) -> String {
     let lines =
-      [("version", versionSummary(report))] + datastoreLines(report) + endpointLines(report.endpoint)
+      [("version", versionSummary(report))] + datastoreLines(report)
+      + endpointLines(report.endpoint)
       + upgradeLines(report) + poolLines(report) + lockLines(report.lock) + snapshotLines(report)
     return lines.map { line in
       let gap = String(repeating: " ", count: 10 - line.name.count)

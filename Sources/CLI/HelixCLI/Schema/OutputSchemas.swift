@@ -155,7 +155,8 @@ enum OutputSchemas {
           "watch?": .integer("the seconds for which the step watches a canary", from: 1),
           "voters?": voters,
         ]),
-      conditionalSchema("note", ["isStatus?": .bool("the note only reports what the step is doing now")]),
+      conditionalSchema(
+        "note", ["isStatus?": .bool("the note only reports what the step is doing now")]),
       conditionalSchema(
         "uploading",
         ["step": .string(), "file": .string(), "sent": .integer(), "total": .integer()]),
@@ -359,7 +360,9 @@ enum OutputSchemas {
   )
 
   /// Returns a conditional schema with the additional properties of one event type.
-  private static func conditionalSchema(_ event: String, _ properties: [String: JSONSchema]) -> JSONSchema {
+  private static func conditionalSchema(_ event: String, _ properties: [String: JSONSchema])
+    -> JSONSchema
+  {
     .when("event", is: .constant(event), .properties(properties))
   }
 }

@@ -58,7 +58,9 @@ package struct CredentialPatterns {
         in: text[next + 1..<endOfRun(from: next) { $0 != 0x0A }])
     } else if hasCredentialFormat(word) {
       credentialRanges.append(word.lowerBound..<unquotedValue(from: next).upperBound)
-    } else if hasLiteral("KEY-----", at: word.lowerBound), hasLiteral("PRIVATE ", at: word.lowerBound - 8) {
+    } else if hasLiteral("KEY-----", at: word.lowerBound),
+      hasLiteral("PRIVATE ", at: word.lowerBound - 8)
+    {
       findPrivateKey(at: word)
     } else if equals(word, "Bearer") || equals(word, "Basic") {
       let value = unquotedValue(from: next + 1)
@@ -150,7 +152,8 @@ package struct CredentialPatterns {
 
   private func quotedField(after key: Int) -> Range<Int>? {
     let colon = endOfRun(from: key) { $0 == 0x5C || Self.isQuote($0) }
-    return hasLiteral(":", at: colon) ? quotedValue(from: endOfRun(from: colon + 1) { $0 == 0x20 }) : nil
+    return hasLiteral(":", at: colon)
+      ? quotedValue(from: endOfRun(from: colon + 1) { $0 == 0x20 }) : nil
   }
 
   /// Whether a value looks like ordinary text instead of a credential, as in `invalid token: connection refused`.

@@ -82,7 +82,8 @@ package struct InstalledUnit: Sendable, Hashable {
       service: lines["service"], arguments: lines.all("argument"),
       settingVariables: keyValuePairs(exported), commandDropIns: lines.all("command-drop-in"),
       text: lines.has("unit") ? text : nil, environmentMode: lines["environment"],
-      variableNames: lines.all("variable"), scriptChecksums: keyValuePairs(lines.all("script").map(words)),
+      variableNames: lines.all("variable"),
+      scriptChecksums: keyValuePairs(lines.all("script").map(words)),
       links: keyValuePairs(lines.all("link").map(words)).compactMapValues(Link.init(rawValue:)))
   }
 

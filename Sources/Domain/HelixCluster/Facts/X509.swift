@@ -10,7 +10,8 @@ enum X509 {
     }
     _ = body.readElement(0xA0)  // Skip the version, which v1 certificates omit.
     // The serial number, algorithm and issuer precede the validity period.
-    guard body.readElement(0x02) != nil, body.readElement(0x30) != nil, body.readElement(0x30) != nil,
+    guard body.readElement(0x02) != nil, body.readElement(0x30) != nil,
+      body.readElement(0x30) != nil,
       var validity = body.readElement(0x30), validity.readTime() != nil
     else { return nil }
     return validity.readTime()

@@ -19,7 +19,9 @@ enum ConfigEncoder {
   }
 
   private static func lines(_ entries: [Entry], indent: String) -> [TemplateText.Part] {
-    entries.flatMap { [.literal("\(indent)\($0.key):")] + valueParts($0.value, indent: indent + "  ") }
+    entries.flatMap {
+      [.literal("\(indent)\($0.key):")] + valueParts($0.value, indent: indent + "  ")
+    }
   }
 
   /// Renders the value after a key or a list dash, including the final newline.

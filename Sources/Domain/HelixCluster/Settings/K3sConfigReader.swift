@@ -9,7 +9,8 @@ package enum K3sConfigReader {
   /// Returns a file's entries without merging `key+`, or nil if the file has an unsupported structure.
   package static func entries(_ text: String) -> K3sSettings? {
     // Use the manifest parser, because k3s and kubectl both use go-yaml v2 (pkg/configfilearg/parser.go).
-    entries(try? YAMLReader.readManifests(text, file: "config.yaml").documents, scalar: argumentText)
+    entries(
+      try? YAMLReader.readManifests(text, file: "config.yaml").documents, scalar: argumentText)
   }
 
   /// Parses the entries with Ansible's rules for scalars, as earlier versions of the `init` command did.
@@ -40,7 +41,9 @@ package enum K3sConfigReader {
     return settings
   }
 
-  private static func configValue(_ node: YAMLNode, scalar: (YAMLNode) -> String?) -> K3sConfigValue? {
+  private static func configValue(_ node: YAMLNode, scalar: (YAMLNode) -> String?)
+    -> K3sConfigValue?
+  {
     if node.value == .null, node.sourceText?.isEmpty != false { return .list([]) }
     let elements = node.list ?? [node]
     let words = elements.compactMap(scalar).map { K3sConfigValue.Word(reported: $0) }

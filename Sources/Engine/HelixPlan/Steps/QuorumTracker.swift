@@ -106,7 +106,8 @@ package struct QuorumTracker: Sendable {
         streak.readingCount += 1
         healthStreaks[server.host] = streak
       } else {
-        healthStreaks[server.host] = Streak(isHealthy: isHealthy, startTime: now, lastReadingTime: now)
+        healthStreaks[server.host] = Streak(
+          isHealthy: isHealthy, startTime: now, lastReadingTime: now)
       }
     }
   }

@@ -31,7 +31,8 @@ package struct RunEstimate: Sendable {
     // The estimate counts as measured even if a few short steps have no recorded duration.
     basis =
       measured == 0
-      ? .defaults : measured >= 0.9 * graph.simulatedSeconds(parallelism, work) ? .earlierRuns : .both
+      ? .defaults
+      : measured >= 0.9 * graph.simulatedSeconds(parallelism, work) ? .earlierRuns : .both
   }
 
   /// Returns the expected duration of a step in seconds.

@@ -60,7 +60,8 @@ extension InstructionRunner {
   private func isInstalled(_ install: ArtifactInstall) async throws -> Bool {
     let output = try await execute(
       .inline(
-        fence + HostScripts.checkInstalledFile, [install.path, install.mode, install.sha256], input: .nothing,
+        fence + HostScripts.checkInstalledFile, [install.path, install.mode, install.sha256],
+        input: .nothing,
         become: become, timeout: remainingTime),
       orFail: "failed to check \(install.path)")
     return plainLines(output.output).last == install.sha256

@@ -224,7 +224,8 @@ extension InstructionRunner {
   }
 
   func failure(_ summary: String, status: Int, _ lastLines: [String]) -> Diagnostic {
-    let meaning = exitStatusExplanation(ofStatus: status, on: host) ?? FullDisk.diagnosis(lastLines, on: host)
+    let meaning =
+      exitStatusExplanation(ofStatus: status, on: host) ?? FullDisk.diagnosis(lastLines, on: host)
     // Add the logs command here. The script cannot print it, because the script lacks the inventory host name.
     let advice =
       lastLines.contains { $0.hasSuffix("see the k3s journal") }
@@ -282,8 +283,9 @@ private func titleLines(of script: String) -> [String] {
 }
 
 /// Returns the reason and the fix for a well-known exit status.
-private func exitStatusExplanation(ofStatus status: Int, on host: HostName) -> (reason: String, remedy: String?)?
-{
+private func exitStatusExplanation(ofStatus status: Int, on host: HostName) -> (
+  reason: String, remedy: String?
+)? {
   switch status {
   case 126: ("a command is not executable", nil)
   case 127: ("a command was not found on the host", nil)

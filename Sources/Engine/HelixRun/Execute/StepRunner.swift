@@ -98,7 +98,8 @@ extension StepRunner {
       do {
         try await perform(instruction, of: step, deadline: deadline)
       } catch {
-        let why = Task.isCancelled ? "the run was stopped" : await failureMessage(error, instruction, step)
+        let why =
+          Task.isCancelled ? "the run was stopped" : await failureMessage(error, instruction, step)
         await events.report(.note(.init(step: step.id, text: "rollback failed: \(why)")))
         return failure.notRolledBack(
           Array(step.undo[index...]), "the rollback also failed: \(why)", on: step.host)

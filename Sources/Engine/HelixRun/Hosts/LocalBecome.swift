@@ -103,6 +103,9 @@ struct LocalBecome {
     -> [String]
   {
     escalation.commandPrefix(prompt: prompt)
-      + ["/bin/sh", "-c", "echo \(successMarker) >&2\n\(PrivilegeEscalation.restoreLanguage)\n\(script)"]
+      + [
+        "/bin/sh", "-c",
+        "echo \(successMarker) >&2\n\(PrivilegeEscalation.restoreLanguage)\n\(script)",
+      ]
   }
 }

@@ -44,7 +44,8 @@ package struct LocalShell: Shell {
       attempt: { escalation in
         let become = LocalBecome(escalation)
         if let problem = try await checkPassword(become) { return .failure(problem) }
-        return become.unwrapOutput(try await run(become.escalatedCall(command), command, until: deadline))
+        return become.unwrapOutput(
+          try await run(become.escalatedCall(command), command, until: deadline))
       })
     return try result.mapError { problem in
       let login = getpwuid(getuid()).map { String(cString: $0.pointee.pw_name) }

@@ -23,7 +23,9 @@ extension Simulation {
     }
   }
 
-  private mutating func scheduleStepEnd(_ position: Int, _ end: EventQueue.StepResult, after duration: Int) {
+  private mutating func scheduleStepEnd(
+    _ position: Int, _ end: EventQueue.StepResult, after duration: Int
+  ) {
     runningSteps[position] = queue.add(
       .ends(position, number: queue.count + 1, end), at: now + duration)
   }

@@ -32,7 +32,9 @@ struct UndeclaredVirtualIP: LeftoverResource {
     guard let value = state.address else {
       return .unchanged(reason: "keepalived is not configured")
     }
-    guard state.isEnabled else { return removalOutcome(of: value, reason: "keepalived is disabled") }
+    guard state.isEnabled else {
+      return removalOutcome(of: value, reason: "keepalived is disabled")
+    }
     var found = endpointUse(of: value, facts.observation)
     if found == nil { found = try nodeUse(of: value, &facts) }
     guard let use = found else {

@@ -110,7 +110,9 @@ struct K3sRestart {
   private static let knownErrors = errorPatterns { _ in true }
   private static let fatalErrors = errorPatterns(where: \.isFatal)
 
-  private static func errorPatterns(where isIncluded: (TimeoutDiagnosis.KnownError) -> Bool) -> String {
+  private static func errorPatterns(where isIncluded: (TimeoutDiagnosis.KnownError) -> Bool)
+    -> String
+  {
     JoinDiagnosis.afterRestart.knownErrors.filter(isIncluded).map(\.pattern).joined(separator: "\n")
   }
 }

@@ -145,7 +145,9 @@ struct FirewallCheck {
     return links.allSatisfy { $0.name == links[0].name } ? links.first : nil
   }
 
-  private func blockedTrafficProblem(_ manager: PacketFilter.Manager, _ gaps: [BlockedTraffic]) -> HostProblem {
+  private func blockedTrafficProblem(_ manager: PacketFilter.Manager, _ gaps: [BlockedTraffic])
+    -> HostProblem
+  {
     let proven = gaps.filter(\.isConfirmed)
     let shown = proven.isEmpty ? gaps : proven
     let ports = shown.map(\.requiredPort.port.description).uniqued().joined(separator: ", ")

@@ -114,7 +114,8 @@ struct FirewallFix {
     "for o in '' --permanent; do firewall-cmd $o \(arguments); done"
   }
 
-  private func insertRuleCommand(into chain: [String], from sources: [String], _ statements: String) -> String
+  private func insertRuleCommand(into chain: [String], from sources: [String], _ statements: String)
+    -> String
   {
     let header = sources.contains { $0.contains(":") } ? "ip6" : "ip"
     let rule =

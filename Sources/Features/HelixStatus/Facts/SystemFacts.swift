@@ -54,13 +54,15 @@ extension SystemFacts {
     let disk = lines.all("disk").last.map { words(of: $0) } ?? []
     return SystemFacts(
       distribution: trimmedNonEmpty(lines["os-id"]), release: trimmedNonEmpty(lines["os-version"]),
-      kernel: kernel, virtualisation: trimmedNonEmpty(lines["virtualisation"]), cpus: lines.number("cpus"),
+      kernel: kernel, virtualisation: trimmedNonEmpty(lines["virtualisation"]),
+      cpus: lines.number("cpus"),
       availableMemory: lines.number("MemAvailable"), totalSwap: lines.number("SwapTotal"),
       freeSwap: lines.number("SwapFree"), totalRoot: disk.count == 6 ? Int(disk[1]) : nil,
       freeRoot: disk.count == 6 ? Int(disk[3]) : nil, uptime: lines.number("uptime"),
       timezone: trimmedNonEmpty(lines["zone"]).map { TimezoneResource.name(of: $0) }
         ?? trimmedNonEmpty(lines["zone-copy"]),
-      systemdVersion: trimmedNonEmpty(lines["Version"]), systemdState: trimmedNonEmpty(lines["SystemState"]),
+      systemdVersion: trimmedNonEmpty(lines["Version"]),
+      systemdState: trimmedNonEmpty(lines["SystemState"]),
       network: Network(lines), login: HostFacts.Login(lines))
   }
 

@@ -76,7 +76,8 @@ package enum EncryptedVariables {
     mutating func node(_ node: YAMLNode, _ name: SecretName) -> YAMLNode? {
       var named = node
       switch node.value {
-      case .text(let text) where text.hasPrefix(ciphertextPrefix): return secretReference(node, text, name)
+      case .text(let text) where text.hasPrefix(ciphertextPrefix):
+        return secretReference(node, text, name)
       case .list(let nodes):
         var elements: [YAMLNode] = []
         for element in nodes {
@@ -98,7 +99,8 @@ package enum EncryptedVariables {
       return named
     }
 
-    private mutating func secretReference(_ node: YAMLNode, _ text: String, _ name: SecretName) -> YAMLNode?
+    private mutating func secretReference(_ node: YAMLNode, _ text: String, _ name: SecretName)
+      -> YAMLNode?
     {
       let type = text.split(separator: ",").last.map(String.init) ?? ""
       switch type {

@@ -55,7 +55,8 @@ struct NetworkChecks {
 
   private mutating func networks(_ name: String) -> [Network] {
     guard let entry = entry(name) else {
-      return Self.defaultCIDRs[name].flatMap { CIDR($0) }.map { [Network(name: name, range: $0)] } ?? []
+      return Self.defaultCIDRs[name].flatMap { CIDR($0) }.map { [Network(name: name, range: $0)] }
+        ?? []
     }
     return commaSeparatedValues(entry.value).compactMap { text in
       guard let range = CIDR(text.value) else {

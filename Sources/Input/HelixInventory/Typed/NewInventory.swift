@@ -22,7 +22,8 @@ package struct NewInventory: Sendable {
   package var hostsFile: String {
     let variables = user.map { "  vars:\n    ansible_user: \(yamlText($0))\n" } ?? ""
     return "# An Ansible inventory. The name of a host is also the name of its Kubernetes node.\n"
-      + "all:\n\(variables)  children:\n" + groupYAML("server", servers) + groupYAML("agent", agents)
+      + "all:\n\(variables)  children:\n" + groupYAML("server", servers)
+      + groupYAML("agent", agents)
   }
 
   /// Alternative pod and Service networks, if a host's address is inside the k3s default networks.

@@ -30,7 +30,8 @@ enum TemplateLimit {
   }
 
   /// Subtracts a value's size from the remaining budget; returns false as soon as the budget is exhausted.
-  private static func fitsBudget(_ value: Value, _ left: inout (bytes: Int, elements: Int)) -> Bool {
+  private static func fitsBudget(_ value: Value, _ left: inout (bytes: Int, elements: Int)) -> Bool
+  {
     left.elements -= 1
     guard left.elements >= 0, left.bytes >= 0 else { return false }
     switch value {

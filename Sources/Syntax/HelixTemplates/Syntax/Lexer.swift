@@ -118,7 +118,8 @@ extension Lexer {
   private mutating func scanNumber() throws(TemplateError) -> Token {
     let start = position
     if let base = skipPrefixedDigits() {
-      return try integerToken(sourceText(Span(start: start, end: position)).dropFirst(2), base, start)
+      return try integerToken(
+        sourceText(Span(start: start, end: position)).dropFirst(2), base, start)
     }
     position = endOfDigits(position)
     if let end = fractionEnd(),
@@ -178,7 +179,9 @@ extension Lexer {
     return Token(form: .integer(value), span: span)
   }
 
-  private func textWithoutUnderscores(_ span: Span) -> String { sourceText(span).filter { $0 != "_" } }
+  private func textWithoutUnderscores(_ span: Span) -> String {
+    sourceText(span).filter { $0 != "_" }
+  }
 
   private mutating func scanString(quote: Unicode.Scalar) throws(TemplateError) -> Token {
     let start = position

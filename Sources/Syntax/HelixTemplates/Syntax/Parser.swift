@@ -138,7 +138,9 @@ struct Parser {
   }
 
   private mutating func parseSum() throws(TemplateError) -> Expression {
-    try parseArithmetic(["+", "-"]) { parser throws(TemplateError) in try parser.parseConcatenation() }
+    try parseArithmetic(["+", "-"]) { parser throws(TemplateError) in
+      try parser.parseConcatenation()
+    }
   }
 
   private mutating func parseConcatenation() throws(TemplateError) -> Expression {
@@ -150,7 +152,9 @@ struct Parser {
   }
 
   private mutating func parseProduct() throws(TemplateError) -> Expression {
-    try parseArithmetic(["*", "/", "//", "%"]) { parser throws(TemplateError) in try parser.parsePower() }
+    try parseArithmetic(["*", "/", "//", "%"]) { parser throws(TemplateError) in
+      try parser.parsePower()
+    }
   }
 
   private mutating func parsePower() throws(TemplateError) -> Expression {
