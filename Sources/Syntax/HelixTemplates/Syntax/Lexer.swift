@@ -252,10 +252,10 @@ struct Token: Sendable {
   enum Form: Hashable, Sendable {
     case name(String)
     case text(String)
-    case integerToken(Int)
-    case scanNumber(Double)
+    case integer(Int)
+    case number(Double)
     /// An operator or a bracket, as written.
-    case scanSymbol(String)
+    case symbol(String)
     /// The closing `}}`.
     case end
   }
