@@ -45,6 +45,6 @@ extension K3sService {
       }
     }
     let changing = try otherRestartReasons(&facts)
-    return RestartDecision.reasons(node, state, clusterState, changing: changing).isEmpty
+    return RestartDecision.reasons(node, state, clusterState, restartReasons: changing).isEmpty
   }
 }
