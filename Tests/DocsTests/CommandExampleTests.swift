@@ -8,7 +8,7 @@ import Testing
 
 @Suite("command lines in the manual")
 struct CommandExampleTests {
-  @Test("each command line parses", arguments: Page.all)
+  @Test("each helix-infra command line in the manual parses", arguments: Page.all)
   func parse(page: Page) throws {
     // Skip `text` blocks. They show output, which may also start with the program name.
     let lines = page.codeBlocks.filter { $0.language != "text" }.flatMap {

@@ -18,7 +18,7 @@ struct YAMLExampleTests {
     "inventory/aws.yaml": AWSDocument.schema,
   ]
 
-  @Test("each example is valid", arguments: Page.all)
+  @Test("each YAML example in the manual is valid", arguments: Page.all)
   func valid(page: Page) throws {
     for block in page.codeBlocks where block.language == "yaml" {
       let documents = try YAMLReader.read(block.text, file: page.path)

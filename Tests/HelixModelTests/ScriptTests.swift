@@ -37,7 +37,7 @@ struct ScriptTests {
   }
 
   @Test(
-    "the shell receives any text unchanged",
+    "a script receives any input text unchanged",
     arguments: [
       "", "it's", "$(false) `false` \\", "one\n\n# two\n. three.sh\n", "'\u{301}; false", "\r\n*",
     ])

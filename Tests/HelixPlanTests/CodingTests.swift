@@ -22,7 +22,7 @@ struct CodingTests {
     .fetch(Fetch(script: "cat", localPath: "~/x", disposal: .mergeKubeconfig)),
   ]
 
-  private let everyPlace: [Diagnostic.Place] = [
+  private let allDiagnosticPlaces: [Diagnostic.Place] = [
     .source(SourceLocation(file: "f", line: 1, column: 2)), .host("a", address: "10.0.0.1"),
     .host("b", address: nil),
     .resource(ResourceAddress(.provider("linode"), kind: "pool", name: "burst")),
@@ -39,7 +39,7 @@ struct CodingTests {
         reason: "why", usedFacts: [UsedFact(host: "a", fact: FactID("f"), summary: "s")],
         steps: [step.id])
     ]
-    for place in everyPlace {
+    for place in allDiagnosticPlaces {
       let why = Diagnostic("what", at: place)
       changes.append(
         Change(
@@ -96,7 +96,7 @@ struct CodingTests {
   }
 
   @Test(
-    "an address is parsed from its text",
+    "parses a resource address from its text form",
     arguments: [
       "master-1/file:/etc/hosts", "cluster/kubeconfig", "linode/pool:burst", "a.b/sysctl:net.x",
     ])
@@ -104,6 +104,6 @@ struct CodingTests {
     #expect(try #require(ResourceAddress(text)).description == text)
   }
 
-  @Test("invalid addresses are rejected", arguments: ["", "master-1", "/file", "a/"])
+  @Test("rejects invalid resource addresses", arguments: ["", "master-1", "/file", "a/"])
   func invalidAddresses(text: String) { #expect(ResourceAddress(text) == nil) }
 }

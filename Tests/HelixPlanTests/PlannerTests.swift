@@ -29,7 +29,7 @@ struct PlannerTests {
       ])
   }
 
-  @Test("a play without changes adds no barrier to the plan")
+  @Test("a play without changes adds no barrier step to the plan")
   func emptyPlayHasNoBarrier() throws {
     let result = try plan([[[.new("a/file:1")]], [[.unchanged("a/file:2")]]])
     #expect(dependencyLines(result) == ["a/file:1#make"])
@@ -82,7 +82,7 @@ struct PlannerTests {
     #expect(result.refusals.first?.place == .host("a", address: nil))
   }
 
-  @Test("records a shared view's facts on every change that uses the view")
+  @Test("records the facts behind a cached value on every change that reads the value")
   func usedFactsAreRecorded() throws {
     struct View: Sendable {}
     let fact = Fact<String>(

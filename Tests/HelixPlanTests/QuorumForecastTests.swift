@@ -2,7 +2,7 @@ import HelixModel
 import HelixPlan
 import Testing
 
-@Suite("the quorum forecast")
+@Suite("predicting etcd quorum at plan time")
 struct QuorumForecastTests {
   /// Returns a tracker for `count` servers, with the servers in `down` unhealthy.
   private static func quorumTracker(_ count: Int, down: Set<Int>) -> QuorumTracker {
@@ -85,7 +85,7 @@ struct QuorumForecastTests {
   }
 
   @Test(
-    "allows a restart only if the failed member can be recovered first")
+    "with one of three etcd members down, allows a restart only after that member recovers")
   func recoveredMember() throws {
     let votes = Self.quorumTracker(3, down: [3])
     let start = changedResource("m3/start", healthyVoterOnSuccess: "m3", votes: votes)
@@ -118,7 +118,7 @@ struct QuorumForecastTests {
     #expect(result.changes.map(\.address.description).first == "m1/restart")
   }
 
-  @Test("a refused or missing succeededIfChanged dependency does not block a change")
+  @Test("a change still runs if an optional dependency (succeededIfChanged) is refused or missing")
   func refusedDependency() throws {
     let votes = Self.quorumTracker(3, down: [3])
     let result = try plan([

@@ -58,7 +58,7 @@ struct QuorumTrackerTests {
     }
   }
 
-  @Test("a refusal includes the member counts")
+  @Test("the error for an unsafe restart includes the healthy and required etcd member counts")
   func refusalMessage() {
     let tracker = tracker(5, etcdStatuses(5, down: [4]))
     #expect(
@@ -69,7 +69,7 @@ struct QuorumTrackerTests {
         ))
   }
 
-  @Test("with one or two members, grants a restart only if no peer is down or restarting")
+  @Test("with one or two etcd members, allows a restart only if no peer is down or restarting")
   func fewVoters() {
     #expect(isGranted(tracker(1, etcdStatuses(1)).decide(claim(1), held: [])))
     #expect(isGranted(tracker(1, etcdStatuses(1, down: [1])).decide(claim(1), held: [])))
@@ -92,7 +92,7 @@ struct QuorumTrackerTests {
     #expect(!isGranted(unreachable.decide(claim(1), held: [])))
   }
 
-  @Test("grants a membership change only while the cluster is healthy and idle")
+  @Test("allows an etcd membership change only while the cluster is healthy and idle")
   func membership() {
     let join = QuorumTracker.Claim(.membership, subject: host(4))
     func joins(_ statuses: [HostName: EtcdStatus], held: [QuorumTracker.GrantedClaim] = []) -> Bool
@@ -131,7 +131,7 @@ struct QuorumTrackerTests {
         == .refused("no server's API is responding, so etcd quorum cannot be checked"))
   }
 
-  @Test("keeps a failed step's claim until the server is consistently healthy")
+  @Test("after a step fails, counts its server as unavailable until it is consistently healthy")
   func failedClaim() {
     var tracker = tracker(3, etcdStatuses(3), at: [.zero, .seconds(30), .seconds(60)])
     tracker.resetHistory(host(2))
@@ -154,7 +154,7 @@ struct QuorumTrackerTests {
     #expect(unreachable.blockingReason(to: claim(2)) == nil)
   }
 
-  @Test("without a member list, counts every possible etcd server as a voter")
+  @Test("without an etcd member list, counts every server that may run etcd as a voting member")
   func withoutMemberList() {
     var reports = etcdStatuses(3, down: [3])
     for host in reports.keys { reports[host]?.voters = nil }
@@ -221,7 +221,7 @@ struct QuorumTrackerTests {
     #expect(tracker(2, reports).votes.voters == ["m1", "m2"])
   }
 
-  @Test("a voter that does not answer etcd's leader is unhealthy")
+  @Test("counts a voting member as unhealthy if it does not respond to the etcd leader")
   func unresponsiveVoter() {
     var reports = etcdStatuses(3)
     reports[host(1)]?.unhealthyVoters = ["m3"]
@@ -283,7 +283,7 @@ struct QuorumTrackerTests {
     #expect(isGranted(self.tracker(5, five).decide(claim(1), held: [])))
   }
 
-  @Test("does not treat health as stable if readings are too few or too far apart")
+  @Test("does not treat a server's health as stable if health checks are too few or too far apart")
   func sparseReadings() {
     let notReady = etcdStatuses(3, down: [1, 2, 3])
     for times in [[0, 59], [0, 75, 150], [0, 10, 80]] as [[Int]] {

@@ -45,7 +45,7 @@ struct StepGraphTests {
     }
   }
 
-  @Test("reports only the steps in a cycle, starting at the smallest ID")
+  @Test("a dependency cycle error lists only the steps in the cycle, starting at the smallest ID")
   func cycles() {
     #expect {
       try StepGraph([

@@ -49,7 +49,7 @@ package struct YAMLGenerator {
 
   private func pad(_ indent: Int) -> String { String(repeating: " ", count: indent) }
 
-  private mutating func blankLinesAndComments(_ indent: Int) {
+  private mutating func appendBlankLinesAndComments(_ indent: Int) {
     if chance(7) { text += "\n" }
     if chance(5) {
       text += pad(indent) + pick(["# note", "#tight", "#", "# a: b", "#  \"q\" é"]) + "\n"
@@ -66,7 +66,7 @@ package struct YAMLGenerator {
   private mutating func map(indent: Int, depth: Int, startsInline: Bool = false) {
     for number in 0..<Int.random(in: 1...4, using: &random) {
       if number > 0 || !startsInline {
-        blankLinesAndComments(indent)
+        appendBlankLinesAndComments(indent)
         text += pad(indent)
       }
       text += key() + ":"
@@ -76,7 +76,7 @@ package struct YAMLGenerator {
 
   private mutating func list(indent: Int, depth: Int) {
     for _ in 0..<Int.random(in: 1...4, using: &random) {
-      blankLinesAndComments(indent)
+      appendBlankLinesAndComments(indent)
       text += pad(indent) + "-"
       if depth < 4, chance(4) {
         text += " "

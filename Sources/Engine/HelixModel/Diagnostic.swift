@@ -27,7 +27,7 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
   /// Whether delegating the play to `ansible-playbook` avoids the problem.
   package enum Delegation: Hashable, Sendable {
     case never, always
-    /// Delegation helps only if Ansible also runs the earlier plays, which may define the missing variable.
+    /// Delegating avoids the problem only if Ansible also runs the earlier plays, which may define a missing variable.
     case afterOthers
   }
 

@@ -20,7 +20,7 @@ package struct DurationText: Sendable {
   }
 
   private let seconds: Int
-  /// The milliseconds in addition to `seconds`.
+  /// The fractional part of the duration, in milliseconds.
   private var milliseconds: Int = 0
 
   package init(seconds: Int) { self.seconds = seconds }

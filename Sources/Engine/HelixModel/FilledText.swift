@@ -32,7 +32,7 @@ extension SecretStore {
         let filled = try fill(inner, learned: learned)
         missing = missing ?? filled.firstMissingName
         guard let coded = coding.applied(to: filled.value.reveal()) else {
-          throw codingError(inner.displayText, coding)
+          throw invalidFilterInputError(inner.displayText, coding)
         }
         bytes += coded
       }
@@ -43,7 +43,7 @@ extension SecretStore {
   private func bytes(of name: SecretName) throws(Diagnostic) -> [UInt8] {
     if let (inner, coding) = name.splitAtLastCoding {
       guard let coded = coding.applied(to: try bytes(of: inner)) else {
-        throw codingError("‹secret \(inner.rawValue)›", coding)
+        throw invalidFilterInputError("‹secret \(inner.rawValue)›", coding)
       }
       return coded
     }
@@ -57,7 +57,7 @@ extension SecretStore {
     }
   }
 
-  private func codingError(_ shown: String, _ coding: SecretName.Coding) -> Diagnostic {
+  private func invalidFilterInputError(_ shown: String, _ coding: SecretName.Coding) -> Diagnostic {
     switch coding {
     case .decodedFromBase64:
       Diagnostic(

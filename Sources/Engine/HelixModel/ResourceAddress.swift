@@ -7,9 +7,9 @@ package struct HostName: Hashable, Sendable, Codable, RawRepresentable {
 
   /// The machine helix-infra itself runs on, reached through a local shell.
   package static let controller = HostName("localhost")
-  /// The pseudo-host for running Ansible locally, with the user's full environment.
+  /// A reserved host name whose commands run Ansible on this machine, with the user's full environment.
   package static let ansible = HostName("ansible-playbook")
-  /// The pseudo-host for running the inventory's commands locally.
+  /// A reserved host name for running commands from the inventory on this machine.
   ///
   /// The name contains a space, so it cannot clash with a real host name.
   package static let thisMachine = HostName("this machine")

@@ -6,7 +6,7 @@ package func nearestName(
   var best: (name: String, distance: Int)?
   for candidate in known where abs(candidate.utf8.count - wanted.count) <= edits {
     let distance = editDistance(wanted, Array(candidate.lowercased().utf8))
-    // Any two three-letter names are within three edits, so require at least one common character.
+    // Require at least one common character. Otherwise, any two three-letter names would count as similar.
     guard distance <= edits, distance < max(wanted.count, candidate.utf8.count) else {
       continue
     }

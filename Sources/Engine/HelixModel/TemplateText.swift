@@ -57,7 +57,7 @@ package struct TemplateText: Hashable, Sendable {
   package init(joining parts: some Sequence<Part>) {
     var joined: [Part] = []
     var literal = ""
-    func closeLiteral() {
+    func flushPendingLiteral() {
       if !literal.isEmpty { joined.append(.literal(literal)) }
       literal = ""
     }
@@ -65,11 +65,11 @@ package struct TemplateText: Hashable, Sendable {
       if case .literal(let text) = part {
         literal += text
       } else {
-        closeLiteral()
+        flushPendingLiteral()
         joined.append(part)
       }
     }
-    closeLiteral()
+    flushPendingLiteral()
     self.parts = joined
   }
 

@@ -8,7 +8,7 @@ package func yamlScalar(_ word: String) -> String {
 
 /// Returns a YAML scalar that every parser reads as the given string.
 package func yamlText(_ text: String) -> String {
-  if isPlainText(text) { return text }
+  if isSafeUnquotedText(text) { return text }
   // Single quotes are easier to read, but do not support escape sequences.
   guard isPrintable(text) else { return SecretName.Coding.quotedForYAML.applied(to: text) ?? "" }
   return "'" + text.replacing("'", with: "''") + "'"
@@ -35,7 +35,7 @@ private func isPlainNumber(_ text: String) -> Bool {
 
 private func isDottedQuad(_ text: String) -> Bool { isIPAddress(text) && !text.contains(":") }
 
-private func isPlainText(_ text: String) -> Bool {
+private func isSafeUnquotedText(_ text: String) -> Bool {
   guard let first = text.utf8.first, isLetter(first) || first == UInt8(ascii: "/") else {
     return false
   }

@@ -27,7 +27,8 @@ struct ItemOrder {
     for address in comparison.dependencies(.succeededIfChanged) {
       if let first = indices[address] { visit(first) }
     }
-    // Follow `succeeded` and `finished` dependencies only backwards, because their targets must be declared earlier.
+    // Follow `succeeded` and `finished` dependencies only to earlier resources, because they cannot refer to later
+    // ones.
     for address in comparison.dependencies(.succeeded) + comparison.dependencies(.finished) {
       if let first = indices[address], first < index { visit(first) }
     }

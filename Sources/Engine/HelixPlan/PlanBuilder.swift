@@ -38,11 +38,11 @@ struct PlanBuilder {
   private(set) var steps: [Step] = []
   private(set) var problems: [Diagnostic] = []
   private(set) var warnings: [Diagnostic] = []
-  /// The refusals from the quorum forecast, excluding refusals returned by the resources.
+  /// The errors for changes that would break etcd quorum; errors from the resources themselves are not included.
   private let refusals: [ResourceAddress: Diagnostic]
   /// For each resource added so far, the steps that must finish before it reaches its desired state.
   private var finalSteps: [ResourceAddress: [StepID]] = [:]
-  /// The last steps of detached changes.
+  /// The final steps of changes that dependents do not normally wait for (`ResourceChange.isDetached`).
   private var detachedFinalSteps: [ResourceAddress: [StepID]] = [:]
   /// The resource type that triggers each hook.
   private var hookTriggerTypes: [ResourceAddress: String] = [:]
@@ -187,7 +187,7 @@ extension PlanBuilder {
     let follows = finalSteps(of: proposed.dependencies.targets(.finished))
     for warning in proposed.warnings + [proposed.confirmationReason].compactMap(\.self)
     where !warnings.contains(warning) { warnings.append(warning) }
-    // Tolerate run-time deferrals on earlier rollout hosts. As at plan time, a deferral must not block later hosts.
+    // Let this host proceed if an earlier host in the rollout defers its change at run time, just as at plan time.
     let tolerated = (finalSteps[address] ?? []).filter {
       deferrableHosts.contains($0.address.host) && !finalSteps(of: required).contains($0)
     }
@@ -199,7 +199,7 @@ extension PlanBuilder {
         if let barrier { step.follows.append(barrier) }
         step.follows += follows.filter { !step.after.contains($0) }
       }
-      // Do not count tolerated dependencies as awaited, because this step can succeed even if they were deferred.
+      // Exclude dependencies that may be deferred: this step's success does not prove that they succeeded.
       let mayBeDeferred = step.toleratesDeferralOf ?? []
       awaited.formUnion(step.after.filter { !mayBeDeferred.contains($0) })
       if step.mayDefer { deferrableHosts.insert(address.host) }

@@ -75,7 +75,7 @@ extension Planner {
 
   private mutating func compare(_ resource: any Resource, isDiscovered: Bool) -> ResourceComparison
   {
-    let outcome = requiringQuorum(outcome(of: resource), of: resource)
+    let outcome = loadQuorumIfNeeded(outcome(of: resource), of: resource)
     if case .change(let change) = outcome { facts.recordPlannedChange(change, of: resource) }
     notes.add(resource, outcome, facts)
     return ResourceComparison(
@@ -86,7 +86,7 @@ extension Planner {
   /// Loads the quorum state if this change is the first to affect quorum.
   ///
   /// Refuses the change if the state cannot be loaded.
-  private mutating func requiringQuorum(_ outcome: ComparisonOutcome, of resource: any Resource)
+  private mutating func loadQuorumIfNeeded(_ outcome: ComparisonOutcome, of resource: any Resource)
     -> ComparisonOutcome
   {
     guard quorum == nil, case .change(let change) = outcome,
@@ -115,13 +115,13 @@ extension Planner {
   }
 
   private mutating func outcome(of resource: any Resource) -> ComparisonOutcome {
-    let outcome = rawOutcome(resource)
+    let outcome = outcomeBeforeDeferral(resource)
     guard resource.defersOnRefusal, case .refused(let why) = outcome else { return outcome }
     return .deferred(why)
   }
 
   /// Returns the result of comparing a resource, before a refusal is converted to a deferral.
-  private mutating func rawOutcome(_ resource: any Resource) -> ComparisonOutcome {
+  private mutating func outcomeBeforeDeferral(_ resource: any Resource) -> ComparisonOutcome {
     do throws(Diagnostic) {
       if let host = resource.address.host,
         let reason = facts.observation.unreachableReason(of: host)

@@ -61,19 +61,19 @@ extension [ResourceComparison] {
 private struct HostChanges {
   let position: RolloutPosition
   private var changes: [ResourceAddress] = []
-  private var awaitedChanges: Set<ResourceAddress> = []
+  private var changesWithDependents: Set<ResourceAddress> = []
   private(set) var confirmationReason: Diagnostic?
   private(set) var mayDefer = false
 
   init(_ position: RolloutPosition) { self.position = position }
 
   /// The host's final changes, which have no dependents on the same host.
-  var finalChanges: [ResourceAddress] { changes.filter { !awaitedChanges.contains($0) } }
+  var finalChanges: [ResourceAddress] { changes.filter { !changesWithDependents.contains($0) } }
 
   mutating func add(_ comparison: ResourceComparison) {
     changes.append(comparison.address)
     if comparison.change?.steps.contains(where: \.mayDefer) == true { mayDefer = true }
-    awaitedChanges.formUnion(comparison.dependencies(.succeeded))
+    changesWithDependents.formUnion(comparison.dependencies(.succeeded))
     confirmationReason = confirmationReason ?? comparison.change?.confirmationReason
   }
 }

@@ -8,7 +8,7 @@ import Testing
 @Suite("a background step left running by an earlier version")
 struct EarlierLaunchTests {
   /// The script in the fixture, which runs until the test writes `exit-status`.
-  private static let releasedScript = """
+  private static let earlierVersionScript = """
     cd /var/lib/helix-infra
     echo 'released started' >>events
     while [ ! -s exit-status ]; do sleep 0.1; done
@@ -20,7 +20,7 @@ struct EarlierLaunchTests {
   private static let endedLog = startedLog + "released ended\n"
 
   /// Starts `web-1/test#only` with the exact input that commit 4621a412 sends to `sh -s`.
-  private func hostWithReleasedStep(in scratch: ScratchFolder) async throws -> FakeHost {
+  private func startEarlierVersionStep(in scratch: ScratchFolder) async throws -> FakeHost {
     let machine = try FakeHost("web-1", in: scratch)
     let bytes = try #require(try contents(of: fixture("launch-4621a412.txt")))
     _ = try await machine.run(
@@ -48,7 +48,7 @@ struct EarlierLaunchTests {
   @Test("waits for an earlier version's script before running the new script", arguments: [0, 7])
   func waitsForEarlierLaunch(status: Int) async throws {
     let scratch = try ScratchFolder()
-    let machine = try await hostWithReleasedStep(in: scratch)
+    let machine = try await startEarlierVersionStep(in: scratch)
     let run = TestRun(shells: [machine], clock: SystemClock())
     let performing = Task { try await run.perform(launchInstruction()) }
     await waitUntilAttached(run, to: machine)
@@ -63,10 +63,10 @@ struct EarlierLaunchTests {
       ])
   }
 
-  @Test("sets helix_waited_for_earlier_launch after waiting for an earlier launch")
+  @Test("sets a shell variable for the new script after waiting for an earlier version's script")
   func reportsWait() async throws {
     let scratch = try ScratchFolder()
-    let machine = try await hostWithReleasedStep(in: scratch)
+    let machine = try await startEarlierVersionStep(in: scratch)
     let script = launchInstruction(
       "echo \"${helix_waited_for_earlier_launch-no}\" >>/var/lib/helix-infra/events")
     let run = TestRun(shells: [machine], clock: SystemClock())
@@ -78,22 +78,22 @@ struct EarlierLaunchTests {
     #expect(machine.text(of: "state/events") == Self.endedLog + "true\nno\n")
   }
 
-  @Test("reuses an earlier launch's result if the script is identical")
+  @Test("reuses the result of an earlier run's background script if the script is identical")
   func sameScript() async throws {
     let scratch = try ScratchFolder()
-    let machine = try await hostWithReleasedStep(in: scratch)
+    let machine = try await startEarlierVersionStep(in: scratch)
     let run = TestRun(shells: [machine], clock: SystemClock())
-    let performing = Task { try await run.perform(launchInstruction(Self.releasedScript)) }
+    let performing = Task { try await run.perform(launchInstruction(Self.earlierVersionScript)) }
     await waitUntilAttached(run, to: machine)
     try machine.writeFile("0\n", in: "state/exit-status")
     try await performing.value
     #expect(machine.text(of: "state/events") == Self.endedLog)
   }
 
-  @Test("does not retry a change rolled back by the earlier launch")
+  @Test("does not retry a change that an earlier version's background script rolled back")
   func earlierLaunchRolledBack() async throws {
     let scratch = try ScratchFolder()
-    let machine = try await hostWithReleasedStep(in: scratch)
+    let machine = try await startEarlierVersionStep(in: scratch)
     let run = TestRun(shells: [machine], clock: SystemClock())
     let performing = Task { try await run.perform(launchInstruction()) }
     await waitUntilAttached(run, to: machine)
@@ -101,17 +101,17 @@ struct EarlierLaunchTests {
     let error = await #expect(throws: Diagnostic.self) { try await performing.value }
     #expect(error?.summary == "the change was rolled back")
     #expect(machine.text(of: "state/events") == Self.endedLog)
-    // The finished record does not affect the next run.
+    // The earlier step's stored result does not affect the next run.
     try await TestRun(shells: [machine], identity: runIdentity("run-2")).perform(
       launchInstruction())
     #expect(machine.text(of: "state/events") == Self.endedLog + "new\n")
   }
 
-  @Test("after timing out on the earlier launch, runs the new script on the next attempt")
+  @Test("if waiting for an earlier version's script times out, the next attempt runs the new script")
   func timeout() async throws {
     let scratch = try ScratchFolder()
-    let machine = try await hostWithReleasedStep(in: scratch)
-    let name = "web-1-test-only-" + shortDigest("web-1/test#only\n\(Self.releasedScript)")
+    let machine = try await startEarlierVersionStep(in: scratch)
+    let name = "web-1-test-only-" + shortDigest("web-1/test#only\n\(Self.earlierVersionScript)")
     let run = TestRun(shells: [machine], clock: SystemClock())
     let error = await #expect(throws: Diagnostic.self) {
       try await run.perform(launchInstruction(), timeout: 1)
@@ -127,13 +127,13 @@ struct EarlierLaunchTests {
   }
 
   @Test(
-    "does not wait for a different step with the same slug",
+    "does not wait for a different background step that has a similar name",
     arguments: [("only", true), ("ONLY", false), ("only-2", false)])
   func otherSteps(name: String, isAwaited: Bool) async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     let other = LaunchScripts(
-      BackgroundScript("other", script: Self.releasedScript, timeout: 60), of: id(name),
+      BackgroundScript("other", script: Self.earlierVersionScript, timeout: 60), of: id(name),
       run: runIdentity("run-0"))
     _ = try await machine.run(
       Command("sh -s", input: .text(ShellScript(other.beginScript, .stopsOnFailure).text)))

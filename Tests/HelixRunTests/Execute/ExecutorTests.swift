@@ -92,7 +92,7 @@ struct ExecutorTests {
     #expect(gauge.peak > (limit == 1 ? 0 : 1))
   }
 
-  @Test("runs quorum-affecting steps one at a time on random graphs", arguments: 1...20)
+  @Test("runs steps that affect etcd quorum one at a time, in randomly generated plans", arguments: 1...20)
   func quorum(seed: UInt64) async throws {
     var generator = SeededGenerator(seed: seed)
     let gauge = ConcurrencyCounter()

@@ -54,7 +54,7 @@ struct HookOutputTests {
     #expect(notes.filter { $0 != "next" } == ["warning: ignored"])
   }
 
-  @Test("deduplicates lines returned by successive polls")
+  @Test("reports a background script's output line once, even if several polls return it")
   func polls() {
     var reported = ReportedOutput()
     let polls = [[], ["a"], ["a"], ["a", "a", "b"], ["a", "b", "c"], ["x"]]

@@ -23,7 +23,7 @@ struct InstructionTests {
     #expect(scratch.names == ["a"])
   }
 
-  @Test("feed: reports the script's notes without secrets, and no other output")
+  @Test("a script with stdin input reports only its progress notes, with secrets redacted")
   func feedNotes() async throws {
     let run = TestRun(
       shells: [SpyShell()], secrets: FixedSecrets(values: ["token": "s3cr3t-value"]))
@@ -58,7 +58,7 @@ struct InstructionTests {
   }
 
   @Test(
-    "write: secrets and learned values are filled in, and stay out of argv",
+    "write: resolves secrets and values read by earlier steps, and keeps them out of argv",
     .needsRootOrUserNamespace)
   func writeSecret() async throws {
     let scratch = try ScratchFolder()
@@ -119,7 +119,7 @@ struct InstructionTests {
   }
 
   @Test(
-    "learn: fails unless the script succeeds and prints exactly one line",
+    "reading a value for later steps fails unless the script succeeds and prints exactly one line",
     arguments: ["true", "echo; echo", "echo a; echo b", "false"])
   func learn(script: String) async throws {
     let error = await #expect(throws: Diagnostic.self) {
@@ -178,7 +178,7 @@ struct InstructionTests {
   }
 }
 
-@Suite("artifacts on a real shell")
+@Suite("installing release artifacts through a real shell")
 struct ArtifactInstallTests {
   private let newHash = "49966562dc315090af4359c4abeba5aba782f9d1e03168fd36c697870bba2105"
 

@@ -64,7 +64,7 @@ struct LaunchTests {
     }
   }
 
-  @Test("does not attribute a failure to a known error from an earlier progress note")
+  @Test("ignores earlier progress notes when diagnosing a background step's failure")
   func possibleCause() async throws {
     let scratch = try ScratchFolder()
     let diagnosis = TimeoutDiagnosis(
@@ -108,7 +108,7 @@ struct LaunchTests {
   }
 
   @Test(
-    "after a disconnect, the next run reuses the result only with keepsResult",
+    "after a disconnect, the next run reuses a step's result only if keepsResult is set",
     arguments: [true, false])
   func resultAfterDisconnect(_ keepsResult: Bool) async throws {
     let scratch = try ScratchFolder()
@@ -144,7 +144,7 @@ struct LaunchTests {
     #expect(try scratch.textIfPresent(of: "count") == done + "x\n")
   }
 
-  @Test("reattaches after a lost connection")
+  @Test("reattaches to a running background step after a lost connection")
   func reattachesAfterDisconnect() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -163,7 +163,7 @@ struct LaunchTests {
     #expect(try scratch.textIfPresent(of: "count") == "x\n")
   }
 
-  @Test("does not reuse an expired successful result")
+  @Test("reruns a background step whose successful result has expired")
   func expiredResult() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -221,7 +221,7 @@ struct LaunchTests {
   func killedOnHost() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
-    // The runner is the script's grandparent, because timeout(1) is its parent.
+    // The process that supervises the step is the script's grandparent, because timeout(1) is the parent.
     let script = """
       echo going on
       read -r _ _ _ runner _ </proc/$PPID/stat
@@ -244,7 +244,7 @@ struct LaunchTests {
       error?.summary == "\"drain worker-1\" timed out after 1 s and was terminated on the host")
   }
 
-  @Test("only the end of long output is kept")
+  @Test("keeps only the end of a background step's long output")
   func output() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -288,7 +288,7 @@ struct LaunchTests {
     #expect(await eventually { (try? scratch.textIfPresent(of: "done")) == "" })
   }
 
-  @Test("prunes old step records")
+  @Test("deletes the state directories of old background steps from the host")
   func prunesOldRecords() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -299,7 +299,7 @@ struct LaunchTests {
     #expect(recordDirectory(machine) != "state/steps/none")
   }
 
-  @Test("on the controller, runs the script in the foreground and refuses to reboot")
+  @Test("on the local machine, runs a background script in the foreground and refuses to reboot")
   func runsOnController() async throws {
     let scratch = try ScratchFolder()
     let shell = ScriptedShell(.controller, [("do-it", { _ in CommandOutput(status: 0) })])
@@ -346,7 +346,7 @@ struct RebootTests {
       })
   }
 
-  @Test("succeeds when the host reports a new boot ID")
+  @Test("a reboot succeeds when the host reports a new boot ID")
   func reboot() async throws {
     let scratch = try ScratchFolder()
     let machine = try rebootableHost(scratch)

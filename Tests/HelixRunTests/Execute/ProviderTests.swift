@@ -16,7 +16,7 @@ struct ProviderTests {
   private let upload = Instruction.provider(
     AnyProviderChange(Upload(text: "key=\(secret: SecretName("key"))")))
 
-  @Test("passes the change to its handler, which can fill in secrets")
+  @Test("passes a provider change to the provider's handler, which can resolve secrets")
   func callsHandler() async throws {
     let received = Mutex<[UInt8]>([])
     var run = TestRun(shells: [ScriptedShell("web-1")])

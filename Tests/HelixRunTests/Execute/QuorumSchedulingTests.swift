@@ -78,7 +78,7 @@ struct QuorumSchedulingTests {
   }
 
   @Test(
-    "step events include the counts of healthy and changing members",
+    "step events include the numbers of healthy and restarting etcd members",
     arguments: [(0, 3), (BackgroundScript.rolledBackStatus, 3), (1, 2)])
   func memberCounts(status: Int, healthyAfterwards: Int) async throws {
     let shells = serverShells(3, [("do-m1;", { _ in CommandOutput(status: status) })])

@@ -8,7 +8,7 @@ import Testing
 @Suite("redaction of truncated output")
 struct TruncatedSecretTests {
   private static let secret = "c4n4ry-0123456789-abcdefghij-t41l"
-  /// A line in which the secret crosses the width limit.
+  /// A line in which the secret would be cut off by the line length limit.
   private static let lineEndingInSecret = String(repeating: "x", count: 380) + secret + "\n"
   private static let redactedLine = String(repeating: "x", count: 380) + "‹secret token›"
 
@@ -33,7 +33,7 @@ struct TruncatedSecretTests {
   }
 
   @Test(
-    "redacts a secret that crosses the width limit",
+    "redacts a secret that would be cut off by the line length limit",
     arguments: [
       Instruction.run(script: "it"), .write(FileWrite(path: "/f", content: "x")),
       .learn(LearnedName("it"), script: "it"), .reboot(Reboot()),
@@ -48,7 +48,7 @@ struct TruncatedSecretTests {
     #expect(!everything.contains("c4n4ry"))
   }
 
-  @Test("redacts a secret that is longer than the width limit")
+  @Test("redacts a secret that is longer than the line length limit")
   func longSecret() async throws {
     let token = String(repeating: "eyJhbGciOi", count: 90)
     let output = CommandOutput(status: 1, errors: "invalid token \(token)\n")
@@ -92,7 +92,7 @@ struct TruncatedSecretTests {
     #expect(lines == ["first"])
   }
 
-  @Test("a truncated file is not fetched")
+  @Test("fetching a file writes nothing locally if the host's output is truncated")
   func truncatedFetch() async throws {
     let scratch = try ScratchFolder()
     let output = CommandOutput(status: 0, output: "first\nsec", isTruncated: true)

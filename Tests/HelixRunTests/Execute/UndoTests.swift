@@ -27,7 +27,7 @@ struct UndoTests {
     #expect(shell.commands.count == 3)
   }
 
-  @Test("skips the rollback if the condition is met after the timeout")
+  @Test("skips the rollback if the step's wait condition is met just after the timeout")
   func conditionMetLate() async throws {
     let shell = ScriptedShell(
       "web-1",

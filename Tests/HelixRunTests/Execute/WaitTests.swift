@@ -61,7 +61,7 @@ struct WaitTests {
     #expect(clock.now == .seconds(4))
   }
 
-  @Test("with backoff, polls more often at first but does not run the diagnosis earlier")
+  @Test("a wait with backoff polls more often at first, but does not run its diagnosis script earlier")
   func backsOff() async throws {
     var wait = Wait("ready", script: "is-ready;", timeout: 600, interval: 2, diagnosis: "joining")
     wait.backsOff = true
@@ -121,7 +121,7 @@ struct WaitTests {
         """#)
   }
 
-  @Test("runs the diagnosis with the wait's arguments")
+  @Test("passes the arguments of a wait instruction to its diagnosis script")
   func diagnosesSubject() async throws {
     let run = TestRun(
       shells: [
@@ -145,7 +145,7 @@ struct WaitTests {
     #expect(error?.reason == "the token is another cluster's")
   }
 
-  @Test("quotes the last check's output if there is no diagnosis")
+  @Test("a timeout error quotes the last poll's output if the wait has no diagnosis script")
   func noDiagnosis() async throws {
     let error = await waitFailure([("is-ready;", respondInOrder([notReady]))], diagnosis: nil)
     #expect(error?.evidence?.lastLines == ["NotReady"])
@@ -207,7 +207,7 @@ struct WaitTests {
     #expect(run.log.notes == ["waiting until web-1 is ready (30 s left)"])
   }
 
-  @Test("the time left is reported in whole seconds")
+  @Test("a wait reports its remaining time in whole seconds")
   func wholeSeconds() async throws {
     let slow: ScriptedShell.Answer = { [clock] _ in
       try await clock.sleep(for: .milliseconds(30_400))

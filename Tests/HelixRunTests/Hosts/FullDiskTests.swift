@@ -34,7 +34,7 @@ struct FullDiskTests {
     expectFullDisk(diagnostics.last)
   }
 
-  @Test("reports a full disk while writing the fence file")
+  @Test("reports a full disk while storing the fencing token on a host")
   func firstStep() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)

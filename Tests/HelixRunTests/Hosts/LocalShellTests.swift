@@ -103,7 +103,7 @@ struct LocalShellTests {
       (.text("a\nb"), "a\nb"), (.file(path: scratch.file("file")), "in a file"), (.nothing, ""),
     ]
     for (input, expected) in cases {
-      let call = escalation.escalatedCall(Command("cat; exit 3", input: input))
+      let call = escalation.escalatedInvocation(Command("cat; exit 3", input: input))
       let words = ["env", "PATH=\(programs.path):/usr/bin:/bin"] + call.arguments
       let output = try await run(
         words.map(shellQuoted).joined(separator: " "),
@@ -137,7 +137,7 @@ struct LocalShellTests {
     #expect(!shells.runsLocally("here"))
   }
 
-  @Test("runs only registered pseudo-hosts locally, without privilege escalation")
+  @Test("runs commands locally, without sudo, only for host names that are registered as local")
   func pseudoHosts() async throws {
     let shells = HostShells(hosts: [], remote: ScriptedProvider([]), localHosts: ["cloud"])
     #expect(try await shells.shell(to: "cloud") is LocalShell)

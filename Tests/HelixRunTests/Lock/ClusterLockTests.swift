@@ -35,7 +35,7 @@ struct ClusterLockTests {
     }
   }
 
-  @Test("stores the lock on every server with increasing run numbers")
+  @Test("stores the cluster lock on every server, with a higher fencing token for each run")
   func holder() async throws {
     let servers = try LockServers(3)
     for number in 1...3 {
@@ -50,7 +50,7 @@ struct ClusterLockTests {
       }
       await held.release()
     }
-    // The fence remains after the release, because the run may have made changes.
+    // The server keeps the fencing token after the lock is released, because the run may have made changes.
     #expect(servers.machines[2].text(of: "state/fence") == "3 alice on laptop\n")
   }
 
@@ -71,7 +71,7 @@ struct ClusterLockTests {
     #expect(servers.holders() == ["second", "second", "second"])
   }
 
-  @Test("the lock query reports the lock's state without changing it")
+  @Test("reading the cluster lock does not change its state")
   func fact() async throws {
     let servers = try LockServers(1)
     let machine = servers.machines[0]
@@ -99,7 +99,7 @@ struct ClusterLockTests {
     #expect(try await ask().state == .free)
   }
 
-  @Test("rejects incomplete output of the lock query")
+  @Test("rejects incomplete output from the script that reads the cluster lock")
   func incompleteFact() {
     for answer in [
       FactAnswer(status: 1, output: "helix-lock seen free\n"), FactAnswer(status: 0, output: ""),
@@ -108,7 +108,7 @@ struct ClusterLockTests {
     }
   }
 
-  @Test("restores the lock on a rebooted server with the same run number")
+  @Test("restores the cluster lock on a rebooted server with the same fencing token")
   func reboot() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
@@ -118,7 +118,7 @@ struct ClusterLockTests {
       _ = try await servers.lock(runIdentity("second")).acquire()
     }
     #expect(refused?.isTaken == true)
-    await servers.advanceOneRenewal(clock)
+    await servers.advanceByRenewalInterval(clock)
     #expect(servers.machines[0].text(of: "state/lock/holder")?.contains("boot boot-2") == true)
     #expect(
       servers.machines[0].text(of: "state/lock/holder")?.contains(
@@ -189,7 +189,7 @@ struct ClusterLockTests {
     #expect(refused?.diagnostic?.remedy?.hasPrefix("correct ansible_become_password") == true)
   }
 
-  @Test("a warning names the servers on which the release failed")
+  @Test("warns about the servers on which the cluster lock could not be released")
   func failedRelease() async throws {
     let servers = try LockServers(3)
     let held = try await servers.acquire(runIdentity("first"))
@@ -200,7 +200,7 @@ struct ClusterLockTests {
     #expect(reasons.map { $0.hasPrefix("master-2 did not confirm") } == [true])
   }
 
-  @Test("a renewal that arrives after the release does not take the lock again")
+  @Test("a delayed lock renewal does not reacquire a released lock")
   func lateRenewal() async throws {
     let servers = try LockServers(1)
     let held = try await servers.acquire(runIdentity("first"))
@@ -251,7 +251,7 @@ struct ClusterLockTests {
     #expect(servers.holders() == [nil, nil, nil])
   }
 
-  @Test("chooses a run number higher than any server or agent has seen")
+  @Test("chooses a fencing token higher than any server or agent has seen")
   func runNumberSelection() async throws {
     let servers = try LockServers(3)
     let agent = try FakeHost("worker-1", in: servers.scratch)

@@ -15,7 +15,7 @@ struct FenceTests {
     TestRun(shells: [machine], fence: fence(number, who))
   }
 
-  @Test("a host stores the highest run number and rejects lower ones")
+  @Test("a host stores the highest fencing token and rejects commands with a lower token")
   func rejectsOlderRun() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -35,7 +35,7 @@ struct FenceTests {
     #expect(diagnostic?.evidence?.command == "run echo late >>\(scratch.file("done"))")
   }
 
-  @Test("checks the fence as root before running a step as another user")
+  @Test("checks the fencing token as root before running a step as another user")
   func otherUser() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -47,7 +47,7 @@ struct FenceTests {
     #expect(try scratch.textIfPresent(of: "done") == nil)
   }
 
-  @Test("checks the fence for changes but not for queries")
+  @Test("checks the fencing token for changes but not for read-only commands")
   func everyChange() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -80,7 +80,7 @@ struct FenceTests {
     #expect(queries.allSatisfy { $0.effect == .query && !$0.wholeText.contains("helix_fence") })
   }
 
-  @Test("rejects the command if the host cannot store the run number")
+  @Test("rejects a command if the host cannot store the fencing token")
   func cannotStoreNumber() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -93,7 +93,7 @@ struct FenceTests {
     #expect(try scratch.textIfPresent(of: "done") == nil)
   }
 
-  @Test("concurrent commands never lower the stored run number")
+  @Test("concurrent commands never lower the stored fencing token")
   func race() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -122,7 +122,7 @@ struct FenceTests {
     #expect(error?.evidence?.lastLines == ["unset"])
   }
 
-  @Test("keeps a per-cluster fence file on a host outside the cluster")
+  @Test("a host outside the cluster stores a separate fencing token for each cluster")
   func nonMemberHost() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-2", in: scratch)

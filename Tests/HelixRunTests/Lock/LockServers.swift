@@ -51,7 +51,7 @@ final class LockServers: Sendable {
   }
 
   /// Advances the clock by one renewal interval.
-  func advanceOneRenewal(_ clock: ManualClock) async {
+  func advanceByRenewalInterval(_ clock: ManualClock) async {
     clock.advance(by: .seconds(10))
     await waitForRenewals(clock)
   }

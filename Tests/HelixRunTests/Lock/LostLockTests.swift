@@ -19,7 +19,7 @@ struct LostLockTests {
     try servers.setElapsedTime(61)
     let second = try await servers.acquire(runIdentity("second", user: "bob"))
     #expect(!stop.isRequested)
-    await servers.advanceOneRenewal(clock)
+    await servers.advanceByRenewalInterval(clock)
     #expect(stop.isRequested)
     let loss = await held.lossReason
     #expect(loss?.summary == "lost the lock on cluster helix; no further steps were started")
@@ -29,7 +29,7 @@ struct LostLockTests {
     #expect(await second.lossReason == nil)
   }
 
-  @Test("reports the suspension and the new holder after the machine has slept")
+  @Test("after the local machine wakes from sleep, reports the suspension and the new lock holder")
   func machineSuspended() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
@@ -60,10 +60,10 @@ struct LostLockTests {
     let stop = StopRequest()
     await held.onLoss { stop.request() }
     servers.machines[0].isDisconnected = true
-    for _ in 1...8 { await servers.advanceOneRenewal(clock) }
+    for _ in 1...8 { await servers.advanceByRenewalInterval(clock) }
     #expect(await held.lossReason == nil)
     servers.machines[1].isDisconnected = true
-    for _ in 1...5 { await servers.advanceOneRenewal(clock) }
+    for _ in 1...5 { await servers.advanceByRenewalInterval(clock) }
     #expect(await held.lossReason == nil)
     // The loss is detected at the expiry time, before the next renewal.
     clock.advance(by: .seconds(5))
@@ -85,14 +85,14 @@ struct LostLockTests {
     #expect(servers.machines.map(\.commands.count) == commandCounts)
   }
 
-  @Test("detects a manually removed lock, and fences off its run number")
+  @Test("detects a manually removed lock, and invalidates the previous holder's fencing token")
   func manualUnlock() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
     let held = try await servers.acquire(runIdentity("first"), clock: clock)
     try await forceUnlock(servers)
     #expect(servers.machines[0].text(of: "state/fence") == "9 bob on laptop, who unlocked\n")
-    await servers.advanceOneRenewal(clock)
+    await servers.advanceByRenewalInterval(clock)
     #expect(await held.lossReason?.reason?.hasPrefix("the lock was removed on master-") == true)
     let next = try await servers.lock(runIdentity("next")).acquire()
     #expect(next.fence.number == 10)
@@ -109,7 +109,7 @@ struct LostLockTests {
     }
   }
 
-  @Test("detects a lost lock as soon as a fence rejects a command")
+  @Test("detects a lost lock as soon as a host rejects the run's fencing token")
   func fenceRejection() async throws {
     let servers = try LockServers(3)
     let held = try await servers.acquire(runIdentity("first"))

@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixRun
 
-@Suite("the controller's time in facts")
+@Suite("the local machine's time in gathered facts")
 struct LocalTimeTests {
   /// A clock that advances by 35 seconds whenever its wall time is read.
   private final class SlowClock: RunClock {
@@ -22,7 +22,7 @@ struct LocalTimeTests {
     func sleep(for duration: Duration) async throws { try await Task.sleep(for: duration) }
   }
 
-  @Test("appends the time of receipt to the answer of a fact that reads HELIX_NOW")
+  @Test("appends the local time of the response to the output of a fact that uses HELIX_NOW")
   func interval() async throws {
     let observer = Observer(
       shells: HostShells(

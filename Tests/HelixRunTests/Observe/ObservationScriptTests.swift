@@ -103,7 +103,7 @@ struct ObservationScriptTests {
     #expect(error?.summary == "the facts from the host are unreliable")
   }
 
-  @Test("preserves output that resembles a frame marker", arguments: shells)
+  @Test("preserves fact output that resembles the delimiter between facts", arguments: shells)
   func fakeFrameMarker(shell: String) async throws {
     let text = "guess end 0 0\nguess begin 1\nguess done\n"
     let answers = try await gatherFacts(["printf '\(text)'", "echo two"], in: shell)
@@ -138,7 +138,7 @@ struct ObservationScriptTests {
     }
   }
 
-  @Test("computes the same fingerprint as the controller", arguments: shells)
+  @Test("a host computes the same secret fingerprint as the local machine", arguments: shells)
   func fingerprint(shell: String) async throws {
     let answers = try await gatherFacts(["printf value | helix_fingerprint"], in: shell)
     // printf "%s:%s" "$key" "$(printf "%s:value" "$key" | sha256sum | cut -c1-64)" | sha256sum
@@ -157,7 +157,7 @@ struct ObservationScriptTests {
     #expect(answers[1]?.output == "12\n")
   }
 
-  @Test("rejects truncated output", arguments: [0.2, 0.6, 0.99])
+  @Test("rejects truncated output from the fact-gathering script", arguments: [0.2, 0.6, 0.99])
   func truncatedOutput(share: Double) throws {
     let script = ObservationScript(
       ["a", "b"].map { FactRequest(id: FactID($0), command: $0) }, nonce: "n0nce")

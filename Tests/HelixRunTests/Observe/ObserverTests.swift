@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixRun
 
-@Suite("the observer")
+@Suite("gathering facts from hosts")
 struct ObserverTests {
   private let log = EventLog()
 
@@ -36,7 +36,7 @@ struct ObserverTests {
     #expect(shell.commands.map(\.effect) == [.query])
   }
 
-  @Test("the controller is queried through the local shell, as the user who runs helix-infra")
+  @Test("gathers the local machine's facts through the local shell, as the user who runs helix-infra")
   func controller() async throws {
     let local = SpyShell(.controller)
     let observation = try await observe([.controller], shells: [], local: local)

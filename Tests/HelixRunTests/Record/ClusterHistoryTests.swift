@@ -6,7 +6,7 @@ import Testing
 
 @testable import HelixRun
 
-@Suite("the history on the servers")
+@Suite("the run history stored on the servers")
 final class ClusterHistoryTests {
   private let scratch: ScratchFolder
   private let servers: [FakeHost]
@@ -129,7 +129,7 @@ final class ClusterHistoryTests {
     #expect(reading.runs?.map(\.failures.count) == [1] && reading.problems.count == 1)
   }
 
-  @Test("deletes the history on an uninstalled server")
+  @Test("deletes the run history from a server on which k3s was uninstalled")
   func uninstalledServer() async {
     await store("1", phaseEvents())
     unlink("\(servers[0].folder)/state/k3s")
@@ -138,7 +138,7 @@ final class ClusterHistoryTests {
     #expect(await history.read().runs?.map(\.started) == ["1", "2"])
   }
 
-  @Test("does not wait for a server that hangs", .timeLimit(.minutes(5)))
+  @Test("storing the run history does not block on an unresponsive server", .timeLimit(.minutes(5)))
   func hangingServer() async {
     for server in servers { server.isHanging = true }
     let advancing = Task { [clock] in
@@ -150,7 +150,7 @@ final class ClusterHistoryTests {
   }
 
   @Test(
-    "selects the line of output that names the cause",
+    "selects the output line that most likely explains a failure",
     arguments: [
       (81, ["level=fatal msg=bad", "level=info", "failed while waiting"], 0),
       (81, ["watching canary", "check \"web\" failed", "> Error: 503"], 1),

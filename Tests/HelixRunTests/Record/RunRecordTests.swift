@@ -119,7 +119,7 @@ struct RunRecordTests {
     #expect(error?.location?.line == 1)
   }
 
-  @Test("old records stay readable")
+  @Test("reads run records written by earlier versions")
   func oldFormat() throws {
     let reading = try RunHistory.read(fixture("record-v1.jsonl"))
     #expect(reading.lines.count == 9)
@@ -211,7 +211,7 @@ struct RunLockTests {
   }
 
   @Test(
-    "a multi-phase record has no result until endPhases is called",
+    "the run record of a multi-phase command has no result until the whole command ends",
     arguments: [RunSummary.Verdict.done, .failed, .interrupted])
   func phases(verdict: RunSummary.Verdict) async throws {
     let scratch = try ScratchFolder()
@@ -248,7 +248,7 @@ struct RunLockTests {
     for cluster in ["home", "lab"] { try await RunLock.withLock(for: cluster, in: folder) {} }
   }
 
-  @Test("the lock is released when the work fails")
+  @Test("releases the run lock if the operation throws an error")
   func releaseAfterFailure() async throws {
     let scratch = try ScratchFolder()
     let folder = scratch.file("state")

@@ -23,7 +23,7 @@ enum RandomSetup {
       downHosts.insert(servers[voting - 1])
     }
     for server in servers.dropFirst(voting) { addJoinSteps(server, &steps, &additions) }
-    if random.once(in: 2) { takeDown(servers.prefix(voting), &downHosts, &steps, &random) }
+    if random.once(in: 2) { markRandomMembersDown(servers.prefix(voting), &downHosts, &steps, &random) }
     for _ in 0..<random.number(0...min(6, voting * 2)) {
       let server = servers[random.number(0...max(0, voting - 1))]
       addStep(.voter(server), on: server, to: &steps, &random)
@@ -53,7 +53,7 @@ enum RandomSetup {
   }
 
   /// Marks random members as down before the run, and adds steps that start some of them.
-  private static func takeDown(
+  private static func markRandomMembersDown(
     _ servers: ArraySlice<HostName>, _ downHosts: inout Set<HostName>, _ steps: inout [Step],
     _ random: inout SplitMix64
   ) {

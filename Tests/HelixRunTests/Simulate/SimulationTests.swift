@@ -62,7 +62,7 @@ struct SimulationTests {
     #expect(passed > 500 && refused > 20, "\(passed) passed, \(refused) refused")
   }
 
-  @Test("the same seed gives the same run", arguments: 0..<50)
+  @Test("the same seed produces the same simulated run", arguments: 0..<50)
   func sameSeed(seed: UInt64) {
     let simulate = {
       var random = SplitMix64(seed: seed)

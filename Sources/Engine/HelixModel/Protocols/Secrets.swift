@@ -73,7 +73,8 @@ package struct IdentityCheck: Hashable, Sendable, Codable {
   package var closedFiles: [String] = []
   /// The errors that would prevent the cluster from decrypting its files with these identities.
   package var problems: [Diagnostic] = []
-  /// The public data about per-operator identities; nil if the `secrets.identity` file exists on this machine.
+  /// The public keys and encrypted files used to check per-operator identities; nil if the `secrets.identity` file
+  /// exists on this machine.
   package var personal: PerOperatorIdentities?
 
   /// The public data needed to check a cluster's identities when each operator has a separate identity.

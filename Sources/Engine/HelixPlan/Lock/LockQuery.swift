@@ -5,7 +5,7 @@ package enum LockQuery {
   /// The prefix of the output line that contains a lock script's result.
   static let verdictPrefix = "helix-lock"
 
-  /// The path of the fence file, which stores the highest run number seen by a host.
+  /// The path of the fence file, which stores the highest fencing token (run number) that a host has seen.
   package static let fencePath = "\(HostPaths.state)/fence"
 
   /// Returns a read-only script that prints the lock and its holder.

@@ -105,7 +105,7 @@ package struct BackgroundScript: Hashable, Sendable, Codable {
   package var script: String
   /// The seconds after which the host terminates the script.
   package var timeout: Int
-  /// Whether to skip the script if it recently succeeded and no run has acknowledged that result.
+  /// Whether to reuse a recent successful result that no run has read yet, for example because of a disconnect.
   ///
   /// Leave this false if the effect can be undone in the meantime, as when pods return to a drained node.
   package var keepsResult: Bool
@@ -387,7 +387,9 @@ package struct TimeoutDiagnosis: Hashable, Sendable {
   ///
   /// The newest matching line is reported. If several errors match that line, the first error wins.
   package var knownErrors: [KnownError]
-  /// The prefix of output lines to report immediately, because they never occur during a normal service start.
+  /// The prefix of output lines that are reported immediately.
+  ///
+  /// Such lines, like a crash loop report, never occur during a normal service start.
   package var urgentPrefix: String?
 
   package init(

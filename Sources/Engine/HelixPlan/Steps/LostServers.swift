@@ -4,17 +4,17 @@ import HelixModel
 package enum LostServers {
   /// Returns the fix to suggest if the remaining servers have quorum.
   package static func removalRemedy(of servers: [String]) -> String {
-    "\(lossCondition(servers)), remove \(servers.count == 1 ? "it" : "them") from the cluster: "
+    "\(permanentLossClause(servers)), remove \(servers.count == 1 ? "it" : "them") from the cluster: "
       + removalCommand(servers)
   }
 
   /// Returns the fix to suggest if etcd has no quorum without the lost servers.
   package static func recoveryRemedy(from servers: [String]) -> String {
-    "\(lossCondition(servers)), recover etcd from a remaining server, which loses any writes that this server"
+    "\(permanentLossClause(servers)), recover etcd from a remaining server, which loses any writes that this server"
       + " has not received: \(removalCommand(servers))"
   }
 
-  private static func lossCondition(_ servers: [String]) -> String {
+  private static func permanentLossClause(_ servers: [String]) -> String {
     "if \(servers.joined(separator: ", ")) \(servers.count == 1 ? "is" : "are") permanently lost"
   }
 

@@ -109,23 +109,23 @@ extension ClaimCheck {
     if votes.voters.count > 2 {
       let remaining = votes.healthyVoters.subtracting(others).subtracting([subjectNode]).count
       if remaining >= votes.majority { return .granted }
-      if isAlone, mayRepair(host, subjectNode) { return .granted }
+      if isAlone, canRestartUnhealthyMember(host, subjectNode) { return .granted }
       return .refused(
-        "\(healthSummary)\(heldClaimsMessage); \(shortfallMessage(remaining, without: host.rawValue))"
+        "\(healthSummary)\(heldClaimsMessage); \(quorumShortfallMessage(remaining, without: host.rawValue))"
       )
     }
     if isAlone,
-      votes.unhealthyVoters.allSatisfy({ $0 == subjectNode }) || mayRepair(host, subjectNode)
+      votes.unhealthyVoters.allSatisfy({ $0 == subjectNode }) || canRestartUnhealthyMember(host, subjectNode)
     {
       return .granted
     }
-    return .refused("\(healthSummary)\(heldClaimsMessage); \(twoMemberMessage)")
+    return .refused("\(healthSummary)\(heldClaimsMessage); \(twoMemberRestartRuleMessage)")
   }
 
   /// Returns whether an unhealthy member may be restarted even without a healthy majority.
   ///
   /// This is safe if the member has already stopped voting, or if enough other members still vote.
-  private func mayRepair(_ host: HostName, _ subjectNode: String) -> Bool {
+  private func canRestartUnhealthyMember(_ host: HostName, _ subjectNode: String) -> Bool {
     guard !votes.healthyVoters.contains(subjectNode), isStablyUnhealthy(host) else { return false }
     let voting = votes.activeVoters.subtracting([subjectNode]).count
     return !votes.activeVoters.contains(subjectNode)
@@ -202,11 +202,11 @@ extension ClaimCheck {
       + "\(healthyCount == 1 ? "is" : "are") healthy\(unhealthyNote)"
   }
 
-  private func shortfallMessage(_ remaining: Int, without member: String) -> String {
+  private func quorumShortfallMessage(_ remaining: Int, without member: String) -> String {
     "stopping \(member) would leave \(max(0, remaining)), but quorum requires \(votes.majority)"
   }
 
-  private var twoMemberMessage: String {
+  private var twoMemberRestartRuleMessage: String {
     "with two members, one can be restarted only while the other is healthy"
   }
 

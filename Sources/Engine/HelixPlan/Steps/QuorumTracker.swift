@@ -63,7 +63,7 @@ package struct QuorumTracker: Sendable {
   /// Whether a claim is granted.
   package enum Decision: Hashable, Sendable {
     case granted
-    /// The claim is refused, with a reason that includes the number of voters.
+    /// The claim is refused; the message includes the number of voting members.
     case refused(String)
   }
 

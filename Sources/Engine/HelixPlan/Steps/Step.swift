@@ -33,7 +33,7 @@ extension StepID: StringCodable, Comparable {
 package struct StepUser: Hashable, Sendable, Codable {
   /// The name of the user; nil for the login user.
   package var name: String?
-  /// Whether to check the host's lock fence as root before each instruction.
+  /// Whether to check the run's fencing token as root before each instruction.
   ///
   /// This is false if the login user cannot become root.
   package var isFenced: Bool

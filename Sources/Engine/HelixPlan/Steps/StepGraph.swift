@@ -9,7 +9,7 @@ package struct StepGraph: Hashable, Sendable {
 
   /// - Throws: a diagnostic for each duplicate step, missing dependency or cycle. Cycles are checked last.
   package init(_ steps: [Step]) throws(Diagnostics) {
-    let problems = Self.duplicateIDErrors(in: steps) + Self.missingDependencies(in: steps)
+    let problems = Self.duplicateIDErrors(in: steps) + Self.missingDependencyErrors(in: steps)
     guard problems.isEmpty else { throw Diagnostics(problems) }
     let (ordered, blocked) = Self.sortTopologically(steps)
     guard blocked.isEmpty else { throw Diagnostics(Self.cycleErrors(in: blocked)) }
@@ -31,7 +31,7 @@ extension StepGraph {
     return problems
   }
 
-  private static func missingDependencies(in steps: [Step]) -> [Diagnostic] {
+  private static func missingDependencyErrors(in steps: [Step]) -> [Diagnostic] {
     let known = Set(steps.lazy.map(\.id))
     var problems: [Diagnostic] = []
     func check(_ waits: [StepID], of id: StepID) {

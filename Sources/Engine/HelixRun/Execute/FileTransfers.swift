@@ -97,7 +97,7 @@ extension InstructionRunner {
         if chunk.count < Self.chunkSize { break }
       }
       guard offset == plainLines(size).last.flatMap({ Int($0) }) else {
-        throw incompleteDownload(path, at: offset)
+        throw incompleteDownloadError(path, at: offset)
       }
       try LocalFile.publish(temporaryPath, as: target, mode: 0o600)
     } catch let error as SystemError {
@@ -110,7 +110,7 @@ extension InstructionRunner {
     await note("downloaded to \(target)")
   }
 
-  private func incompleteDownload(_ path: String, at size: Int) -> Diagnostic {
+  private func incompleteDownloadError(_ path: String, at size: Int) -> Diagnostic {
     Diagnostic(
       "the download of \(path) is incomplete", reason: "received only \(size) bytes",
       remedy: "check dmesg on \(host) for disk errors, then run the command again",

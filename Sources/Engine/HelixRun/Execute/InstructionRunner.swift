@@ -17,16 +17,16 @@ struct InstructionRunner: Sendable {
   /// The time until the step's deadline.
   var remainingTime: Duration { deadline - context.clock.now }
   var become: Become { context.shells.become(on: host, as: step.user?.become ?? .root) }
-  /// The shell code that checks the lock fence before any script that may change the host.
+  /// The shell code that checks the run's fencing token before any script that may change the host.
   ///
-  /// It is empty on the controller, which is not part of a cluster.
+  /// It is empty on the local machine, which is not part of a cluster.
   var fence: String { become == .root ? context.fence?.prefix(on: host) ?? "" : "" }
   /// The first lines of a script: the fence check for root, or `cd /` for other users.
   ///
   /// Other users may have no access to the login user's home directory.
   private var scriptPrologue: String { step.user == nil ? fence : "cd /\n" }
 
-  /// Checks the fence in a separate command, because only root can access the fence file.
+  /// Checks the fencing token in a separate command, because only root can access the file that stores it.
   private func checkFenceAsRoot() async throws {
     guard let fence = context.fence, context.shells.become(on: host) == .root else { return }
     try await execute(

@@ -5,7 +5,7 @@ import HelixPlan
 ///
 /// The step's state is stored in a record directory on the host.
 struct LaunchScripts {
-  /// The name of the record: the slug of the step, and a digest of the step and its script.
+  /// The name of the record directory: the sanitized step ID (slug), followed by a digest of the step and its script.
   ///
   /// Running steps are looked up by slug alone, so they are found even if the script has changed. Results are looked up
   /// by the whole key, so a result applies only to the script that produced it.

@@ -14,7 +14,7 @@ extension InstructionRunner {
   ///
   /// If the script is already running, this method reattaches to it.
   func launch(_ launch: BackgroundScript) async throws {
-    // Run non-root scripts in the foreground. They run only on the controller, so there is no connection to lose.
+    // Run non-root scripts in the foreground. They run only on this machine, so there is no connection to lose.
     guard become == .root else { return try await run(launch.script) }
     var scripts = LaunchScripts(launch, of: step.id, run: context.run)
     // Track the launch currently running on the host, so that the cancellation message can name its unit.

@@ -15,16 +15,16 @@ struct QuorumScheduler {
   /// The claims held when the current quorum check started; nil between checks.
   ///
   /// These claims still count as held when the check's result is evaluated.
-  private var heldAtCheckStart: [QuorumTracker.GrantedClaim]?
+  private var claimsAtCheckStart: [QuorumTracker.GrantedClaim]?
   /// The hosts whose reported status may be stale, because their steps finished during the quorum check.
-  private var staleHosts: [HostName?] = []
+  private var hostsWithStaleStatus: [HostName?] = []
   /// Whether the scheduling state changed during the quorum check.
   private var hasChangedDuringCheck = false
   private(set) var nextCheck = Duration.zero
   /// The start time of each refused step's quorum timeout.
   ///
   /// The timeout advances only while no other step is running, because a running step could recover a member.
-  private var refusedSince: [Int: Duration] = [:]
+  private var quorumTimeoutStartTimes: [Int: Duration] = [:]
   /// The last reported reason for each waiting step.
   private var reportedWaitReasons: [Int: String] = [:]
 
@@ -33,7 +33,7 @@ struct QuorumScheduler {
     tracker = QuorumTracker(servers: quorum?.servers ?? [])
   }
 
-  var isChecking: Bool { heldAtCheckStart != nil }
+  var isChecking: Bool { claimsAtCheckStart != nil }
   /// The suggested fix for the result of the latest quorum check.
   var remedy: String { tracker.remedy }
 
@@ -68,15 +68,15 @@ extension QuorumScheduler {
       return .waits(for: first)
     }
     guard !isChecking, now >= nextCheck else { return .waitForCheck }
-    heldAtCheckStart = heldClaims
+    claimsAtCheckStart = heldClaims
     return .startCheck
   }
 
   /// Records the etcd status that each server reported.
   mutating func record(_ answers: [HostName: EtcdStatus], at now: Duration) {
     tracker.record(answers, at: now)
-    for host in staleHosts { tracker.resetHistory(host) }
-    staleHosts = []
+    for host in hostsWithStaleStatus { tracker.resetHistory(host) }
+    hostsWithStaleStatus = []
   }
 
   /// The result of a quorum check for one step.
@@ -98,7 +98,7 @@ extension QuorumScheduler {
     _ claim: QuorumTracker.Claim, at position: Int, now: Duration, isIdle: Bool
   ) -> Verdict {
     let own = runningClaims[position].map { QuorumTracker.GrantedClaim($0) }
-    let held = mergedClaims(heldAtCheckStart ?? [], heldClaims).filter { $0 != own }
+    let held = mergedClaims(claimsAtCheckStart ?? [], heldClaims).filter { $0 != own }
     let unresolved = failedClaims.filter { $0.state == .outcomeUnknown }
     guard case .refused(let reason) = tracker.decide(claim, held: held) else {
       return .granted
@@ -107,11 +107,11 @@ extension QuorumScheduler {
       return .failed(reason, timeout: nil)
     }
     guard isIdle else {
-      refusedSince[position] = nil
+      quorumTimeoutStartTimes[position] = nil
       return .waits(reason)
     }
-    let start = refusedSince[position] ?? now
-    refusedSince[position] = start
+    let start = quorumTimeoutStartTimes[position] ?? now
+    quorumTimeoutStartTimes[position] = start
     guard let timeout = quorum?.timeoutSeconds, now - start >= .seconds(timeout) else {
       return .waits(reason)
     }
@@ -130,11 +130,11 @@ extension QuorumScheduler {
   }
 
   /// Resets the timeouts of all waiting steps; called when the run makes progress by starting or finishing a step.
-  mutating func resetTimeouts() { refusedSince = [:] }
+  mutating func resetTimeouts() { quorumTimeoutStartTimes = [:] }
 
   /// Finishes the running quorum check and schedules the next one.
   mutating func finishCheck(hasGranted: Bool, now: Duration) {
-    heldAtCheckStart = nil
+    claimsAtCheckStart = nil
     nextCheck = hasGranted || hasChangedDuringCheck ? .zero : now + Self.retryInterval
     hasChangedDuringCheck = false
   }
@@ -156,7 +156,7 @@ extension QuorumScheduler {
   mutating func release(_ position: Int, _ outcome: StepOutcome) {
     guard let claim = runningClaims.removeValue(forKey: position) else { return }
     expediteCheck()
-    if isChecking { staleHosts.append(claim.subject) }
+    if isChecking { hostsWithStaleStatus.append(claim.subject) }
     guard let state = outcome.claimState else { return }
     tracker.resetHistory(claim.subject)
     failedClaims.append(QuorumTracker.GrantedClaim(claim, state))

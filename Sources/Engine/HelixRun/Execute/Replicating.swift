@@ -12,7 +12,8 @@ extension InstructionRunner {
       try await withTimeout(limit, clock: context.clock) { try await transfer(replica) }
     } catch {
       try Task.checkCancellation()
-      // The cleanup must fit in the grace period of `StepRunner`.
+      // Limit the cleanup, so that it finishes within the grace period that `StepRunner` allows after a step's
+      // deadline.
       _ = try? await withTimeout(.seconds(10), clock: context.clock) {
         try await runOnDestination(["discard"], of: replica)
       }
@@ -25,7 +26,7 @@ extension InstructionRunner {
     let file = try await describeFile(foundBy: replica.script)
     try await runOnDestination(["begin", String(file.size)], of: replica)
     for offset in stride(from: 0, to: file.size, by: Self.chunkSize) {
-      // Every status is written to the run record.
+      // Report progress only every 16 chunks, because each status message is written to the run record.
       if offset.isMultiple(of: 16 * Self.chunkSize) {
         await report(status: "\(replica.title): \(offset * 100 / file.size)%")
       }

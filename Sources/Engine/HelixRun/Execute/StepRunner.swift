@@ -58,7 +58,7 @@ struct StepRunner: Sendable {
 extension StepRunner {
   /// Rolls back a failed step, unless all of its wait conditions are now met.
   func undo(_ step: Step, after failure: Diagnostic) async -> StepOutcome {
-    if await areConditionsMet(step, after: failure) {
+    if await areWaitConditionsMet(step, after: failure) {
       await events.report(
         .note(.init(step: step.id, text: "the condition is now met; no rollback is needed")))
       return .done
@@ -70,7 +70,7 @@ extension StepRunner {
   ///
   /// Each condition is checked once. If the host was unreachable at the timeout, it gets more time, because it may be
   /// booting.
-  private func areConditionsMet(_ step: Step, after failure: Diagnostic) async -> Bool {
+  private func areWaitConditionsMet(_ step: Step, after failure: Diagnostic) async -> Bool {
     let waits = step.instructions.compactMap { instruction -> Wait? in
       guard case .wait(var wait) = instruction else { return nil }
       let wasUnreachable = failure.evidence?.status == CommandOutput.unreachableStatus

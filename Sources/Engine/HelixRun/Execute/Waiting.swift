@@ -28,14 +28,14 @@ extension InstructionRunner {
           let gracePeriod = Duration.seconds(min(wait.timeout, Self.reconnectGracePeriod))
           end = min(max(end, context.clock.now + gracePeriod), deadline)
         }
-        if policy.conditionNotMet() { await diagnose(wait, &policy) }
+        if policy.recordUnmetCondition() { await diagnose(wait, &policy) }
         if let finding = policy.takeUrgentFinding() { await report(finding) }
         if policy.hasPermanentError { break }
       } catch {
         try Task.checkCancellation()
         if context.shells.isPermanentFailure(error) { throw error }
-        policy.connectionLost()
-        last = unreachableOutput(error)
+        policy.recordConnectionLoss()
+        last = unreachableHostOutput(error)
       }
       let left = end - context.clock.now
       guard left > .zero else { break }
@@ -83,7 +83,7 @@ extension InstructionRunner {
   }
 
   /// Converts a connection error to the output of a failed check.
-  private func unreachableOutput(_ error: any Error) -> CommandOutput {
+  private func unreachableHostOutput(_ error: any Error) -> CommandOutput {
     let why = (error as? Diagnostic).map { [$0.summary, $0.reason ?? ""] } ?? ["\(error)"]
     return CommandOutput(
       status: CommandOutput.unreachableStatus,
@@ -134,7 +134,7 @@ struct WaitPolicy {
   /// Whether the last two diagnoses found the same cause.
   private var isPersistent = false
   private var reportedCauses: Set<String> = []
-  private var urgentCauses: Set<String> = []
+  private var reportedUrgentCauses: Set<String> = []
 
   init(interval: Duration, backsOff: Bool) {
     self.interval = max(interval, .milliseconds(1))
@@ -144,7 +144,7 @@ struct WaitPolicy {
   /// Records a check whose condition was not met.
   ///
   /// - Returns: Whether a diagnosis is due.
-  mutating func conditionNotMet() -> Bool {
+  mutating func recordUnmetCondition() -> Bool {
     connectionFailures = 0
     totalPause += pause
     guard totalPause - totalPauseAtLastDiagnosis >= interval * Self.intervalsPerDiagnosis else {
@@ -155,7 +155,7 @@ struct WaitPolicy {
   }
 
   /// Records that the connection was lost during a check.
-  mutating func connectionLost() { connectionFailures += 1 }
+  mutating func recordConnectionLoss() { connectionFailures += 1 }
 
   /// Whether the host was unreachable at the last check.
   var wasUnreachable: Bool { connectionFailures > 0 }
@@ -180,7 +180,7 @@ struct WaitPolicy {
 
   /// Returns the current finding if it is urgent and its cause has not been reported as urgent yet.
   mutating func takeUrgentFinding() -> TimeoutDiagnosis.Finding? {
-    guard let finding, finding.isUrgent, urgentCauses.insert(finding.knownError.cause).inserted
+    guard let finding, finding.isUrgent, reportedUrgentCauses.insert(finding.knownError.cause).inserted
     else {
       return nil
     }

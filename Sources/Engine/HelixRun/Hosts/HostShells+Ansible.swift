@@ -11,7 +11,7 @@ extension HostShells {
     let passwords = hosts.compactMapValues(\.connection.becomeMethod.password)
     await withTaskGroup(of: HostName?.self) { group in
       for name in names where passwords[name] != nil {
-        group.addTask { await canBecome(on: name) ? name : nil }
+        group.addTask { await canEscalatePrivileges(on: name) ? name : nil }
       }
       var unconfirmed = passwords
       for await name in group {
@@ -22,7 +22,7 @@ extension HostShells {
     }
   }
 
-  private func canBecome(on name: HostName) async -> Bool {
+  private func canEscalatePrivileges(on name: HostName) async -> Bool {
     let user = hosts[name]?.connection.becomeMethod.user ?? .root
     return (try? await shell(to: name).run(Command(":", become: user, effect: .query))) != nil
   }

@@ -9,7 +9,7 @@ package struct HostShells: Sendable {
   private let isPermanent: @Sendable (Diagnostic) -> Bool
   let ansible: ExtraEnvironment
   let sudoPasswords: SudoPasswords
-  /// Pseudo-hosts whose commands run on this machine with the user's whole environment.
+  /// Host names outside the inventory whose commands run on this machine with the user's full environment.
   private let localHosts: Set<HostName>
 
   /// Creates the shells for `hosts`; `isPermanent` identifies connection errors that a retry cannot fix.
@@ -60,9 +60,10 @@ package struct HostShells: Sendable {
 
   /// Returns the user to run scripts as on a host.
   ///
-  /// Scripts on local pseudo-hosts never switch users, because the operator has not requested root on this machine.
+  /// Scripts for reserved local names, such as `.controller`, never switch users, because the operator has not
+  /// requested root on this machine.
   package func become(on name: HostName, as user: Become = .root) -> Become {
-    isLocalPseudoHost(name) ? .never : user
+    isLocalExecutionTarget(name) ? .never : user
   }
 
   /// Returns whether a connection error is permanent, so that a retry would fail too.
@@ -91,10 +92,12 @@ package struct HostShells: Sendable {
   }
 
   /// Whether a host's commands run on the machine that helix-infra runs on.
-  func runsLocally(_ name: HostName) -> Bool { hosts[name]?.isLocal ?? isLocalPseudoHost(name) }
+  func runsLocally(_ name: HostName) -> Bool { hosts[name]?.isLocal ?? isLocalExecutionTarget(name) }
 
-  /// Returns whether the name is a local pseudo-host; an inventory host named `localhost` is an ordinary host.
-  private func isLocalPseudoHost(_ name: HostName) -> Bool {
+  /// Returns whether the name is reserved for commands that run on this machine.
+  ///
+  /// An inventory host with the same name, such as `localhost`, is an ordinary host instead.
+  private func isLocalExecutionTarget(_ name: HostName) -> Bool {
     ([.ansible, .controller].contains(name) || localHosts.contains(name)) && hosts[name] == nil
   }
 

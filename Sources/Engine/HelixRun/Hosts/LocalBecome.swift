@@ -2,7 +2,7 @@ import HelixModel
 import HelixSystem
 
 /// The arguments and stdin of a local process.
-struct LocalCall {
+struct LocalInvocation {
   var arguments: [String]
   /// The file to use as stdin; nil to use `input`.
   var file: String?
@@ -44,9 +44,9 @@ struct LocalBecome {
   /// It sends no other input, because sudo would treat that input as further password attempts.
   ///
   /// The stdin pipe is reopened for reading and writing, so that sudo never sees end-of-file.
-  var passwordCheck: LocalCall {
+  var passwordCheck: LocalInvocation {
     let password = escalation.withholdsPassword ? nil : escalation.password
-    return LocalCall(
+    return LocalInvocation(
       ["/bin/sh", "-c", "cat | {\n\(launcherScript(escalation))\n} <>/dev/stdin", "sh"]
         + escalationArguments(escalation, running: ":"),
       input: password.map { $0.reveal() + [Self.newline] } ?? [])
@@ -58,8 +58,8 @@ struct LocalBecome {
   ///
   /// The password is sent on stdin, but sudo leaves it unread if no password is required. The wrapper therefore
   /// discards stdin up to the marker.
-  func escalatedCall(_ command: Command) -> LocalCall {
-    var call = LocalCall(command)
+  func escalatedInvocation(_ command: Command) -> LocalInvocation {
+    var call = LocalInvocation(command)
     var escalation = escalation
     if escalation.withholdsPassword { escalation.password = nil }
     escalation.withholdsPassword = false

@@ -35,7 +35,7 @@ package struct LocalShell: Shell {
   package func run(_ command: Command) async throws -> CommandOutput {
     let deadline = ContinuousClock.now + command.timeout
     guard let user = user(for: command.become) else {
-      return try await run(LocalCall(command), command, until: deadline)
+      return try await run(LocalInvocation(command), command, until: deadline)
     }
     let escalation = PrivilegeEscalation(
       method: becomeMethod.method, user: user, password: becomeMethod.password)
@@ -45,7 +45,7 @@ package struct LocalShell: Shell {
         let become = LocalBecome(escalation)
         if let problem = try await checkPassword(become) { return .failure(problem) }
         return become.unwrapOutput(
-          try await run(become.escalatedCall(command), command, until: deadline))
+          try await run(become.escalatedInvocation(command), command, until: deadline))
       })
     return try result.mapError { problem in
       let login = getpwuid(getuid()).map { String(cString: $0.pointee.pw_name) }
@@ -64,7 +64,7 @@ package struct LocalShell: Shell {
   }
 
   private func run(
-    _ call: LocalCall, _ command: Command, until deadline: ContinuousClock.Instant
+    _ call: LocalInvocation, _ command: Command, until deadline: ContinuousClock.Instant
   ) async throws -> CommandOutput {
     let isCancelled = Flag()
     let environment = try environment()

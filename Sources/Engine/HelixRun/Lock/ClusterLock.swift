@@ -68,13 +68,14 @@ package struct ClusterLock: Sendable {
     }
     let exitedHolders = liveHolders.filter(\.hasExited)
     if let holder = liveHolders.first(where: { !exitedHolders.contains($0) }) {
-      throw service.heldError(by: holder, lockState)
+      throw service.lockHeldError(by: holder, lockState)
     }
     var acquisition = Acquisition(
       number: lockState.highestRunNumber + 1,
       exitedRunIDs: Array(Set(exitedHolders.map(\.run.id))).sorted())
     do {
-      // Lock one server first. All runs use the same order, so concurrent runs cannot each end up with a minority.
+      // Lock one server before the others. All runs try the servers in the same order, so concurrent runs compete for
+      // the same server and cannot each lock a minority.
       var rest = reachable[...]
       while acquisition.grantRequestTimes.isEmpty, acquisition.isUncontested,
         let first = rest.popFirst()
@@ -108,20 +109,20 @@ extension ClusterLock {
     /// The servers that were sent a lock request.
     ///
     /// A server may have granted the request even if its response was lost.
-    var requestedServers: [HostName] = []
+    var contactedServers: [HostName] = []
     /// The time of the lock request, for each server that granted the lock.
     var grantRequestTimes: [HostName: Duration] = [:]
     /// Another run that holds the lock on one of the servers, if any.
     var holder: LockHolder?
-    var hasStaleNumber = false
+    var hasStaleRunNumber = false
     var errors: [Diagnostic] = []
 
-    var isUncontested: Bool { holder == nil && !hasStaleNumber }
+    var isUncontested: Bool { holder == nil && !hasStaleRunNumber }
   }
 
   private func acquire(_ acquisition: inout Acquisition, on servers: [HostName]) async throws {
     let requested = service.clock.now
-    acquisition.requestedServers += servers
+    acquisition.contactedServers += servers
     let script = LockScripts.take(
       number: acquisition.number, run: service.run, overriding: acquisition.exitedRunIDs)
     for (server, answer) in await service.runScriptOnAll(servers, script).sorted(by: {
@@ -130,7 +131,7 @@ extension ClusterLock {
       switch answer {
       case .success(let lock) where lock.verdict == .granted:
         acquisition.grantRequestTimes[server] = requested
-      case .success(let lock) where lock.verdict == .outnumbered: acquisition.hasStaleNumber = true
+      case .success(let lock) where lock.verdict == .outnumbered: acquisition.hasStaleRunNumber = true
       case .success(let lock): acquisition.holder = acquisition.holder ?? lock.holder
       case .failure(let error):
         acquisition.errors.append(service.shells.connectionError(of: server, error))
@@ -146,13 +147,13 @@ extension ClusterLock {
     -> HeldLock?
   {
     await release(acquisition)
-    if let holder = acquisition.holder { throw service.heldError(by: holder, lockState) }
-    guard acquisition.hasStaleNumber else { throw service.serversFailedError(acquisition.errors) }
+    if let holder = acquisition.holder { throw service.lockHeldError(by: holder, lockState) }
+    guard acquisition.hasStaleRunNumber else { throw service.lockRequestsFailedError(acquisition.errors) }
     return nil
   }
 
   private func release(_ acquisition: Acquisition) async {
-    await service.release(acquisition.number, on: acquisition.requestedServers, wasHeld: false)
+    await service.release(acquisition.number, on: acquisition.contactedServers, wasHeld: false)
   }
 }
 

@@ -5,14 +5,14 @@ package import HelixPlan
 package actor HeldLock {
   /// The fencing token that the run sends with every change.
   package nonisolated let fence: Fence
-  /// The local runs that exited without releasing the lock.
+  /// The previous lock holders on this machine that exited without releasing the lock.
   package nonisolated let staleHolders: [LockHolder]
   /// The reason the lock was lost; nil while it is held.
   package private(set) var lossReason: Diagnostic?
 
   private nonisolated let service: LockService
   /// The request time of the last successful acquisition or renewal on each server.
-  private var renewedAt: [HostName: Duration]
+  private var lastRenewalTimes: [HostName: Duration]
   /// The new holder on each server where the lock was lost; the value is nil if the lock was only removed.
   private var newHolders: [HostName: LockHolder?] = [:]
   /// The last time at which this process was known to be running.
@@ -37,7 +37,7 @@ package actor HeldLock {
   ) {
     self.service = service
     fence = service.fence(number)
-    renewedAt = granted
+    lastRenewalTimes = granted
     lastHeartbeat = service.clock.now
     var seen: Set<String> = []
     self.staleHolders = staleHolders.filter { seen.insert($0.run.id).inserted }
@@ -48,12 +48,12 @@ package actor HeldLock {
     if lossReason != nil { handler() } else { lossHandlers.append(handler) }
   }
 
-  /// Renews the lock immediately if a fence rejected a step, to find out how the lock was lost.
+  /// Renews the lock immediately if a host rejected the run's fencing token, to find out how the lock was lost.
   ///
   /// The next scheduled renewal would come after the run has ended. If the lock was lost during a suspension, this
   /// looks up the current holder instead.
   package func recheck(after failures: [Diagnostic]) async {
-    if suspendedInterval != nil, lossReason != nil { return await findSuccessor() }
+    if suspendedInterval != nil, lossReason != nil { return await checkForNewHolder() }
     guard lossReason == nil,
       failures.contains(where: { $0.evidence?.status == Fence.rejectedStatus })
     else {
@@ -79,14 +79,14 @@ package actor HeldLock {
   package func release() async {
     renewalTask?.cancel()
     await renewalTask?.value
-    let held = renewedAt.keys.sorted()
-    let live = renewedAt.filter { service.clock.now - $0.value < Self.leaseDuration }
-    renewedAt = [:]
+    let held = lastRenewalTimes.keys.sorted()
+    let live = lastRenewalTimes.filter { service.clock.now - $0.value < Self.leaseDuration }
+    lastRenewalTimes = [:]
     guard !held.isEmpty else { return }
     let remaining = await service.release(fence.number, on: held, wasHeld: true)
       .filter { live[$0] != nil }
     if lossReason == nil, !remaining.isEmpty {
-      service.warn(service.notReleasedWarning(on: remaining))
+      service.warn(service.unreleasedLockWarning(on: remaining))
     }
   }
 }
@@ -116,13 +116,13 @@ extension HeldLock {
     guard !Task.isCancelled else { return }
     if let answer {
       if answer.verdict == .renewed {
-        renewedAt[server] = requestedAt
+        lastRenewalTimes[server] = requestedAt
         newHolders[server] = nil
         if lossReason == nil, let suspendedInterval, requestedAt >= suspendedInterval.upperBound {
           self.suspendedInterval = nil
         }
       } else {
-        renewedAt[server] = nil
+        lastRenewalTimes[server] = nil
         newHolders.updateValue(answer.holder, forKey: server)
       }
     }
@@ -131,8 +131,8 @@ extension HeldLock {
 
   /// Detects the expiry of the lock, even while renewals hang without a result.
   private func watchExpiry() async {
-    while lossReason == nil, let majorityExpiry {
-      let rest = max(.zero, majorityExpiry - service.clock.now)
+    while lossReason == nil, let leaseExpiryTime {
+      let rest = max(.zero, leaseExpiryTime - service.clock.now)
       do { try await service.clock.sleep(for: min(Self.renewalInterval, rest)) } catch { return }
       checkMajority()
     }
@@ -145,7 +145,7 @@ extension HeldLock {
   }
 
   /// Updates `lossReason` if another run acquired the lock while this process was suspended.
-  private func findSuccessor() async {
+  private func checkForNewHolder() async {
     let lockState = try? await withTimeout(LockService.scriptTimeout, clock: service.clock) {
       [service] in
       try await service.readState()
@@ -160,8 +160,8 @@ extension HeldLock {
   }
 
   /// The time at which the lock expires unless it is renewed; nil if no majority is held.
-  private var majorityExpiry: Duration? {
-    let newest = renewedAt.values.sorted(by: >)
+  private var leaseExpiryTime: Duration? {
+    let newest = lastRenewalTimes.values.sorted(by: >)
     return newest.count < service.majority ? nil : newest[service.majority - 1] + Self.leaseDuration
   }
 
@@ -171,7 +171,7 @@ extension HeldLock {
     let now = service.clock.now
     recordHeartbeat(at: now)
     let ours = service.servers.filter { server in
-      renewedAt[server].map { now - $0 < Self.leaseDuration } ?? false
+      lastRenewalTimes[server].map { now - $0 < Self.leaseDuration } ?? false
     }
     guard ours.count < service.majority else { return }
     lossReason = service.lossDiagnostic(

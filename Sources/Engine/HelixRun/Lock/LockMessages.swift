@@ -4,7 +4,7 @@ import HelixPlan
 /// Diagnostics for a lock that cannot be acquired or was lost.
 extension LockService {
   /// Returns the error for a lock that another run holds.
-  func heldError(by holder: LockHolder, _ lockState: LockState) -> ClusterLock.AcquireError {
+  func lockHeldError(by holder: LockHolder, _ lockState: LockState) -> ClusterLock.AcquireError {
     let places = servers.filter { lockState.locks[$0]?.holder?.run.id == holder.run.id }
     let place = places.isEmpty ? "" : " on \(commaSeparated(places))"
     return .taken(
@@ -56,7 +56,7 @@ extension LockService {
   }
 
   /// Returns the error for too many failed lock requests on reachable servers.
-  func serversFailedError(_ errors: [Diagnostic]) -> ClusterLock.AcquireError {
+  func lockRequestsFailedError(_ errors: [Diagnostic]) -> ClusterLock.AcquireError {
     .unreachable(
       [
         Diagnostic(
@@ -101,7 +101,7 @@ extension LockService {
   }
 
   /// Returns a warning that the lock may still be held on `hosts` after the run.
-  func notReleasedWarning(on hosts: [HostName]) -> Diagnostic {
+  func unreleasedLockWarning(on hosts: [HostName]) -> Diagnostic {
     Diagnostic(
       "could not release the lock on cluster \(cluster)",
       reason:

@@ -77,7 +77,7 @@ extension ClusterLock {
         group.addTask { HostAnswer(server, await remove(lock, on: server, number)) }
       }
       for host in service.nonServerHosts {
-        group.addTask { HostAnswer(host, await raiseFence(number, on: host)) }
+        group.addTask { HostAnswer(host, await advanceFencingToken(number, on: host)) }
       }
       return await group.reduce(into: [HostName: Diagnostic?]()) {
         $0.updateValue($1.value, forKey: $1.host)
@@ -103,8 +103,10 @@ extension ClusterLock {
     }
   }
 
-  /// Raises a host's fence number, so that the old run is blocked even before the next run reaches the host.
-  private func raiseFence(_ number: Int, on host: HostName) async -> Diagnostic? {
+  /// Stores a higher fencing token on a host.
+  ///
+  /// The host then rejects the previous lock holder's changes, even before the next run connects to it.
+  private func advanceFencingToken(_ number: Int, on host: HostName) async -> Diagnostic? {
     let fence = service.fence(number).prefix(on: host)
     do {
       let shell = try await service.shells.shell(to: host)

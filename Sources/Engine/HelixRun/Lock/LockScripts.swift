@@ -11,7 +11,7 @@ enum LockScripts {
     renderScript(
       PackageResources.lock_take_sh,
       [
-        "run_number": number, "holder": holderFields(number, run),
+        "run_number": number, "holder": holderFileContents(number, run),
         "overridden": overriding.joined(separator: " "),
       ], using: [library])
   }
@@ -22,14 +22,14 @@ enum LockScripts {
       PackageResources.lock_renew_sh,
       [
         "run_id": run.id, "run_number": number, "run_owner": run.userAndHost,
-        "holder": holderFields(number, run),
+        "holder": holderFileContents(number, run),
       ],
       using: [library])
   }
 
   /// Returns a script that releases a server's lock.
   ///
-  /// If `wasHeld` is true, the run may have made changes, so its number is kept as the fence.
+  /// If `wasHeld` is true, the run may have made changes, so the server keeps the run's fencing token.
   static func release(number: Int, run: RunIdentity, wasHeld: Bool) -> String {
     renderScript(
       PackageResources.lock_release_sh,
@@ -49,7 +49,7 @@ enum LockScripts {
   }
 
   /// Returns the contents of the holder file, except for the lines that depend on the server's clock.
-  private static func holderFields(_ number: Int, _ run: RunIdentity) -> String {
+  private static func holderFileContents(_ number: Int, _ run: RunIdentity) -> String {
     [
       "run \(run.id)", "number \(number)", "user \(run.user)", "host \(run.host)",
       "pid \(run.pid)", "command \(run.command)", "started \(run.started)",

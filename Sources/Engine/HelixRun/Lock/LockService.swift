@@ -6,7 +6,7 @@ struct LockService: Sendable {
   let cluster: String
   /// All servers of the cluster, in the inventory's order.
   let servers: [HostName]
-  /// The non-server hosts, whose fence numbers are also considered when choosing a run number.
+  /// The non-server hosts, whose stored fencing tokens the new run number must also exceed.
   let nonServerHosts: [HostName]
   let members: Set<HostName>
   let shells: HostShells
@@ -97,7 +97,7 @@ extension LockService {
     case gracePeriodExpired
   }
 
-  /// Reads every server's copy of the lock, and the fence numbers of the other hosts.
+  /// Reads every server's copy of the lock, and the fencing tokens stored on the other hosts.
   ///
   /// Unless `waitingForAll` is set, slow hosts get only a grace period once a majority has responded. They keep
   /// connecting in the background, so that later commands can use the connections.

@@ -12,22 +12,22 @@ extension AppliedState {
     for (index, change) in plan.changes.enumerated()
     where change.action != .none && !types.contains(change.address.kind) {
       let origin = self.origin(of: change, steps, sources: sources)
-      let mayBeRotation = Self.mayBeRotation(change, steps)
-      if origin == .files || mayBeRotation { changedInFiles.insert(change.address) }
+      let mayBeSecretRotation = Self.mayBeSecretRotation(change, steps)
+      if origin == .files || mayBeSecretRotation { changedInFiles.insert(change.address) }
       // Do not report drift if the change depends on an edited resource, because that edit may be the cause.
       let followsEdit = change.steps.contains { id in
         steps[id]?.after.contains { changedInFiles.contains($0.address) } ?? false
       }
       let isExplained =
-        mayBeRotation || followsEdit || plan.notes.triggeredChanges.contains(change.address)
+        mayBeSecretRotation || followsEdit || plan.notes.triggeredChanges.contains(change.address)
       plan.changes[index].origin = origin == .host && isExplained ? nil : origin
     }
   }
 
   /// Returns whether a rotated secret could explain a changed field.
   ///
-  /// The applied state cannot detect a rotation, because it covers only secret names.
-  private static func mayBeRotation(_ change: Change, _ steps: [StepID: Step]) -> Bool {
+  /// The applied state cannot reveal a rotation, because its digests cover the names of secrets but not their values.
+  private static func mayBeSecretRotation(_ change: Change, _ steps: [StepID: Step]) -> Bool {
     let instructions = change.steps.flatMap { steps[$0]?.instructions ?? [] }
     guard change.action == .update,
       let writing = instructions.first(where: { $0.content?.containsSecret == true })
@@ -37,8 +37,8 @@ extension AppliedState {
       if let before = field.before {
         return before.contains("‹") || field.name == FieldChange.fingerprint
       }
-      // The field has no old value. For a Kubernetes Secret, the key is missing, so this is not a rotation. For a file,
-      // the value was just not read.
+      // The field has no old value. In a Kubernetes Secret, this means that the key is missing, which rules out a
+      // rotation. In a file, it means only that the old value was not read.
       guard case .write = writing else { return false }
       return true
     }

@@ -27,8 +27,8 @@ package struct ObservationScript: Sendable {
 
   /// Returns the script, which must be sent only on stdin because its first line contains the fingerprint key.
   ///
-  /// `now` is the controller's time in seconds since 1970. Each host's clock offset from `now` can be compared even if
-  /// the hosts are queried at different times.
+  /// `now` is the controller's time in seconds since 1970. Hosts measure their clock offset against `now`, so their
+  /// clocks can be compared even if they are queried at different times.
   package func text(key: SecretValue, now: Int64) -> SecretValue {
     let keyWord = shellQuoted(String(decoding: key.reveal(), as: UTF8.self))
     let script =
@@ -95,7 +95,7 @@ extension ObservationScript {
     for (index, request) in requests.enumerated() {
       guard let answer = frames.answers[index] else {
         throw output.utf8.count >= limit
-          ? outputLimitExceeded(request) : incompleteOutput(after: index, total: requests.count)
+          ? outputLimitError(request) : incompleteOutput(after: index, total: requests.count)
       }
       answers[request.id] = answer
     }
@@ -106,7 +106,7 @@ extension ObservationScript {
     return answers
   }
 
-  private func outputLimitExceeded(_ request: FactRequest) -> Diagnostic {
+  private func outputLimitError(_ request: FactRequest) -> Diagnostic {
     Diagnostic(
       "the facts from the host exceed the limit of \(limit >> 10) KiB",
       reason: "the limit was reached while reading the fact \(request.id)",

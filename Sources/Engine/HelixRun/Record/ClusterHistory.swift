@@ -37,7 +37,8 @@ package struct ClusterHistory: Sendable {
   ///
   /// Servers without that file delete their history instead.
   ///
-  /// Failures are ignored. The write is not fenced, because a run that lost the lock may still have made changes.
+  /// Failures are ignored. The write skips the fencing token check, because a run that lost the lock may have made
+  /// changes that belong in the history.
   package func store(
     _ run: RunExcerpt, id: String, marker: String, timeout: Duration,
     redacting redacted: (String) -> String

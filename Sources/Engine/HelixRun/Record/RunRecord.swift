@@ -82,7 +82,9 @@ package actor RunRecord: EventSink {
     append(.runEnded(phase))
   }
 
-  /// Records that an inventory's servers store an interim run summary, which the final result must replace.
+  /// Records that an interim run summary was stored on an inventory's servers.
+  ///
+  /// The final summary must replace it when the run ends.
   package func markShared(with inventory: String) { sharedInventories.insert(inventory) }
 
   private func append(_ event: Event) {

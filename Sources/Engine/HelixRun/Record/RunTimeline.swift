@@ -104,7 +104,7 @@ package struct RunTimeline: Sendable {
     _ step: StepID, _ title: String, _ host: HostName?, start: Double, after: [StepID]?
   ) {
     hasDependencies = hasDependencies || after != nil
-    let last = lastToEnd((after ?? []).compactMap { spanIndices[$0] })
+    let last = indexOfLastEndingSpan((after ?? []).compactMap { spanIndices[$0] })
     spanIndices[step] = spans.count
     spans.append(
       Span(step: step, title: title, host: host, start: start, end: seconds, predecessor: last))
@@ -131,7 +131,7 @@ package struct RunTimeline: Sendable {
   /// Marks the critical path, working backwards from the last step through each step's last-finishing dependency.
   private mutating func finishRun() {
     for index in spanIndices.values where spans[index].outcome == nil { spans[index].end = seconds }
-    var next = hasDependencies ? lastToEnd(spanIndices.values) : nil
+    var next = hasDependencies ? indexOfLastEndingSpan(spanIndices.values) : nil
     while let index = next {
       spans[index].isCritical = true
       next = spans[index].predecessor
@@ -139,7 +139,7 @@ package struct RunTimeline: Sendable {
     (spanIndices, quorumWaits) = ([:], [:])
   }
 
-  private func lastToEnd(_ candidates: some Sequence<Int>) -> Int? {
+  private func indexOfLastEndingSpan(_ candidates: some Sequence<Int>) -> Int? {
     candidates.max { (spans[$0].end, $0) < (spans[$1].end, $1) }
   }
 }

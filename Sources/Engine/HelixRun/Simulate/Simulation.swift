@@ -199,7 +199,7 @@ extension Simulation {
     for (step, blame) in skipped {
       trace("\(step.title) is skipped because \(blame) failed")
       setState(step.id, .skipped)
-      checkBlame(step.id, blame)
+      checkSkipCause(step.id, blame)
     }
   }
 

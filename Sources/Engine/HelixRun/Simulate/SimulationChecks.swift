@@ -110,7 +110,7 @@ extension Simulation {
   }
 
   /// Checks that the step blamed for a skip has failed and is a dependency of the skipped step.
-  mutating func checkBlame(_ id: StepID, _ blame: StepID) {
+  mutating func checkSkipCause(_ id: StepID, _ blame: StepID) {
     guard let position = setup.positions[id], let culprit = setup.positions[blame] else { return }
     guard case .failed = states[culprit] else {
       return checks.recordViolation("\(id) was skipped because of \(blame), which did not fail")

@@ -62,11 +62,11 @@ package enum BecomeProblem: Error, Hashable, Sendable {
 extension BecomeProblem {
   /// Returns whether a diagnostic reports a refused password, which a retry in the same run cannot fix.
   package static func isAboutRefusedPassword(_ diagnostic: Diagnostic) -> Bool {
-    [refusedSummary, withheldSummary].contains(where: diagnostic.summary.hasPrefix)
+    [passwordRefusedPrefix, passwordWithheldPrefix].contains(where: diagnostic.summary.hasPrefix)
   }
 
-  private static let refusedSummary = "sudo refused the password of"
-  private static let withheldSummary = "the sudo password was not sent for"
+  private static let passwordRefusedPrefix = "sudo refused the password of"
+  private static let passwordWithheldPrefix = "the sudo password was not sent for"
 
   /// Returns the diagnostic for a failed escalation by the login user `user`.
   package func diagnostic(_ escalation: PrivilegeEscalation, user: String) -> Diagnostic {
@@ -93,14 +93,14 @@ extension BecomeProblem {
             + " \(passwordlessFix)")
     case .passwordRefused:
       return Diagnostic(
-        "\(Self.refusedSummary) \(user)",
+        "\(Self.passwordRefusedPrefix) \(user)",
         reason: "the password is wrong or the account is locked; helix-infra does not try the"
           + " password again, to avoid locking the account",
         remedy: "\(passwordFix); if it is correct, check for a lock as root on the host:"
           + " faillock --user \(shellQuoted(user))")
     case .passwordWithheld(let host):
       return Diagnostic(
-        "\(Self.withheldSummary) \(user)",
+        "\(Self.passwordWithheldPrefix) \(user)",
         reason: "\(host) refused the same password, and each failure counts toward locking the"
           + " account",
         remedy: "\(passwordFix); if only \(host) has a different password, set"

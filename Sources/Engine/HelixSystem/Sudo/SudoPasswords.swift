@@ -20,7 +20,7 @@ package actor SudoPasswords {
   private var problems: [HostPassword: BecomeProblem] = [:]
   private var checksInProgress: Set<HostPassword> = []
   /// The hosts on which sudo requires a password but no password is configured.
-  private var promptingHosts: Set<HostName> = []
+  private var hostsRequiringPassword: Set<HostName> = []
   private var waiters: [AsyncStream<Void>.Continuation] = []
 
   package init() {}
@@ -33,9 +33,10 @@ package actor SudoPasswords {
     attempt: @Sendable (PrivilegeEscalation) async throws -> Result<Value, BecomeProblem>
   ) async throws -> Result<Value, BecomeProblem> {
     guard let password = escalation.password else {
-      // Use the faster `sudo -n` only until it fails on this host, because each failure may count toward a lockout.
+      // `sudo -n` is faster, but each failure may count toward an account lockout. Stop using it once it fails on this
+      // host.
       var guarded = escalation
-      guarded.withholdsPassword = await isPrompting(host)
+      guarded.withholdsPassword = await requiresPassword(host)
       let result = try await attempt(guarded)
       if escalation.method == .sudo, case .failure(.passwordNeeded) = result {
         await recordPrompt(on: host)
@@ -71,9 +72,9 @@ package actor SudoPasswords {
     problems[use] = .passwordWithheld(refusedBy: other)
   }
 
-  private func isPrompting(_ host: HostName) -> Bool { promptingHosts.contains(host) }
+  private func requiresPassword(_ host: HostName) -> Bool { hostsRequiringPassword.contains(host) }
 
-  private func recordPrompt(on host: HostName) { promptingHosts.insert(host) }
+  private func recordPrompt(on host: HostName) { hostsRequiringPassword.insert(host) }
 
   private func isAccepted(_ use: HostPassword) -> Bool { acceptedPasswords.contains(use) }
 
