@@ -18,7 +18,7 @@ struct ChecksumListTests {
   }
 
   @Test(
-    "rejects the whole list if one line is malformed",
+    "rejects the whole checksum list if one line is malformed",
     arguments: [
       ("", 1), ("\n", 1), ("\(sum)  k3s", 1), ("<html></html>\n", 1), ("\(sum) k3s\n", 1),
       ("\(sum)  k3s\n\n", 2), ("\(sum)  k3s\n\(sum.dropLast())  a\n", 2),
@@ -60,7 +60,7 @@ struct K3sReferenceTests {
     #expect(ArtifactReference.k3s(version, machine: machine) == nil)
   }
 
-  @Test("versions from before December 2023 have an s390x binary")
+  @Test("k3s versions released before December 2023 have an s390x binary")
   func s390x() {
     let old = K3sVersion(major: 1, minor: 28, patch: 4, build: 1)
     #expect(ArtifactReference.k3s(old, machine: "s390x")?.file == "k3s-s390x")

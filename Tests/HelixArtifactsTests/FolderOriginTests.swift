@@ -46,7 +46,7 @@ struct FolderOriginTests {
 @Suite("the default cache directory")
 struct DefaultCacheTests {
   @Test(
-    "uses an absolute XDG_CACHE_HOME, or else ~/.cache",
+    "uses XDG_CACHE_HOME if it is an absolute path, and ~/.cache otherwise",
     arguments: [
       (["XDG_CACHE_HOME": "/var/cache/me", "HOME": "/h"], "/var/cache/me"),
       (["HOME": "/h"], "/h/.cache"), (["XDG_CACHE_HOME": "", "HOME": "/h"], "/h/.cache"),

@@ -48,7 +48,7 @@ struct MirrorTests {
   }
 
   @Test(
-    "each failure has a reason and a fix",
+    "reports a reason and a fix for each type of download failure",
     arguments: [
       (TransferFailure.status(404), "returned HTTP 404"), (.status(403), "authentication"),
       (.status(503), "could not serve"), (.status(302), "unencrypted URL"),

@@ -205,7 +205,7 @@ struct ReleaseArtifactStoreTests {
     #expect(problem.remedy?.contains("artifacts: { folder: DIR }") == true)
   }
 
-  @Test("a cancelled caller returns at once, and the partial download is kept")
+  @Test("cancelling a download returns immediately and keeps the partial file")
   func cancelledDownload() async throws {
     let server = try ScratchServer { request in
       var reply = Reply.file(request.path == listPath ? checksumListText() : binary, for: request)
@@ -330,7 +330,7 @@ struct ReleaseArtifactStoreTests {
     #expect(try await makeStore(rebuilt).checksum(of: k3s) == sha256("rebuilt"))
   }
 
-  @Test("rejects names that could point outside the cache", arguments: ["../x", "a/b", "", ".x"])
+  @Test("rejects artifact names that could point outside the cache directory", arguments: ["../x", "a/b", "", ".x"])
   func unsafeNames(name: String) async throws {
     let server = try ScratchServer { .file(checksumListText(), for: $0) }
     for reference in [

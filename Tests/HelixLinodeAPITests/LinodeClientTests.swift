@@ -148,7 +148,7 @@ struct LinodeClientTests {
   }
 
   @Test(
-    "creates a machine with the interface type that the account allows",
+    "creates a machine with the network interface type that the account allows",
     arguments: [
       ("legacy_config_only", "legacy_config"),
       ("linode_default_but_legacy_config_allowed", "legacy_config"), ("linode_only", "linode"),
@@ -159,7 +159,7 @@ struct LinodeClientTests {
     #expect(linode.interfaces == ["burst-1 \(generation) helix-helix"])
   }
 
-  @Test("does not retry with another interface type after an unrelated error")
+  @Test("does not switch the network interface type when machine creation fails for another reason")
   func unrelatedRejection() async throws {
     try linode.injectFaults(["POST linode/instances 400"])
     await #expect(throws: Diagnostic.self) { try await createMachine("burst-1") }
@@ -185,7 +185,7 @@ struct LinodeClientTests {
   }
 
   @Test(
-    "checks an image's cloud-init support without the images scope",
+    "checks an image's cloud-init support even if the token lacks the images scope",
     arguments: [
       ("linode/debian12", "cloud-init"), ("linode/debian9", "no-cloud-init"),
       ("linode/debian99", "not-found"), ("private/1", "unverified"),
@@ -195,7 +195,7 @@ struct LinodeClientTests {
     #expect(try await client.answer(query) == #"{"support":"\#(support)"}"#)
   }
 
-  @Test("returns the exact regional price of a type, and rejects an unknown type")
+  @Test("returns the exact regional price of an instance type, and rejects an unknown type")
   func regionalPrice() async throws {
     #expect(try await client.type("g6-nanode-1", region: "eu-central").price == 7500)
     #expect(try await client.type("g6-nanode-1", region: "br-gru").price == 10_500)
@@ -217,7 +217,7 @@ struct LinodeClientTests {
     #expect(!linode.requests.joined().contains("canary0f"))
   }
 
-  @Test("distinguishes a missing scope from an invalid token")
+  @Test("distinguishes a token that lacks an OAuth scope from an invalid token")
   func missingScope() async throws {
     try Data("linodes:read_write".utf8).write(to: linode.state.appending(path: "scopes"))
     let why = await #expect(throws: Diagnostic.self) { try await createMachine("burst-1") }

@@ -137,7 +137,7 @@ struct LinodePoolsTests {
     #expect(!linode.k3sCalls.contains { $0.contains("delete") })
   }
 
-  @Test("deletes an orphaned node when cluster-autoscaler requests it")
+  @Test("deletes a node that has no machine when cluster-autoscaler requests it")
   func deletesOrphanedNode() async throws {
     try setNodes("burst-7 linode://7 Unknown burst")
     let pools = try makePools()
@@ -147,8 +147,8 @@ struct LinodePoolsTests {
     #expect(deletedNodes == ["burst-7"])
   }
 
-  /// Regression test: with cluster-autoscaler, a token for another account caused five machines to be created twice.
-  @Test("creates no machines while a node's machine is missing from Linode's list")
+  /// Regression test: an API token for another account made cluster-autoscaler duplicate five existing machines.
+  @Test("creates no machines while the Linode API does not list an existing node's machine")
   func tokenForAnotherAccount() async throws {
     let first = try makePools()
     try await first.refresh()
@@ -226,7 +226,7 @@ struct LinodePoolsTests {
   /// Regression test: a 900 MiB pod did not fit in any pool's node template.
   ///
   /// All memory is allocatable, because the k3s kubelet does not reserve any.
-  @Test("reports all memory of a template node as allocatable")
+  @Test("reports all memory as allocatable in a pool's node template")
   func templateMemoryIsAllocatable() async throws {
     let node = try await makePools().template(of: "burst")
     #expect(node.allocatable["memory"] == node.capacity["memory"])
@@ -254,7 +254,7 @@ struct LinodePoolsTests {
     #expect(linode.machines.isEmpty)
   }
 
-  @Test("shares one certificate among servers that start concurrently")
+  @Test("servers that start concurrently share one autoscaler TLS certificate")
   func sharesCertificate() async throws {
     let pools = try makePools()
     let pairs = try await withThrowingTaskGroup(of: TLSKeyPair.self) { group in
@@ -309,7 +309,7 @@ struct LinodePoolsTests {
     #expect(linode.machines == ["burst-1"])
   }
 
-  @Test("rejects the deletion of an unknown machine before the first refresh")
+  @Test("refuses to delete an unknown machine even before the machine list is first refreshed")
   func deletionBeforeRefresh() async throws {
     let pools = try makePools()
     let node = NodeReference(name: "burst-1", providerID: "linode://101")
@@ -317,7 +317,7 @@ struct LinodePoolsTests {
     #expect(!linode.k3sCalls.contains { $0.contains("delete") || $0.contains("patch") })
   }
 
-  @Test("deletes orphaned NotReady nodes after the grace period")
+  @Test("deletes a NotReady node once its machine has been missing for the grace period")
   func nodesWithoutMachines() async throws {
     try setNodes(
       """

@@ -46,7 +46,7 @@ struct BrokenConfigTests {
   }
 
   @Test(
-    "all errors are reported at once, each with its position",
+    "reports all SSH config errors together, each with its source location",
     arguments: [
       ("Usr ops", "1:1-3: unknown ssh option \"Usr\" · did you mean \"User\"?"),
       ("  Port\tmany # all", "1:8-4: \"many\" is not a valid port"),

@@ -100,7 +100,7 @@ struct BrokenPeerTests {
     _ = try await peerLink(settings).liveSession()
   }
 
-  @Test("closing the link after a cancelled login closes the pending connection")
+  @Test("closing a HostLink after a cancelled login closes the pending connection")
   func cancelledConnection() async throws {
     let open = ConnectionCounter()
     let listener = try Listener { peer in open.trackConnection { waitForDisconnect(of: peer) } }

@@ -17,7 +17,7 @@ struct CommandStreamsTests {
     Array(text.utf8).withUnsafeBytes { take($0) }
   }
 
-  @Test("allows input immediately when no password is set")
+  @Test("allows writing to stdin immediately when no sudo password is set")
   func withoutPassword() {
     #expect(makeStreams(password: nil).mayWriteInput)
   }
@@ -51,7 +51,7 @@ struct CommandStreamsTests {
     #expect(!streams.mayWriteInput)
   }
 
-  @Test("requires the end marker before reporting success")
+  @Test("reports success only if the command's wrapper script prints its end marker")
   func endMarker() throws {
     var streams = makeStreams(password: nil)
     feed("helix-x 42\nout\n") { streams.output.take($0) }

@@ -11,7 +11,7 @@ struct CompressionTests {
     Compression.Sample(level: level, ratio: ratio, rate: rate)
   }
 
-  @Test("chooses the level from the compression speed and the network speed")
+  @Test("chooses the compression level based on compression speed and network speed")
   func choosesLevel() {
     let text = [sample(1, 3.5, 120e6), sample(6, 4.5, 40e6)]
     let remaining = 200_000_000
@@ -32,7 +32,7 @@ struct CompressionTests {
     #expect(Compression.level(bandwidth: 10e6, remaining: 200_000_000, []) == nil)
   }
 
-  @Test("gzip decompresses concatenated members", arguments: Compression.levels)
+  @Test("gzip decompresses separately compressed chunks as one stream", arguments: Compression.levels)
   func concatenatedMembers(level: Int) throws {
     let folder = try ScratchFolder()
     let parts = [[], Array("hello\n".utf8), [UInt8](repeating: 7, count: 300_000)]
@@ -54,7 +54,7 @@ struct CompressionTests {
 
 @Suite("upload state")
 struct TransferStateTests {
-  @Test("retries are limited, and progress resets the limit")
+  @Test("limits upload retries, and resets the retry count when the upload makes progress")
   func retryPolicy() {
     var retryPolicy = RetryPolicy()
     let pauses = (0..<10).compactMap { _ in retryPolicy.nextDelay() }
@@ -78,7 +78,7 @@ struct TransferStateTests {
     #expect(UploadState("noise\n\n").decompressCommand == nil)
   }
 
-  @Test("caches recent pieces and rereads evicted pieces")
+  @Test("caches recently read file chunks and rereads evicted chunks from disk")
   func pieceCache() async throws {
     let folder = try ScratchFolder()
     let size = 64 * SharedFile.pieceSize
@@ -94,7 +94,7 @@ struct TransferStateTests {
     #expect(await file.readCount == 66)
   }
 
-  @Test("does not reuse the cache for a replaced file")
+  @Test("does not reuse cached chunks after the source file is replaced")
   func replacedFile() async throws {
     let folder = try ScratchFolder()
     let path = try folder.write("one", to: "file")

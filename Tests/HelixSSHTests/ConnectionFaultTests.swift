@@ -206,7 +206,7 @@ struct ConnectionFaultTests {
   }
 
   @Test(
-    "a flipped bit never produces a wrong result",
+    "a bit flipped in transit never produces a wrong command result",
     arguments: [FaultRelay.Direction.toClient, .toServer])
   func corruption(_ direction: FaultRelay.Direction) async throws {
     let offsets = try await measureStageOffsets()

@@ -105,7 +105,7 @@ struct HostKeyReviewTests {
     }
   }
 
-  @Test("the review does not contact a host whose key is already known")
+  @Test("the check for unknown host keys does not contact a host whose key is already known")
   func knownHostNotContacted() async throws {
     let events = EventLog()
     let provider = SSHShellProvider(local: server.local, report: events.add)

@@ -19,7 +19,7 @@ struct HostileDefenseTests {
     await link.close()
   }
 
-  @Test("closing the link fails a waiting command without reconnecting")
+  @Test("closing the connection fails a waiting command without reconnecting")
   func closeWhileWaiting() async throws {
     let link = peerLink(try HostileServer.shared.get().settings("silent-after-login"))
     _ = try await link.liveSession()
@@ -41,7 +41,7 @@ struct HostileDefenseTests {
     }
   }
 
-  @Test("memory stays bounded when a query's end marker line is never terminated")
+  @Test("memory stays bounded when no newline follows the end marker of a query's output")
   func unterminatedMarker() async {
     await #expect(processExitsWith: .success) {
       let server = try SSHServer()

@@ -164,7 +164,7 @@ struct HostilePeerTests {
     await link.close()
   }
 
-  @Test("times out when the channel window never opens, and keeps the link usable")
+  @Test("a command times out if the SSH channel window never opens, and later commands still run")
   func windowNeverOpened() async throws {
     let link = try link("window-never-opened")
     let input = RemoteInput.bytes([UInt8](repeating: 1, count: 8_000_000))
@@ -192,7 +192,7 @@ struct HostilePeerTests {
   }
 
   @Test(
-    "closing the link aborts a running command even if the server has stalled",
+    "closing the connection aborts a running command even if the server has stalled",
     arguments: ["silent-after-open", "silent-after-exec", "window-never-opened"])
   func close(_ scenario: String) async throws {
     let events = EventLog()

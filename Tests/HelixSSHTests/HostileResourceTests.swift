@@ -64,9 +64,9 @@ struct HostileResourceTests {
     await #expect(processExitsWith: .success) {
       let hostile = try HostileServer()
       let server = try SSHServer(config: ["MaxStartups 1000", "LogLevel QUIET"])
-      try await breakConnections(hostile, server, count: 100)
+      try await openFailingConnections(hostile, server, count: 100)
       let before = try await settledFootprint(atMost: 0)
-      try await breakConnections(hostile, server, count: 200)
+      try await openFailingConnections(hostile, server, count: 200)
       let after = try await settledFootprint(atMost: before.descriptors)
       #expect(after.descriptors <= before.descriptors)
       #expect(after.threads <= before.threads + 4)
@@ -76,7 +76,7 @@ struct HostileResourceTests {
   }
 }
 
-/// Runs a flooding scenario and expects bounded memory growth.
+/// Runs a scenario in which the server floods the client, and expects bounded memory growth.
 func expectBoundedMemory(_ scenario: String) async throws {
   let hostile = try HostileServer()
   let honest = peerLink(try hostile.settings("honest"))
@@ -103,7 +103,7 @@ func baselineMemory(_ link: HostLink) async throws -> Int {
 }
 
 /// Opens `count` connections that fail, cycling through the failure scenarios.
-private func breakConnections(
+private func openFailingConnections(
   _ hostile: HostileServer, _ server: SSHServer, count: Int
 ) async throws {
   let scenarios = [

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("inventory arguments for OpenSSH")
 struct InventoryArgumentsTests {
-  @Test("removes conflicting arguments and preserves the order of the rest")
+  @Test("removes -J and verbosity flags from ssh arguments, and keeps the rest in order")
   func filtering() {
     let call = [
       "-o", "ProxyJump=a", "-J", "b", "-Jc", "-qv", "-Cq", "-i", "q", "-p22", "-4qlops", "--",

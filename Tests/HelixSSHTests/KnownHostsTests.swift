@@ -44,7 +44,7 @@ struct KnownHostsTests {
   }
 
   @Test(
-    "an entry without a port trusts a matching key, and leaves any other key unknown, not changed")
+    "with a portless known_hosts entry, a matching key is trusted and any other key is reported as unknown")
   func entryWithoutPort() throws {
     let answer = knownHosts.lookUp(for: "[alpha.example.com]:22022", portless: "alpha.example.com")
     #expect(answer.keys.isEmpty)

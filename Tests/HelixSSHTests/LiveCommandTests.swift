@@ -219,7 +219,7 @@ struct LiveCommandTests {
     await provider.closeAll()
   }
 
-  @Test("rejects a command that does not fit in one packet")
+  @Test("rejects a command that does not fit in one SSH packet")
   func longCommand() async throws {
     let shell = try await provider.shell(to: server.host())
     let error = await #expect(throws: Diagnostic.self) {

@@ -52,7 +52,7 @@ struct LiveConfigTests {
     #expect(error?.summary == "cannot resolve \"elsewhere.invalid\"")
   }
 
-  @Test("a key file must exist if set in the inventory, but is optional in ssh_config")
+  @Test("a missing key file is an error if the inventory names it, but not if ssh_config does")
   func missingKeys() async throws {
     let server = try SSHServer()
     try writeSSHConfig(server, ["IdentityFile ~/nowhere", "IdentityFile \(server.userKey)"])

@@ -82,7 +82,7 @@ struct LivePasswordTests {
   }
 
   @Test(
-    "completes two required authentication methods in the server's order",
+    "completes two authentication methods in the order that the server requires",
     arguments: [
       "publickey,password", "password,publickey", "publickey,keyboard-interactive",
       "keyboard-interactive,publickey",

@@ -18,7 +18,7 @@ struct LiveQueryTests {
     server.log.components(separatedBy: "Starting session: command").count - 1
   }
 
-  @Test("runs sequential queries in one shell without sharing state")
+  @Test("runs sequential queries in one remote shell and isolates them from each other")
   func queriesShareShell() async throws {
     let server = try SSHServer()
     let provider = SSHShellProvider(local: server.local)

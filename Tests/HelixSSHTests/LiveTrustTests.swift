@@ -228,7 +228,7 @@ struct LiveTrustTests {
     #expect(try await connect(server.host(key: key), agent: agent.socket) == "in\n")
   }
 
-  @Test("thirty logins share one agent")
+  @Test("thirty logins share one ssh-agent")
   func busyAgent() async throws {
     let agent = try LocalAgent(in: server.folder)
     try agent.add(server.userKey)
@@ -248,7 +248,7 @@ struct LiveTrustTests {
     }
   }
 
-  @Test("lists both sides' algorithms when negotiation fails")
+  @Test("lists the client's and the server's algorithms when negotiation fails")
   func noCommonAlgorithm() async throws {
     // helix-infra never requests these algorithms, whichever version of libssh2 it uses.
     let server = try SSHServer(config: ["Ciphers aes256-cbc"])

@@ -14,7 +14,8 @@ struct LoginShellTests {
     String(decoding: Array<UInt8>(1...127), as: UTF8.self)
     + #"a\\b \' !! !$ $(id) ü€😀"# + "'\u{301}\\\n\r\n."
 
-  @Test("commands, queries and uploads arrive unchanged", arguments: shells, TransportChoice.both)
+  @Test(
+    "commands, queries and uploads pass through each login shell unchanged", arguments: shells, TransportChoice.both)
   func dataArrivesUnchanged(loginShell: String, transport: TransportChoice) async throws {
     let sudo = try FakeSudo(password: "secret")
     let server = try SSHServer(

@@ -30,7 +30,7 @@ struct OpenSSHSessionTests {
     await provider.closeAll()
   }
 
-  @Test("twenty concurrent commands share one master", arguments: [10, 2])
+  @Test("twenty concurrent commands share one ControlMaster process", arguments: [10, 2])
   func manyCommands(sessions: Int) async throws {
     let server = try SSHServer(config: ["MaxSessions \(sessions)"])
     let shell = try await shell(server)
@@ -91,7 +91,7 @@ struct OpenSSHSessionTests {
     }
   }
 
-  @Test("reports a killed master, and starts a new master for the next command")
+  @Test("reports a killed ControlMaster process, and starts a new one for the next command")
   func killedMaster() async throws {
     let shell = try await shell()
     let mark = server.folder.file("begun")
@@ -131,7 +131,7 @@ struct OpenSSHSessionTests {
     }
   }
 
-  @Test("stops the master and removes its directory when the parent process dies")
+  @Test("stops the ControlMaster process and removes its directory when the parent process dies")
   func orphanedMaster() async throws {
     let folder = try ScratchFolder()
     let settings = try SSHSettings(

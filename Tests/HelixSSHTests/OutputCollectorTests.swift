@@ -11,7 +11,7 @@ struct OutputCollectorTests {
     return collector
   }
 
-  @Test("collects the output after the marker line, regardless of chunk boundaries")
+  @Test("collects command output after the start marker, regardless of chunk boundaries")
   func arbitraryChunkBoundaries() {
     let text = "noise\nmore mark 42\nout\nput"
     for first in 0...text.count {
@@ -31,7 +31,7 @@ struct OutputCollectorTests {
     #expect(!collect(["mark 1\nabcd"], limit: 4).isTruncated)
   }
 
-  @Test("treats all output as login noise when the marker is missing")
+  @Test("attributes all output to the login shell when the command's start marker is missing")
   func missingMarker() {
     let flood = collect(Array(repeating: String(repeating: "x", count: 1000) + "\n", count: 200))
     #expect(flood.markerPayload == nil)
@@ -40,7 +40,7 @@ struct OutputCollectorTests {
     #expect(collect(["\u{1B}[31mred"]).noiseLines == ["\u{FFFD}[31mred"])
   }
 
-  @Test("omits a long line of login output instead of truncating it")
+  @Test("omits a long line of login shell output instead of truncating it")
   func longLoginLine() {
     let line = String(repeating: "x", count: 390) + "s3cr3t-s3cr3t-s3cr3t"
     #expect(collect(["\(line)\nshort\n"]).noiseLines == ["(a line of 410 bytes)", "short"])

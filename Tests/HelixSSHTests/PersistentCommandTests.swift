@@ -6,7 +6,7 @@ import Testing
 @testable import HelixSSH
 
 @Suite(
-  "commands over a persistent master", .tags(.live),
+  "commands over a persistent SSH connection", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(3)))
 struct PersistentCommandTests {
   let server: SSHServer
@@ -56,7 +56,7 @@ struct PersistentCommandTests {
     #expect(await eventually { FileManager.default.fileExists(atPath: mark) })
   }
 
-  @Test("passes input, output, exit statuses and uploads through the master unchanged")
+  @Test("passes input, output, exit statuses and uploads through a persistent connection unchanged")
   func streams() async throws {
     let run = runs.start(server)
     let shell = try await run.shell(to: server.host())
@@ -104,7 +104,7 @@ struct PersistentCommandTests {
     try await closeRunAndConnections(run)
   }
 
-  @Test("a command waits while another run uses all of the master's sessions")
+  @Test("a command waits while another run uses all sessions of the shared connection")
   func sharedSessions() async throws {
     let server = try SSHServer(config: ["MaxSessions 1"])
     let host = try server.host()

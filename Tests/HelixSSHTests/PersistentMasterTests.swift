@@ -6,7 +6,7 @@ import Testing
 @testable import HelixSSH
 
 @Suite(
-  "persistent masters", .tags(.live),
+  "persistent SSH connections", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(3)))
 struct PersistentMasterTests {
   let server: SSHServer
@@ -45,7 +45,7 @@ struct PersistentMasterTests {
     try await runs.connections().closeAll()
   }
 
-  @Test("recreates a record file that is deleted while the login waits for the lock")
+  @Test("recreates a connection's metadata file if it is deleted while a login waits to lock it")
   func recordRemovedDuringLogin() async throws {
     let host = try server.host()
     try await runs.complete(runs.start(server), on: host)
@@ -76,7 +76,7 @@ struct PersistentMasterTests {
     }
   }
 
-  @Test("a master expires only after the run has ended")
+  @Test("a persistent connection expires only after the run that uses it has ended")
   func expiry() async throws {
     let run = runs.start(server, keep: .seconds(3))
     let shell = try await run.shell(to: server.host())
@@ -87,7 +87,7 @@ struct PersistentMasterTests {
     #expect(try await eventually { try await runs.connections().list().isEmpty })
   }
 
-  @Test("replaces a master that was killed")
+  @Test("reconnects after the ControlMaster process is killed")
   func killedMaster() async throws {
     let run = runs.start(server)
     let shell = try await run.shell(to: server.host())
@@ -113,7 +113,7 @@ struct PersistentMasterTests {
     #expect(error?.summary == "the host key is revoked")
   }
 
-  @Test("a login with invalid credentials or host keys cannot reuse an existing master")
+  @Test("a login with invalid credentials or host keys cannot reuse a persistent connection")
   func refusedLogins() async throws {
     let good = try server.host()
     try await runs.complete(runs.start(server), on: good)
@@ -136,7 +136,7 @@ struct PersistentMasterTests {
     try await runs.connections().closeAll()
   }
 
-  @Test("starts a separate master when the host key policy, duration or route differs")
+  @Test("opens a separate connection when the host key policy, ControlPersist time or route differs")
   func separateMasters() async throws {
     let host = try server.host()
     #expect(try await runs.complete(runs.start(server), on: host) == 1)
@@ -207,7 +207,7 @@ struct PersistentMasterTests {
     try await runs.connections().closeAll()
   }
 
-  @Test("a ProxyCommand can still write to stderr after its run has ended")
+  @Test("a ProxyCommand can still write to stderr after the run that started it has ended")
   func proxyLogsLater() async throws {
     let directory = server.folder.path
     let proxy = try server.folder.write(
@@ -240,7 +240,7 @@ struct PersistentMasterTests {
     #expect(!server.log.contains("Accepted"))
   }
 
-  @Test("closing all connections also stops the daemon of an earlier release")
+  @Test("closing all connections also stops the connection daemon of an older helix-infra version")
   func stopsLegacyDaemon() async throws {
     let path = try runs.connections().prepareDirectory() + "/0123456789abcdef.sock"
     let listener = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
@@ -262,7 +262,7 @@ struct PersistentMasterTests {
       return Array(bytes.prefix(max(0, count)))
     }
     try await runs.connections().closeAll()
-    // Expect the stop frame that `connections --close` sent to the daemon in release 4621a412.
+    // Expect the same stop request that `connections --close` sent to the daemon at commit 4621a412.
     #expect(try await received == [0, 0, 0, 5, 7, 0, 0, 0, 1])
   }
 }

@@ -70,7 +70,7 @@ struct PersistentShellScriptTests {
     #expect(output == text.dropFirst(11).dropLast() + "\nm 0\ndone\nn 0\n")
   }
 
-  @Test("finds the end marker regardless of chunk boundaries", arguments: 1...12)
+  @Test("finds the end marker of a query's output regardless of chunk boundaries", arguments: 1...12)
   func chunkedEndMarker(size: Int) {
     let stream = Array("\nhelix-\nhelix-x\n\n\nhelix-mark 17\n".utf8)
     var reader = QueryOutputReader(mark: "helix-mark", limit: 1000)
@@ -82,7 +82,7 @@ struct PersistentShellScriptTests {
     #expect(reader.collector.text == "\nhelix-\nhelix-x\n\n")
   }
 
-  @Test("does not rescan data when the marker line is never terminated")
+  @Test("does not rescan query output when no newline follows the end marker")
   func unterminatedMarker() {
     var reader = QueryOutputReader(mark: "m", limit: 100)
     Array("\nm ".utf8).withUnsafeBytes { reader.take($0) }

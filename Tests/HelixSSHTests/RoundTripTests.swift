@@ -38,7 +38,7 @@ struct RoundTripTests {
     #expect(zip(roundTrips, limits).allSatisfy { $0 <= $1 }, "\(roundTrips) exceeds \(limits)")
   }
 
-  /// The query is sent on stdin, like the script that `plan` runs, which contains a secret key.
+  /// The query is sent on stdin to match `plan`, whose script contains a secret key.
   ///
   /// This costs an extra round trip, but our login needs fewer round trips than OpenSSH's login.
   @Test("logging in and running a query takes no more round trips than OpenSSH")

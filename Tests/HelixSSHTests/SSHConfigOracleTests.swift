@@ -19,7 +19,7 @@ struct SSHConfigOracleTests {
     }
   }
 
-  @Test("loads at least 130 fixture cases")
+  @Test("the ssh_config fixtures contain at least 130 test cases")
   func fixtureCount() {
     #expect(SSHConfigCase.all.count >= 130)
   }

@@ -70,7 +70,7 @@ struct SSHConfigTests {
   }
 
   @Test(
-    "OpenSSH resolves the generated arguments to the same settings",
+    "OpenSSH resolves the generated ssh arguments to the same settings as helix-infra",
     .enabled(if: SSHClient.isAvailable, "ssh is not installed"))
   func openSSHArguments() throws {
     let key = try folder.write("", to: "a \"50% key\\")
@@ -108,7 +108,7 @@ struct SSHConfigTests {
     #expect(error?.all.first?.location?.file == "hosts.yaml")
   }
 
-  @Test("config files can change host key checking but cannot disable it")
+  @Test("SSH config files can change the host key policy but cannot disable host key checking")
   func policies() throws {
     try writeUserConfig(
       """
@@ -235,7 +235,7 @@ extension SSHConfigTests {
     #expect(try settings { $0.transport = .libssh2 }.transport == .libssh2)
   }
 
-  @Test("files are read once for all hosts")
+  @Test("reads each SSH config file only once for all hosts")
   func readOnce() throws {
     try writeUserConfig("Port 1\n")
     let files = ConfigFileCache()

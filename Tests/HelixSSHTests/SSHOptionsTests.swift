@@ -78,7 +78,7 @@ struct SSHOptionsTests {
     #expect(try self.settings("-la;-lb").user == "a")
   }
 
-  @Test("reads the user and home from passwd, and uses HOME only for Ansible paths")
+  @Test("reads the user and home directory from passwd, and uses HOME only for paths in Ansible variables")
   func localUser() throws {
     let variables = ["USER": "alice", "LOGNAME": "alice", "HOME": "/github/home"]
     let user = LocalUser.of { variables[$0] }

@@ -35,7 +35,7 @@ struct SharedTaskTests {
     return tasks
   }
 
-  @Test("runs once for concurrent callers, and again for a later caller")
+  @Test("a shared task runs once for concurrent callers, and again for a later caller")
   func runsOnce() async throws {
     let counter = Counter()
     let tasks = try await startCallers(counter, 10)
@@ -44,7 +44,7 @@ struct SharedTaskTests {
     #expect(try await counter.number() == 2)
   }
 
-  @Test("propagates an error to all callers")
+  @Test("a shared task propagates its error to all callers")
   func failure() async throws {
     let counter = Counter()
     let tasks = try await startCallers(counter, 10)
@@ -53,7 +53,7 @@ struct SharedTaskTests {
     #expect(await counter.runCount == 1)
   }
 
-  @Test("keeps running after one caller cancels, until the task itself is cancelled")
+  @Test("cancelling a caller does not stop a shared task, but cancelling the task does")
   func cancellation() async throws {
     let counter = Counter()
     let tasks = try await startCallers(counter, 2)

@@ -48,7 +48,7 @@ struct SudoTests {
   }
 
   @Test(
-    "a wrong password causes only one failed attempt across all hosts",
+    "a wrong sudo password causes only one failed attempt across all hosts",
     arguments: TransportChoice.both)
   func wrongPassword(transport: TransportChoice) async throws {
     let machines = try [nil, "right", "right", "right"].map { try Machine(password: $0) }
@@ -117,7 +117,7 @@ struct SudoTests {
     }
   }
 
-  @Test("a PerSourcePenalties rejection is not reported as a wrong port")
+  @Test("does not report a wrong port when sshd rejects a connection because of PerSourcePenalties")
   func perSourcePenalty() throws {
     let server = try SSHServer()
     let settings = try SSHSettings(server.host(), local: server.local, policy: .strict)

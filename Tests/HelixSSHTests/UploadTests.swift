@@ -101,7 +101,7 @@ struct UploadTests {
     #expect(relay.bytesSent[0] < block + 300_000)
   }
 
-  @Test("replaces a remote file that is not a prefix of the source")
+  @Test("replaces a remote file whose content does not match the start of the source file")
   func mismatchedPrefix() async throws {
     let fixture = try UploadFixture(random: 2 * block + 5)
     let server = try SSHServer()
@@ -116,7 +116,7 @@ struct UploadTests {
     #expect(fixture.destinationFileNames == ["it's here.part"])
   }
 
-  @Test("a stale writer from an earlier connection cannot corrupt the upload")
+  @Test("a remote process left over from an earlier connection cannot corrupt the upload")
   func staleWriter() async throws {
     let fixture = try UploadFixture(random: 4 * block)
     try fixture.writeDestination(fixture.bytes.prefix(block + 99))

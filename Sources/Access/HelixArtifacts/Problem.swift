@@ -32,7 +32,7 @@ enum Problem {
         + " checksum list \(shellQuoted(list)) and run the command again")
   }
 
-  static func notListed(
+  static func missingChecksum(
     _ artifact: ArtifactReference, in shown: String, files: [String]
   ) -> Diagnostic {
     Diagnostic(
@@ -41,7 +41,7 @@ enum Problem {
       remedy: suggestion(for: artifact.file, among: files))
   }
 
-  static func malformedList(_ shown: String, line: Int) -> Diagnostic {
+  static func malformedChecksumList(_ shown: String, line: Int) -> Diagnostic {
     Diagnostic(
       "\(shown) is not a valid checksum list",
       reason: "line \(line) does not have the form \"<sha256>  <file>\"",

@@ -138,7 +138,7 @@ extension ReleaseArtifactStore {
     do {
       return try ChecksumList(text ?? "")
     } catch {
-      throw Problem.malformedList(shown, line: error.line)
+      throw Problem.malformedChecksumList(shown, line: error.line)
     }
   }
 
@@ -146,7 +146,7 @@ extension ReleaseArtifactStore {
     of artifact: ArtifactReference, in list: ChecksumList, shown: String
   ) throws(Diagnostic) -> String {
     guard let sum = list[artifact.file] else {
-      throw Problem.notListed(artifact, in: shown, files: list.files)
+      throw Problem.missingChecksum(artifact, in: shown, files: list.files)
     }
     return sum
   }

@@ -10,12 +10,12 @@ struct KnownMachines: Sendable {
   /// The desired pool sizes that are stored in the cluster.
   var sizes: [String: Int]
   /// The IDs of machines that are being deleted, though Linode may still list them.
-  private(set) var leavingIDs: Set<Int>
+  private(set) var idsMarkedForDeletion: Set<Int>
   /// The nodes of all pools.
   private let nodes: [PoolNode]
   /// The nodes that have no machine in Linode's instance list.
   ///
-  /// Such a machine was deleted manually or belongs to another account.
+  /// The machine of such a node was deleted manually or belongs to another account.
   private(set) var orphanedNodes: [PoolNode]
 
   struct PoolNode: Sendable {
@@ -39,13 +39,13 @@ struct KnownMachines: Sendable {
     self.machines = machines
     self.takenNames = takenNames
     self.sizes = sizes
-    self.leavingIDs = leaving.intersection(machines.map(\.id))
+    self.idsMarkedForDeletion = leaving.intersection(machines.map(\.id))
     self.nodes = nodes
     orphanedNodes = nodes.filter { !listed.contains($0.id) }
   }
 
   func isLeaving(_ machine: LinodeMachine) -> Bool {
-    machine.isLeaving || leavingIDs.contains(machine.id)
+    machine.isLeaving || idsMarkedForDeletion.contains(machine.id)
   }
 
   func members(of pool: String) -> [LinodeMachine] {
@@ -87,8 +87,8 @@ struct KnownMachines: Sendable {
     machines.append(machine)
   }
 
-  mutating func setLeaving(_ machine: LinodeMachine, _ isLeaving: Bool) {
-    if isLeaving { leavingIDs.insert(machine.id) } else { leavingIDs.remove(machine.id) }
+  mutating func setMarkedForDeletion(_ machine: LinodeMachine, _ isLeaving: Bool) {
+    if isLeaving { idsMarkedForDeletion.insert(machine.id) } else { idsMarkedForDeletion.remove(machine.id) }
   }
 }
 
@@ -108,7 +108,7 @@ struct AbsenceTracker<ID: Hashable> {
   /// An item is overdue once it has been missing for `gracePeriod` and in at least two consecutive calls.
   mutating func overdueItems(_ missing: [ID]) -> [ID] {
     let now = ContinuousClock.now
-    // Restart the timers if the previous call was long ago. The items may have been present in the meantime.
+    // Restart the grace periods if the previous call was long ago, because the items may have reappeared in between.
     if now - lastUpdateTime > .seconds(120) { missingSince = [:] }
     lastUpdateTime = now
     let before = missingSince

@@ -9,10 +9,10 @@ internal import HelixModel
 struct LinodeHTTP: Sendable {
   /// The maximum number of attempts for a request that fails with a server error.
   ///
-  /// If there is no response, `attemptsWithoutResponse` applies instead. Both limits are low enough for
+  /// If there is no response, `maximumAttemptsWithoutResponse` applies instead. Both limits are low enough for
   /// cluster-autoscaler to receive the actual error within its 30 s timeout.
   private static let maximumAttempts = 4
-  private static let attemptsWithoutResponse = 2
+  private static let maximumAttemptsWithoutResponse = 2
   /// The maximum total retry delay of one request, in seconds.
   ///
   /// After a 429 or "Linode busy." response, the number of retries is not limited, because large pools exceed the rate
@@ -61,7 +61,7 @@ struct LinodeHTTP: Sendable {
       do {
         (data, response) = try await sendOnce(request)
       } catch let refusal as LinodeAPIError {
-        guard request.isIdempotent, attempt < Self.attemptsWithoutResponse else { throw refusal }
+        guard request.isIdempotent, attempt < Self.maximumAttemptsWithoutResponse else { throw refusal }
         try await Task.sleep(for: .seconds(Self.backoff(attempt)))
         continue
       }

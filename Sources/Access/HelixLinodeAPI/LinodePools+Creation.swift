@@ -10,19 +10,19 @@ extension LinodePools {
     failures = failures.filter { ContinuousClock.now - $0.value.time < Self.retryDelay }
     guard creationTasks[name] == nil, nextMachineName(of: pool) != nil else { return }
     creationTasks[name] = Task {
-      await createPending(of: pool)
+      await createPendingMachines(of: pool)
       creationTasks[name] = nil
     }
   }
 
-  /// Whether scaling is paused because the cluster has moved to another site.
+  /// Whether scaling is paused because a marker file indicates that another site is active.
   ///
-  /// Also true if the marker file is unreadable. Stopping k3s is not enough to prevent new machines. The site check
-  /// evicts all pods before it stops k3s, and the evictions trigger a scale-up. A creation task that is already running
-  /// does not need the Kubernetes API.
+  /// Also true if the marker file is unreadable. The pause is needed because stopping k3s on an inactive site does not
+  /// prevent new machines. The site check evicts all pods first, which triggers a scale-up, and a running creation task
+  /// continues without the Kubernetes API.
   var isPaused: Bool {
     do throws(SystemError) {
-      return try LocalFile.read(movedMarkerPath)?.isEmpty == false
+      return try LocalFile.read(inactiveSiteMarkerPath)?.isEmpty == false
     } catch {
       return true
     }
@@ -30,14 +30,14 @@ extension LinodePools {
 
   /// Returns the name of the next machine to create; nil while pools are paused.
   ///
-  /// Also returns nil while any node's machine is missing from Linode's list. The token may belong to another account,
-  /// in which case every machine would be created and billed a second time.
+  /// Also returns nil while any node's machine is missing from Linode's list. A missing machine can mean that the API
+  /// token belongs to another account, in which case every machine would be created and billed a second time.
   private func nextMachineName(of pool: PoolConfiguration.Pool) -> String? {
     guard let knownMachines, knownMachines.orphanedNodes.isEmpty, !isPaused else { return nil }
     return knownMachines.pendingNames(pool).first { failures[$0] == nil }
   }
 
-  private func createPending(of pool: PoolConfiguration.Pool) async {
+  private func createPendingMachines(of pool: PoolConfiguration.Pool) async {
     let name = pool.template.pool
     do throws(NodeGroupError) {
       let userData = try await userData(of: name)

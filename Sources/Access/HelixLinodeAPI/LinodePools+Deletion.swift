@@ -6,7 +6,7 @@ extension LinodePools {
   /// Deletes machines and their nodes.
   public func delete(_ nodes: [NodeReference], from group: String) async throws(NodeGroupError) {
     let pool = try pool(group)
-    try await waitForFirstRead()
+    try await loadMachinesIfNeeded()
     let leaving = try await serialized { (pools) throws(NodeGroupError) in
       try await pools.markForDeletion(nodes, pool)
     }
@@ -38,7 +38,7 @@ extension LinodePools {
     var leaving: [Member] = []
     var cancelled: [String] = []
     for node in nodes {
-      if let machine = pending.first(where: { node.isUnregistered(Self.pendingID($0)) }) {
+      if let machine = pending.first(where: { node.isUnregistered(Self.placeholderProviderID($0)) }) {
         cancelled.append(machine)
       } else {
         leaving.append(try member(node, of: pool.template.pool, in: known, listed))
@@ -50,7 +50,7 @@ extension LinodePools {
     let size = max(0, known.targetSize(pool) - counted - cancelled.count)
     // Save the size before marking the machines. Otherwise they would count as missing and be recreated.
     try await saveSize(size, of: pool)
-    for machine in machines { setLeaving(machine, true) }
+    for machine in machines { setMarkedForDeletion(machine, true) }
     for id in lost { self.knownMachines?.remove(orphanedNode: id) }
     // Clear the failures of cancelled machines, so that a later request can retry their creation.
     for machine in cancelled { failures[machine] = nil }
@@ -85,7 +85,7 @@ extension LinodePools {
       do {
         try await client.deleteMachine(machine.id)
       } catch {
-        setLeaving(machine, false)
+        setMarkedForDeletion(machine, false)
         throw unavailableError(error)
       }
       deletedIDs.insert(machine.providerID)
@@ -113,9 +113,9 @@ extension LinodePools {
     return (answer ?? nil).map { String(decoding: $0, as: UTF8.self).hasPrefix("here") } ?? true
   }
 
-  private func setLeaving(_ machine: LinodeMachine, _ isLeaving: Bool) {
+  private func setMarkedForDeletion(_ machine: LinodeMachine, _ isLeaving: Bool) {
     if isLeaving { deletingIDs.insert(machine.id) } else { deletingIDs.remove(machine.id) }
-    knownMachines?.setLeaving(machine, isLeaving)
+    knownMachines?.setMarkedForDeletion(machine, isLeaving)
   }
 
   /// Deletes machines that did not join the cluster in time, so that their pools create replacements.
@@ -131,7 +131,7 @@ extension LinodePools {
       log(
         "replacing \(machine.name), which did not join the cluster in time; its Linode"
           + " console shows the cause")
-      setLeaving(machine, true)
+      setMarkedForDeletion(machine, true)
       do throws(NodeGroupError) {
         try await delete(Member(machine: machine, node: nil))
       } catch {
@@ -162,6 +162,6 @@ private struct Member: Sendable {
   let machine: LinodeMachine?
   /// The node's name.
   let node: String?
-  /// The node's provider ID, set only if its machine is missing from Linode's list.
+  /// The node's provider ID, set only if the Linode API does not list its machine.
   var orphanedProviderID: String?
 }

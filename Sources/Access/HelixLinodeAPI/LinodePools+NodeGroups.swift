@@ -20,11 +20,11 @@ extension LinodePools {
 
   /// Returns a node's group, or nil if the node does not belong to a group.
   public func group(of node: NodeReference) async -> NodeGroup? {
-    try? await waitForFirstRead()
+    try? await loadMachinesIfNeeded()
     let name =
       knownMachines?.pool(of: node.providerID)
       ?? configuration.pools.first { pool in
-        knownMachines?.pendingNames(pool).contains { Self.pendingID($0) == node.providerID }
+        knownMachines?.pendingNames(pool).contains { Self.placeholderProviderID($0) == node.providerID }
           ?? false
       }?.template.pool
     return configuration.pools.first { $0.template.pool == name }?.group
@@ -32,7 +32,7 @@ extension LinodePools {
 
   public func instances(of group: String) async throws(NodeGroupError) -> [GroupInstance] {
     let pool = try pool(group)
-    try await waitForFirstRead()
+    try await loadMachinesIfNeeded()
     let known = try machines()
     let existing = known.machines.filter { $0.pool == group }.map { machine in
       GroupInstance(
@@ -46,14 +46,14 @@ extension LinodePools {
       }
       + known.pendingNames(pool).map { name in
         GroupInstance(
-          id: Self.pendingID(name), state: .creating, failure: failures[name]?.instance)
+          id: Self.placeholderProviderID(name), state: .creating, failure: failures[name]?.instance)
       }
   }
 
   /// Returns the desired size of a group, including machines that are still being created.
   public func targetSize(of group: String) async throws(NodeGroupError) -> Int {
     let pool = try pool(group)
-    try await waitForFirstRead()
+    try await loadMachinesIfNeeded()
     return try machines().targetSize(pool)
   }
 
@@ -64,7 +64,7 @@ extension LinodePools {
       throw NodeGroupError(
         .unavailable, "scaling is paused because the cluster has moved to another site")
     }
-    try await waitForFirstRead()
+    try await loadMachinesIfNeeded()
     try await serialized { (pools) throws(NodeGroupError) in
       if let node = try pools.machines().orphanedNodes.first { throw Self.unlistedNodeError(node) }
       let size = try pools.machines().targetSize(pool) + count
@@ -81,7 +81,7 @@ extension LinodePools {
   /// Cancels the creation of machines that do not exist yet.
   public func decreaseTarget(of group: String, by count: Int) async throws(NodeGroupError) {
     let pool = try pool(group)
-    try await waitForFirstRead()
+    try await loadMachinesIfNeeded()
     try await serialized { (pools) throws(NodeGroupError) in
       let known = try pools.machines()
       let size = known.targetSize(pool) - count

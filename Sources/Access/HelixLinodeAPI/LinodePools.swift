@@ -22,7 +22,7 @@ public actor LinodePools {
   /// The path of the marker file that indicates another site is active.
   ///
   /// The file is written by a failover or by the server's site check.
-  let movedMarkerPath: String
+  let inactiveSiteMarkerPath: String
   let configuration: PoolConfiguration
   let caHash: String
   let client: LinodeClient
@@ -73,15 +73,15 @@ public actor LinodePools {
     log: @escaping @Sendable (String) -> Void
   ) throws(NodeGroupError) {
     self.directory = directory
-    self.movedMarkerPath = movedMarker
+    self.inactiveSiteMarkerPath = movedMarker
     nodesWithoutMachine = AbsenceTracker(gracePeriod: grace)
     machinesWithoutNode = AbsenceTracker(gracePeriod: joinLimit)
     self.log = log
     cluster = PoolCluster(environment: environment)
     configuration = try PoolConfiguration.read(from: directory)
     caHash = String(
-      decoding: try PoolConfiguration.trimmedContents(in: "\(directory)/cluster"), as: UTF8.self)
-    let token = SecretValue(try PoolConfiguration.trimmedContents(in: "\(directory)/token"))
+      decoding: try PoolConfiguration.bytesWithoutWhitespace(in: "\(directory)/cluster"), as: UTF8.self)
+    let token = SecretValue(try PoolConfiguration.bytesWithoutWhitespace(in: "\(directory)/token"))
     do throws(Diagnostic) {
       client = try LinodeClient(environment: environment, token: token)
     } catch {
@@ -101,8 +101,8 @@ extension LinodePools {
 
   /// Waits until the machine list has been loaded for the first time.
   ///
-  /// This is needed at startup, because cluster-autoscaler 1.29 exits if a node has no group.
-  func waitForFirstRead() async throws(NodeGroupError) {
+  /// Without the list, no node can be mapped to its group, and cluster-autoscaler 1.29 exits if a node has no group.
+  func loadMachinesIfNeeded() async throws(NodeGroupError) {
     guard knownMachines == nil else { return }
     try await serialized { (pools) throws(NodeGroupError) in
       if pools.knownMachines == nil { try await pools.reloadMachines() }
@@ -167,7 +167,7 @@ extension LinodePools {
   }
 
   /// Returns the placeholder provider ID of a machine that does not exist yet.
-  static func pendingID(_ name: String) -> String { "linode://\(name)" }
+  static func placeholderProviderID(_ name: String) -> String { "linode://\(name)" }
 
   func saveSize(
     _ size: Int, of pool: PoolConfiguration.Pool

@@ -69,7 +69,7 @@ package struct LinodeMachine: Hashable, Sendable, Encodable {
 
   package var isLeaving: Bool { status == "deleting" }
 
-  /// Returns a shortened CA hash that fits in a tag and still identifies the cluster.
+  /// Returns a shortened CA hash that fits in a Linode tag and still identifies the cluster.
   package static func caHashPrefix(_ caHash: String) -> String {
     String(Substring(caHash.utf8.prefix(32)))
   }

@@ -17,7 +17,7 @@ public struct NodeReference: Hashable, Sendable {
     self.providerID = providerID
   }
 
-  /// Returns whether this reference is the unregistered machine with the given provider ID.
+  /// Returns whether this reference identifies the given machine, which has not registered as a node.
   ///
   /// cluster-autoscaler uses the provider ID as the name of an unregistered machine.
   func isUnregistered(_ id: String) -> Bool { providerID == id && name == id }

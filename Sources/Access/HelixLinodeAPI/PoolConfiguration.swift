@@ -30,7 +30,7 @@ struct PoolConfiguration: Decodable {
   }
 
   /// Returns the contents of a file without whitespace and control characters.
-  static func trimmedContents(in path: String) throws(NodeGroupError) -> [UInt8] {
+  static func bytesWithoutWhitespace(in path: String) throws(NodeGroupError) -> [UInt8] {
     try bytes(of: path).filter { $0 > UInt8(ascii: " ") }
   }
 

@@ -1,7 +1,7 @@
 /// The desired sizes of the pools, stored in a ConfigMap so that all servers and helix-infra agree.
 package enum PoolSizes {
   package static let name = "helix-infra-pools"
-  /// The label that names a node's pool.
+  /// The key of the node label whose value is the pool name.
   package static let label = "helix.infra/pool"
   /// The placeholder for the join token in user data.
   package static let joinTokenPlaceholder = "@HELIX_JOIN_TOKEN@"

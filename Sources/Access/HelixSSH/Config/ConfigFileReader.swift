@@ -24,7 +24,7 @@ struct ConfigFileReader {
   /// Whether the include depth limit was reached.
   ///
   /// Parsing then stops, so that an include loop is reported only once.
-  private var isTooDeep = false
+  private var hasReachedIncludeLimit = false
 
   init(local: LocalUser, owner: Owner) {
     self.local = local
@@ -39,7 +39,7 @@ struct ConfigFileReader {
     depth: Int = 0
   ) -> SSHConfigFile? {
     guard depth <= 16 else {
-      isTooDeep = true
+      hasReachedIncludeLimit = true
       problems.append(
         Diagnostic(
           "\(path) is nested too deeply", reason: "ssh allows at most 16 levels of Include",
@@ -98,7 +98,7 @@ struct ConfigFileReader {
       } catch {
         problems.append(error)
       }
-      if isTooDeep { break }
+      if hasReachedIncludeLimit { break }
     }
     return SSHConfigFile(statements: statements)
   }
@@ -159,7 +159,7 @@ extension ConfigFileReader {
       path = (owner == .user ? "\(local.home)/.ssh/" : "/etc/ssh/") + path
     }
     var files: [SSHConfigFile] = []
-    for path in Self.paths(matching: path) where !isTooDeep {
+    for path in Self.paths(matching: path) where !hasReachedIncludeLimit {
       let file = read(path, .mustBeSafe, requestedAt: pattern.location, depth: depth + 1)
       if let file { files.append(file) }
     }

@@ -21,7 +21,7 @@ struct ConfigLine {
     -> ConfigLine?
   {
     var line = Array(bytes.prefix { $0 != 0 })
-    // Trim trailing whitespace, but never the first byte, as ssh does.
+    // Trim trailing whitespace. Like ssh, always keep the first byte of the line.
     while line.count > 1, LineScanner.blanks.contains(line[line.count - 1]) || line.last == 12 {
       line.removeLast()
     }

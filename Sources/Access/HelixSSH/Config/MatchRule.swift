@@ -20,7 +20,7 @@ struct MatchRule: Sendable {
   let criteria: [Criterion]
   let location: SourceLocation
 
-  /// Whether the configuration must be evaluated again with the host's final name.
+  /// Whether the rule contains `final`, which requests a second pass over the config with the resolved `HostName`.
   var wantsFinalPass: Bool { criteria.contains { $0.subject == .final } }
 
   /// The values that criteria are matched against.

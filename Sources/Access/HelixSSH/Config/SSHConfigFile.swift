@@ -45,8 +45,8 @@ struct ConfigEvaluator {
     guard problems.isEmpty else { throw Diagnostics(problems) }
   }
 
-  /// Evaluates the files again with the host's final name, for `Match final`.
-  mutating func readAgain(_ files: [SSHConfigFile], finalName: String) throws(Diagnostics) {
+  /// Evaluates the files again with the resolved `HostName`, as `Match final` requires.
+  mutating func evaluateFinalPass(_ files: [SSHConfigFile], finalName: String) throws(Diagnostics) {
     isFinalPass = true
     host = finalName
     try read(files)

@@ -8,7 +8,7 @@ struct SSHConfigSetting {
 
   /// The source of a line.
   ///
-  /// Some options are ignored only if they come from a config file.
+  /// Some options are ignored in a config file, but not on the command line.
   enum Origin { case argument, file }
 
   let keyword: ConfigKeyword
@@ -56,7 +56,7 @@ struct SSHConfigSetting {
       )
     case .strictHostKeyChecking: return set(\.strictHostKeyChecking, try hostKeyChecking())
     case .batchMode:
-      // Accept any value, for compatibility with released versions.
+      // Accept any value, for compatibility with earlier helix-infra versions.
       return set(\.batchMode, line.words.first.flatMap { SSHConfigValue.flag($0.value) } ?? true)
     case .identity:
       let identity = SSHOptions.Identity(

@@ -39,7 +39,7 @@ struct SettingsResolver {
   ) throws(Diagnostic) -> SSHSettings {
     var settings = SSHSettings(
       host: name, address: address, port: options.port ?? 22, user: options.user ?? local.name)
-    fillConnectionOptions(&settings, options)
+    applyConnectionOptions(&settings, options)
     try fillFiles(&settings, options, call)
     settings.transport = transport
     settings.openSSHArguments = call.arguments + ["--", call.destination]
@@ -59,7 +59,7 @@ struct SettingsResolver {
       }
     }
     address = Self.canonicalAddress(address)
-    if evaluator.wantsFinalPass { try evaluator.readAgain(configs, finalName: address) }
+    if evaluator.wantsFinalPass { try evaluator.evaluateFinalPass(configs, finalName: address) }
     return (evaluator.options, address)
   }
 
@@ -86,7 +86,7 @@ func asDiagnostics<Value>(_ body: () throws(Diagnostic) -> Value) throws(Diagnos
 // MARK: - Values
 
 extension SettingsResolver {
-  private func fillConnectionOptions(_ settings: inout SSHSettings, _ options: SSHOptions) {
+  private func applyConnectionOptions(_ settings: inout SSHSettings, _ options: SSHOptions) {
     settings.family = options.family ?? .any
     settings.hostKeyAlias = options.hostKeyAlias
     settings.hostKeyPolicy = effectiveHostKeyPolicy(options.strictHostKeyChecking)
@@ -103,7 +103,7 @@ extension SettingsResolver {
     settings.serverAliveCountMax = options.serverAliveCountMax ?? settings.serverAliveCountMax
     settings.algorithms = options.algorithms
     settings.gssapiAuthentication = options.gssapiAuthentication ?? false
-    fillMethods(&settings, options)
+    applyAuthenticationMethods(&settings, options)
   }
 
   /// Returns the host key policy for a `StrictHostKeyChecking` value.
@@ -119,7 +119,7 @@ extension SettingsResolver {
     }
   }
 
-  private func fillMethods(_ settings: inout SSHSettings, _ options: SSHOptions) {
+  private func applyAuthenticationMethods(_ settings: inout SSHSettings, _ options: SSHOptions) {
     var methods: [LoginMethod] = []
     let preferred = options.preferredAuthentications?.split(separator: ",").map(String.init)
     for name in preferred ?? LoginMethod.allCases.map(\.rawValue) {
@@ -203,14 +203,14 @@ extension SettingsResolver {
     guard isItself || visited.count > 16 else { return }
     throw Diagnostic(
       "the jump hosts of \(visited[0]) form a loop",
-      reason: Self.cyclePrefix(visited + [next.host]).joined(separator: " is reached through "),
+      reason: Self.routeThroughFirstRepeat(visited + [next.host]).joined(separator: " is reached through "),
       remedy: "set ProxyJump none for the directly reachable host, above the ProxyJump line that"
         + " applies to all hosts",
       at: route.location)
   }
 
   /// Returns the route up to and including the first repeated name.
-  private static func cyclePrefix(_ visited: [String]) -> [String] {
+  private static func routeThroughFirstRepeat(_ visited: [String]) -> [String] {
     var seen: Set<String> = []
     guard let end = visited.firstIndex(where: { !seen.insert($0).inserted }) else { return visited }
     return Array(visited[...end])

@@ -4,7 +4,7 @@ import Glibc
 /// A thread that runs actor jobs, descriptor event handlers and timers.
 ///
 /// The thread never exits, because an executor must outlive its actors. A process needs only a few loops.
-// @unchecked: 'shared' is protected by a lock. 'watchers' and 'scratch' are used only on the loop's thread, which
+// @unchecked: 'shared' is protected by a lock. 'watchers' and 'scratchBuffer' are used only on the loop's thread, which
 // checkIsolated() verifies. 'thread' is written during init, before any job runs.
 final class EventLoop: SerialExecutor, @unchecked Sendable {
   /// The events that epoll reported for a descriptor.

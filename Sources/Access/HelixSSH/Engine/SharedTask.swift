@@ -131,7 +131,7 @@ final class Promise<Value: Sendable>: Sendable {
     }
   }
 
-  /// Waits for the result, or falls back to the `otherwise` argument on timeout.
+  /// Waits for the result; on timeout, `otherwise` determines the result.
   func value(
     within limit: Duration, on loop: EventLoop, otherwise result: Result<Value, any Error>
   ) async throws -> Value {

@@ -45,7 +45,7 @@ struct KeyText: Sendable {
     let key: PrivateKey
     switch format {
     case .openSSH(let container): key = try decodePrivateKey(container, passphrase)
-    case .pem: key = try openPEM(passphrase)
+    case .pem: key = try decodePEMKey(passphrase)
     }
     if let bits = key.publicKey.rsaBits, bits < PrivateKey.minimumRSABits {
       throw .problem(.weak(path: path, bits: bits))
@@ -53,7 +53,7 @@ struct KeyText: Sendable {
     return key
   }
 
-  private func openPEM(_ passphrase: SecretValue?) throws(DecodingFailure) -> PrivateKey {
+  private func decodePEMKey(_ passphrase: SecretValue?) throws(DecodingFailure) -> PrivateKey {
     switch PrivateKey.readPEM(content, passphrase: passphrase?.reveal()) {
     case .key(let key): return key
     case .locked: throw .wrongPassphrase

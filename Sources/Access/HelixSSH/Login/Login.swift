@@ -51,8 +51,8 @@ struct Login {
 
   /// Records that the server disconnected during authentication.
   ///
-  /// If a key is being retried with another hash algorithm, the disconnect is ignored. At that point, the server has
-  /// already rejected all keys.
+  /// A disconnect is ignored while a key is being retried with another hash algorithm, because such retries start only
+  /// after the server has rejected all keys.
   mutating func recordDisconnect(_ serverMessage: String?) {
     if let currentCredential, attempts.refused.contains(currentCredential) { return }
     attempts.disconnectMessage = serverMessage ?? "the connection was closed"

@@ -33,7 +33,7 @@ package struct LoginKeys: Sendable {
 
   /// Returns whether the given authorized_keys lines might accept at least one of the keys.
   ///
-  /// Returns true when in doubt.
+  /// Also returns true if a key is unknown or a line trusts a certificate authority.
   package func mayBeAccepted(by lines: [String]) -> Bool {
     hasUnknownKeys
       || lines.contains { line in

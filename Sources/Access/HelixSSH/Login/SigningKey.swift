@@ -1,7 +1,7 @@
 private import CLibSSH2
 import Glibc
 
-/// A key or certificate for authentication, and its signer.
+/// A key or certificate for authentication, with the private key or agent that signs for it.
 struct SigningKey: Sendable {
   enum Signer: Sendable {
     case agent(AgentConnection, HostKey)
@@ -57,11 +57,11 @@ struct SigningKey: Sendable {
 
   /// Returns the public key blob to send to the server.
   ///
-  /// libssh2 1.10 derives the signature algorithm from the key type, which means SHA-1 for RSA. The type is therefore
-  /// replaced with the name of a SHA-2 algorithm, which OpenSSH accepts.
+  /// libssh2 1.10 derives the signature algorithm from the key type, which means SHA-1 for RSA. This method therefore
+  /// replaces the key type in the blob with the name of a SHA-2 algorithm, which OpenSSH accepts.
   func blob(of key: HostKey) -> [UInt8] {
-    let namesHash = !Self.negotiatesRSAHash || rsaSignatureAlgorithm == "rsa-sha2-256"
-    guard namesHash, key.algorithm == "ssh-rsa" else { return key.blob }
+    let needsHashInKeyType = !Self.negotiatesRSAHash || rsaSignatureAlgorithm == "rsa-sha2-256"
+    guard needsHashInKeyType, key.algorithm == "ssh-rsa" else { return key.blob }
     var reader = WireReader(key.blob)
     _ = reader.string()
     var blob: [UInt8] = []

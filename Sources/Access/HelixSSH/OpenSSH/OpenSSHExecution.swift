@@ -48,7 +48,7 @@ final class OpenSSHExecution {
   private var output = WatchedDescriptor()
   private var errors = WatchedDescriptor()
   private var replies = ControlProtocol.Reader()
-  private var parkedTasks: [CheckedContinuation<Void, Never>] = []
+  private var suspendedTasks: [CheckedContinuation<Void, Never>] = []
 
   init(_ script: RemoteScript, outputLimit: Int, loop: EventLoop) {
     streams = CommandStreams(script, outputLimit: outputLimit)
@@ -57,11 +57,11 @@ final class OpenSSHExecution {
 
   /// Suspends until the next call to `wake`.
   func waitForWakeUp() async {
-    await withCheckedContinuation { parkedTasks.append($0) }
+    await withCheckedContinuation { suspendedTasks.append($0) }
   }
 
-  /// Resumes all parked tasks.
-  func wake() { parkedTasks.resumeAll() }
+  /// Resumes all tasks that are suspended in `waitForWakeUp`.
+  func wake() { suspendedTasks.resumeAll() }
 }
 
 // MARK: - Opening and closing

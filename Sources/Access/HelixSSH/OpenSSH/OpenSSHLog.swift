@@ -22,7 +22,7 @@ struct OpenSSHLog: Sendable {
         let detail = String(line.dropFirst(Self.debugPrefix.count))
         if detail.hasPrefix(Self.bannerPrefix) { beginNextHop() }
         debugLines.append(detail)
-      } else if !Self.isDecoration(line) {
+      } else if !Self.isIgnorableLine(line) {
         messages.append(line)
       }
     }
@@ -35,7 +35,7 @@ struct OpenSSHLog: Sendable {
   }
 
   /// Returns whether a line can be ignored: a blank line, a warning's border, or the version line from `-v`.
-  private static func isDecoration(_ line: String) -> Bool {
+  private static func isIgnorableLine(_ line: String) -> Bool {
     line.hasPrefix("OpenSSH_") || line.allSatisfy { $0 == "@" || $0 == " " || $0 == "\u{FFFD}" }
   }
 
@@ -77,7 +77,7 @@ struct OpenSSHLog: Sendable {
   }
 
   /// The name of the hardware key that is waiting for a touch, if any.
-  var keyToTouch: String? {
+  var hardwareKeyAwaitingTouch: String? {
     let mark = "Server accepts key: "
     guard let line = debugLines.last, line.hasPrefix(mark), line.contains("-SK ") else {
       return nil

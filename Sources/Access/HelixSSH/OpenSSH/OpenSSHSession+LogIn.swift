@@ -78,7 +78,7 @@ extension OpenSSHSession {
       mayDaemonize: persistence != nil
     ) { self.assumeIsolated { $0.readMasterLog() } }
     self.master = master
-    master.onExit { status in self.assumeIsolated { $0.masterExited(status) } }
+    master.onExit { status in self.assumeIsolated { $0.handleMasterExit(status) } }
   }
 
   private static let watchdogScript = renderScript(PackageResources.ssh_watchdog_sh)
@@ -123,9 +123,9 @@ extension OpenSSHSession {
   }
 
   private func readMasterLog() {
-    guard login != nil, !hasReportedTouch, let key = sshLog.keyToTouch else { return }
-    hasReportedTouch = true
-    onTouch(key)
+    guard login != nil, !hasReportedTouchNeeded, let key = sshLog.hardwareKeyAwaitingTouch else { return }
+    hasReportedTouchNeeded = true
+    onTouchNeeded(key)
   }
 
   private func startLoginTimer() {
@@ -140,7 +140,7 @@ extension OpenSSHSession {
     fail(.timedOut(sshLog.stage, after: settings.openSSHLoginTimeout))
   }
 
-  private func masterExited(_ status: Int) {
+  private func handleMasterExit(_ status: Int) {
     if persistence != nil, status == 0 {
       // ssh has logged in and moved to the background.
       login?.settle(.success(()))

@@ -114,7 +114,8 @@ extension OpenSSHSession {
       } catch {
         execution.close()
         releaseSlot()
-        // If the server refused while other sessions are open, its limit is lower than assumed. Reduce ours and retry.
+        // If the server refuses a session while others are open, its limit is lower than assumed. Lower `channelLimit`
+        // and retry.
         guard case .channelRefused = error else { throw error }
         if channelCount > 0 {
           channelLimit = channelCount

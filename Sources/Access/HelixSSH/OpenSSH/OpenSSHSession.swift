@@ -28,7 +28,7 @@ actor OpenSSHSession {
   let environment: OpenSSHEnvironment
   /// The persistence settings, or nil if the master exits with the session.
   let persistence: Persistence?
-  /// A control connection held open so that the persistent master does not expire.
+  /// A connection to the control socket, held open so that the persistent master does not expire.
   var lease: (socket: ControlSocket, watch: EventLoop.WatchID?)?
   /// The `ssh` process started by this session.
   ///
@@ -47,15 +47,15 @@ actor OpenSSHSession {
   /// The number of prompts that are waiting for the user.
   var openPromptCount = 0
   var promptTasks: [Task<Void, Never>] = []
-  var hasReportedTouch = false
+  var hasReportedTouchNeeded = false
   private var isClosing = false
-  let onTouch: @Sendable (String) -> Void
+  let onTouchNeeded: @Sendable (String) -> Void
 
-  /// `onTouch` is called with the name of a hardware key that is waiting for a touch.
+  /// `onTouchNeeded` is called with the name of a hardware key that is waiting for a touch.
   init(
     _ settings: SSHSettings, loop: EventLoop,
     environment: OpenSSHEnvironment = .current, persistence: Persistence? = nil,
-    onTouch: @escaping @Sendable (String) -> Void = { _ in }
+    onTouchNeeded: @escaping @Sendable (String) -> Void = { _ in }
   ) {
     self.settings = settings
     self.loop = loop
@@ -64,7 +64,7 @@ actor OpenSSHSession {
     environment["LC_ALL"] = "C"
     self.environment = environment
     self.persistence = persistence
-    self.onTouch = onTouch
+    self.onTouchNeeded = onTouchNeeded
   }
 
   /// The path of the master's control socket, available once the master has been started.

@@ -33,7 +33,7 @@ struct Persistence: Sendable {
     return environment.sshProgram == nil ? "ssh is not in PATH" : nil
   }
 
-  /// Determines the master for a login.
+  /// Derives the paths of the master's files from the login settings.
   ///
   /// Runs with identical login settings share one master. This initializer performs blocking I/O.
   ///
@@ -73,7 +73,7 @@ extension SSHSettings {
     // Include each file's `FileStamp`, so that replacing a key file starts a new master.
     let keys = (identityFiles + defaultIdentityFiles).flatMap { [$0, "\($0)-cert.pub"] }
     let stamps = (keys + certificateFiles).map { "\($0) \(FileStamp($0)?.text ?? "")" }
-    // These settings are not in the arguments, because ssh reads them from files.
+    // Add the settings that ssh reads from files, because the arguments do not contain them.
     let fromFiles =
       [pinnedKey?.fingerprint ?? "", "\(gssapiAuthentication)"] + methods.map(\.rawValue)
       + algorithms.map { "\($0.key.rawValue) \($0.value.text)" }.sorted() + openSSHReasons

@@ -21,7 +21,7 @@ final class InputSource {
     case .feed(let feed): self.feed = feed
     case .file(let path):
       self.path = path
-      descriptor = try await readingInput(at: path) { () -> Result<Int32, SystemError> in
+      descriptor = try await readLocalInput(at: path) { () -> Result<Int32, SystemError> in
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         return descriptor >= 0 ? .success(descriptor) : .failure(.current)
       }
@@ -37,7 +37,7 @@ final class InputSource {
     if let feed { return try await feed.next() }
     guard descriptor >= 0 else { return nil }
     let (descriptor, offset) = (descriptor, offset)
-    let chunk = try await readingInput(at: path) {
+    let chunk = try await readLocalInput(at: path) {
       Result { () throws(SystemError) in
         try LocalFile.chunk(of: descriptor, at: offset, limit: Self.chunkSize)
       }
@@ -53,7 +53,7 @@ final class InputSource {
 }
 
 /// Reads a local file outside the event loops, and reports a failure as `inputUnreadable`.
-func readingInput<Value: Sendable>(
+func readLocalInput<Value: Sendable>(
   at path: String, _ read: @escaping @Sendable () -> Result<Value, SystemError>
 ) async throws(SSHError) -> Value {
   let result = await blocking(read)

@@ -44,7 +44,8 @@ enum PersistentShellScript {
 
   /// Returns the stdin data of the first query.
   ///
-  /// A script is preceded by a marker line, so that the loop can detect input consumed by the login shell.
+  /// A marker line precedes the script. If the marker is missing, the remote shell loop reports that the login shell
+  /// has consumed stdin.
   static func initialInput(of query: ShellQuery, mark: String) -> [UInt8] {
     query.isSensitive ? Array("\(mark)\n".utf8) + query.script : query.input
   }

@@ -73,7 +73,7 @@ struct RemoteResult: Sendable {
 
   /// Whether the command printed its start marker on either stream.
   ///
-  /// On stderr, the marker must end the line. When sudo denies a command, its error message quotes the marker followed
-  /// by more text.
+  /// On stderr, the marker counts only at the end of a line, because sudo quotes a denied command, including the
+  /// marker, in its error message.
   var hasStarted: Bool { output.markerPayload != nil || errors.markerPayload == "" }
 }

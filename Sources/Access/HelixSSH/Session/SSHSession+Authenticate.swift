@@ -19,7 +19,7 @@ extension SSHSession {
       self.agent = nil
     }
     var login = Login(settings)
-    // If a password is set, list the methods first to avoid offering keys to a password-only server.
+    // If a password is set, first request the allowed methods, so that no keys are offered to a password-only server.
     if settings.password != nil, try await refreshAllowedMethods(&login) { return }
     while let method = login.nextMethod {
       do throws(SSHError) {
@@ -136,7 +136,7 @@ extension SSHSession {
     }
   }
 
-  /// Computes a signature asynchronously, then wakes the parked operations.
+  /// Computes a signature asynchronously, then resumes the suspended operations.
   private func sign(
     _ data: [UInt8], _ signature: PendingSignature, _ key: SigningKey, _ files: KeyFiles
   ) {

@@ -23,7 +23,7 @@ extension SSHSession {
         releaseSlot()
         guard case .channelRefused = error else { throw error }
         if channelCount > 0 {
-          // The server refused while other channels are open, so its limit is lower than assumed. Reduce our limit.
+          // The server refused a channel while others are open, so its limit is lower than `channelLimit`.
           channelLimit = channelCount
         } else if let pause = pauses.popFirst() {
           await sleep(pause)

@@ -49,7 +49,7 @@ private final class PendingQuery {
   func markWritten(_ count: Int) {
     if password.isEmpty {
       query = query.dropFirst(count)
-      // Release the storage that the empty slice still retains.
+      // Assign a new empty slice, because a consumed slice still retains the whole buffer.
       if query.isEmpty { query = [] }
     }
     password = password.dropFirst(count)
@@ -78,10 +78,10 @@ extension SSHSession {
       if let result = try await performQuery(exchange, in: shell) { return result }
       await discard(shell)
     }
-    return try await queryInNewShell(query, escalation, task)
+    return try await runQueryInNewShell(query, escalation, task)
   }
 
-  private func queryInNewShell(
+  private func runQueryInNewShell(
     _ query: ShellQuery, _ escalation: PrivilegeEscalation?, _ task: RunTask
   ) async throws(SSHError) -> RemoteResult {
     let (script, exchange) = prepareFirstQuery(query, escalation)

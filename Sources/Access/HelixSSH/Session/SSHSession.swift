@@ -39,7 +39,7 @@ actor SSHSession {
   var slotWaiters: [CheckedContinuation<Void, Never>] = []
 
   private var watch: EventLoop.WatchID?
-  private var parkedTasks: [CheckedContinuation<Void, Never>] = []
+  private var suspendedTasks: [CheckedContinuation<Void, Never>] = []
   private var isRequestPending = false
   private var requestQueue: [CheckedContinuation<Void, Never>] = []
   private var keepAliveTimer: Timers.ID?
@@ -68,7 +68,7 @@ actor SSHSession {
     libssh2_session_set_blocking(handle, 0)
     transport.attach(to: handle)
     watch = loop.watch(transport.descriptor) { readiness in
-      self.assumeIsolated { $0.socketReady(readiness) }
+      self.assumeIsolated { $0.handleSocketReadiness(readiness) }
     }
     if watch == nil { throw .unreachable([]) }
   }
@@ -157,13 +157,13 @@ extension SSHSession {
   }
 
   private func waitForWakeUp() async {
-    await withCheckedContinuation { parkedTasks.append($0) }
+    await withCheckedContinuation { suspendedTasks.append($0) }
   }
 
-  /// Resumes all parked operations.
-  func wakeAll() { parkedTasks.resumeAll() }
+  /// Resumes all operations that are suspended in `waitForWakeUp`.
+  func wakeAll() { suspendedTasks.resumeAll() }
 
-  private func socketReady(_ readiness: EventLoop.Readiness) {
+  private func handleSocketReadiness(_ readiness: EventLoop.Readiness) {
     transport.handleReadiness(readiness)
     // Fail an idle session on hangup, because no active read would detect the disconnect.
     if readiness.contains(.hangup), stage == .run, activeOperations == 0 {

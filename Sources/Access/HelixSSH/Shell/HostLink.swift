@@ -178,7 +178,7 @@ extension HostLink {
       return session
     } catch {
       await session.close()
-      throw await attributingError(error, on: open.proxy)
+      throw await proxyFailureOrOriginalError(error, on: open.proxy)
     }
   }
 
@@ -192,7 +192,7 @@ extension HostLink {
   /// Returns a `ProxyCommand` failure if a proxied connection closed before the SSH banner.
   ///
   /// Other errors are returned unchanged.
-  private func attributingError(_ error: any Error, on proxy: ChildProcess?) async -> any Error {
+  private func proxyFailureOrOriginalError(_ error: any Error, on proxy: ChildProcess?) async -> any Error {
     guard let proxy, let error = error as? SSHError, error.isMaxStartupsRejection else {
       return error
     }

@@ -24,7 +24,7 @@ struct Route: Sendable {
       self.jumpHost = nil
       return
     }
-    self.jumpHost = try await Self.attributingErrors(jumpHost) {
+    self.jumpHost = try await Self.withErrorsAttributedToJumpHost(jumpHost) {
       let link = try await jumpHosts(jumpHost)
       _ = try await link.liveSession()
       return (jumpHost, link)
@@ -38,7 +38,7 @@ struct Route: Sendable {
       return OpenRoute(descriptor: descriptor, address: settings.address, proxy: child)
     }
     if let jumpHost {
-      let descriptor = try await Self.attributingErrors(jumpHost.settings) {
+      let descriptor = try await Self.withErrorsAttributedToJumpHost(jumpHost.settings) {
         try await jumpHost.link.tunnel(to: settings.address, port: settings.port)
       }
       return OpenRoute(
@@ -66,7 +66,7 @@ struct Route: Sendable {
   }
 
   /// Runs `body` and attributes any `SSHError` to the jump host.
-  private static func attributingErrors<Value: Sendable>(
+  private static func withErrorsAttributedToJumpHost<Value: Sendable>(
     _ jumpHost: SSHSettings, _ body: () async throws -> Value
   ) async throws -> Value {
     do {

@@ -36,10 +36,10 @@ extension SSHShellProvider {
       pending = []
       for (target, key) in found {
         if isConfirmed, key.allowsPrompt {
-          reviewFailures[target] = nil
+          savedLoginErrors[target] = nil
           pending.append(target)
         } else {
-          reviewFailures[target]?.isReported = true
+          savedLoginErrors[target]?.isReported = true
           remaining.append(key)
         }
       }
@@ -52,7 +52,7 @@ extension SSHShellProvider {
     of targets: [SSHSettings]
   ) async -> [(target: SSHSettings, key: UnknownHostKey)] {
     var unlisted: [SSHSettings] = []
-    for target in targets where await keyStore.lacksEntry(for: target) { unlisted.append(target) }
+    for target in targets where await keyStore.lacksKnownHostsEntry(for: target) { unlisted.append(target) }
     let rejections = await inParallel(unlisted) { await self.probeHostKey(of: $0) }
     let fetched = await inParallel(rejections.values.filter { $0.key == nil }.map(\.owner)) {
       await self.fetchKey(of: $0)
@@ -74,14 +74,14 @@ extension SSHShellProvider {
 
   /// Tries to log in, and returns the details if the login fails on an unknown host key.
   ///
-  /// The connection or the error is saved for the host's first command.
+  /// The host's first command reuses the connection, or throws the saved login error.
   private func probeHostKey(of target: SSHSettings) async -> UnknownKeyFailure? {
     do {
       _ = try await link(to: target).liveSession()
       return nil
     } catch {
       guard let error = error as? SSHError else { return nil }
-      reviewFailures[target] = error.diagnostic(target)
+      savedLoginErrors[target] = error.diagnostic(target)
       return error.unknownHostKey(target).map { UnknownKeyFailure(owner: $0.owner, key: $0.key) }
     }
   }

@@ -11,7 +11,7 @@ package actor SSHShellProvider: ShellProvider {
   private let passphrases: PassphraseCache
   /// The key store for persistent connections, which prompts through the passphrase cache.
   private let persistentKeyStore: KeyStore
-  private var hasReportedNotPersistent = false
+  private var hasReportedNonPersistentHost = false
   let limiter = ConnectionLimiter()
   private let files = SharedFiles()
   private let sudoPasswords: SudoPasswords
@@ -21,7 +21,7 @@ package actor SSHShellProvider: ShellProvider {
   /// The login errors from `reviewHostKeys`.
   ///
   /// A host's next command throws the saved error instead of repeating the login.
-  var reviewFailures: [SSHSettings: Diagnostic] = [:]
+  var savedLoginErrors: [SSHSettings: Diagnostic] = [:]
 
   /// - Parameters:
   ///   - hostKeys: The policy for host keys that are not listed in known_hosts.
@@ -51,9 +51,10 @@ package actor SSHShellProvider: ShellProvider {
 
   package func shell(to host: Host) async throws -> any Shell {
     let settings = try await settingsCache.settings(of: host)
-    if let failure = reviewFailures[settings] {
-      // Keep the error for a key that was reported as unknown. Clear any other error, because it may be temporary.
-      if !failure.isReported { reviewFailures[settings] = nil }
+    if let failure = savedLoginErrors[settings] {
+      // Keep the saved error if it was already reported as an unknown host key. Clear any other error, because it may
+      // be temporary.
+      if !failure.isReported { savedLoginErrors[settings] = nil }
       throw failure
     }
     let shell = SSHShell(try await link(to: settings), files: files, sudoPasswords: sudoPasswords)
@@ -88,8 +89,8 @@ package actor SSHShellProvider: ShellProvider {
     if let reason = await blocking({
       Persistence.unsupportedReason(for: settings, connections.environment)
     }) {
-      if !hasReportedNotPersistent { report(.notPersistent(settings.host, reason: reason)) }
-      hasReportedNotPersistent = true
+      if !hasReportedNonPersistentHost { report(.notPersistent(settings.host, reason: reason)) }
+      hasReportedNonPersistentHost = true
       return nil
     }
     return try await blocking {

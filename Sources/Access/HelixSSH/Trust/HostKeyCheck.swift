@@ -26,8 +26,8 @@ struct HostKeyCheck: Sendable {
     if let pinned {
       return .success(wanted.filter(Self.signatureAlgorithms(with: pinned.algorithm).contains))
     }
-    // Rank a key type lower if any known key of that type is revoked, even if another is valid. ssh does the same
-    // (order_hostkeyalgs in sshconnect2.c).
+    // Rank a key type lower if any known key of that type is revoked, even if another key of that type is valid. ssh
+    // does the same (order_hostkeyalgs in sshconnect2.c).
     let known = knownEntries.keys + knownEntries.keysWithoutPort
     let good = signatureAlgorithms(with: known.filter { !isRevoked($0.key) })
     let withRevokedKey = signatureAlgorithms(with: known.filter { isRevoked($0.key) })

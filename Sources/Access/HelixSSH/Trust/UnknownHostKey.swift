@@ -41,7 +41,7 @@ extension SSHError {
 
 extension KeyStore {
   /// Returns whether known_hosts lacks a required entry for the host or any of its jump hosts.
-  func lacksEntry(for settings: SSHSettings) async -> Bool {
+  func lacksKnownHostsEntry(for settings: SSHSettings) async -> Bool {
     for hop in settings.jumps + [settings] where hop.hostKeyPolicy == .strict {
       // Ignore an unreadable file here. The error is reported during login.
       guard hop.pinnedKey == nil, let answer = try? await check(for: hop).knownEntries else {

@@ -3,7 +3,8 @@ import HelixModel
 
 /// Streams a file to a remote command, starting at a given block.
 ///
-/// A block is the unit at which an upload resumes; a piece is the smaller unit that is read, compressed and sent.
+/// An interrupted upload resumes at a block boundary. Each block consists of smaller pieces, which are read, compressed
+/// and sent individually.
 ///
 /// The feed ends at EOF, or earlier if switching to compression would be faster.
 actor PieceFeed: InputFeed {
@@ -65,7 +66,7 @@ actor PieceFeed: InputFeed {
     guard mayCompress else { return false }
     let (blocks, pieces) = (nextPieceIndex - firstPieceIndex).quotientAndRemainder(
       dividingBy: SharedFile.piecesPerBlock)
-    if pieces == SharedFile.piecesPerBlock / 2, isCheckDue(after: blocks + 1) {
+    if pieces == SharedFile.piecesPerBlock / 2, isCompressionCheckDue(after: blocks + 1) {
       measurementStart = .now
       sampleNextBlock()
     }
@@ -78,7 +79,7 @@ actor PieceFeed: InputFeed {
     return nextLevel != nil
   }
 
-  private func isCheckDue(after blocks: Int) -> Bool {
+  private func isCompressionCheckDue(after blocks: Int) -> Bool {
     blocks.nonzeroBitCount == 1 && blocks.trailingZeroBitCount.isMultiple(of: 2)
   }
 

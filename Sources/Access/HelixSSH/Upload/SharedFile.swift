@@ -12,7 +12,7 @@ actor SharedFiles {
 
   /// Opens a file, or returns the existing instance if another upload is still using the file.
   func file(at path: String) async throws(SSHError) -> SharedFile {
-    let (descriptor, identity) = try await readingInput(at: path) { SharedFile.open(path) }
+    let (descriptor, identity) = try await readLocalInput(at: path) { SharedFile.open(path) }
     if let file = openFiles[identity]?.file {
       close(descriptor)
       return file
@@ -29,7 +29,7 @@ actor SharedFiles {
 /// All hosts share a cache of recently read and compressed pieces. If a slow host needs an evicted piece, the piece is
 /// read again. A slow host therefore does not delay other hosts or increase memory use.
 actor SharedFile {
-  /// The granularity at which an interrupted transfer resumes.
+  /// The block size in bytes; an interrupted transfer resumes at a block boundary.
   static let blockSize = 4 * 1024 * 1024
   /// The number of bytes that are read, compressed and cached as a unit.
   static let pieceSize = 256 * 1024
@@ -183,7 +183,7 @@ extension SharedFile {
   /// Returns the SHA-256 of the whole file.
   func checksum() async throws(SSHError) -> String {
     let descriptor = descriptor
-    return try await readingInput(at: path) {
+    return try await readLocalInput(at: path) {
       Result { () throws(SystemError) in try SHA256Sum.ofFile(descriptor) }
     }
   }

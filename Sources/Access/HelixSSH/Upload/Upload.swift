@@ -100,7 +100,7 @@ extension Upload {
     case 0:
       let reached = Int(output.output.split(separator: "\n").last ?? "")
       if let reached, reached == (await feed.position) { return reached }
-      throw await discardAndReport(output)
+      throw await discardUploadAndMakeError(output)
     case UploadScripts.Status.concurrentWrite:
       throw SSHError.upload(.concurrentWrite(destination: transfer.destination))
     case UploadScripts.Status.wrongChecksum:
@@ -109,14 +109,14 @@ extension Upload {
         sum == transfer.sha256
           ? .corrupted(destination: transfer.destination)
           : .sourceChecksumMismatch(path: transfer.source, sum: sum))
-    default: throw await discardAndReport(output)
+    default: throw await discardUploadAndMakeError(output)
     }
   }
 
   /// Removes the partial upload and returns the write error.
   ///
   /// The partial upload is not kept, because the disk may be full.
-  private func discardAndReport(_ output: CommandOutput) async -> SSHError {
+  private func discardUploadAndMakeError(_ output: CommandOutput) async -> SSHError {
     _ = try? await run(UploadScripts.discard(transfer.destination))
     return writeError(output)
   }

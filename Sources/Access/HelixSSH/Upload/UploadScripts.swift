@@ -16,7 +16,7 @@ enum UploadScripts {
       PackageResources.upload_state_sh, ["path": path, "total": size, "bs": SharedFile.blockSize])
   }
 
-  /// Returns a script that keeps the given number of blocks at the destination and appends stdin.
+  /// Returns a script that keeps the given number of already uploaded blocks and appends stdin to them.
   ///
   /// Once the file is complete, the script verifies its checksum.
   static func receive(
