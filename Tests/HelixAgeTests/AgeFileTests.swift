@@ -38,7 +38,7 @@ struct AgeFileTests {
     }
   }
 
-  @Test("rejects incompatible recipients and an empty recipient list")
+  @Test("encryption fails for recipient types that cannot be combined, and for an empty recipient list")
   func rejectsIncompatibleRecipients() throws {
     let (classic, quantum) = (
       try makeKeyPair(.x25519).recipient, try makeKeyPair(.hybrid).recipient
@@ -77,7 +77,7 @@ struct AgeFileTests {
     }
   }
 
-  @Test("outputs only the chunks before a corrupt chunk")
+  @Test("decrypting a corrupt file outputs only the chunks before the corrupt chunk")
   func outputsChunksBeforeCorruption() throws {
     let (plain, pair) = (pseudorandomBytes(40 * 65_536), try makeKeyPair(.x25519))
     var file = try AgeFile.encrypt(plain, to: [pair.recipient])
@@ -96,7 +96,7 @@ struct AgeFileTests {
     #expect(released == Array(plain[..<(33 * 65_536)]))
   }
 
-  @Test("propagates errors from the source and the sink")
+  @Test("propagates errors from the input and output streams")
   func propagatesStreamErrors() throws {
     struct Broken: Error {}
     let pair = try makeKeyPair(.x25519)

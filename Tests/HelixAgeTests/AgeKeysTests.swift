@@ -37,7 +37,7 @@ struct AgeKeysTests {
   }
 
   @Test(
-    "explains why a recipient is invalid without echoing it",
+    "explains why a recipient is invalid without printing the recipient",
     arguments: [
       (
         "AGE-SECRET-KEY-1QQ",
@@ -170,7 +170,7 @@ struct AgeKeysTests {
     #expect(EdwardsPoint.x25519PublicKey(bytes(edwards).dropLast()) == nil)
   }
 
-  @Test("rejects low-order points")
+  @Test("rejects public keys that are low-order curve points")
   func rejectsLowOrderPoints() throws {
     // Test the points with y = 1 and y = 0.
     for first in [UInt8(1), 0] {
@@ -196,14 +196,14 @@ struct AgeKeysTests {
 
 @Suite("key files")
 struct KeyFileTests {
-  @Test("accepts multiple identities, comments, blank lines and CRLF")
+  @Test("accepts a key file with multiple identities, comments, blank lines and CRLF")
   func multipleIdentities() throws {
     let (first, second) = (try identityLine("classic.txt"), try identityLine("quantum.txt"))
     let text = "# one\r\n\(first)\r\n\r\n#two\n\(second)"
     #expect(try keys.identities(in: SecretValue(text), path: "keys.txt").count == 2)
   }
 
-  @Test("reports the line number of an invalid identity without echoing it")
+  @Test("reports the line number of an invalid identity without printing the identity")
   func invalidIdentity() throws {
     let key = try identityLine("classic.txt")
     for bad in [

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("stanzas")
 struct AgeStanzaTests {
-  @Test("equality compares the type, arguments and body")
+  @Test("two stanzas are equal only if their type, arguments and body match")
   func equality() {
     let stanza = AgeStanza(type: "X25519", arguments: ["a"], body: [1])
     #expect(stanza != AgeStanza(type: "x25519", arguments: ["a"], body: [1]))

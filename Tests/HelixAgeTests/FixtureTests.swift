@@ -79,7 +79,7 @@ struct FixtureTests {
     #expect(prompt.callCount == 3)
   }
 
-  @Test("fails without prompting again if no passphrase is entered")
+  @Test("decryption fails without prompting again if no passphrase is entered")
   func failsWithoutPassphrase() throws {
     let prompt = ScriptedPrompt(nil)
     let identities = try prompt.keys.identities("ed25519-locked")

@@ -32,7 +32,7 @@ struct FormatTests {
     }
   }
 
-  @Test("detects armor surrounded by a limited amount of whitespace")
+  @Test("accepts whitespace around ASCII armor only up to a size limit")
   func detectsArmorAfterWhitespace() throws {
     let identities = try keys.identities("classic.txt")
     let armored = try fixture("armored.age")

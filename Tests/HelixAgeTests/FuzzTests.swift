@@ -13,7 +13,7 @@ struct FuzzTests {
     try FuzzRun(target(name), seed: 42).read(0..<3000)
   }
 
-  @Test("generates the same inputs for the same seed")
+  @Test("the fuzzer generates the same inputs for the same seed")
   func generatesDeterministicInputs() throws {
     let (one, two) = (
       try FuzzRun(target("age-header"), seed: 1), try FuzzRun(target("age-header"), seed: 1)
@@ -38,7 +38,7 @@ struct FuzzTests {
     #expect(outcomes == ["opened", "header", "hmac", "noMatch", "payload", "armor"])
   }
 
-  @Test("detects inputs that use too much memory or time")
+  @Test("the fuzzer detects inputs that make a parser use too much memory or time")
   func detectsExcessiveResourceUse() throws {
     let run = try FuzzRun(target("age-header"), seed: 1)
     let started = Mutex<[Int]>([])

@@ -12,7 +12,7 @@ private let vectorNames =
 
 @Suite("age test vectors", .needsPublicData(.age))
 struct VectorTests {
-  @Test("produces the expected result for each vector", arguments: vectorNames)
+  @Test("decrypting each age test vector produces the expected result", arguments: vectorNames)
   func producesExpectedResult(name: String) throws {
     let vector = try Vector(path: "\(folder)/\(name)")
     var released: [UInt8] = []
@@ -23,7 +23,7 @@ struct VectorTests {
     #expect(digest == payload, "\(released.count) bytes were released")
   }
 
-  @Test("finds all 143 vectors")
+  @Test("finds all 143 age test vectors")
   func findsAllVectors() {
     #expect(vectorNames.count == 143)
   }

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("RE2 patterns")
 struct RE2PatternTests {
-  @Test("matches anywhere by default, and only at the start when anchored")
+  @Test("a pattern matches anywhere in the input by default, and only at the start when anchored")
   func anchors() throws {
     #expect(try RE2Pattern("b+").matches("abbc"))
     #expect(try !RE2Pattern("b+", isAnchored: true).matches("abbc"))

@@ -7,7 +7,7 @@ struct AccessGrantTests {
   private let grant: AccessGrant = AccessGrant(to: "age1new", like: ["age1own"])
 
   @Test(
-    "adds the recipient once to each rule that lists the operator's key",
+    "adds a new recipient once to each creation rule that lists the operator's key",
     arguments: [
       ("- age: age1own # me\n- age: age1x", "- age: age1own,age1new # me\n- age: age1x"),
       ("- { age: age1own }", "- { age: \"age1own,age1new\" }"),
@@ -28,7 +28,7 @@ struct AccessGrantTests {
     #expect(try grant.extending(rules: edited, file: ".sops.yaml") == edited)
   }
 
-  @Test("fails if the YAML layout prevents updating every matching rule")
+  @Test("adding a recipient fails if the YAML layout prevents updating a matching creation rule")
   func rejectsUnsupportedLayout() {
     #expect(throws: Diagnostics.self) {
       try grant.extending(

@@ -36,7 +36,7 @@ struct SOPSConfigTests {
     }
   }
 
-  @Test("parses a rule's keys, selection and source location")
+  @Test("parses a creation rule's master keys, selection rule and source location")
   func parsesRule() throws {
     let rule = try #require(
       rules(
@@ -64,7 +64,7 @@ struct SOPSConfigTests {
     #expect(rule.shamirThreshold == nil)
   }
 
-  @Test("accepts keys as a string, a list or aliases")
+  @Test("accepts a creation rule's master keys as a string, a list or YAML aliases")
   func acceptsAllKeySyntaxes() throws {
     let all = try rules(
       """
@@ -92,7 +92,7 @@ struct SOPSConfigTests {
     #expect(all[1].selectionRule == .standard)
   }
 
-  @Test("merges key groups and ignores keys outside the groups")
+  @Test("resolves merge entries in key_groups and ignores master keys listed outside key_groups")
   func parsesKeyGroups() throws {
     let text = """
       creation_rules:
@@ -282,7 +282,7 @@ struct RuleDecisionTests {
   }
 
   @Test(
-    "selects the first rule that matches the file's path",
+    "selects the first creation rule that matches the file's path",
     arguments: [
       ("secrets/a.yaml", "/repo", 1, "secrets/a.yaml"),
       ("../secrets/a.yaml", "/repo/x", 1, "secrets/a.yaml"),
@@ -298,7 +298,7 @@ struct RuleDecisionTests {
     #expect(decision.skippedRules.count == number - 1)
   }
 
-  @Test("explains why each rule does or does not apply")
+  @Test("explains why each creation rule does or does not match a file")
   func explanation() throws {
     let decision = try #require(
       try config(at: ".sops.yaml").decision(for: "a.yaml", workingFolder: "/repo"))
@@ -327,7 +327,7 @@ struct ConfigSearchTests {
   }
 
   @Test(
-    "finds the nearest config in the directory or its ancestors",
+    "finds the nearest .sops.yaml in a directory or its ancestors",
     arguments: [
       (["/a/b/.sops.yaml", "/a/.sops.yaml"], "/a/b/c", "/a/b/.sops.yaml"),
       (["/.sops.yaml"], "/a/b", "/.sops.yaml"), ([".sops.yaml"], ".", ".sops.yaml"),
@@ -340,7 +340,7 @@ struct ConfigSearchTests {
     #expect(search.warnings.isEmpty)
   }
 
-  @Test("tries an explicit path, then SOPS_CONFIG, then the directory search")
+  @Test("looks for the config at an explicit path, then in SOPS_CONFIG, then in the directory tree")
   func prefersExplicitPath() throws {
     let files = [".sops.yaml", "x.yaml", "y.yaml"]
     #expect(try find(files, named: "x.yaml", variable: "y.yaml").config?.file == "x.yaml")

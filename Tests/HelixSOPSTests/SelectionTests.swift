@@ -11,7 +11,7 @@ struct SelectionTests {
     try ValueSelection(rule).selects(keys: keys, comments: comments.map { Array($0.utf8) })
   }
 
-  @Test("the default rule encrypts everything except keys ending in _unencrypted")
+  @Test("the default selection rule encrypts every value except those under keys ending in _unencrypted")
   func appliesDefaultRule() throws {
     #expect(try selects(.standard, ["a"]))
     #expect(try selects(.standard, []))
@@ -20,7 +20,7 @@ struct SelectionTests {
     #expect(try selects(.standard, ["_unencrypted_"]))
   }
 
-  @Test("a matching key applies to its entire subtree")
+  @Test("a selection rule that matches a key applies to every value under that key")
   func matchAppliesToSubtree() throws {
     let rule = SelectionRule.encryptedRegex("^(data|stringData)$")
     #expect(try selects(rule, ["data", "password"]))
@@ -48,13 +48,13 @@ struct SelectionTests {
     }
   }
 
-  @Test("suffixes are compared byte by byte")
+  @Test("suffix rules compare key names byte by byte")
   func comparesSuffixBytes() throws {
     #expect(try !selects(.encryptedSuffix("\u{E9}"), ["cafe\u{301}"]))
     #expect(try selects(.encryptedSuffix("\u{301}"), ["cafe\u{301}"]))
   }
 
-  @Test("comment rules match comments instead of keys")
+  @Test("comment regex rules select values by their preceding comments instead of their keys")
   func matchesComments() throws {
     #expect(try selects(.encryptedCommentRegex("sops:enc"), ["a"], comments: [" x", " sops:enc"]))
     #expect(try !selects(.encryptedCommentRegex("sops:enc"), ["sops:enc"], comments: [" x"]))
@@ -62,7 +62,7 @@ struct SelectionTests {
     #expect(try selects(.unencryptedCommentRegex("plain"), ["plain"]))
   }
 
-  @Test("a comment that matches a comment rule stays unencrypted")
+  @Test("a comment that matches a comment regex rule stays unencrypted")
   func markerCommentsStayUnencrypted() throws {
     let place = SourceLocation(file: "a.yaml", line: 1, column: 1)
     let item = SOPSItem(

@@ -45,7 +45,7 @@ struct AnsibleVaultTests {
   }
 
   @Test(
-    "matches Ansible's result for valid and modified vault files",
+    "decrypts or rejects valid and mutated vault files as Ansible does",
     .enabled(if: oracles != nil, "ansible is not in $HELIX_ORACLES/bin"))
   func sameAsAnsible() throws {
     var generator = SeededGenerator(seed: 34)

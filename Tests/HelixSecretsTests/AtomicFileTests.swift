@@ -26,7 +26,7 @@ struct AtomicFileTests {
     (try? FileManager.default.contentsOfDirectory(atPath: scratch.path).sorted()) ?? []
   }
 
-  @Test("preserves the file mode and symlinks")
+  @Test("replacing a file preserves its mode and any symlink to it")
   func preservesModeAndSymlinks() throws {
     _ = try write("old", to: "a")
     try FileManager.default.setAttributes([.posixPermissions: 0o640], ofItemAtPath: path("a"))
@@ -40,7 +40,7 @@ struct AtomicFileTests {
     #expect(fileNames == ["a", "link"])
   }
 
-  @Test("does not overwrite a concurrent change")
+  @Test("does not replace a file that was modified after it was read")
   func concurrentChange() throws {
     let file = try write("old", to: "a")
     _ = try write("theirs", to: "a")

@@ -41,20 +41,20 @@ struct DoctorTests {
     .init(namespace: namespace, key: key, recipients: recipients, unknown: unknown)
   }
 
-  @Test("reports nothing if the Secret has an identity that decrypts the files")
+  @Test("reports no problem if the sops-age Secret has an identity that decrypts the repository's files")
   func noProblems() {
     #expect(problems([entry("flux-system", "age.agekey", [pair.recipient])]).isEmpty)
     #expect(problems([entry("flux-system", "age.agekey", [], unknown: 1)]).isEmpty)
   }
 
-  @Test("reports a Secret that is missing or in the wrong namespace")
+  @Test("reports a sops-age Secret that is missing or in the wrong namespace")
   func reportsMissingSecret() {
     #expect(problems([])[0].hasPrefix("Secret flux-system/sops-age does not exist in the cluster"))
     let elsewhere = problems([entry("default", "age.agekey", [pair.recipient])])
     #expect(elsewhere[0].hasSuffix("a Secret with this name exists in default"))
   }
 
-  @Test("reports a Secret with no key ending in .agekey")
+  @Test("reports a sops-age Secret that has no entry whose name ends in .agekey")
   func reportsWrongKeyName() {
     let found = problems([entry("flux-system", "age.key", [pair.recipient])])
     #expect(found[0].hasPrefix("Secret flux-system/sops-age contains no age key for Flux"))

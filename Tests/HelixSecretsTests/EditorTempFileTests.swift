@@ -14,7 +14,7 @@ struct EditorTempFileTests {
     return path
   }
 
-  @Test("cleans up after a killed edit session and does not follow symlinks")
+  @Test("removes the temporary files of a killed edit session without following symlinks")
   func removesStaleFiles() throws {
     let scratch = try ScratchFolder()
     let elsewhere = try scratch.write("not ours to wipe", to: "elsewhere")
@@ -28,7 +28,7 @@ struct EditorTempFileTests {
     edit.wipe()
   }
 
-  @Test("keeps the files of an active edit session")
+  @Test("starting an edit session keeps the temporary files of another active session")
   func keepsActiveSession() throws {
     let first = try EditorTempFile(name: "a.yaml", Array("a: b\n".utf8))
     let second = try EditorTempFile(name: "b.yaml", [])

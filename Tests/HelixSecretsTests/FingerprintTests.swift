@@ -38,7 +38,7 @@ struct FingerprintTests {
     #expect(try fingerprinter.fingerprint(of: TemplateText(value)) == theirs)
   }
 
-  @Test("substitutes secrets before computing the fingerprint")
+  @Test("replaces secret references with their values before fingerprinting a text")
   func substitutesSecrets() throws {
     let named: TemplateText = "token: \(secret: SecretName("token"))\n"
     let filled: TemplateText = "token: canary-7f3c9a51\n"
@@ -46,7 +46,7 @@ struct FingerprintTests {
       try fingerprinter.fingerprint(of: named) == fingerprinter.fingerprint(of: filled))
   }
 
-  @Test("fingerprints a secret without its prefix, or returns nil if the prefix does not match")
+  @Test("fingerprints the part of a secret after a given prefix, or returns nil if the prefix does not match")
   func fingerprintsAfterPrefix() throws {
     let token = SecretName("token")
     #expect(
@@ -55,7 +55,7 @@ struct FingerprintTests {
     #expect(try fingerprinter.fingerprint(of: token, after: "7f") == nil)
   }
 
-  @Test("different keys produce different fingerprints")
+  @Test("different fingerprint keys produce different fingerprints for the same value")
   func dependsOnKey() throws {
     let other = try FingerprintKeyFile(path: "\(scratch.path)/other-key").key()
     let otherFingerprinter = KeyedFingerprinter(
@@ -78,7 +78,7 @@ struct FingerprintTests {
     #expect(!debugOutput(problem).contains("canary"))
   }
 
-  @Test("does not copy the details of an unexpected store error into the diagnostic")
+  @Test("omits the details of an unexpected secret store error from the diagnostic")
   func unknownStoreError() throws {
     let leaky = KeyedFingerprinter(key: key, secrets: LeakyStore())
     let problem = try #require(throws: Diagnostic.self) {
@@ -93,7 +93,7 @@ struct FingerprintTests {
     #expect(fingerprinter.digest(of: text) == line)
   }
 
-  @Test("omits the key from debug output")
+  @Test("omits the fingerprint key from debug output")
   func omitsKeyFromDebugOutput() {
     #expect(!debugOutput(fingerprinter).contains(String(decoding: key.reveal(), as: UTF8.self)))
   }
@@ -114,7 +114,7 @@ struct FingerprintKeyFileTests {
 
   init() throws { scratch = try ScratchFolder() }
 
-  @Test("generates the key once, with owner-only file and directory permissions")
+  @Test("generates the fingerprint key once, with owner-only file and directory permissions")
   func generatesOnce() throws {
     let file = FingerprintKeyFile(path: "\(scratch.path)/state/fingerprint-key")
     let key = try file.key().reveal()
@@ -126,7 +126,7 @@ struct FingerprintKeyFileTests {
     #expect(left == ["fingerprint-key"])
   }
 
-  @Test("concurrent runs use the same key")
+  @Test("concurrent runs use the same fingerprint key")
   func concurrentRunsShareKey() async throws {
     let file = FingerprintKeyFile(path: "\(scratch.path)/state/fingerprint-key")
     let keys = try await withThrowingTaskGroup(of: [UInt8].self) { group in
@@ -155,14 +155,14 @@ struct FingerprintKeyFileTests {
     #expect(problem.remedy == "chmod 600 \(path)")
   }
 
-  @Test("fails if the directory cannot be created")
+  @Test("saving the fingerprint key fails if its directory cannot be created")
   func failsWithoutFolder() throws {
     let file = FingerprintKeyFile(path: "\(scratch.path)/not/there/key")
     let problem = try #require(throws: Diagnostic.self) { try file.key() }
     #expect(problem.summary.hasPrefix("cannot save the fingerprint key "))
   }
 
-  @Test("HELIX_FINGERPRINT_KEY_FILE overrides the path unless it is empty")
+  @Test("a non-empty HELIX_FINGERPRINT_KEY_FILE overrides the default key file path")
   func environmentOverridesPath() {
     let name = "HELIX_FINGERPRINT_KEY_FILE"
     #expect(FingerprintKeyFile(environment: [name: "/keys/a"]).path == "/keys/a")

@@ -25,7 +25,7 @@ struct FolderSecretStoreTests {
     #expect(try store.value(of: SecretName("token")).reveal() == Array(canary.utf8))
   }
 
-  @Test("returns the cached value after the file changes")
+  @Test("keeps returning a secret's cached value after its file changes")
   func readOnce() throws {
     try scratch.write(canary, to: "secrets/token")
     _ = try store.value(of: SecretName("token"))
@@ -33,7 +33,7 @@ struct FolderSecretStoreTests {
     #expect(try store.value(of: SecretName("token")).reveal() == Array(canary.utf8))
   }
 
-  @Test("reads a rejected file again after it is fixed")
+  @Test("reads a previously rejected secret file once its permissions are fixed")
   func rereadsAfterFix() throws {
     try scratch.write(canary, to: "secrets/token", mode: 0o644)
     #expect(throws: Diagnostic.self) { try store.value(of: SecretName("token")) }
@@ -61,7 +61,7 @@ struct FolderSecretStoreTests {
     #expect(remedy.contains("recover") && !remedy.contains("openssl"), "\(remedy)")
   }
 
-  @Test("the suggested command creates a valid secret")
+  @Test("the command suggested for a missing secret creates a valid secret file")
   func suggestedCommandWorks() throws {
     let store = FolderSecretStore(folder: "\(scratch.path)/new folder")
     let problem = try lookupError(of: "k3s-token", in: store)
@@ -73,7 +73,7 @@ struct FolderSecretStoreTests {
   }
 
   @Test(
-    "rejects a file that other users can access",
+    "rejects a secret file that other users can access",
     arguments: [0o640, 0o604, 0o644, 0o660, 0o620, 0o666])
   func rejectsInsecureMode(bits: Int) throws {
     try scratch.write(canary, to: "secrets/token", mode: bits)
@@ -82,14 +82,14 @@ struct FolderSecretStoreTests {
     #expect(problem.remedy == "chmod 600 \(scratch.path)/secrets/token")
   }
 
-  @Test("accepts a file that only its owner can access", arguments: [0o600, 0o400])
+  @Test("accepts a secret file that only its owner can access", arguments: [0o600, 0o400])
   func ownerOnlyMode(bits: Int) throws {
     try scratch.write(canary, to: "secrets/token", mode: bits)
     #expect(try store.value(of: SecretName("token")).reveal() == Array(canary.utf8))
   }
 
   @Test(
-    "rejects content that is not a single line of text",
+    "rejects a secret file that is not a single line of text",
     arguments: [
       ("", "is empty"), ("\n", "is empty"), (" \t\n", "is empty"),
       ("\(canary)\nmore", "multiple lines"), ("\(canary)\n\n", "multiple lines"),
@@ -100,13 +100,13 @@ struct FolderSecretStoreTests {
     #expect(try lookupError(of: "token").summary.contains(words))
   }
 
-  @Test("bytes that are not UTF-8 are refused")
+  @Test("rejects a secret file that is not valid UTF-8")
   func rejectsInvalidUTF8() throws {
     try scratch.write(Array(canary.utf8) + [0xC3, 0x28], to: "secrets/token")
     #expect(try lookupError(of: "token").summary.contains("not UTF-8"))
   }
 
-  @Test("a file too large for a secret is refused")
+  @Test("rejects a secret file that exceeds the size limit")
   func rejectsOversizedFile() throws {
     try scratch.write(String(repeating: canary, count: 10_000), to: "secrets/token")
     #expect(try lookupError(of: "token").summary.contains("larger than 64 KiB"))
@@ -133,7 +133,7 @@ struct FolderSecretStoreTests {
     #expect(try store.value(of: SecretName("alias")).reveal() == Array(canary.utf8))
   }
 
-  @Test("rejects a symlink into a sibling directory with the same name prefix")
+  @Test("rejects a symlink into a sibling directory whose name starts with the secrets directory's name")
   func siblingFolder() throws {
     try scratch.folder("secrets-old")
     let old = try scratch.write(canary, to: "secrets-old/token")
@@ -143,7 +143,7 @@ struct FolderSecretStoreTests {
   }
 
   @Test(
-    "rejects a directory or named pipe without blocking",
+    "rejects a directory or named pipe in place of a secret file, without blocking",
     .timeLimit(.minutes(1)))
   func rejectsNonRegularFiles() throws {
     try scratch.folder("secrets/folder")

@@ -20,14 +20,14 @@ struct GitTests {
     try scratch.write("canary", to: "project/secrets/token")
   }
 
-  @Test("accepts an untracked file")
+  @Test("accepts a secret file that git does not track")
   func acceptsUntrackedFile() throws {
     try scratch.write("x", to: "project/other")
     try runGit("add", "project/other")
     _ = try store.value(of: SecretName("token"))
   }
 
-  @Test("rejects a file tracked by git", arguments: [["add", "-f"], ["add", "-f", "-N"]])
+  @Test("rejects a secret file tracked by git", arguments: [["add", "-f"], ["add", "-f", "-N"]])
   func rejectsTrackedFile(how: [String]) throws {
     try runGit(how + ["project/secrets/token"])
     let problem = try #require(throws: Diagnostic.self) {
@@ -44,7 +44,7 @@ struct GitTests {
     _ = try store.value(of: SecretName("token"))
   }
 
-  @Test("detects a tracked file in a linked git worktree from that worktree's index")
+  @Test("uses a linked git worktree's own index to detect a tracked secret file")
   func worktree() throws {
     try scratch.write("x", to: "project/other")
     try runGit("add", "project/other")

@@ -37,7 +37,7 @@ struct IdentitySourcesTests {
       run: run)
   }
 
-  @Test("loads the cluster.yaml identity first, then all other sources in SOPS order")
+  @Test("loads the age identity set in cluster.yaml first, then the other sources in SOPS's search order")
   func loadsSourcesInOrder() throws {
     let keys = try (0..<6).map { _ in try makeKeyPair() }
     let printed = identityText(keys[4])
@@ -59,7 +59,7 @@ struct IdentitySourcesTests {
     #expect(found.allSatisfy { $0.problem == nil })
   }
 
-  @Test("reports an unreadable source and still loads the remaining sources")
+  @Test("reports an unreadable identity source and still loads the remaining sources")
   func continuesAfterUnreadableSource() throws {
     let pair = try makeKeyPair()
     let found = sources(

@@ -46,7 +46,7 @@ struct IdentityVerificationTests {
       .verify()
   }
 
-  @Test("decrypts one file per rule and lists the files encrypted for other recipients")
+  @Test("decrypts one file per creation rule and lists the files not encrypted for the cluster's key")
   func decryptsOneFilePerRule() throws {
     for name in ["a1.yaml", "a2.yaml", "b.yaml"] { try encrypt(name, for: clusterKey) }
     try encrypt("c.yaml", for: unrelatedKey)
@@ -61,7 +61,7 @@ struct IdentityVerificationTests {
   }
 
   @Test(
-    "fails if a file is not encrypted for the cluster although its creation rule lists the cluster's key"
+    "verification fails if a file is not encrypted for the cluster key that its creation rule lists"
   )
   func missingRecipient() throws {
     try encrypt("a.yaml", for: unrelatedKey)
@@ -70,14 +70,14 @@ struct IdentityVerificationTests {
     #expect(proof.problems.first?.summary.contains("is not encrypted for") == true)
   }
 
-  @Test("fails if the cluster's recipients are missing from all rules or from all files")
+  @Test("verification fails if no creation rule or no encrypted file lists the cluster's public key")
   func noMatchingRuleOrFile() throws {
     try encrypt("a.yaml", for: unrelatedKey)
     #expect(try verifyIdentities(["a.yaml"], rules: [("^a", unrelatedKey)]).problems.count == 1)
     #expect(try verifyIdentities([], rules: [("^a", clusterKey)]).problems.count == 1)
   }
 
-  @Test("fails if an encrypted file is corrupt")
+  @Test("identity verification fails if an encrypted file is corrupt")
   func corruptFile() throws {
     try encrypt("a.yaml", for: clusterKey)
     let path = "\(scratch.path)/a.yaml"

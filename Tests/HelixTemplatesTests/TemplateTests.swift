@@ -33,7 +33,9 @@ struct TemplateTests {
       PythonText.string(of: result), at: fixtures.appending(path: "texts/\(name).expected.txt"))
   }
 
-  @Test("skips an unmatched tag with one warning", arguments: ["endif", "endfor", "else", "elif"])
+  @Test(
+    "skips a Jinja2 tag without an opening statement and warns once",
+    arguments: ["endif", "endfor", "else", "elif"])
   func unmatchedTag(name: String) throws {
     let template = try Template("a{% \(name) %}b", origin: .file("a.j2"))
     let renderer = Renderer()
@@ -62,7 +64,7 @@ struct TemplateTests {
       formatted(problems), at: fixtures.appending(path: "broken/\(name).expected.txt"))
   }
 
-  @Test("the expected results match Jinja2's output", .enabled(if: Oracle.isUsable, Oracle.reason))
+  @Test("the expected results in the fixtures match Jinja2's output", .enabled(if: Oracle.isUsable, Oracle.reason))
   func oracle() throws {
     let answers = try Oracle.answers()
     let recorded = try read("expressions.expected.txt").split(separator: "\n").map(String.init)

@@ -34,7 +34,7 @@ struct VariableTests {
     #expect(try render(" {{ a }}", pairs) == .text(" 6443"))
   }
 
-  @Test("renders only the accessed entries of a mapping")
+  @Test("renders only the entries of a mapping variable that a template accesses")
   func lazyRendering() throws {
     let place = SourceLocation(file: Self.file, line: 9, column: 1)
     let inner = Mapping([
@@ -127,7 +127,7 @@ struct ScalarLocationTests {
     #expect(error.location?.length == 4)
   }
 
-  @Test("backslashes in a scalar's expressions are literal")
+  @Test("treats backslashes as literal in expressions inside a YAML scalar")
   func backslashes() throws {
     let start = SourceLocation(file: "a.yaml", line: 1, column: 1)
     let template = try Template(#"{{ 'a\nb' }}"#, origin: .scalar(start, nil))

@@ -39,7 +39,7 @@ struct YAMLReaderTests {
     #expect(PlainScalar.value(of: text) == value)
   }
 
-  @Test("keeps the source text of a converted scalar")
+  @Test("keeps the source text of a scalar that is parsed as a number")
   func keepsSourceText() throws {
     let read = try readMapping("mode: 0644\nversion: 1.30\nname: x\nquoted: '7'\n")
     #expect(read.entries.map(\.value.sourceText) == ["0644", "1.30", nil, nil])
@@ -70,7 +70,7 @@ struct YAMLReaderTests {
       twice["m"]?.mapping?["b"]?.value == .text("second"), "the last merge key wins, as in PyYAML")
   }
 
-  @Test("finds every duplicate key and reports both lines")
+  @Test("reports every duplicate key with the lines of both occurrences")
   func duplicateKeys() throws {
     let text = "a: 1\nb:\n  c: 1\n  \"c\": 2\n  c: 3\na: 2\n"
     #expect(

@@ -6,7 +6,7 @@ package import HelixModel
 package protocol AgeRecipient: Sendable {
   /// The text form, such as `age1…` or `ssh-ed25519 AAAA…`; empty for a passphrase.
   var text: String { get }
-  /// Labels that must be identical for all recipients of a file.
+  /// Compatibility labels; all recipients of a file must have the same set of labels.
   ///
   /// This prevents mixing a strong recipient type with a weaker type.
   var labels: Set<String> { get }

@@ -106,8 +106,8 @@ extension AgeFile {
   private static func unwrapFileKey(
     of header: AgeHeader, with identities: [any AgeIdentity]
   ) throws(AgeProblem) -> AgeFileKey {
-    // Require a passphrase to be the only recipient. A passphrase also authenticates the sender, and a second recipient
-    // would break that guarantee.
+    // Reject a file that has both a passphrase and another recipient. A passphrase also authenticates the sender, and a
+    // second recipient would break that guarantee.
     guard header.stanzas.count == 1 || !header.stanzas.contains(where: { $0.type == "scrypt" })
     else { throw .header("a passphrase must be the file's only recipient") }
     let ordered = identities.filter { !$0.mayPrompt } + identities.filter(\.mayPrompt)

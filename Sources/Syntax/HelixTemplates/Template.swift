@@ -67,7 +67,8 @@ package struct Template: Sendable {
         remedy: "remove the tag, or add its opening statement",
         at: source.location(of: tag.span), severity: .warning)
     }
-    // Restore no newlines for a template without output, because Ansible evaluates such a template to None.
+    // If the template has no output, do not restore trailing newlines, because Ansible evaluates such a template to
+    // None.
     trailingNewlineCount = parts.isEmpty ? 0 : scalars.reversed().prefix { $0 == "\n" }.count
     variables = Set(
       parts.flatMap { part -> [String] in

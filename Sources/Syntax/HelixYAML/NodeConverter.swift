@@ -76,7 +76,7 @@ struct NodeConverter {
     let tag = tree.extras[index]?.expandedTag ?? ""
     switch kind {
     case .alias: return tree.extras[index]?.target.map { convert($0) } ?? YAMLNode(.null, at: place)
-    case .scalar: return isManifest ? manifestNode(index) : convert(scalar: index, tag, at: place)
+    case .scalar: return isManifest ? convertManifestScalar(index) : convert(scalar: index, tag, at: place)
     case .list:
       if !["", "!", "tag:yaml.org,2002:seq"].contains(tag) { reportUnknown(tag, at: place) }
       return YAMLNode(.list(children(of: index).map { convert($0) }), at: place)
@@ -136,20 +136,20 @@ extension NodeConverter {
     var seen: [ExactText: SourceLocation] = [:]
     let children = children(of: index)
     for position in stride(from: 0, to: children.count, by: 2) {
-      guard let key = mappingKey(children[position]) else { continue }
+      guard let key = convertMappingKey(children[position]) else { continue }
       let value = convert(children[position + 1])
       guard !exceedsLimit else { break }
       if key.text == "<<", key.isPlain {
-        // In go-yaml v2, a merge also replaces the entries before it (decode.go, `mapping`).
+        // In go-yaml v2, merged entries override the entries that precede the `<<` key (decode.go, `mapping`).
         if dialect == .kubectl(.plain) { (merged, own) = (merged.merging(own), Mapping()) }
-        merged = merged.merging(mergedMapping(value))
+        merged = merged.merging(resolveMerge(value))
       } else if let first = seen[ExactText(key.text)] {
-        problems.append(duplicateKey(key.text, at: key.place, first: first))
+        problems.append(duplicateKeyError(key.text, at: key.place, first: first))
       } else {
         var entry = Mapping.Entry(key: key.text, keyLocation: key.place, value: value)
         seen[ExactText(key.text)] = key.place
         if dialect == .kubectl(.plain) {
-          entry.key = manifestKey(children[position], written: key.text)
+          entry.key = convertManifestKey(children[position], written: key.text)
         } else if key.isPlain, case let plain = PlainScalar.value(of: key.text),
           plain != .text(key.text)
         {
@@ -162,13 +162,13 @@ extension NodeConverter {
     return merged.isEmpty ? own : merged.merging(own)
   }
 
-  private mutating func mappingKey(
+  private mutating func convertMappingKey(
     _ index: Int
   ) -> (text: String, place: SourceLocation, isPlain: Bool)? {
     let target = tree.extras[index]?.target ?? index
     let node = tree.nodes[target]
     guard node.kind == .scalar else {
-      problems.append(keyProblem(node, at: locations[index]))
+      problems.append(nonScalarKeyError(node, at: locations[index]))
       return nil
     }
     return (text(of: target), locations[target], node.style == .plain)
@@ -181,7 +181,7 @@ extension NodeConverter {
   }
 
   /// Returns the error for a non-scalar key, which is usually an unquoted template.
-  private func keyProblem(_ node: TextNode, at place: SourceLocation) -> Diagnostic {
+  private func nonScalarKeyError(_ node: TextNode, at place: SourceLocation) -> Diagnostic {
     if node.start > 0, scalarDecoder.text[(node.start - 1)...].starts(with: "{{".utf8) {
       return Diagnostic(
         "a value that starts with {{ must be quoted",
@@ -196,12 +196,12 @@ extension NodeConverter {
   }
 
   /// Returns the entries of a `<<` merge; in a list of mappings, earlier mappings take precedence.
-  private mutating func mergedMapping(_ value: YAMLNode) -> Mapping {
+  private mutating func resolveMerge(_ value: YAMLNode) -> Mapping {
     switch value.value {
     case .mapping(let mapping): return mapping
     case .list(let elements):
       return elements.reversed().reduce(into: Mapping()) { result, element in
-        result = result.merging(mergedMapping(element))
+        result = result.merging(resolveMerge(element))
       }
     default:
       problems.append(
@@ -212,7 +212,7 @@ extension NodeConverter {
     }
   }
 
-  private func duplicateKey(
+  private func duplicateKeyError(
     _ key: String, at place: SourceLocation, first: SourceLocation
   ) -> Diagnostic {
     Diagnostic(
@@ -292,12 +292,13 @@ extension NodeConverter {
 // MARK: - Manifests
 
 extension NodeConverter {
-  private mutating func manifestNode(_ index: Int) -> YAMLNode {
+  private mutating func convertManifestScalar(_ index: Int) -> YAMLNode {
     let (text, place) = (text(of: index), locations[index])
-    var value = manifestValue(index, text)
+    var value = resolveManifestValue(index, text)
     if let warning = KubectlScalar.warning(about: value, at: place) { warnings.append(warning) }
     if case .text = value { return YAMLNode(value, at: place) }
-    // Convert 1e3 to 1000, as kubectl does. kubectl also converts 1.0 to 1, but that would change stored digests.
+    // Convert 1e3 to 1000, as kubectl does. Unlike kubectl, do not convert 1.0 to 1, because that would change the
+    // stored digests of existing manifests.
     if case .number(let number) = value, !text.contains("."), number.magnitude < 1e15,
       let integer = Int(exactly: number)
     {
@@ -306,8 +307,8 @@ extension NodeConverter {
     return YAMLNode(value, at: place, written: text)
   }
 
-  private mutating func manifestKey(_ index: Int, written: String) -> String {
-    let value = manifestValue(tree.extras[index]?.target ?? index, written)
+  private mutating func convertManifestKey(_ index: Int, written: String) -> String {
+    let value = resolveManifestValue(tree.extras[index]?.target ?? index, written)
     let key = KubectlScalar.key(for: value) ?? written
     if key != written, value != .text(key) {
       warnings.append(
@@ -319,7 +320,7 @@ extension NodeConverter {
     return key
   }
 
-  private mutating func manifestValue(_ index: Int, _ text: String) -> Value {
+  private mutating func resolveManifestValue(_ index: Int, _ text: String) -> Value {
     switch tree.extras[index]?.expandedTag ?? "" {
     case "" where tree.nodes[index].style == .plain: return KubectlScalar.value(of: text)
     case "", "tag:yaml.org,2002:str", "tag:yaml.org,2002:timestamp": break

@@ -20,8 +20,8 @@ struct SyntaxProblem {
     // A missing colon is reported at the start of the next line.
     let offset = error.problem == .keyWithoutColon ? nextLine(after: error.offset) : error.offset
     let indentation = bytes[lineStart(of: offset)...].prefix { $0 == 0x20 || $0 == 0x09 }
-    if let tab = indentation.firstIndex(of: 0x09) { return tabProblem(at: tab) }
-    if error.problem == .tab { return tabProblem(at: offset) }
+    if let tab = indentation.firstIndex(of: 0x09) { return tabCharacterError(at: tab) }
+    if error.problem == .tab { return tabCharacterError(at: offset) }
     let isAfterBareLine = error.problem == .misplacedValue && previousLineLacksKey(offset)
     let message = message(for: isAfterBareLine ? .keyWithoutColon : error.problem, at: offset)
     return Diagnostic(
@@ -148,7 +148,7 @@ struct SyntaxProblem {
     }
   }
 
-  private func tabProblem(at offset: Int) -> Diagnostic {
+  private func tabCharacterError(at offset: Int) -> Diagnostic {
     Diagnostic(
       "a tab is used where YAML needs spaces", reason: "YAML is indented with spaces only",
       remedy: "replace the tab with spaces", at: location(offset))

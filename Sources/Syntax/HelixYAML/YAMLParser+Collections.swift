@@ -1,29 +1,29 @@
 /// The parser states for lists and maps.
 extension YAMLParser {
   /// Parses a node, then resumes in `state`.
-  mutating func node(
+  mutating func parseNode(
     then state: State, isBlock: Bool, allowsIndentlessList: Bool = false
   ) throws(ParseError) {
     states.append(state)
-    try node(isBlock: isBlock, allowsIndentlessList: allowsIndentlessList)
+    try parseNode(isBlock: isBlock, allowsIndentlessList: allowsIndentlessList)
   }
 
   /// Consumes an indicator and parses the following node, which is empty if the next token is in `ends`.
-  private mutating func node(
+  private mutating func parseNode(
     after mark: YAMLToken, orEmptyBefore ends: [YAMLToken.Kind], then state: State, isBlock: Bool,
     allowsIndentlessList: Bool = false
   ) throws(ParseError) {
     scanner.skip()
     let next = try scanner.peek().kind
     guard ends.contains(next) else {
-      return try node(then: state, isBlock: isBlock, allowsIndentlessList: allowsIndentlessList)
+      return try parseNode(then: state, isBlock: isBlock, allowsIndentlessList: allowsIndentlessList)
     }
     self.state = state
-    addEmpty(at: mark.end)
+    addEmptyScalar(at: mark.end)
   }
 
   /// Returns the next token of a flow collection, consuming the comma required between entries.
-  private mutating func entry(
+  private mutating func advanceToFlowEntry(
     isFirst: Bool, end: YAMLToken.Kind, missingComma problem: YAMLProblem
   ) throws(ParseError) -> YAMLToken {
     let token = try scanner.peek()
@@ -35,114 +35,114 @@ extension YAMLParser {
     return try scanner.peek()
   }
 
-  mutating func blockListItem() throws(ParseError) {
+  mutating func parseBlockListItem() throws(ParseError) {
     let token = try scanner.peek()
     guard token.kind == .blockEntry else {
       guard token.kind == .blockEnd else {
         throw ParseError(.missingItem, at: token.start, in: container)
       }
       closeBlock()
-      pop()
+      popState()
       return scanner.skip()
     }
-    try node(
+    try parseNode(
       after: token, orEmptyBefore: [.blockEntry, .blockEnd], then: .blockList, isBlock: true)
   }
 
-  mutating func indentlessListItem() throws(ParseError) {
+  mutating func parseIndentlessListItem() throws(ParseError) {
     let token = try scanner.peek()
     guard token.kind == .blockEntry else {
       closeBlock()
-      return pop()
+      return popState()
     }
-    try node(
+    try parseNode(
       after: token, orEmptyBefore: [.blockEntry, .key, .value, .blockEnd], then: .indentlessList,
       isBlock: true)
   }
 
-  mutating func blockMapKey() throws(ParseError) {
+  mutating func parseBlockMapKey() throws(ParseError) {
     let token = try scanner.peek()
     switch token.kind {
     case .key:
-      try node(
+      try parseNode(
         after: token, orEmptyBefore: [.key, .value, .blockEnd], then: .blockMapValue,
         isBlock: true, allowsIndentlessList: true)
     case .blockEnd:
       closeBlock()
-      pop()
+      popState()
       scanner.skip()
     default: throw ParseError(.missingKey, at: token.start, in: container)
     }
   }
 
-  mutating func blockMapValue() throws(ParseError) {
+  mutating func parseBlockMapValue() throws(ParseError) {
     let token = try scanner.peek()
     guard token.kind == .value else {
       state = .blockMapKey
-      return addEmpty(at: lastEnd)
+      return addEmptyScalar(at: lastEnd)
     }
-    try node(
+    try parseNode(
       after: token, orEmptyBefore: [.key, .value, .blockEnd], then: .blockMapKey, isBlock: true,
       allowsIndentlessList: true)
   }
 
-  mutating func flowListItem(isFirst: Bool) throws(ParseError) {
-    let token = try entry(isFirst: isFirst, end: .flowListEnd, missingComma: .missingCommaInList)
+  mutating func parseFlowListItem(isFirst: Bool) throws(ParseError) {
+    let token = try advanceToFlowEntry(isFirst: isFirst, end: .flowListEnd, missingComma: .missingCommaInList)
     switch token.kind {
     case .flowListEnd:
       close(at: token.end)
-      pop()
+      popState()
       scanner.skip()
     case .key:
       state = .pairKey
       try openNode(.map, .flow, token, Properties(start: token.start))
       scanner.skip()
-    default: try node(then: .flowList, isBlock: false)
+    default: try parseNode(then: .flowList, isBlock: false)
     }
   }
 
-  mutating func pairKey() throws(ParseError) {
+  mutating func parseFlowPairKey() throws(ParseError) {
     let token = try scanner.peek()
     switch token.kind {
     case .value, .flowEntry, .flowListEnd:
       state = .pairValue
-      addEmpty(at: token.start)
-    default: try node(then: .pairValue, isBlock: false)
+      addEmptyScalar(at: token.start)
+    default: try parseNode(then: .pairValue, isBlock: false)
     }
   }
 
-  mutating func pairValue() throws(ParseError) {
+  mutating func parseFlowPairValue() throws(ParseError) {
     let token = try scanner.peek()
     guard token.kind == .value else {
       state = .pairEnd
-      return addEmpty(at: lastEnd)
+      return addEmptyScalar(at: lastEnd)
     }
-    try node(
+    try parseNode(
       after: token, orEmptyBefore: [.flowEntry, .flowListEnd], then: .pairEnd, isBlock: false)
   }
 
-  mutating func flowMapKey(isFirst: Bool) throws(ParseError) {
-    let token = try entry(isFirst: isFirst, end: .flowMapEnd, missingComma: .missingComma)
+  mutating func parseFlowMapKey(isFirst: Bool) throws(ParseError) {
+    let token = try advanceToFlowEntry(isFirst: isFirst, end: .flowMapEnd, missingComma: .missingComma)
     switch token.kind {
     case .flowMapEnd:
       close(at: token.end)
-      pop()
+      popState()
       scanner.skip()
     case .key:
-      try node(
+      try parseNode(
         after: token, orEmptyBefore: [.value, .flowEntry, .flowMapEnd], then: .flowMapValue,
         isBlock: false)
-    default: try node(then: .flowMapEmptyValue, isBlock: false)
+    default: try parseNode(then: .flowMapEmptyValue, isBlock: false)
     }
   }
 
-  mutating func flowMapValue(isEmpty: Bool) throws(ParseError) {
+  mutating func parseFlowMapValue(isEmpty: Bool) throws(ParseError) {
     let token = try scanner.peek()
     guard !isEmpty, token.kind == .value else {
       state = .flowMapKey
-      return addEmpty(at: lastEnd)
+      return addEmptyScalar(at: lastEnd)
     }
-    try node(
+    try parseNode(
       after: token, orEmptyBefore: [.flowEntry, .flowMapEnd], then: .flowMapKey, isBlock: false)
   }
 }

@@ -51,34 +51,34 @@ package struct YAMLParser {
     switch state {
     case .implicitDocument: try startDocument(isImplicit: true)
     case .document: try startDocument(isImplicit: false)
-    case .documentContent: try documentContent()
+    case .documentContent: try parseDocumentContent()
     case .documentEnd: try endDocument()
-    case .blockNode: try node(isBlock: true)
+    case .blockNode: try parseNode(isBlock: true)
     case .blockListFirst:
       scanner.skip()
-      try blockListItem()
-    case .blockList: try blockListItem()
-    case .indentlessList: try indentlessListItem()
+      try parseBlockListItem()
+    case .blockList: try parseBlockListItem()
+    case .indentlessList: try parseIndentlessListItem()
     case .blockMapFirst:
       scanner.skip()
-      try blockMapKey()
-    case .blockMapKey: try blockMapKey()
-    case .blockMapValue: try blockMapValue()
+      try parseBlockMapKey()
+    case .blockMapKey: try parseBlockMapKey()
+    case .blockMapValue: try parseBlockMapValue()
     case .flowListFirst:
       scanner.skip()
-      try flowListItem(isFirst: true)
-    case .flowList: try flowListItem(isFirst: false)
-    case .pairKey: try pairKey()
-    case .pairValue: try pairValue()
+      try parseFlowListItem(isFirst: true)
+    case .flowList: try parseFlowListItem(isFirst: false)
+    case .pairKey: try parseFlowPairKey()
+    case .pairValue: try parseFlowPairValue()
     case .pairEnd:
       self.state = .flowList
       close(at: lastEnd)
     case .flowMapFirst:
       scanner.skip()
-      try flowMapKey(isFirst: true)
-    case .flowMapKey: try flowMapKey(isFirst: false)
-    case .flowMapValue: try flowMapValue(isEmpty: false)
-    case .flowMapEmptyValue: try flowMapValue(isEmpty: true)
+      try parseFlowMapKey(isFirst: true)
+    case .flowMapKey: try parseFlowMapKey(isFirst: false)
+    case .flowMapValue: try parseFlowMapValue(isEmpty: false)
+    case .flowMapEmptyValue: try parseFlowMapValue(isEmpty: true)
     }
   }
 
@@ -134,11 +134,11 @@ package struct YAMLParser {
   }
 
   /// Adds a zero-length scalar for an omitted key or value.
-  mutating func addEmpty(at offset: Int) {
+  mutating func addEmptyScalar(at offset: Int) {
     add(.scalar, .plain, offset..<offset, column: 0, Properties(start: offset))
   }
 
-  mutating func pop() { state = states.popLast() }
+  mutating func popState() { state = states.popLast() }
 
   // MARK: Documents
 
@@ -194,13 +194,13 @@ package struct YAMLParser {
     }
   }
 
-  private mutating func documentContent() throws(ParseError) {
+  private mutating func parseDocumentContent() throws(ParseError) {
     let token = try scanner.peek()
     switch token.kind {
     case .versionDirective, .tagDirective, .documentStart, .documentEnd, .streamEnd:
-      pop()
-      addEmpty(at: tree.documents[tree.documents.count - 1].start)
-    default: try node(isBlock: true)
+      popState()
+      addEmptyScalar(at: tree.documents[tree.documents.count - 1].start)
+    default: try parseNode(isBlock: true)
     }
   }
 
@@ -213,7 +213,7 @@ package struct YAMLParser {
 
   // MARK: Nodes
 
-  mutating func node(isBlock: Bool, allowsIndentlessList: Bool = false) throws(ParseError) {
+  mutating func parseNode(isBlock: Bool, allowsIndentlessList: Bool = false) throws(ParseError) {
     var token = try scanner.peek()
     if token.kind == .alias { return try addAlias(token) }
     var properties = Properties(start: token.start)
@@ -244,13 +244,13 @@ package struct YAMLParser {
       guard !properties.isEmpty else { throw ParseError("a value is missing", at: token.start) }
       let extras = properties.extras
       let end = max(extras.tag?.upperBound ?? 0, extras.anchorRange?.upperBound ?? 0)
-      pop()
+      popState()
       add(.scalar, .plain, end..<end, column: 0, properties)
     }
   }
 
   private mutating func addScalar(_ token: YAMLToken, _ properties: Properties) throws(ParseError) {
-    pop()
+    popState()
     var properties = properties
     let isBlock = token.style == .literal || token.style == .folded
     if isBlock {
@@ -274,7 +274,7 @@ package struct YAMLParser {
     guard !openCollections.contains(target) else {
       throw ParseError("an alias is inside the value it refers to", at: token.start)
     }
-    pop()
+    popState()
     add(.alias, .plain, token.start..<token.end, column: token.column, Properties(start: 0))
     tree.extras[tree.nodes.count - 1] = TextNodeExtras(target: target)
     scanner.skip()

@@ -3,7 +3,8 @@ extension YAMLScanner {
   mutating func fetchEnd() throws(ParseError) {
     popIndents(to: -1)
     try removeKey()
-    // Increment the line number, so that possible keys in unclosed flow collections become stale.
+    // Increment the line number to invalidate the possible keys in unclosed flow collections. A possible key is valid
+    // only on its own line.
     line += 1
     try dropStaleKeys()
     isKeyAllowed = false

@@ -23,7 +23,7 @@ struct YAMLScanner {
   var isKeyAllowed = true
   var possibleKeys: [PossibleKey] = [PossibleKey()]
 
-  /// A token that becomes a key if a colon follows.
+  /// A token that becomes a mapping key if a colon follows it; libyaml calls this a simple key.
   struct PossibleKey {
     var isPossible = false
     var isRequired = false

@@ -116,7 +116,7 @@ struct GPGTests {
     #expect(try program.decrypt(program.encrypt([1, 2, 3], for: home.fingerprint)) == [1, 2, 3])
   }
 
-  @Test("reports a missing gpg")
+  @Test("reports an error if the gpg program does not exist")
   func reportsMissingProgram() {
     let program = GPGProgram(environment: ["SOPS_GPG_EXEC": "/nowhere/gpg"])
     #expect(throws: PGPProblem.cannotStart(program: "/nowhere/gpg")) { try program.decrypt("x") }

@@ -35,7 +35,7 @@ struct MetadataTests {
     #expect(metadata.recipients == [KeyGroup([.age("age1a")])])
   }
 
-  @Test("uses the default rule if the rule is missing or empty")
+  @Test("uses the default selection rule if the metadata's rule is missing or empty")
   func standardRule() throws {
     let metadata = try SOPSMetadata(.block([Field("encrypted_suffix", .text(""))]))
     #expect(metadata.rule == .standard)
@@ -87,7 +87,7 @@ struct MetadataTests {
     }
   }
 
-  @Test("preserves field order and unknown fields when keys change")
+  @Test("preserves the metadata's field order and unknown fields when master keys change")
   func preservesFields() throws {
     var metadata = try SOPSMetadata(
       .block([
@@ -109,7 +109,7 @@ struct MetadataTests {
     #expect(metadata.fields["lastmodified"] == .text("1970-01-01T00:00:00Z"))
   }
 
-  @Test("moves keys into key_groups for several groups, and back to the top level for one")
+  @Test("stores master keys in key_groups if there are several groups, and at the top level otherwise")
   func convertsKeyGroups() throws {
     var metadata = try SOPSMetadata(.block([]))
     let one = metadata.groups[0]
@@ -122,7 +122,7 @@ struct MetadataTests {
     #expect(metadata.fields.map(\.name) == ["age", "lastmodified"])
   }
 
-  @Test("keeps a valid version and replaces an invalid one")
+  @Test("updating the MAC keeps a valid SOPS version field and replaces an invalid version")
   func replacesInvalidVersion() throws {
     for (text, kept) in [
       ("3.7.3", "3.7.3"), ("3.14.0-rc.1", "3.14.0-rc.1"), ("", "3.11.0"), ("x", "3.11.0"),
@@ -133,7 +133,7 @@ struct MetadataTests {
     }
   }
 
-  @Test("treats different notations of a key as equal")
+  @Test("treats different notations of the same master key as equal")
   func normalizesKeys() {
     #expect(MasterKey.pgp("ab cd").canonical == MasterKey.pgp("ABCD").canonical)
     #expect(

@@ -18,7 +18,7 @@ struct ShamirTests {
     #expect(Shamir.combine(places.map { Self.shares[$0] }) == Array("Shamir".utf8))
   }
 
-  @Test("recovers the secret only if the threshold is met")
+  @Test("recovers the secret only if the number of shares reaches the threshold")
   func roundTrip() throws {
     var random = SplitMixGenerator()
     let secret = random.bytes(32)
@@ -47,7 +47,7 @@ struct ShamirTests {
     #expect(Shamir.combine([[1], [2]]) == nil)
   }
 
-  @Test("every nonzero field element has an inverse")
+  @Test("every nonzero element of GF(256) has a multiplicative inverse")
   func inverses() {
     for element in 1...255 as ClosedRange<UInt8> {
       #expect(Shamir.product(element, Shamir.inverse(element)) == 1)

@@ -67,7 +67,7 @@ struct KeyChangeTests {
     }
   }
 
-  @Test("data key rotation replaces every ciphertext and lists the secrets exposed to the old key")
+  @Test("data key rotation replaces every ciphertext and lists the secrets that the old key could decrypt")
   func rotation() throws {
     let keys = try (1..<3).map { try TestKey(seed: $0) }
     let document = try keys[0].open(try keys[0].encrypt(text, .yaml), .yaml)
@@ -124,7 +124,7 @@ struct KeyChangeTests {
     ) { try byPGP.rotated(tools: tools, random: &random) }
   }
 
-  @Test("reports the result for each key when decryption fails")
+  @Test("reports the result of trying each master key when decryption fails")
   func reportsEachKeyAttempt() throws {
     let bytes = String(decoding: try TestKey(seed: 1).encrypt(text, .yaml), as: UTF8.self)
     let more =

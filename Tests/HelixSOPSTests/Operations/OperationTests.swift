@@ -60,7 +60,7 @@ struct OperationTests {
     }
   }
 
-  @Test("refuses paths that it cannot create", arguments: samples.indices)
+  @Test("setting a value fails if its key path cannot be created", arguments: samples.indices)
   func rejectsInvalidPaths(sample: Int) throws {
     let (format, text, _) = Self.samples[sample]
     let key = try TestKey(seed: 1)
@@ -103,7 +103,7 @@ struct OperationTests {
     }
   }
 
-  @Test("extracts values and subtrees by path")
+  @Test("extracts values and subtrees by key path")
   func extractsByPath() throws {
     let key = try TestKey(seed: 1)
     let yaml = try key.open(

@@ -93,7 +93,7 @@ struct CanonicalValue: Equatable {
 @Suite("SOPS files published by other projects", .needsPublicData(.sops))
 struct PublishedFilesTests {
   @Test(
-    "decrypts or rejects each file as SOPS does",
+    "decrypts or rejects each published file as SOPS does",
     arguments: PublishedFile.validFiles + PublishedFile.invalidFiles)
   func matchesSOPSResult(file: PublishedFile) throws {
     do {
@@ -105,7 +105,7 @@ struct PublishedFilesTests {
     }
   }
 
-  @Test("decrypts to the published plaintext", arguments: PublishedFile.validFiles)
+  @Test("each published file decrypts to its published plaintext", arguments: PublishedFile.validFiles)
   func matchesPublishedPlaintext(file: PublishedFile) throws {
     guard let plain = file.plain, file.plain_drift == nil, file.expectedStatus == 0 else { return }
     let expected = try SOPSText.parse(
@@ -113,7 +113,9 @@ struct PublishedFilesTests {
     #expect(try file.open().canonicalValues == expected.canonicalValues)
   }
 
-  @Test("the decrypted text parses to the same values", arguments: PublishedFile.validFiles)
+  @Test(
+    "parsing a file's decrypted output yields the same values as decrypting the file",
+    arguments: PublishedFile.validFiles)
   func decryptedTextRoundTrips(file: PublishedFile) throws {
     guard file.expectedStatus == 0 else { return }
     let document = try file.open()

@@ -123,7 +123,7 @@ struct RuleCase: Sendable {
 @Suite("encryption round trips")
 struct RoundTripTests {
   @Test(
-    "restores the original bytes and changes only the lines that contain secrets",
+    "encryption changes only the lines with secrets, and decryption restores the original bytes",
     arguments: SOPSFormat.allCases, 0..<tries(40))
   func roundTrip(format: SOPSFormat, seed: Int) throws {
     let key = try TestKey(seed: 1)

@@ -35,7 +35,7 @@ struct VersionsTests {
     "3.12.yaml", "3.13.yaml", "3.13.json", "rops.yaml",
   ]
 
-  @Test("decrypts to the expected values", arguments: fixtureNames)
+  @Test("files from each SOPS version decrypt to the expected values", arguments: fixtureNames)
   func values(name: String) throws {
     let expected = try #require(try expectedValuesByFile()[name])
     let leaves = try openFixture(name).leaves.filter { leaf in
@@ -53,7 +53,7 @@ struct VersionsTests {
     }
   }
 
-  @Test("the decrypted text parses to the same values", arguments: fixtureNames)
+  @Test("parsing a file's decrypted output yields the same values as decrypting the file", arguments: fixtureNames)
   func decryptedTextRoundTrips(name: String) throws {
     let document = try openFixture(name)
     let plain = try SOPSText.parse(
@@ -62,7 +62,9 @@ struct VersionsTests {
     #expect(plain.canonicalValues == document.canonicalValues)
   }
 
-  @Test("supports setting a value and rotating to other recipients", arguments: fixtureNames)
+  @Test(
+    "files from each SOPS version support setting a value and rotating the data key to new recipients",
+    arguments: fixtureNames)
   func setsValueAndRotates(name: String) throws {
     let document = try openFixture(name)
     let tools = EncryptionTools(now: Timestamp(secondsSince1970: 1_800_000_000))

@@ -48,7 +48,7 @@ struct JSONTextTests {
     #expect(try encrypted.replacing([:], keeping: nil) == before)
   }
 
-  @Test("removes or updates metadata at any position")
+  @Test("removes or updates the sops key at any position in a JSON object")
   func removesOrUpdatesMetadata() throws {
     #expect(
       try SOPSText.parse(#"{"sops": {"mac": ""}, "a": 1}"#, .json).replacing([:], keeping: nil)
@@ -63,7 +63,7 @@ struct JSONTextTests {
         == #"{"a": 1, "sops": {"mac": "y", "v": 1}}"#)
   }
 
-  @Test("replaces values and preserves whitespace")
+  @Test("replaces JSON values and preserves the surrounding whitespace")
   func replacesValues() throws {
     let text = try SOPSText.parse("{ \"a\" :  1.50 , \"b\":[ \"x\" ] }", .json)
     #expect(
@@ -93,7 +93,7 @@ struct JSONTextTests {
     }
   }
 
-  @Test("treats a binary file as one value and wraps it in JSON when encrypted")
+  @Test("treats a binary file as one value and stores its ciphertext in a JSON envelope")
   func wrapsBinaryInJSON() throws {
     let bytes: [UInt8] = [0x7B, 0xFF, 0x00, 0x0A]
     let plain = try SOPSText.parse(bytes, format: .binary, file: "f")

@@ -21,7 +21,7 @@ struct TextPathTests {
     return result
   }
 
-  @Test("extracts strings verbatim and collections as separate documents")
+  @Test("extracts a string verbatim, and a map or list as a standalone document")
   func extractsByPath() throws {
     let text =
       "a:\n  b: \"x\\ny\"\n  # c\n  d:\n    - 1\n    - e: |\n        two\n  f: {g: 1}\nh: true\n"
@@ -44,7 +44,7 @@ struct TextPathTests {
   }
 
   @Test(
-    "replaces an existing value",
+    "setting an existing key path replaces its value",
     arguments: [
       ("a: 1 # c\nb: 2\n", "\"x\"", "a: x # c\nb: 2\n"),
       ("a:\nb: 2\n", "7", "a: 7\nb: 2\n"),
@@ -65,7 +65,7 @@ struct TextPathTests {
     #expect(try textAfterSetting(before, [.key("a")], value) == after)
   }
 
-  @Test("missing keys are added after existing ones")
+  @Test("setting a new key path appends the missing keys after the existing keys")
   func appendsMissingKeys() throws {
     #expect(
       try textAfterSetting("a: 1\n\n# end\n", [.key("b"), .key("c")], "2")
@@ -120,7 +120,7 @@ struct TextPathTests {
   }
 
   @Test(
-    "rejects invalid paths",
+    "setting a value fails if the key path is invalid for the file",
     arguments: [
       ([PathStep.key("sops"), .key("mac")], SOPSFormat.yaml), ([], .yaml), ([.index(0)], .yaml),
       ([.key("a"), .key("b")], .dotenv),

@@ -8,7 +8,7 @@ import Testing
 @Suite("in-place value replacement")
 struct TextReplacingTests {
   @Test(
-    "an empty edit leaves published files unchanged",
+    "rewriting a published SOPS file without edits leaves its bytes unchanged",
     .needsPublicData(.sops),
     arguments: ["files", "plain", "negative"])
   func emptyEditChangesNothing(part: String) throws {
@@ -130,8 +130,8 @@ extension SOPSText {
       result += String(decoding: bytes[position..<range.lowerBound], as: UTF8.self) + "‹›"
       position = range.upperBound
     }
-    // Remove the markers, because their count can differ. A block scalar leaves two markers, but its replacement leaves
-    // only one.
+    // Remove the markers that replace the edited ranges, because their count can differ. A block scalar leaves two
+    // markers, but its replacement leaves only one.
     return (result + String(decoding: bytes[position...], as: UTF8.self))
       .replacing("‹›", with: "")
   }

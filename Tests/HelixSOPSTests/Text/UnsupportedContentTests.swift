@@ -64,7 +64,7 @@ struct UnsupportedContentTests {
   }
 
   @Test(
-    "reports the location of a syntax error without echoing the content",
+    "reports the location of a syntax error without printing the file's content",
     arguments: [
       ("a: \"hunter2\n", SOPSFormat.yaml, 1, 4), ("- hunter2\n", .yaml, 1, 1),
       ("hunter2\n", .yaml, 1, 1), ("a: 1\nhunter2\nb: 1\n", .yaml, 2, 1),

@@ -36,14 +36,14 @@ struct YAMLCommentTests {
     #expect(try comments(text) == expected)
   }
 
-  @Test("lists every possible parent of a comment")
+  @Test("lists every map or list that a YAML parser could assign a comment to")
   func listsPossibleParents() throws {
     let item = try #require(
       try SOPSText.parse("a:\n  b:\n    c: 1\n# x\nd: 1\n").items.first(where: \.isComment))
     #expect(item.candidateParentPaths == [[], [.key("a"), .key("b")], [.key("a")]])
   }
 
-  @Test("visits an inline comment before its value")
+  @Test("orders an inline comment before the value on the same line")
   func visitsInlineCommentFirst() throws {
     let values = try SOPSText.parse("a: 1 # c\nb: # d\n  e: 2\n").items.map(\.value)
     #expect(
@@ -52,7 +52,7 @@ struct YAMLCommentTests {
       ])
   }
 
-  @Test("a comment is in scope for the next node and its descendants")
+  @Test("a comment applies to the next YAML node and that node's descendants")
   func appliesToNextNode() throws {
     let text = """
       # one

@@ -107,7 +107,7 @@ struct YAMLScalarTests {
     #expect(try SOPSText.parse("k: \(scalar)").items.map(\.value) == [value])
   }
 
-  @Test("encoded scalars parse back to the same value")
+  @Test("a value written as a YAML scalar parses back unchanged")
   func encodingRoundTrip() {
     var random = SeededGenerator(seed: 11)
     let alphabet = Array("ab1 :#-?,[]{}&*!|>'\"%@`.\n\t\\_=~<0xeéyn".unicodeScalars)

@@ -38,7 +38,7 @@ struct YAMLSpliceTests {
     #expect(try editedText(before, [item: sampleCiphertext]) == after)
   }
 
-  @Test("expands a scalar alias when its anchor changes")
+  @Test("replaces a scalar alias with its original value when the anchored value changes")
   func expandsScalarAliases() throws {
     let text = "a: &n x\nb: *n\nc: [*n]\nd: x\n"
     #expect(
@@ -49,7 +49,7 @@ struct YAMLSpliceTests {
     #expect(try editedText(text, [:]) == text)
   }
 
-  @Test("rejects changes to a map that has an alias")
+  @Test("rejects changes to a map that a YAML alias refers to")
   func containerAliases() throws {
     let text = "a: &n\n  x: 1\nb: *n\nc: 2\n"
     #expect(
@@ -90,7 +90,7 @@ struct YAMLSpliceTests {
     #expect(try editedText(before, [index: text(value)]) == after)
   }
 
-  @Test("restores comments that were encrypted as list items")
+  @Test("converts comments that SOPS stored as encrypted list items back to YAML comments")
   func listComments() throws {
     let comment = Replacement.value(.comment(Array(" note".utf8)))
     #expect(
@@ -178,7 +178,7 @@ struct YAMLSpliceTests {
     #expect(try editedText(with, [:]) == text)
   }
 
-  @Test("rewrites only the changed values if the metadata fields are the same")
+  @Test("rewrites only the changed values in the sops block if its field names are unchanged")
   func updatesMetadataValues() throws {
     let text =
       "a: 1\nsops: # ours\n  mac: 'x'\n  # note\n  age:\n  - recipient: r\n    enc: |\n      a\n      b\n  lastmodified: 2026-01-02T03:04:05Z\n"
@@ -193,7 +193,7 @@ struct YAMLSpliceTests {
     )
   }
 
-  @Test("rewrites the sops block in place if its fields change")
+  @Test("rewrites the whole sops block in place if its field names change")
   func rewritesMetadataBlock() throws {
     let text = "a: 1\nsops:\n  mac: x\n  pgp: []\nb: 2\n"
     #expect(

@@ -119,7 +119,7 @@ struct ValueTests {
     #expect(throws: ValueProblem.notEncrypted) { try cipher.open(Array(text.utf8), at: []) }
   }
 
-  @Test("reports an unknown type or a plaintext of the wrong type")
+  @Test("reports a ciphertext whose declared type is unknown or does not match its plaintext")
   func reportsTypeErrors() throws {
     let cipher = ValueCipher(key: try .vectorKey)
     var random = SplitMixGenerator()

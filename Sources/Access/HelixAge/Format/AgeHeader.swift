@@ -100,7 +100,7 @@ struct AgeHeader: Sendable {
 }
 
 extension AgeStanza {
-  /// Reads `-> TYPE ARGUMENT…`; nil when it is malformed.
+  /// Parses a stanza's first line, `-> TYPE ARGUMENT…`; returns nil if the line is malformed.
   fileprivate init?(opening line: UnsafeRawBufferPointer) {
     guard line.starts(with: Array("-> ".utf8)),
       line.allSatisfy({ (32...126).contains($0) })
@@ -126,7 +126,7 @@ extension AgeStanza {
   }
 }
 
-/// One wrapped copy of a file's key.
+/// A header entry that holds the file key, wrapped for one recipient.
 package struct AgeStanza: Hashable, Sendable {
   package var type: String
   package var arguments: [String]

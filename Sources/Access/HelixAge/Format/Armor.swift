@@ -42,11 +42,11 @@ final class ArmorReader {
     }
     var count = 0
     while state == .lines, memory.count - count >= Armor.bytesPerLine {
-      count += try line(into: UnsafeMutableRawBufferPointer(rebasing: memory[count...]))
+      count += try decodeLine(into: UnsafeMutableRawBufferPointer(rebasing: memory[count...]))
     }
     guard count == 0, state == .lines else { return count }
     try withUnsafeTemporaryAllocation(byteCount: Armor.bytesPerLine, alignment: 1) { line in
-      let decodedCount = try self.line(into: line)
+      let decodedCount = try self.decodeLine(into: line)
       count = min(decodedCount, memory.count)
       memory.copyMemory(from: UnsafeRawBufferPointer(rebasing: line[..<count]))
       rest = Array(line[count..<decodedCount])
@@ -76,7 +76,7 @@ final class ArmorReader {
   /// Decodes one line into `memory` and returns the byte count.
   ///
   /// `memory` must be large enough for a full line.
-  private func line(into memory: UnsafeMutableRawBufferPointer) throws -> Int {
+  private func decodeLine(into memory: UnsafeMutableRawBufferPointer) throws -> Int {
     var isLast = false
     let count = try takeLine { line -> Int in
       if line.elementsEqual(Armor.end) {
@@ -146,11 +146,11 @@ final class ArmorWriter {
       pendingBytes += missing
       rest = rest.dropFirst(missing.count)
       guard pendingBytes.count == Armor.bytesPerLine else { return }
-      pendingBytes.withUnsafeBytes { line($0[...]) }
+      pendingBytes.withUnsafeBytes { appendEncodedLine($0[...]) }
       pendingBytes = []
     }
     while rest.count >= Armor.bytesPerLine {
-      line(rest.prefix(Armor.bytesPerLine))
+      appendEncodedLine(rest.prefix(Armor.bytesPerLine))
       rest = rest.dropFirst(Armor.bytesPerLine)
     }
     pendingBytes += rest
@@ -158,12 +158,12 @@ final class ArmorWriter {
   }
 
   func finish() throws {
-    if !pendingBytes.isEmpty { pendingBytes.withUnsafeBytes { line($0[...]) } }
+    if !pendingBytes.isEmpty { pendingBytes.withUnsafeBytes { appendEncodedLine($0[...]) } }
     text += Armor.end + [0x0a]
     try flush()
   }
 
-  private func line(_ bytes: UnsafeRawBufferPointer.SubSequence) {
+  private func appendEncodedLine(_ bytes: UnsafeRawBufferPointer.SubSequence) {
     Base64.append(UnsafeRawBufferPointer(rebasing: bytes), to: &text, isPadded: true)
     text.append(0x0a)
   }

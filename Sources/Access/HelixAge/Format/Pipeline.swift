@@ -75,7 +75,7 @@ final class Pipeline: @unchecked Sendable {
       guard let first = readBatch(memory) else { return }
       guard case .more = first.inputState else { return processBatch(first) }
       Self.raiseMmapThreshold()
-      // A worker may never get a thread. In that case, the remaining workers process all batches.
+      // Dispatch may not start a thread for every worker. The workers that do run then process all batches.
       DispatchQueue.concurrentPerform(iterations: Self.workerCount) { worker in
         guard worker == 0 else { return withBatchBuffer { processRemainingBatches($0) } }
         processBatch(first)
@@ -85,10 +85,10 @@ final class Pipeline: @unchecked Sendable {
     if let problem { throw problem }
   }
 
-  /// Raises glibc's mmap threshold so that freed chunk buffers are reused.
+  /// Raises glibc's mmap threshold by allocating and freeing a large block, so that freed chunk buffers are reused.
   ///
-  /// The cipher library allocates and grows a buffer for every chunk. Until a block of this size has been freed, glibc
-  /// calls mmap for each buffer, which takes a third of the run time.
+  /// The cipher library allocates and grows a buffer for every chunk. Until a large block has been freed, glibc calls
+  /// mmap for each buffer, which takes a third of the run time.
   private static func raiseMmapThreshold() {
     let memory = UnsafeMutableRawBufferPointer.allocate(byteCount: 4 << 20, alignment: 16)
     // Write to the block so that the compiler cannot remove the allocation.

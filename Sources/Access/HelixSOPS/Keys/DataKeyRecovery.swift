@@ -38,7 +38,7 @@ struct DataKeyRecovery {
     tryMasterKeys(nonInteractive) { localKeys.contains($0.canonical) }
     tryMasterKeys(nonInteractive) { $0.kind == "age" }
     tryMasterKeys(keyring.identities.filter(\.mayPrompt)) { $0.kind == "age" }
-    attemptByRecipient()
+    tryIdentitiesFetchedPerRecipient()
     tryMasterKeys { $0.kind == "pgp" }
     tryMasterKeys { _ in true }
     guard decryptedGroupCount >= requiredGroupCount, var key = combinedShares(),
@@ -51,7 +51,7 @@ struct DataKeyRecovery {
     return dataKey
   }
 
-  private mutating func attemptByRecipient() {
+  private mutating func tryIdentitiesFetchedPerRecipient() {
     guard let identities = keyring.identitiesOfRecipient else { return }
     for entry in groups.joined() where decryptedGroupCount < requiredGroupCount {
       guard case .age(let recipient) = entry.key else { continue }

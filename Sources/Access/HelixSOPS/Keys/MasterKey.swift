@@ -50,7 +50,7 @@ extension MasterKey {
 
   /// Whether `kind` is a known master key type.
   ///
-  /// A metadata list with such a name is treated as a key list, even if the list is empty.
+  /// A metadata list named after a known type is treated as a list of master keys, even if the list is empty.
   static func isKnown(kind: String) -> Bool {
     kind == "age" || kind == "pgp" || identifyingFields[kind] != nil
   }
@@ -136,8 +136,8 @@ package enum MasterKey: Hashable, Sendable {
 
 /// A group of master keys.
 ///
-/// Any key in the group can decrypt the data key. If a file has several groups, each group decrypts only a Shamir
-/// share.
+/// If a file has one group, any key in the group can decrypt the data key. If a file has several groups, a key decrypts
+/// only its group's Shamir share of the data key.
 package struct KeyGroup: Hashable, Sendable {
   package var keys: [MasterKey]
   package init(_ keys: [MasterKey]) { self.keys = keys }

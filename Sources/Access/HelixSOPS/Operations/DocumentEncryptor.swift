@@ -62,7 +62,9 @@ struct DocumentEncryptor {
     }
   }
 
-  /// Restricts the replacements to the given items, including any of them that stay unencrypted.
+  /// Discards the replacements of all items except `items`.
+  ///
+  /// Any of `items` that is not encrypted gets a replacement with its plaintext value.
   mutating func replaceOnly(_ items: Set<Int>) {
     for item in items where replacements[item] == nil { replacements[item] = .value(values[item]) }
     replacements = replacements.filter { items.contains($0.key) }

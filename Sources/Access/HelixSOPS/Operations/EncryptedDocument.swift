@@ -42,7 +42,8 @@ package struct EncryptedDocument: Sendable {
 extension SOPSText {
   /// Whether any value is a ciphertext.
   ///
-  /// A truncated binary file parses as a single value, so that value is checked for the start of the JSON envelope.
+  /// An encrypted binary file is stored as a JSON envelope. A truncated envelope is invalid JSON and parses as one raw
+  /// value, so that value is checked for the envelope's prefix.
   fileprivate var containsCiphertext: Bool {
     items.contains { item in
       guard let text = item.value.textBytes else { return false }

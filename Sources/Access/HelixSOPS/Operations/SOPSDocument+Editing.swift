@@ -135,7 +135,7 @@ private struct ReusableCiphertexts {
         unmatched.append(index)
       }
     }
-    // A value that moved within a list keeps its key path, so its ciphertext is still valid.
+    // The key path excludes list indices, so the ciphertext of a value that moved within a list is still valid.
     var moved: [Content: [Int]] = [:]
     for index in leaves.indices.reversed() where leaves[index].isEncrypted && !isReused[index] {
       moved[locatedContent(leaves[index]).content, default: []].append(index)
@@ -187,7 +187,8 @@ extension SOPSText {
     for (place, (new, old)) in zip(rest, items).enumerated() {
       guard new.value.isSame(as: old.value), new.document == old.document else { return nil }
       guard new.path != old.path else { continue }
-      // Only a comment may change its path. For example, a comment in an empty list is reassigned to the new value.
+      // The insertion may change only the paths of comments. For example, a comment in an empty list is reassigned to
+      // the new value.
       guard new.isComment else { return nil }
       moved.insert(place < index ? place : place + 1)
     }

@@ -13,8 +13,8 @@ package struct SOPSDocument: Sendable {
     let value: SOPSValue
     /// The index of the entry in `item.additionalDataCandidates` that decrypted this leaf.
     ///
-    /// Only comments have several candidates. An index saves memory: storing the bytes would copy a long parent key
-    /// once for each child value.
+    /// Only comments have several candidates. Storing the index saves memory, because the additional data would repeat
+    /// a long parent key for each child value.
     let additionalDataIndex: Int
 
     var additionalData: [UInt8] { item.additionalDataCandidates[additionalDataIndex] }
@@ -108,7 +108,8 @@ private struct DocumentDecryptor {
 
   /// Whether the item is a comment that starts with the ciphertext prefix.
   ///
-  /// The selection rule is unreliable for comments, because parsers disagree about a comment's path.
+  /// The prefix is checked because the selection rule depends on a comment's path, and YAML parsers disagree about that
+  /// path.
   private func isEncryptedComment(_ item: SOPSItem) -> Bool {
     if case .comment(let text) = item.value { CipherText.hasCiphertextPrefix(text) } else { false }
   }

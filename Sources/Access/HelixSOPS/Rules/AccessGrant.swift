@@ -59,14 +59,14 @@ package struct AccessGrant: Sendable {
       let words = code.split(whereSeparator: \.isWhitespace).map { String($0) }
       let isListItem = words.first == "-" && !code.contains(":")
       if isListItem, code.contains(existing) || words.contains(where: names.contains) {
-        // If the key has a YAML anchor, also add a list item after each alias. The anchor itself must keep referring to
-        // only one person's key.
+        // If the existing key has a YAML anchor, also add the new recipient after each alias of that anchor. The
+        // recipient is a separate list item, because the anchor must keep referring to only one person's key.
         names += words.filter { $0.hasPrefix("&") }.map { "*\($0.dropFirst())" }
         let indent = line.prefix { $0 == " " }
         lines += [line, "\(indent)- \(recipient)" + (line.hasSuffix("\r") ? "\r" : "")]
       } else if code.contains(existing), !code.contains(recipient) {
-        // Insert the new recipient before an SSH key, because a comment may follow the SSH key. Inside braces, quote
-        // the value, because a comma would end an unquoted value.
+        // If the existing recipient is an SSH key, put the new recipient first, because an SSH key may end with a
+        // comment. In a flow mapping, quote the value, because a comma would end an unquoted value.
         let both =
           existing.hasPrefix("ssh-") ? "\(recipient),\(existing)" : "\(existing),\(recipient)"
         let needsQuotes = code.contains("{") && code.contains(": \(existing)")

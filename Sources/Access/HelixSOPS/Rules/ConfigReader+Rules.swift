@@ -14,8 +14,8 @@ extension SOPSConfigReader {
       "path_regex", "aws_profile", "key_groups", "shamir_threshold", "mac_only_encrypted",
     ]
 
-  mutating func rule(_ node: YAMLNode, number: Int) -> CreationRule? {
-    guard let fields = entries(node, of: "a rule") else { return nil }
+  mutating func parseRule(_ node: YAMLNode, number: Int) -> CreationRule? {
+    guard let fields = parseFields(node, of: "a rule") else { return nil }
     for field in fields where !Self.knownFields.contains(field.key) {
       warn(
         "\"\(field.key)\" has no effect", reason: "SOPS ignores unknown keys in a creation rule",
@@ -24,27 +24,27 @@ extension SOPSConfigReader {
         }
           ?? "remove it, or move it to the top level of the file", at: field.place)
     }
-    let keys = keyGroups(of: fields)
+    let keys = parseKeyGroups(of: fields)
     var pattern: RE2Pattern?
     var threshold: Int?
     var macOnlyEncrypted = false
     for field in fields {
       switch field.key {
-      case "path_regex": pattern = pathPattern(field)
-      case "shamir_threshold": threshold = shamirThreshold(field, groups: keys.groups.count)
-      case "mac_only_encrypted": macOnlyEncrypted = boolean(field) ?? false
+      case "path_regex": pattern = parsePathPattern(field)
+      case "shamir_threshold": threshold = parseShamirThreshold(field, groups: keys.groups.count)
+      case "mac_only_encrypted": macOnlyEncrypted = parseBoolean(field) ?? false
       default: break
       }
     }
     return CreationRule(
       number: number, location: node.location, pathPattern: pattern, keyGroups: keys.groups,
       keyLocations: keys.keyLocations, shamirThreshold: threshold,
-      selection: selectionRule(in: fields),
+      selection: parseSelectionRule(in: fields),
       macOnlyEncrypted: macOnlyEncrypted)
   }
 
-  private mutating func pathPattern(_ field: Field) -> RE2Pattern? {
-    guard let text = text(field) else { return nil }
+  private mutating func parsePathPattern(_ field: Field) -> RE2Pattern? {
+    guard let text = parseString(field) else { return nil }
     do {
       return try RE2Pattern(text)
     } catch {
@@ -56,10 +56,10 @@ extension SOPSConfigReader {
     }
   }
 
-  private mutating func selectionRule(in fields: [Field]) -> SelectionRule? {
+  private mutating func parseSelectionRule(in fields: [Field]) -> SelectionRule? {
     var found: [(field: Field, rule: SelectionRule)] = []
     for field in fields {
-      guard let kind = SelectionRule.Kind(rawValue: field.key), let text = text(field) else {
+      guard let kind = SelectionRule.Kind(rawValue: field.key), let text = parseString(field) else {
         continue
       }
       let rule = SelectionRule(kind, text)
@@ -79,8 +79,8 @@ extension SOPSConfigReader {
     return found.first?.rule
   }
 
-  private mutating func shamirThreshold(_ field: Field, groups: Int) -> Int? {
-    guard let number = number(field), number > 0 else { return nil }
+  private mutating func parseShamirThreshold(_ field: Field, groups: Int) -> Int? {
+    guard let number = parseInteger(field), number > 0 else { return nil }
     guard groups > 1 else {
       warn(
         "\"shamir_threshold\" has no effect", reason: "the rule has only one key group",
@@ -116,11 +116,11 @@ struct RuleKeys {
 
 extension SOPSConfigReader {
   private static let maxGroupDepth = 50
-  private static let groupKeys = [
+  private static let keyGroupFieldNames = [
     "merge", "age", "pgp", "kms", "gcp_kms", "hckms", "azure_keyvault", "hc_vault",
   ]
 
-  fileprivate mutating func keyGroups(of fields: [Field]) -> RuleKeys {
+  fileprivate mutating func parseKeyGroups(of fields: [Field]) -> RuleKeys {
     var keys = RuleKeys()
     let flat = fields.filter { field in Self.ungroupedKeyFields.contains { $0.0 == field.key } }
     if let field = fields.first(where: { $0.key == "key_groups" }), field.value.value != .null {
@@ -130,7 +130,7 @@ extension SOPSConfigReader {
           at: field.value)
         return keys
       }
-      for group in groups { keys.add(keyGroup(group, depth: 0)) }
+      for group in groups { keys.add(parseKeyGroup(group, depth: 0)) }
       if !groups.isEmpty {
         warnAboutUngroupedKeys(flat)
         return keys
@@ -140,7 +140,7 @@ extension SOPSConfigReader {
     for (name, kind) in Self.ungroupedKeyFields {
       for field in flat where field.key == name {
         let isList = name == "hckms"
-        ruleKeys += names(field, onlyList: isList).compactMap { masterKey($0, kind: kind) }
+        ruleKeys += parseKeyIdentifiers(field, onlyList: isList).compactMap { parseMasterKey($0, kind: kind) }
       }
     }
     keys.add(ruleKeys)
@@ -156,29 +156,29 @@ extension SOPSConfigReader {
     }
   }
 
-  private mutating func keyGroup(_ node: YAMLNode, depth: Int) -> [Located<MasterKey>] {
+  private mutating func parseKeyGroup(_ node: YAMLNode, depth: Int) -> [Located<MasterKey>] {
     guard depth < Self.maxGroupDepth else {
       addError(
         "key group merges are nested too deeply", remedy: "merge the groups without nesting",
         at: node)
       return []
     }
-    guard let fields = entries(node, of: "a key group") else { return [] }
-    for field in fields where !Self.groupKeys.contains(field.key) {
+    guard let fields = parseFields(node, of: "a key group") else { return [] }
+    for field in fields where !Self.keyGroupFieldNames.contains(field.key) {
       warn(
         "\"\(field.key)\" has no effect", reason: "SOPS ignores unknown keys in a key group",
-        remedy: nearestName(to: field.key, among: Self.groupKeys).map { "did you mean \"\($0)\"?" }
+        remedy: nearestName(to: field.key, among: Self.keyGroupFieldNames).map { "did you mean \"\($0)\"?" }
           ?? "remove it", at: field.place)
     }
     // Use the order in which SOPS writes the keys to the file.
-    return Self.groupKeys.flatMap { name in
+    return Self.keyGroupFieldNames.flatMap { name in
       fields.filter { $0.key == name }.flatMap { field in
-        name == "merge" ? mergedKeys(field, depth: depth) : groupKeys(field)
+        name == "merge" ? parseMergedKeys(field, depth: depth) : parseGroupField(field)
       }
     }
   }
 
-  private mutating func mergedKeys(_ field: Field, depth: Int) -> [Located<MasterKey>] {
+  private mutating func parseMergedKeys(_ field: Field, depth: Int) -> [Located<MasterKey>] {
     if field.value.value == .null { return [] }
     guard let groups = field.value.list else {
       addError(
@@ -186,24 +186,24 @@ extension SOPSConfigReader {
         at: field.value)
       return []
     }
-    return groups.flatMap { keyGroup($0, depth: depth + 1) }
+    return groups.flatMap { parseKeyGroup($0, depth: depth + 1) }
   }
 
-  private mutating func groupKeys(_ field: Field) -> [Located<MasterKey>] {
+  private mutating func parseGroupField(_ field: Field) -> [Located<MasterKey>] {
     switch field.key {
-    case "kms": remoteKeys(field, kind: "kms", parts: ["arn"])
-    case "gcp_kms": remoteKeys(field, kind: "gcp_kms", parts: ["resource_id"])
-    case "hckms": remoteKeys(field, kind: "hckms", parts: ["key_id"])
+    case "kms": parseRemoteKeys(field, kind: "kms", parts: ["arn"])
+    case "gcp_kms": parseRemoteKeys(field, kind: "gcp_kms", parts: ["resource_id"])
+    case "hckms": parseRemoteKeys(field, kind: "hckms", parts: ["key_id"])
     case "azure_keyvault":
-      remoteKeys(field, kind: "azure_kv", parts: ["vaultUrl", "key", "version"])
-    default: names(field, onlyList: true).compactMap { masterKey($0, kind: field.key) }
+      parseRemoteKeys(field, kind: "azure_kv", parts: ["vaultUrl", "key", "version"])
+    default: parseKeyIdentifiers(field, onlyList: true).compactMap { parseMasterKey($0, kind: field.key) }
     }
   }
 
   /// Parses remote keys written as mappings.
   ///
   /// The fields listed in `parts` are joined to form the key's name in the file metadata.
-  private mutating func remoteKeys(
+  private mutating func parseRemoteKeys(
     _ field: Field, kind: String, parts: [String]
   ) -> [Located<MasterKey>] {
     if field.value.value == .null { return [] }
@@ -214,7 +214,7 @@ extension SOPSConfigReader {
       return []
     }
     return list.compactMap { node in
-      guard let fields = entries(node, of: "each \(field.key) entry") else { return nil }
+      guard let fields = parseFields(node, of: "each \(field.key) entry") else { return nil }
       let names = parts.compactMap { part in
         fields.first { $0.key == part }?.value.scalarText
       }.filter { !$0.isEmpty }
@@ -227,7 +227,7 @@ extension SOPSConfigReader {
     }
   }
 
-  private mutating func masterKey(
+  private mutating func parseMasterKey(
     _ name: Located<String>, kind: String
   ) -> Located<MasterKey>? {
     if name.value.uppercased().hasPrefix("AGE-SECRET-KEY") {

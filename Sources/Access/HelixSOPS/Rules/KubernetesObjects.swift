@@ -1,4 +1,4 @@
-/// Distinguishes the values of Secrets from the `data` keys of other Kubernetes objects.
+/// Distinguishes the values in Kubernetes Secrets from the values under `data` in other Kubernetes objects.
 ///
 /// A selection rule that matches `data` is assumed to target only Secrets. For an example, see
 /// https://fluxcd.io/flux/guides/mozilla-sops/.

@@ -21,8 +21,8 @@ struct SOPSConfigReader {
   }
 
   /// The creation rules; nil when the file has none.
-  mutating func rules() -> [CreationRule]? {
-    guard let root = parseRoot(), let top = entries(root, of: "the file") else { return nil }
+  mutating func parseRules() -> [CreationRule]? {
+    guard let root = parseRoot(), let top = parseFields(root, of: "the file") else { return nil }
     guard let field = top.first(where: { $0.key == "creation_rules" }), field.value.value != .null
     else {
       warnAboutMisspelling(in: top)
@@ -34,7 +34,7 @@ struct SOPSConfigReader {
         at: field.value)
       return nil
     }
-    return list.enumerated().compactMap { rule($0.element, number: $0.offset + 1) }
+    return list.enumerated().compactMap { parseRule($0.element, number: $0.offset + 1) }
   }
 
   /// Warns about top-level keys that look like misspellings of `creation_rules`.
@@ -93,7 +93,7 @@ extension SOPSConfigReader {
   /// Returns the entries of a mapping.
   ///
   /// If the node is not a mapping, records an error and returns nil.
-  mutating func entries(_ node: YAMLNode, of what: String) -> [Field]? {
+  mutating func parseFields(_ node: YAMLNode, of what: String) -> [Field]? {
     guard let mapping = node.mapping else {
       addError("\(what) must be a mapping", remedy: "write it as \"key: value\" lines", at: node)
       return nil
@@ -102,7 +102,7 @@ extension SOPSConfigReader {
   }
 
   /// Returns a field's string value, or nil if it is empty.
-  mutating func text(_ field: Field) -> String? {
+  mutating func parseString(_ field: Field) -> String? {
     if field.value.value == .null { return nil }
     guard let text = field.value.scalarText else {
       addError(
@@ -116,7 +116,7 @@ extension SOPSConfigReader {
     return nil
   }
 
-  mutating func number(_ field: Field) -> Int? {
+  mutating func parseInteger(_ field: Field) -> Int? {
     if field.value.value == .null { return nil }
     if case .integer(let number) = field.value.value, (0...255).contains(number) { return number }
     addError(
@@ -125,7 +125,7 @@ extension SOPSConfigReader {
     return nil
   }
 
-  mutating func boolean(_ field: Field) -> Bool? {
+  mutating func parseBoolean(_ field: Field) -> Bool? {
     if field.value.value == .null { return nil }
     switch field.value.scalarText {
     case "true", "True", "TRUE", "y", "Y", "yes", "on": return true
@@ -141,10 +141,10 @@ extension SOPSConfigReader {
   /// Parses key identifiers from a comma-separated string or a list.
   ///
   /// SOPS converts numbers to strings in key groups, but requires strings in the other fields of a rule.
-  mutating func names(_ field: Field, onlyList: Bool) -> [Located<String>] {
+  mutating func parseKeyIdentifiers(_ field: Field, onlyList: Bool) -> [Located<String>] {
     if field.value.value == .null { return [] }
     if let list = field.value.list {
-      return list.flatMap { names(in: $0, of: field, allowsNumbers: onlyList) }
+      return list.flatMap { parseKeyIdentifiers(in: $0, of: field, allowsNumbers: onlyList) }
     }
     guard !onlyList else {
       addError(
@@ -152,10 +152,10 @@ extension SOPSConfigReader {
         remedy: "put each key on its own line, starting with \"- \"", at: field.value)
       return []
     }
-    return names(in: field.value, of: field, allowsNumbers: false)
+    return parseKeyIdentifiers(in: field.value, of: field, allowsNumbers: false)
   }
 
-  private mutating func names(
+  private mutating func parseKeyIdentifiers(
     in node: YAMLNode, of field: Field, allowsNumbers: Bool
   ) -> [Located<String>] {
     guard let text = node.scalarText, node.value != .null else {

@@ -80,7 +80,8 @@ struct ValueSelection: Sendable {
   /// `keys` is the value's key path. `comments` are the comments preceding the value or any of its ancestors.
   func selects(keys: [String], comments: [[UInt8]]) -> Bool {
     let pattern = try? pattern?.get()
-    // This calls HelixModel's `hasSuffix`, which compares bytes like SOPS. The standard library compares characters.
+    // Use HelixModel's `hasSuffix`, which compares bytes as SOPS does. The standard library's version compares
+    // characters.
     let isNamed =
       switch rule.kind {
       case .unencryptedSuffix, .encryptedSuffix: keys.contains { $0.hasSuffix(rule.text) }
@@ -93,8 +94,8 @@ struct ValueSelection: Sendable {
 
   /// Whether the rule selects a value or comment for encryption.
   ///
-  /// A comment's own text is tested against `unencrypted_comment_regex` only. A comment that matches
-  /// `encrypted_comment_regex` must stay readable to work as a marker.
+  /// A comment's own text is tested against `unencrypted_comment_regex`, but not against `encrypted_comment_regex`. A
+  /// comment that marks values for encryption must itself stay readable.
   func selects(_ item: SOPSItem) -> Bool {
     guard case .comment(let text) = item.value, rule.kind == .unencryptedCommentRegex else {
       return selects(keys: item.keys, comments: item.comments)
@@ -128,8 +129,8 @@ extension SOPSText {
   package func valuesToEncrypt(by rule: SelectionRule) -> [ValueLocation] {
     let selection = ValueSelection(lenient: format == .binary ? .standard : rule)
     let objects = KubernetesObjects(rule.encryptsMatches ? items : [])
-    // Ignore the non-sensitive `data` keys of objects other than Secrets. If the file name contains `.sops.`, ignore
-    // them only in ConfigMaps.
+    // Outside Secrets, a `data` key usually holds no secrets, so it does not count as a match. If the file name
+    // contains `.sops.`, this exception applies only to ConfigMaps.
     let isMarked = file.contains(".sops.")
     return items.filter { item in
       guard item.isUnencrypted, selection.selects(item) else { return false }

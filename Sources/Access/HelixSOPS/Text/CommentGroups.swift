@@ -1,9 +1,10 @@
 /// Reproduces how go-yaml chooses the parent map or list for comments at the end of a block.
 ///
 /// SOPS binds a comment's ciphertext to the key path of the parent that go-yaml chooses (v3:
-/// `yaml_parser_scan_comments`, `yaml_parser_unroll_indent` and `parser.mapping`). go-yaml first splits the comments
-/// into groups. Each group is a foot comment of the previous node or a head comment of the next. A foot comment belongs
-/// to the first map that ends after it.
+/// `yaml_parser_scan_comments`, `yaml_parser_unroll_indent` and `parser.mapping`).
+///
+/// go-yaml first splits the comments into groups. It attaches each group either to the previous node, as a foot
+/// comment, or to the next node, as a head comment. A foot comment belongs to the first map that ends after it.
 struct CommentGroups {
   struct Comment {
     var column: Int

@@ -25,7 +25,7 @@ package struct SOPSText: Sendable {
   /// The number of documents in the file.
   package let documentCount: Int
 
-  /// The source positions of the items.
+  /// The format-specific source positions of the items, used to edit them in place.
   let body: Body
 
   enum Body: Sendable {

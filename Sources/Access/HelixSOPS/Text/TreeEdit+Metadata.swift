@@ -160,8 +160,8 @@ extension TreeEdit {
     guard end == layout.bytes.count, layout.lacksTrailingNewline else {
       return splices.replace(start..<end, with: [])
     }
-    // The original file had no trailing line break, so also remove the line break before the `sops` block. Keep the
-    // line break if it is part of a block scalar's value.
+    // If the file has no trailing line break, also remove the line break before the `sops` block, unless that line
+    // break is part of a block scalar's value.
     let keepsBreak = trailingBlockScalar(document).map {
       YAMLScalar(text: body.text).chomping(tree.nodes[$0].start) != UInt8(ascii: "-")
     }

@@ -184,7 +184,7 @@ extension TreeEdit {
         (node.start + 1)..<(node.end - 1),
         with: writer.lineBreakAndIndent(level) + text + writer.lineBreakAndIndent(level - 1))
     }
-    // The only entry is the `sops` block, which must stay last.
+    // The map's only entry is the `sops` block. Insert the new entry before it, because the block must stay last.
     splices.insert(
       text + Array(",".utf8) + writer.lineBreakAndIndent(level), at: tree.nodes[container + 1].start
     )

@@ -11,7 +11,7 @@ struct TreeEdit {
   private var edits: [Int: Replacement] = [:]
   /// The parent of each node; -1 for a root.
   private(set) lazy var parents: [Int] = TreeEdit.findParents(in: body.tree)
-  private lazy var commentNodes: Set<Int> = nodesTurningIntoComments()
+  private lazy var commentNodes: Set<Int> = nodesReplacedByComments()
   private(set) lazy var indentation = YAMLIndentation.find(
     in: body.tree, metadataKeys: body.metadataKeys)
 
@@ -96,7 +96,7 @@ struct TreeEdit {
     case .node(let node):
       let value = replacement.newValue
       if source.format != .yaml { return try replaceJSON(node, value, item: index) }
-      if case .comment(let text) = value { return try turnIntoComment(node, text, item: index) }
+      if case .comment(let text) = value { return try replaceListItemWithComment(node, text, item: index) }
       let style = self.style(of: node, for: replacement, item: index)
       try replace(node: node, with: value, style: style)
     }
@@ -247,7 +247,7 @@ struct TreeEdit {
 
   // MARK: Comments stored as list items
 
-  private mutating func turnIntoComment(
+  private mutating func replaceListItemWithComment(
     _ node: Int, _ text: [UInt8], item: Int
   ) throws(Diagnostic) {
     let list = parents[node]
@@ -262,7 +262,7 @@ struct TreeEdit {
         "cannot write a comment here", because: "it must be on its own line", at: item)
     }
     var written = commentLines(text, column: dash - lineStart)
-    if node == lastItem(of: list), becomesEmpty(list) {
+    if node == lastItem(of: list), isListEmptyAfterEdits(list) {
       let indent = max(dash - lineStart, tree.nodes[list].parentIndent + 1)
       // Add `[]`, because a block list without items would parse as null.
       written +=
@@ -279,12 +279,12 @@ struct TreeEdit {
   }
 
   /// Whether every item of a list is an encrypted comment that is being restored, which leaves the list empty.
-  private mutating func becomesEmpty(_ list: Int) -> Bool {
+  private mutating func isListEmptyAfterEdits(_ list: Int) -> Bool {
     let comments = commentNodes
     return tree.children(of: list).allSatisfy(comments.contains)
   }
 
-  private func nodesTurningIntoComments() -> Set<Int> {
+  private func nodesReplacedByComments() -> Set<Int> {
     Set(
       edits.compactMap { index, replacement in
         guard case .node(let node) = body.itemPositions[index], case .value(.comment) = replacement

@@ -31,7 +31,7 @@ extension TreeWalk {
   ///
   /// go-yaml attaches the comment to the whole collection. If the collection is in a map, SOPS makes the comment the
   /// first item of the collection. If the collection is in a list, SOPS moves the comment before the collection.
-  mutating func commentAfterFlowCollection(_ node: Int) -> Int? {
+  mutating func takeCommentAfterFlowCollection(_ node: Int) -> Int? {
     let place = tree.nodes[node]
     guard place.style == .flow, !place.isInFlow else { return nil }
     var low = nextComment
@@ -114,7 +114,7 @@ extension TreeWalk {
       closingBlocks: blocks,
       indent: blocks.lazy.compactMap(\.column).first ?? tree.nodes[frames[ending[0]].node].column,
       nextColumn: continuingFrame < 0 ? -1 : tree.nodes[frames[continuingFrame].node].column,
-      followsEmptyLine: !followsContent(first),
+      followsEmptyLine: !followsNonBlankLine(first),
       followsOmittedValue: before.kind == .scalar && before.start == before.end && !before.isInFlow)
     let places = comments.map { index in
       CommentGroups.Comment(
@@ -130,7 +130,7 @@ extension TreeWalk {
   }
 
   /// Whether the line above a comment is non-blank.
-  private func followsContent(_ index: Int) -> Bool {
+  private func followsNonBlankLine(_ index: Int) -> Bool {
     let comment = tree.comments[index]
     guard !comment.isInline else { return false }
     var end = comment.start

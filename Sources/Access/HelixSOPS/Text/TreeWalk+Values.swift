@@ -111,7 +111,7 @@ struct ScalarResolver {
   /// Whether the scalar's type is unsupported by SOPS.
   func hasUnsupportedType(_ node: Int) -> Bool {
     let plain = tree.nodes[node]
-    // Return early in the common case. Only numbers and tagged values can have an unsupported type.
+    // Skip most scalars without decoding them. Only numbers and tagged values can have an unsupported type.
     let isLong = plain.style == .plain && plain.end - plain.start > 18
     guard isLong || scalar.isJSON || tree.extras[node]?.tag != nil else { return false }
     return typedValue(scalar.value(of: plain, extras: tree.extras[node]), node) == nil

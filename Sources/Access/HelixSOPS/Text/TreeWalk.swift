@@ -192,7 +192,7 @@ struct TreeWalk {
         throw ParseError(TextLimit.tooDeepMessage, at: tree.nodes[node].start)
       }
       if frame.alias == nil { checkSupported(tagOf: node) }
-      let trailingComment = frame.alias == nil ? commentAfterFlowCollection(node) : nil
+      let trailingComment = frame.alias == nil ? takeCommentAfterFlowCollection(node) : nil
       if let trailingComment, !frame.isMap { add(comment: trailingComment, to: frames.count - 1) }
       openFrame(node, path: PathChain(frame.path, step), alias: frame.alias)
       if let trailingComment, frame.isMap { add(comment: trailingComment, to: frames.count - 1) }

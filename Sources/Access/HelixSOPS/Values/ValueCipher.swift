@@ -62,7 +62,7 @@ struct ValueCipher {
   private static func parseValue(
     _ bytes: [UInt8], type: String
   ) throws(ValueProblem) -> SOPSValue {
-    // Only numbers, Booleans and times must be valid UTF-8.
+    // Decode the bytes as UTF-8 to parse numbers, Booleans and times. Values of other types may hold arbitrary bytes.
     let text = String(decoding: bytes, as: UTF8.self)
     let value: SOPSValue?
     switch type {

@@ -4,8 +4,8 @@ internal import HelixModel
 package enum AccessAdvice {
   /// Returns the suggested fix, based on the identities found on this machine.
   static func remedy(_ findings: [IdentityFinding]) -> String {
-    // Suggest only a personal age key. SSH login keys are unsuitable because they may be replaced, and
-    // `secrets.identity` belongs to the project.
+    // Suggest only a personal age key as the new recipient. SSH login keys may be replaced, and the key in
+    // `secrets.identity` belongs to the project rather than to the operator.
     let personal = findings.filter { !$0.isConfigured }.flatMap(\.recipients)
       .first { $0.hasPrefix("age1") }
     return "if you have a key for this project, set SOPS_AGE_KEY_FILE to its file; otherwise, "

@@ -71,16 +71,16 @@ package struct IdentitySources: Sendable {
       configuredFile.map(loadConfiguredFile),
       loadFromVariable("SOPS_AGE_KEY"),
       variable("SOPS_AGE_KEY_FILE").map {
-        findingFromFile($0, as: "SOPS_AGE_KEY_FILE (\($0))", isFromEnvironment: true)
+        loadFromFile($0, as: "SOPS_AGE_KEY_FILE (\($0))", isFromEnvironment: true)
       },
-      findingFromProgram("SOPS_AGE_KEY_CMD"),
-      existingPath(defaultKeyFile).map { findingFromFile($0, as: $0) },
+      loadFromKeyCommand("SOPS_AGE_KEY_CMD"),
+      existingPath(defaultKeyFile).map { loadFromFile($0, as: $0) },
       variable("SOPS_AGE_SSH_PRIVATE_KEY_FILE").map {
-        findingFromFile($0, as: "SOPS_AGE_SSH_PRIVATE_KEY_FILE (\($0))", isFromEnvironment: true)
+        loadFromFile($0, as: "SOPS_AGE_SSH_PRIVATE_KEY_FILE (\($0))", isFromEnvironment: true)
       },
-      findingFromProgram("SOPS_AGE_SSH_PRIVATE_KEY_CMD"),
-      existingPath("\(home)/.ssh/id_ed25519").map { findingFromFile($0, as: $0) },
-      existingPath("\(home)/.ssh/id_rsa").map { findingFromFile($0, as: $0) },
+      loadFromKeyCommand("SOPS_AGE_SSH_PRIVATE_KEY_CMD"),
+      existingPath("\(home)/.ssh/id_ed25519").map { loadFromFile($0, as: $0) },
+      existingPath("\(home)/.ssh/id_rsa").map { loadFromFile($0, as: $0) },
     ].compactMap { $0 }
   }
 
@@ -99,7 +99,7 @@ package struct IdentitySources: Sendable {
   }
 
   private func loadConfiguredFile(_ path: String) -> IdentityFinding {
-    var finding = findingFromFile(path, as: "cluster.yaml (\(path))")
+    var finding = loadFromFile(path, as: "cluster.yaml (\(path))")
     finding.isConfigured = true
     finding.isConfiguredFileMissing = existingPath(path) == nil
     return finding
@@ -110,7 +110,7 @@ package struct IdentitySources: Sendable {
   }
 
   private func existingPath(_ path: String) -> String? {
-    // If the check fails, keep the path so that reading it reports the error.
+    // If the existence check throws, keep the path, so that reading the file reports the error.
     (try? AtomicFile.exists(path)) == false ? nil : path
   }
 
@@ -128,12 +128,12 @@ package struct IdentitySources: Sendable {
   package var identitiesOfRecipient: (@Sendable (_ recipient: String) -> [any AgeIdentity])? {
     guard Self.keyCommandVariables.contains(where: { variable($0) != nil }) else { return nil }
     return { recipient in
-      Self.keyCommandVariables.compactMap { self.findingFromProgram($0, for: recipient) }.flatMap(
+      Self.keyCommandVariables.compactMap { self.loadFromKeyCommand($0, for: recipient) }.flatMap(
         \.identities)
     }
   }
 
-  private func findingFromProgram(_ name: String, for recipient: String? = nil) -> IdentityFinding?
+  private func loadFromKeyCommand(_ name: String, for recipient: String? = nil) -> IdentityFinding?
   {
     guard let line = variable(name) else { return nil }
     return finding(as: name, isFromEnvironment: true) { () throws(Diagnostic) in
@@ -143,7 +143,7 @@ package struct IdentitySources: Sendable {
     }
   }
 
-  private func findingFromFile(
+  private func loadFromFile(
     _ path: String, as source: String, isFromEnvironment: Bool = false
   ) -> IdentityFinding {
     finding(as: source, isFromEnvironment: isFromEnvironment) { () throws(Diagnostic) in
@@ -165,7 +165,8 @@ package struct IdentitySources: Sendable {
       return IdentityFinding(
         source: source, identities: try read(), problem: nil, isFromEnvironment: isFromEnvironment)
     } catch {
-      // Move the location into the summary. Otherwise the source line, which may be a key, would be printed.
+      // Move the file name and line number into the summary. A diagnostic with a location prints the source line, which
+      // may contain a private key.
       var problem = error
       if let place = problem.location {
         problem.summary = "\(place.file):\(place.line): \(problem.summary)"

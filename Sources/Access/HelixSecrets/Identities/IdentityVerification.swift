@@ -35,7 +35,8 @@ package struct IdentityVerification {
       check = try verify()
     } catch {
       guard !hasProjectKey else { throw error }
-      // Not fatal: no identity is needed if another operator has already installed the Secret.
+      // Record the error instead of throwing it. No local identity is needed if another operator has already installed
+      // the cluster's Secret.
       check.problems = [error]
     }
     check.fingerprints = Set(recipients(of: clusterIdentities.identities).keys)

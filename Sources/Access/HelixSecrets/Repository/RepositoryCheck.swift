@@ -39,9 +39,9 @@ package enum RepositoryCheck {
     var findings = document.unencryptedValues.map(plaintextValueError)
     guard let rule = file.decision?.rule else { return findings }
     let change = document.keyChange(to: rule.keyGroups, threshold: rule.shamirThreshold)
-    if !change.isEmpty { findings.append(recipientMismatch(file.path, change, rule)) }
+    if !change.isEmpty { findings.append(recipientMismatchDiagnostic(file.path, change, rule)) }
     if document.format != .binary, document.metadata.rule != rule.selectionRule {
-      findings.append(selectionMismatch(file.path, rule))
+      findings.append(selectionMismatchDiagnostic(file.path, rule))
     }
     return findings
   }
@@ -113,7 +113,7 @@ package enum RepositoryCheck {
       at: place.location)
   }
 
-  private static func recipientMismatch(
+  private static func recipientMismatchDiagnostic(
     _ path: String, _ change: KeyChange, _ rule: CreationRule
   ) -> Diagnostic {
     let missing = change.added.map { "is not encrypted for \($0.name)" }
@@ -130,7 +130,7 @@ package enum RepositoryCheck {
       at: SourceLocation(file: path, line: 1, column: 1))
   }
 
-  private static func selectionMismatch(_ path: String, _ rule: CreationRule) -> Diagnostic {
+  private static func selectionMismatchDiagnostic(_ path: String, _ rule: CreationRule) -> Diagnostic {
     Diagnostic(
       "the file and its SOPS creation rule select different values to encrypt",
       reason: "rule \(rule.number) changed after the file was encrypted, and a file keeps its"

@@ -154,7 +154,7 @@ private struct FileScanner: Sendable {
   private func classifyContent(
     of bytes: [UInt8], _ path: String, _ rule: CreationRule?
   ) -> RepositoryScan.Content? {
-    let identities = detectsIdentities ? linesOfIdentities(in: bytes) : []
+    let identities = detectsIdentities ? identityLineNumbers(in: bytes) : []
     guard identities.isEmpty else { return .identities(lines: identities) }
     if unencrypted?.isFingerprintKey(path) == true { return .fingerprintKey }
     let format = SOPSFormat(path: path)
@@ -170,7 +170,7 @@ private struct FileScanner: Sendable {
     guard let rule, requiresEncryption(path, by: rule) else { return secret }
     do throws(Diagnostic) {
       let places = try parse(bytes, as: format, path).valuesToEncrypt(by: rule.selectionRule)
-      // A binary file has no keys for the rule to select, but may still be a plaintext secret.
+      // A binary file has no key names for the rule to match, but the whole file may still be a plaintext secret.
       return places.isEmpty ? (format == .binary ? secret : nil) : .plain(places)
     } catch {
       // If the rule selects specific keys, skip files whose root is a list, such as playbooks. SOPS cannot encrypt
@@ -251,7 +251,7 @@ private struct FileScanner: Sendable {
     }
   }
 
-  private func linesOfIdentities(in bytes: [UInt8]) -> [Int] {
+  private func identityLineNumbers(in bytes: [UInt8]) -> [Int] {
     guard containsText(bytes, "AGE-SECRET-KEY-") else { return [] }
     let lines = String(decoding: bytes, as: UTF8.self)
       .split(separator: "\n", omittingEmptySubsequences: false)

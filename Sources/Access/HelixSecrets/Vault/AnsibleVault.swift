@@ -137,8 +137,8 @@ extension AnsibleVault {
       "ANSIBLE_ASK_VAULT_PASS": "false",
       "ANSIBLE_VAULT_IDENTITY_LIST": identities.joined(separator: ","),
     ]
-    // Point the password file setting at the first password, because the setting cannot be unset. Passing that password
-    // twice is harmless.
+    // Ansible's password file setting cannot be unset, so set it to the file with the first password. Ansible then
+    // receives that password twice, which is harmless.
     if settings.passwordFile != nil {
       variables["ANSIBLE_VAULT_PASSWORD_FILE"] = "$HELIX_VAULT_PASSWORD_0"
     }

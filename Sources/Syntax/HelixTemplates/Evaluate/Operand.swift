@@ -29,7 +29,7 @@ struct Undefined {
   /// Returns the defined names, for spelling suggestions.
   var definedNames: () -> [String]
 
-  /// The secret to use for this name, on the assumption that `undecryptedFile` defines it.
+  /// A secret reference that replaces the undefined name, assuming that `undecryptedFile` defines the name.
   var secret: SecretName? {
     switch kind {
     case .variable(let name), .key(let name):

@@ -26,7 +26,7 @@ package final class Renderer {
   /// A cache of the variables rendered for the current template, so that each is rendered once.
   private var renderedVariables: [VariableReference: Value] = [:]
   /// A cache of rendered results that are the same on every host.
-  private var sharedResults: [Key: Value] = [:]
+  private var hostIndependentResults: [Key: Value] = [:]
   /// The names of the user-defined variables that any template has read so far.
   package private(set) var usedVariables: Set<String> = []
   /// The warnings of all templates rendered so far, without duplicates.
@@ -90,9 +90,9 @@ package final class Renderer {
       return try uncachedValue(template, in: scope)
     }
     let key = Key(text: template.source.text, location: template.origin.start)
-    if let known = sharedResults[key] { return known }
+    if let known = hostIndependentResults[key] { return known }
     let value = try uncachedValue(template, in: scope)
-    sharedResults[key] = value
+    hostIndependentResults[key] = value
     return value
   }
 

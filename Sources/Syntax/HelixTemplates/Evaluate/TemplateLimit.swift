@@ -22,7 +22,7 @@ enum TemplateLimit {
 
   static func check(_ value: Value) throws(TemplateError) {
     var left = (bytes: maxBytes, elements: maxElements)
-    guard !fitsBudget(value, &left) else { return }
+    guard !deductFromBudget(value, &left) else { return }
     throw TemplateError(
       "the rendered template is too large",
       reason: "it would exceed \(maxElements) elements or \(maxBytes >> 20) MiB of text",
@@ -30,7 +30,7 @@ enum TemplateLimit {
   }
 
   /// Subtracts a value's size from the remaining budget; returns false as soon as the budget is exhausted.
-  private static func fitsBudget(_ value: Value, _ left: inout (bytes: Int, elements: Int)) -> Bool
+  private static func deductFromBudget(_ value: Value, _ left: inout (bytes: Int, elements: Int)) -> Bool
   {
     left.elements -= 1
     guard left.elements >= 0, left.bytes >= 0 else { return false }
@@ -38,9 +38,9 @@ enum TemplateLimit {
     case .text(let text): left.bytes -= text.utf8.count
     case .sensitive(let text): for part in text.parts { left.bytes -= size(of: part) }
     case .list(let nodes):
-      for node in nodes where !fitsBudget(node.value, &left) { return false }
+      for node in nodes where !deductFromBudget(node.value, &left) { return false }
     case .mapping(let mapping):
-      for entry in mapping.entries where !fitsBudget(entry.value.value, &left) { return false }
+      for entry in mapping.entries where !deductFromBudget(entry.value.value, &left) { return false }
     default: break
     }
     return left.bytes >= 0

@@ -20,7 +20,7 @@ struct Lexer {
   }
 
   /// Returns all tokens including the closing `}}`, and advances past it.
-  mutating func tokens() throws(TemplateError) -> [Token] {
+  mutating func scanTokens() throws(TemplateError) -> [Token] {
     let start = position
     var tokens: [Token] = []
     while true {
@@ -31,7 +31,7 @@ struct Lexer {
           remedy: "add \"}}\" at the end of the expression",
           at: Span(start: max(0, start - 2), end: start))
       }
-      let token = try next()
+      let token = try scanToken()
       tokens.append(token)
       if token.form == .end { return tokens }
     }
@@ -41,7 +41,7 @@ struct Lexer {
     while position < scalars.count, scalars[position].properties.isWhitespace { position += 1 }
   }
 
-  private mutating func next() throws(TemplateError) -> Token {
+  private mutating func scanToken() throws(TemplateError) -> Token {
     let start = position
     if openBrackets.isEmpty, let end = closingDelimiterEnd() {
       position = end
@@ -220,7 +220,7 @@ extension Lexer {
         at: Span(start: position - 2, end: position)
       ).delegated()
     }
-    if let scalar = numericEscape(letter) {
+    if let scalar = scanNumericEscape(letter) {
       text.append(scalar)
     } else if let plain = Self.escapes[letter] {
       text.append(contentsOf: plain.unicodeScalars)
@@ -236,7 +236,7 @@ extension Lexer {
   ]
 
   /// Decodes `\x41`, `\u0041` or `\U00000041`, advancing only on success.
-  private mutating func numericEscape(_ letter: Unicode.Scalar) -> Unicode.Scalar? {
+  private mutating func scanNumericEscape(_ letter: Unicode.Scalar) -> Unicode.Scalar? {
     let lengths: [Unicode.Scalar: Int] = ["x": 2, "u": 4, "U": 8]
     guard let length = lengths[letter], position + length <= scalars.count,
       let code = UInt32(sourceText(Span(start: position, end: position + length)), radix: 16),

@@ -190,7 +190,7 @@ extension Parser {
   }
 
   /// Parses a possibly qualified name, such as `ansible.builtin.bool`.
-  private mutating func dottedName() throws(TemplateError) -> (name: String, span: Span) {
+  private mutating func parseDottedName() throws(TemplateError) -> (name: String, span: Span) {
     let start = current.span
     var end = start
     var parts: [String] = []
@@ -206,7 +206,7 @@ extension Parser {
   }
 
   private mutating func parseFilterCall(on base: Expression) throws(TemplateError) -> Expression {
-    let (name, span) = try dottedName()
+    let (name, span) = try parseDottedName()
     guard let filter = Filter.named(name) else { throw Filter.unknownFilterError(name, at: span) }
     var end = span
     var arguments = CallArguments()
@@ -223,7 +223,7 @@ extension Parser {
         try expect(",")
         if isSymbol(")") { break }
       }
-      if case .name(let name) = current.form, let value = try keywordValue() {
+      if case .name(let name) = current.form, let value = try parseKeywordArgument() {
         arguments.named.append((name, value))
       } else {
         arguments.positional.append(try parseConditional())
@@ -235,7 +235,7 @@ extension Parser {
   }
 
   /// Parses `name=value` and returns the value; otherwise returns nil without consuming tokens.
-  private mutating func keywordValue() throws(TemplateError) -> Expression? {
+  private mutating func parseKeywordArgument() throws(TemplateError) -> Expression? {
     let before = self
     advance()
     if skip("=") { return try parseConditional() }
@@ -246,7 +246,7 @@ extension Parser {
   private mutating func parseTest(on base: Expression) throws(TemplateError) -> Expression {
     let negated = isWord("not")
     if negated { advance() }
-    let (name, span) = try dottedName()
+    let (name, span) = try parseDottedName()
     let known = ValueTest.allCases.map(\.rawValue)
     guard let test = ValueTest(rawValue: name) else {
       throw TemplateError(

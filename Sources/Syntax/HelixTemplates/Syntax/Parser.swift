@@ -116,14 +116,14 @@ struct Parser {
   private mutating func parseComparison() throws(TemplateError) -> Expression {
     let first = try parseSum()
     var rest: [(Comparison, Expression)] = []
-    while let operation = comparisonOperator() {
+    while let operation = parseComparisonOperator() {
       rest.append((operation, try parseSum()))
     }
     guard let last = rest.last else { return first }
     return Expression(form: .comparison(first, rest), span: first.span...last.1.span)
   }
 
-  private mutating func comparisonOperator() -> Comparison? {
+  private mutating func parseComparisonOperator() -> Comparison? {
     var operation: Comparison?
     switch current.form {
     case .symbol(let symbol): operation = Comparison(rawValue: symbol)
@@ -166,7 +166,7 @@ struct Parser {
     _ symbols: [String], operand: (inout Parser) throws(TemplateError) -> Expression
   ) throws(TemplateError) -> Expression {
     var left = try operand(&self)
-    while let operation = arithmeticOperator(symbols) {
+    while let operation = parseArithmeticOperator(symbols) {
       let right = try operand(&self)
       left = Expression(
         form: .arithmetic(operation, left, right), span: left.span...right.span)
@@ -174,7 +174,7 @@ struct Parser {
     return left
   }
 
-  private mutating func arithmeticOperator(_ symbols: [String]) -> Arithmetic? {
+  private mutating func parseArithmeticOperator(_ symbols: [String]) -> Arithmetic? {
     guard case .symbol(let symbol) = current.form, symbols.contains(symbol) else { return nil }
     advance()
     return Arithmetic(rawValue: symbol)

@@ -18,7 +18,8 @@ struct Scanner {
   private(set) var errors: [TemplateError] = []
   /// The skipped `else`, `elif` and `end…` tags.
   ///
-  /// An opening tag is always an error, so these tags are unmatched if `errors` is empty.
+  /// An opening tag such as `{% if %}` always adds an error. If `errors` is empty, these tags therefore have no opening
+  /// tag.
   private(set) var skippedTags: [(name: String, span: Span)] = []
 
   init(_ scalars: [Unicode.Scalar], readsEscapes: Bool) {
@@ -125,7 +126,7 @@ struct Scanner {
     enterTag()
     var lexer = Lexer(scalars, at: position, readsEscapes: readsEscapes)
     do {
-      pieces.append(.expression(try lexer.tokens()))
+      pieces.append(.expression(try lexer.scanTokens()))
       position = lexer.position
       if lexer.trimsFollowingWhitespace { skipBlanks() }
     } catch {
@@ -170,7 +171,7 @@ struct Scanner {
     while position < scalars.count, scalars[position].properties.isXIDContinue { position += 1 }
     let word = String(String.UnicodeScalarView(scalars[nameStart..<position]))
     skipTag(from: start, past: "%}")
-    // A statement is reported once, at its opening tag.
+    // Report an unsupported statement only at its opening tag, not again at its `else`, `elif` or `end…` tags.
     guard !word.hasPrefix("end"), word != "else", word != "elif" else {
       skippedTags.append((name: word, span: Span(start: start, end: start + 2)))
       return

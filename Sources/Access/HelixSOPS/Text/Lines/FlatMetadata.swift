@@ -6,7 +6,7 @@ enum FlatMetadata {
   private static let listSeparator = "__list_"
 
   /// The maximum nesting depth, which valid metadata never exceeds.
-  private static let maxTokens = 16
+  private static let maxNameComponents = 16
 
   /// A component of a flattened name.
   private enum Token: Hashable {
@@ -65,7 +65,7 @@ enum FlatMetadata {
     for entry in entries {
       var node = root
       let tokens = tokens(entry.name)
-      guard tokens.count <= maxTokens else {
+      guard tokens.count <= maxNameComponents else {
         throw ParseError(TextLimit.tooDeepMessage, at: entry.offset)
       }
       for token in tokens { node = node.child(token) }
@@ -83,12 +83,12 @@ enum FlatMetadata {
 
   /// Splits a flattened name into components.
   ///
-  /// Splitting stops once `maxTokens` is exceeded, because each step scans the rest of the name.
+  /// Splitting stops once `maxNameComponents` is exceeded, because each step scans the rest of the name.
   private static func tokens(_ name: String) -> [Token] {
     var result: [Token] = []
     var rest = name[...]
     var separator = mapSeparator
-    while result.count <= maxTokens {
+    while result.count <= maxNameComponents {
       let next = [mapSeparator, listSeparator].compactMap { mark in
         rest.firstRange(of: mark).map { (mark, $0) }
       }

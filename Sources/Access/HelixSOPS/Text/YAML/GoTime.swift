@@ -4,9 +4,9 @@ enum GoTime {
   static func parse(_ text: [UInt8]) -> String? {
     guard text.count >= 8, text.count <= 64, text[4] == UInt8(ascii: "-") else { return nil }
     var reader = Reader(rest: text[...])
-    guard let year = reader.year(), reader.take("-"),
-      let month = reader.number(1...12), reader.take("-"),
-      let day = reader.number(1...31), day <= daysIn(month, of: year)
+    guard let year = reader.readYear(), reader.take("-"),
+      let month = reader.readNumber(1...12), reader.take("-"),
+      let day = reader.readNumber(1...31), day <= daysIn(month, of: year)
     else { return nil }
     var time = Time(year: year, month: month, day: day)
     if reader.rest.isEmpty { return time.text }
@@ -70,7 +70,7 @@ enum GoTime {
       return true
     }
 
-    mutating func year() -> Int? {
+    mutating func readYear() -> Int? {
       let digits = rest.prefix(while: Self.isDigit)
       guard digits.count == 4 else { return nil }
       rest = rest.dropFirst(4)
@@ -78,7 +78,7 @@ enum GoTime {
     }
 
     /// Parses a one- or two-digit number in `range`.
-    mutating func number(_ range: ClosedRange<Int>) -> Int? {
+    mutating func readNumber(_ range: ClosedRange<Int>) -> Int? {
       let digits = rest.prefix(2).prefix(while: Self.isDigit)
       guard !digits.isEmpty else { return nil }
       rest = rest.dropFirst(digits.count)
@@ -87,8 +87,8 @@ enum GoTime {
     }
 
     mutating func readTimeOfDay(into time: inout Time) -> Bool {
-      guard let hour = number(0...23), take(":"), let minute = number(0...59), take(":"),
-        let second = number(0...59)
+      guard let hour = readNumber(0...23), take(":"), let minute = readNumber(0...59), take(":"),
+        let second = readNumber(0...59)
       else { return false }
       (time.hour, time.minute, time.second) = (hour, minute, second)
       guard rest.first == UInt8(ascii: ".") || rest.first == UInt8(ascii: ","),
@@ -108,8 +108,8 @@ enum GoTime {
       if take("Z") { return 0 }
       let isWest = rest.first == UInt8(ascii: "-")
       guard take("-") || take("+"), rest.count >= 5,
-        rest.prefix(2).allSatisfy(Self.isDigit), let hours = number(0...24), take(":"),
-        rest.prefix(2).allSatisfy(Self.isDigit), let minutes = number(0...60)
+        rest.prefix(2).allSatisfy(Self.isDigit), let hours = readNumber(0...24), take(":"),
+        rest.prefix(2).allSatisfy(Self.isDigit), let minutes = readNumber(0...60)
       else { return nil }
       return (isWest ? -1 : 1) * (hours * 60 + minutes)
     }
