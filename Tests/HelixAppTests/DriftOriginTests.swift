@@ -40,7 +40,7 @@ struct DriftOriginTests {
       driftLines(try fixturePlan("restart-forgotten")).contains { $0.hasSuffix("/k3s-service") })
   }
 
-  @Test("the plan records an unreachable host")
+  @Test("a plan lists the unreachable hosts in its notes")
   func unreachableHost() throws {
     let notes = try fixturePlan("server-unreachable").notes
     #expect(Array(notes.unreachableHosts.keys) == ["master-2"])
@@ -130,7 +130,7 @@ struct DriftOriginTests {
   }
 
   @Test(
-    "attributes drift in an unrecorded resource to the host only if this build ran the last apply")
+    "attributes drift in a resource without applied state to the host only if the helix-infra build is unchanged")
   func noRecord() throws {
     let added = try filePlan("one", over: "", asDiff: true)
     let earlier: Records = [Self.host: ["sources": "files"]]

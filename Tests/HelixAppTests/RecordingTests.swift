@@ -89,7 +89,8 @@ struct RecordingTests {
     try host.program("systemctl", "exit 0")
   }
 
-  @Test("interprets each recording as expected", arguments: Recording.all)
+  @Test(
+    "parses each recorded k3s, etcd or kubectl output into the expected result", arguments: Recording.all)
   func interpretsRecording(_ recording: Recording) throws {
     let printRecording = "cat <<'END'\n\(recording.text)END"
     let meaning: String

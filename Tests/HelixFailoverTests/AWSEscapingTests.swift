@@ -67,7 +67,8 @@ struct AWSEscapingTests {
     return try fact.parse(answer)
   }
 
-  @Test("reads node names and host keys from tags, and falls back to the console for keys")
+  @Test(
+    "reads node names and host keys from EC2 tags, and missing host keys from the console output")
   func namesAndKeys() throws {
     let found = try machines(
       tags: #"{"Key": "helix-node", "Value": "pilot-server-1"}, "#
@@ -79,7 +80,7 @@ struct AWSEscapingTests {
   }
 
   @Test(
-    "counts a machine with a node name tag as stopped unless it is running",
+    "counts a stopping, stopped or pending machine as stopped if it has a node name tag",
     arguments: ["stopping", "stopped", "pending"])
   func countsStoppedMachines(state: String) throws {
     let found = try machines(tags: #"{"Key": "helix-node", "Value": "s-1"}"#, state: state)

@@ -226,7 +226,7 @@ struct AWSStacksTests {
   }
 
   @Test(
-    "keeps a removed target's stack after any ECS error other than a denied ListClusters",
+    "keeps a removed target's stack if an ECS query fails, unless only ListClusters is denied",
     arguments: [
       ("list-clusters", "ThrottlingException", false),
       ("describe-clusters", "ThrottlingException", false),
@@ -264,7 +264,7 @@ struct AWSStacksTests {
     #expect(result.status == 4 && result.output.contains("already exists"), "\(result.all)")
   }
 
-  @Test("refuses credentials for another account")
+  @Test("refuses credentials for an AWS account other than the configured one")
   func otherAccount() throws {
     let result = try plan(
       "*get-caller-identity*) echo '\"999999999999\"' ;;\n*) echo 'does not exist' >&2; exit 254 ;;"

@@ -6,7 +6,8 @@ import HelixSpec
 import TestSupport
 import Testing
 
-@Suite("pausing workloads and replacing claims on a real API", RealAPI.required)
+@Suite(
+  "pausing workloads and replacing PersistentVolumeClaims on a real Kubernetes API server", RealAPI.required)
 struct ClaimReplacementTests {
   private let cluster: VolumeCluster
   private var restore = AWSSpec.Restore(.commands(restore: "restore", backup: "backup"))
@@ -78,7 +79,7 @@ struct ClaimReplacementTests {
     try cluster.api.kubectl("create cronjob backup --image restic --schedule '0 0 29 2 *'")
     let before = try workloads()
 
-    try cluster.run(WorkloadPause(objects: cluster.objects()).initialPause(for: restore))
+    try cluster.run(WorkloadPause(objects: cluster.objects()).initialPausePhase(for: restore))
     #expect(
       try workloads() == [
         "cache=2", "flux=0", "media=2", "operator=0", "shop=0", "stopped=0", "db=0Retain",
@@ -86,7 +87,7 @@ struct ClaimReplacementTests {
       ])
     // A second pause preserves the original replica count.
     try cluster.api.kubectl("scale deployment shop --replicas 5")
-    try cluster.run(WorkloadPause(objects: cluster.objects()).initialPause(for: restore))
+    try cluster.run(WorkloadPause(objects: cluster.objects()).initialPausePhase(for: restore))
     #expect(try workloads().contains("shop=0"))
 
     try cluster.run(WorkloadPause(objects: cluster.objects()).resume(.all))

@@ -87,7 +87,7 @@ struct ClusterMoveTests {
     #expect(await simulation.problems == [])
   }
 
-  @Test("keeps the disks at the target until the volumes are restored at the primary site")
+  @Test("a failback keeps the target's disks until the volumes are restored at the primary site")
   func failedFailback() async throws {
     let simulation = MoveSimulation(seed: 1, restoresVolumes: true)
     await simulation.disableFaults(failing: "restore volumes at home")
@@ -142,7 +142,7 @@ struct ClusterMoveTests {
   }
 
   @Test(
-    "trusts a cluster record only if its generation is current and it accounts for all machines")
+    "rejects a cluster record that is outdated, or omits a failover target that has machines")
   func verifiesRecordAgainstEvidence() {
     var record = ClusterRecord(cluster: "c")
     record.number = 5

@@ -10,7 +10,7 @@ import Testing
 @Suite("the run record of a failover command")
 struct CommandRecorderTests {
   @Test(
-    "records the result of the command, not the result of its last phase",
+    "the run record stores the result of the whole failover command, not of its last phase",
     arguments: [
       (HelixApp.ExitStatus.refused, "done", "failed"), (.interrupted, "failed", "interrupted"),
     ])

@@ -117,7 +117,7 @@ struct DeniedRequestTests: AWSShell {
     #expect(try diagnosedCause(of: wait)?.isFatal == true)
   }
 
-  @Test("suggests the policy command only when access is denied")
+  @Test("suggests running failover policy only when AWS denies access")
   func suggestsPolicyOnDeniedStep() throws {
     let record = DNSRecord(
       zone: "Z1", name: "example.org", addresses: ["192.0.2.1"], region: Self.region, location: nil)
@@ -130,7 +130,7 @@ struct DeniedRequestTests: AWSShell {
     }
   }
 
-  @Test("suggests the policy command if CloudFormation lacks permission to create a resource")
+  @Test("suggests running failover policy if CloudFormation lacks permission to create a resource")
   func suggestsPolicyOnDeniedDeployment() throws {
     try stubAWSError("--no-fail-on-empty-changeset", "Deploy", code: "Failed")
     let stack = CloudStack(

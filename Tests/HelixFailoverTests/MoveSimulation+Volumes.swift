@@ -9,8 +9,8 @@ extension MoveSimulation {
     var isPaused = false
     var mark: RestoreMark?
 
-    var workloadsRun: Bool { !isSchedulerDisabled && !isPaused }
-    var isServing: Bool { workloadsRun && data != nil }
+    var areWorkloadsRunning: Bool { !isSchedulerDisabled && !isPaused }
+    var isServing: Bool { areWorkloadsRunning && data != nil }
 
     mutating func replaceEtcd(isCopy: Bool) {
       self = Volumes(isSchedulerDisabled: true, mark: isCopy ? nil : mark)
@@ -24,7 +24,7 @@ extension MoveSimulation {
 
   /// Simulates writes by running workloads, and scheduled backups.
   func runWorkloads(at name: SiteName) {
-    guard let site = sites[name], site.volumes.workloadsRun else { return }
+    guard let site = sites[name], site.volumes.areWorkloadsRunning else { return }
     guard site.volumes.data != nil else {
       return recordViolation("\(name) runs with empty volumes")
     }
@@ -44,7 +44,7 @@ extension MoveSimulation {
 
   func backUp(at name: SiteName) throws -> String {
     let volumes = try volumes(at: name)
-    guard !chance(percent: 10), volumes.workloadsRun else { throw Refusal() }
+    guard !chance(percent: 10), volumes.areWorkloadsRunning else { throw Refusal() }
     if volumes.data == nil { recordViolation("the final backup at \(name) is empty") }
     backups.append(Backup(name: "final\(time)", data: volumes.data ?? 0))
     return "final\(time)"

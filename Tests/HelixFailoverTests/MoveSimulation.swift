@@ -140,7 +140,8 @@ actor MoveSimulation: ClusterRecordStore {
   /// Simulates a user who deletes the cluster record or restores an earlier version.
   func damageRecord() {
     guard !history.isEmpty else { return }
-    // Exclude versions written by active runs. Restoring such a version would hide a takeover from its run.
+    // Exclude record versions written by runs that are still active. If such a version were restored, its run could not
+    // detect that another run had taken over the lock.
     let versions = history.filter { !activeRuns.contains($0.run?.id ?? "") }
     record = chance(percent: 50) ? nil : versions.randomElement(using: &random)
     version += 1

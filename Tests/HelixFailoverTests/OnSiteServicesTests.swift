@@ -2,7 +2,7 @@ import Testing
 
 @testable import HelixFailover
 
-@Suite("services at the primary site")
+@Suite("detection of failover dependencies hosted at the primary site")
 struct OnSiteServicesTests {
   private let services = OnSiteServices(siteHosts: ["NAS.example.org", "203.0.113.7"])
 
@@ -19,7 +19,7 @@ struct OnSiteServicesTests {
   }
 
   @Test(
-    "accepts public addresses and names",
+    "does not treat public addresses and names as hosted at the primary site",
     arguments: [
       "", "s3.eu-central-1.amazonaws.com", "172.32.0.1", "100.128.0.1", "[2001:db8::1]:443",
       "https://example.org/10.0.0.1", "https://lan.example.org", "https://example.milan",
@@ -29,7 +29,7 @@ struct OnSiteServicesTests {
     #expect(services.evidence(for: url) == nil)
   }
 
-  @Test("omits URL credentials from the warning")
+  @Test("omits URL credentials from the warning about a service at the primary site")
   func omitsCredentials() {
     let evidence = services.evidence(for: "https://user:p@ss@10.0.0.1:8443/k3s")
     #expect(evidence == "10.0.0.1 is not a public address")

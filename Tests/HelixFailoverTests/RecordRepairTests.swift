@@ -31,7 +31,7 @@ struct RecordRepairTests {
     return try #require(repair)
   }
 
-  @Test("stops the inactive site even if it has lost quorum")
+  @Test("a cluster record repair stops the inactive site even if that site has lost etcd quorum")
   func twoSites() throws {
     for home in ["healthy", "no-majority"] {
       let repair = try repair("aws", survey(home: home, target: "healthy"))
@@ -40,7 +40,7 @@ struct RecordRepairTests {
     }
   }
 
-  @Test("requires interactive approval to stop the only running cluster")
+  @Test("a cluster record repair requires interactive approval to stop the only running site")
   func onlyRunningCluster() throws {
     let repair = try repair(
       "home", survey(home: "quorum-lost-servers-unreachable", target: "healthy"))
@@ -48,7 +48,7 @@ struct RecordRepairTests {
   }
 
   @Test(
-    "refuses a site without data, even if a failover has fenced its hosts",
+    "--place refuses a site without cluster data, even if a failover has fenced its hosts",
     arguments: ["no-cluster-yet", "moved-without-data"])
   func emptyHome(status: String) throws {
     let survey = try survey(home: status, target: "healthy")
@@ -56,7 +56,7 @@ struct RecordRepairTests {
     #expect(throws: Failure.self) { try repair("home", survey) }
   }
 
-  @Test("accepts a target without machines only if it saved the newest snapshot")
+  @Test("--place accepts a target without machines only if that target saved the newest snapshot")
   func emptyTarget() throws {
     let survey = try survey(home: "no-cluster-yet")
     #expect(throws: Failure.self) { try repair("aws", survey) }

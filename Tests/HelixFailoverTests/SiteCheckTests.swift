@@ -108,7 +108,7 @@ struct SiteCheckTests {
     #expect(text("moved") == nil)
   }
 
-  @Test("reports a missing, outdated or incomplete record without stopping the server")
+  @Test("reports a missing, outdated or incomplete cluster record without stopping the server")
   func faultyRecordKeepsServerRunning() throws {
     #expect(try runSiteCheck("home", generation: 8, "leave").status == 0)
     #expect(try runSiteCheck("frankfurt", generation: 7, "leave").status == 0)
@@ -123,7 +123,7 @@ struct SiteCheckTests {
     #expect(try fact.parse(answer).generation == 8)
   }
 
-  @Test("reports the installed script as outdated if it does not compare record generations")
+  @Test("reports the installed check script as outdated if it ignores cluster record generations")
   func outdatedScript() throws {
     let command = InstalledSiteCheck.fact.request.command
       .replacing(SiteCheckFiles.timer, with: try folder.write("", to: "timer"))
@@ -138,7 +138,7 @@ struct SiteCheckTests {
     }
   }
 
-  @Test("keeps a server fenced if it was stopped before it read any record")
+  @Test("a server that was fenced over SSH stays fenced if the cluster record is missing or older")
   func stoppedOverSSH() throws {
     try folder.write("frankfurt\n", to: "moved")
     #expect(try runSiteCheck("", status: "404").status == 1)

@@ -135,7 +135,7 @@ struct TargetMachinesTests: AWSShell {
     }
   }
 
-  @Test("does not shrink a group whose machines are stopped")
+  @Test("defers shrinking an Auto Scaling group whose machines are stopped")
   func shrinkWhileStopped() throws {
     _ = try startServers()
     try apply(machineGroup(.stop))
@@ -143,7 +143,7 @@ struct TargetMachinesTests: AWSShell {
     Issue.record("the smaller group would terminate a stopped server")
   }
 
-  @Test("prints a working command instead of automatically replacing a terminated server")
+  @Test("prints a command that replaces a terminated server instead of replacing it automatically")
   func terminatedServer() throws {
     let lost = try startServers()[1].id
     let aws = "STRICT_AWS_POLICY= aws --region \(Self.region)"

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 /// Simulates Velero's server by creating the same objects as vmware-tanzu/velero v1.18.1 pkg/podvolume.
-@Suite("Velero's backups and restores on a real API", RealAPI.required)
+@Suite("Velero backups and restores on a real Kubernetes API server", RealAPI.required)
 struct VeleroRestoreTests {
   private let cluster: VolumeCluster
   private let restore: AWSSpec.Restore
@@ -136,7 +136,7 @@ struct VeleroRestoreTests {
       restoreProblemSummary(objects)?.contains(#"has the storage class "local-path""#) == true)
   }
 
-  @Test("warns if the node agent would not run on elastic nodes", .long)
+  @Test("warns if Velero's node agent would not run on autoscaled nodes", .long)
   func nodeAgent() throws {
     var target = cluster.target(restore)
     target.autoscale = 0...1
@@ -157,7 +157,8 @@ struct VeleroRestoreTests {
     }
   }
 
-  @Test("takes the final backup with the schedule's template, and waits for it to finish", .long)
+  @Test(
+    "creates the final backup from the Velero Schedule's template, and waits for it to finish", .long)
   func finalBackup() throws {
     let change = try veleroPhases().backup(named: "final")
     #expect(try cluster.run(change).count == 2)
@@ -183,7 +184,7 @@ struct VeleroRestoreTests {
     }
     // The location's earlier synchronization must not satisfy the wait.
     let listed = "Velero has listed the backups in location s3"
-    try cluster.run(WorkloadPause(objects: cluster.objects()).initialPause(for: restore))
+    try cluster.run(WorkloadPause(objects: cluster.objects()).initialPausePhase(for: restore))
     #expect(try state() == "true ;ReadOnly ;")
     #expect(try cluster.run(veleroPhases().readinessPhase(for: nil)).contains(listed))
     #expect(try WorkloadPause(objects: cluster.objects()).resume(.drill) == nil)
@@ -246,7 +247,7 @@ struct VeleroRestoreTests {
     // Simulate the next failover, whose etcd snapshot contains this Restore and an in-progress backup.
     #expect(try veleroPhases().canContinue(restoring: "monday"))
     try createBackup("running", day: 2, phase: "InProgress", Self.completedVolumeBackups)
-    try cluster.run(WorkloadPause(objects: cluster.objects()).initialPause(for: restore))
+    try cluster.run(WorkloadPause(objects: cluster.objects()).initialPausePhase(for: restore))
     #expect(try !veleroPhases().canContinue(restoring: "monday"))
     #expect(try cluster.get("backups.velero.io", "{.items[*].metadata.name}") == "monday")
   }

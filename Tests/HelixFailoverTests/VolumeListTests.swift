@@ -6,7 +6,7 @@ import HelixPlan
 import TestSupport
 import Testing
 
-@Suite("the list of volumes on a real API with Velero's objects", RealAPI.required)
+@Suite("listing volumes and their Velero backups on a real Kubernetes API server", RealAPI.required)
 struct VolumeListTests {
   private let cluster: VolumeCluster
 

@@ -80,7 +80,7 @@ struct SupportBundleTests {
     #expect(!files.values.contains { $0.contains("canary") }, "\(files)")
   }
 
-  @Test("an existing file is not replaced")
+  @Test("support-bundle does not overwrite an existing file")
   func existingFile() throws {
     try root.write("mine", to: "b.tar.gz")
     let ran = try runSupportBundle("-o", "b.tar.gz")
@@ -102,7 +102,7 @@ struct SupportBundleTests {
     }
   }
 
-  @Test("the logs command never runs a key command, because it could prompt the user")
+  @Test("logs never runs the command that supplies an age key, because it could prompt the user")
   func logsIsNotInteractive() throws {
     try root.program("#!/bin/sh\necho asked >\(root.file("asked"))\n", "bin/key")
     let environment = [
@@ -153,7 +153,8 @@ struct SupportBundleTests {
     }
   }
 
-  @Test("drops the first line of truncated events, and reports an API error")
+  @Test(
+    "drops the first line of a truncated Kubernetes event list, and reports a failed event query")
   func events() throws {
     let cut = "nary\n" + String(repeating: "x", count: 2 << 20)
     #expect(try !SupportFacts.events.parse(FactAnswer(status: 0, output: cut)).contains("nary"))

@@ -108,7 +108,7 @@ struct SupportRedactionTests {
     ])
   func keepsDiagnosticText(text: String) { #expect(patternRedactor.redacted(text) == text) }
 
-  @Test("redacts a known value that is truncated, escaped by Go, or part of a longer credential")
+  @Test("redacts a known secret that is truncated, escaped by Go, or part of a longer credential")
   func redactsKnownValue() {
     let redactor = TextRedactor(values: [
       ("long", SecretValue("canary-0123456789abcdef")), ("odd", SecretValue(#"a&b"cä<"#)),

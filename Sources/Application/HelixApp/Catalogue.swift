@@ -23,7 +23,7 @@ package struct Catalogue: Sendable {
   package var diagnoses: [TimeoutDiagnosis]
   package var nodeAddOns: [any NodeAddOn.Type] = []
   package var preflights: [Preflight] = []
-  /// Pseudo-hosts whose commands run on this machine, such as a cloud's CLI.
+  /// Reserved host names, such as `aws`, whose commands run on this machine instead of over SSH.
   package var localHosts: Set<HostName> = []
 
   /// The catalogue of features implemented below the application layer.

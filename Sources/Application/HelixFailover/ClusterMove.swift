@@ -98,7 +98,7 @@ package struct ClusterMove<Sites: ClusterSites> {
     }
     switch origin {
     case .neverLeft:
-      // Aborting a move before the cluster was stopped changes no hosts, so it works even if a server is down.
+      // The cluster has not been stopped yet, so aborting the move changes no hosts and works even if a server is down.
       try await requireRestoredVolumes(after: record)
       try await sites.resumeWorkloads(at: destination)
       return try await finishMove(at: destination)
@@ -140,7 +140,8 @@ package struct ClusterMove<Sites: ClusterSites> {
       try await heldRecord.change { $0.stage = .moving }
       try await sites.stop(record.place, movedTo: destination)
     }
-    // Keep the previous active site as the fallback, because the cluster may never have started at the current one.
+    // Keep the previous active site as the fallback site, because the cluster may never have started at the current
+    // active site.
     let earlier = record.former == destination ? nil : record.former
     try await recordActiveSite(destination, from: earlier) { restore in
       if restore?.source == destination { restore = nil }

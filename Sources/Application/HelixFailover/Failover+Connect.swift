@@ -7,7 +7,7 @@ extension Failover {
   package static func connect(_ settings: RunSettings, _ ui: any FailoverInterface) async throws {
     let home = try Site(settings.request.inventory, settings)
     if let site = home.inventory.target {
-      throw Diagnostics(targetInventoryRefusal(site, home.path))
+      throw Diagnostics(primaryInventoryRequiredError(site, home.path))
     }
     guard let file = try ClusterRecordFile(home.inventory, home.secrets) else {
       throw Diagnostics(

@@ -24,7 +24,7 @@ extension Failover {
       switch survey.record {
       case .success(let found):
         record = found
-        problems += survey.straySites(by: found).map(found.inactiveSiteRunningError)
+        problems += survey.unexpectedlyRunningSites(by: found).map(found.inactiveSiteRunningError)
         objects = try? await survey.objects(at: found.place, home)
       case .failure(let problem): problems.append(problem)
       }
@@ -44,7 +44,7 @@ extension Failover {
           ?? objects?.namespaceRestoreProblem(of: target.target, in: volumes?.backup?.name)
         status.problems += shared + [restoreProblem].compactMap(\.self) + (volumes?.warnings ?? [])
       }
-      let lastDrill = record?.passedDrills?[target.name] ?? status.lastServiceDrill
+      let lastDrill = record?.passedDrills?[target.name] ?? status.lastECSDrillTime
       ui.show(.targetStatus(status, volumes: volumes, lastDrill: lastDrill))
       problems += status.problems.filter { !problems.contains($0) }
     }

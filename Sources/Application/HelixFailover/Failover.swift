@@ -23,7 +23,7 @@ package struct Failover: TargetFailover {
   ) throws -> any TargetFailover {
     let home = try Site(settings.request.inventory, settings)
     if let site = home.inventory.target {
-      throw Diagnostics(Self.targetInventoryRefusal(site, home.path))
+      throw Diagnostics(Self.primaryInventoryRequiredError(site, home.path))
     }
     let target = try FailoverTarget(name, in: home.inventory)
     if target.target.platform == .ecs { return try ServiceFailover(home, target, choices, ui) }
@@ -55,7 +55,7 @@ package struct Failover: TargetFailover {
       at: target.target.name.location)
   }
 
-  static func targetInventoryRefusal(_ site: String, _ path: String) -> Diagnostic {
+  static func primaryInventoryRequiredError(_ site: String, _ path: String) -> Diagnostic {
     Diagnostic(
       "\(path) is the inventory of failover target \(site)",
       reason: "failover commands need the inventory of the primary site",
@@ -93,10 +93,10 @@ package struct Failover: TargetFailover {
   private func move(to destination: SiteName, isPlanned: Bool, _ recorder: CommandRecorder)
     async throws
   {
-    let (situation, isRepaired) = try await repairedSituation(recorder)
+    let (situation, isRepaired) = try await repairAndReadSituation(recorder)
     let isSettled = situation.record.place == destination && situation.record.destination == nil
-    // Return early only for the primary site. For a target, the failover still has to write the hosts file
-    // and kubeconfig.
+    // After a repair, return early only if the destination is the primary site. A failover target still needs its hosts
+    // file and kubeconfig to be written.
     if isRepaired, isSettled, destination == .home { return }
     let outline = try await outline(to: destination, situation, isPlanned: isPlanned)
     ui.show(.moveOutline(outline))
@@ -111,7 +111,7 @@ package struct Failover: TargetFailover {
       $0.target = name
       $0.isPlanned = isPlanned ? true : nil
     } _: { move, sites in
-      try await move.fence(situation.straySites(except: destination))
+      try await move.fence(situation.unexpectedlyRunningSites(except: destination))
       try await move.run(to: destination, from: outline.origin, backup: outline.backup)
       if destination == .home, outline.origin != .neverLeft {
         try await sites.completeFailback()
@@ -129,7 +129,7 @@ package struct Failover: TargetFailover {
   }
 
   private func drill(_ recorder: CommandRecorder) async throws {
-    let situation = try await repairedSituation(recorder).situation
+    let situation = try await repairAndReadSituation(recorder).situation
     guard situation.record.allowsDrill else {
       throw Failure(.refused, drillNotAllowedError(situation.record))
     }
@@ -166,7 +166,7 @@ package struct Failover: TargetFailover {
   }
 
   /// Repairs the cluster record if `--place` requires it, and then reads the state of all sites.
-  private func repairedSituation(_ recorder: CommandRecorder) async throws -> (
+  private func repairAndReadSituation(_ recorder: CommandRecorder) async throws -> (
     situation: FailoverSituation, isRepaired: Bool
   ) {
     let survey = try await SiteSurvey(home, file)
@@ -213,7 +213,7 @@ package struct Failover: TargetFailover {
       }
     }
     var store = file
-    store.sendsConditions = conditions != .rejected
+    store.usesConditionalWrites = conditions != .rejected
     return store
   }
 

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("the Git revision of a run")
 struct GitRevisionTests {
-  @Test("an untracked file counts as an uncommitted change only if the run has read it")
+  @Test("an untracked file marks the Git revision as dirty only if the run has read that file")
   func revision() async throws {
     let folder = try ScratchFolder()
     func isDirty(reading source: String) async -> Bool? {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import HelixApp
 
-@Suite("the suggested --limit after a refusal")
+@Suite("the --limit that apply suggests when some hosts have refused changes")
 struct LimitAdviceTests {
   @Test("suggests excluding the refused hosts only if other hosts can still be changed")
   func limit() {

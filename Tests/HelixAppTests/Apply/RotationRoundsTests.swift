@@ -4,7 +4,8 @@ import Testing
 
 @Suite("rounds of secrets-encrypt rotate-keys")
 struct RotationRoundsTests {
-  @Test("stops after the first round without changes", arguments: [1, 4, 7])
+  @Test(
+    "key rotation stops repeating plan and apply once a plan has no changes", arguments: [1, 4, 7])
   func finishes(_ last: Int) async throws {
     var rounds = 0
     try await ApplyRun.repeatUntilFinished {
@@ -14,7 +15,7 @@ struct RotationRoundsTests {
     #expect(rounds == last)
   }
 
-  @Test("exits as partly applied when the last round still has changes")
+  @Test("key rotation exits as partly applied if changes remain after the maximum number of rounds")
   func unfinished() async {
     let failure = await #expect(throws: Failure.self) {
       try await ApplyRun.repeatUntilFinished { false }

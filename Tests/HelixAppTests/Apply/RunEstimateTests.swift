@@ -46,7 +46,7 @@ struct RunEstimateTests {
     #expect(estimate(try ExampleRollout(nodes: 24).plan).seconds == 242)
   }
 
-  @Test("ignores failed steps, and runs of other clusters or older versions")
+  @Test("the duration estimate ignores failed steps, and runs of other clusters or older versions")
   func ignoredRecords() throws {
     let record = try ExampleRollout.record(rollout.events())
     try storeRunRecord(record.replacing("\"cluster\":\"home\"", with: "\"cluster\":\"office\""))

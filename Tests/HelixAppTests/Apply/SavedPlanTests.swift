@@ -37,7 +37,7 @@ struct SavedPlanTests {
       secrets: FolderSecretStore(folder: "secrets"))
   }
 
-  @Test("accepts an identical change even if the step order differs")
+  @Test("a saved plan stays valid if only the order of its steps has changed")
   func identicalChange() throws {
     let other = Step(
       StepID(ResourceAddress(host: "master-2", kind: "swap"), "off"), title: "off",
@@ -48,7 +48,7 @@ struct SavedPlanTests {
   }
 
   @Test(
-    "reports a change that now differs or is already applied", arguments: ["bye", nil])
+    "reports a saved change that differs from the current plan or is already applied", arguments: ["bye", nil])
   func differingChange(_ text: String?) throws {
     let now = try plan(writing: text)
     #expect(savedPlan(try plan(writing: "hello")).differingChanges(now: now) == [Self.address])

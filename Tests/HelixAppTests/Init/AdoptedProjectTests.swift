@@ -24,7 +24,7 @@ struct AdoptedProjectTests {
   }
 
   @Test(
-    "appends to the file that Ansible reads",
+    "appends to the existing host_vars file that Ansible loads for the host",
     arguments: ["", ".yml", ".yaml"], ["", "---\n", "# note", "---\na: [1]\nb: |\n  text\n"])
   func existingFile(ending: String, text: String) throws {
     let directory = try ScratchFolder()

@@ -189,7 +189,7 @@ struct NewProjectTests {
     #expect(try !stageAllFiles().contains(token))
   }
 
-  @Test("stores the token in a git-ignored file if the existing rule would not encrypt it")
+  @Test("stores the token in a git-ignored file if the existing SOPS rule would not encrypt it")
   func unsuitableRules() throws {
     try scratch.write(
       "creation_rules:\n  - age: \(try generateKey(Self.keyFile))\n    encrypted_regex: ^data$\n",
@@ -288,7 +288,7 @@ struct NewProjectTests {
   }
 
   @Test(
-    "warns if a trailing short host name may have been meant as the cluster name",
+    "warns if the last host argument is unqualified and may be the intended cluster name",
     arguments: [
       ("--server a b c", true), ("k3s --server 192.0.2.11 nas", false),
       ("--server 192.0.2.11 --agent nas", false),
@@ -299,7 +299,7 @@ struct NewProjectTests {
     #expect(result.errors.contains("not as the cluster name") == warns, "\(result.all)")
   }
 
-  @Test("selects different cluster networks if a host address overlaps the defaults")
+  @Test("selects other cluster CIDRs if a host address is inside a default CIDR")
   func hostInPodNetwork() throws {
     let result = try runExpectingSuccess(helixInfra, ["init", "home", "--server", "10.42.0.11"])
     #expect(result.errors.contains("uses 10.52.0.0/16 for pods"), "\(result.all)")

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("reading a project's files from disk")
 struct DiskSourceReaderTests {
-  @Test("ignores an unreadable directory if the filter excludes it")
+  @Test("ignores an unreadable directory if the file name filter excludes it")
   func skipsUnlistableDirectory() throws {
     let folder = try ScratchFolder()
     let wanted = try folder.write("", to: "all.yaml")

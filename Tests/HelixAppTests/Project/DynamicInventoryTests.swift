@@ -271,7 +271,7 @@ struct DynamicInventoryTests {
     #expect(listed.output.contains("\"ansible_host\": \"10.0.0.11\""))
   }
 
-  @Test("waits for a slow script, and runs it once per command")
+  @Test("waits for a slow inventory script, and runs it once per command")
   func slowScript() throws {
     try writeInventoryScript(Self.hostsJSON, before: "sleep 2")
     try folder.write(
@@ -313,7 +313,7 @@ struct DynamicInventoryTests {
         """), "\(listed.all)")
   }
 
-  @Test("a saved plan is stale after the script's output changes")
+  @Test("a saved plan is stale after the inventory script's output changes")
   func savedPlan() throws {
     try folder.write(
       "- hosts: local\n  tasks:\n    - copy: { content: a, dest: \(folder.path)/b }\n",

@@ -45,7 +45,7 @@ struct HistoryTests {
         == output(helixInfra, "history").split(whereSeparator: \.isWhitespace))
   }
 
-  @Test("includes a failed wait for quorum in the critical path")
+  @Test("a run's critical path includes a step that failed while waiting for etcd quorum")
   func failedWait() throws {
     let (first, second) = (restartStepID(of: "a"), restartStepID(of: "b"))
     let wait = Event.stepWaiting(.init(step: second, title: "", words: "", after: [first]))

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 @Suite(
-  "inventory hosts named like a pseudo-host or built-in scope", .timeLimit(.minutes(3)),
+  "inventory hosts with reserved names, such as aws or cluster", .timeLimit(.minutes(3)),
   .enabled(if: PersistentConnectionsFixture.isAvailable, "sshd is not installed"))
 struct HostNameConflictTests {
   /// Runs `body` in a project that has the given files and one host.
@@ -23,7 +23,7 @@ struct HostNameConflictTests {
   }
 
   @Test(
-    "accepts a saved plan for a host named like a built-in scope",
+    "accepts a saved plan for a host whose name is reserved in resource addresses",
     arguments: ["aws", "linode", "cluster", "ansible-playbook"])
   func savedPlan(name: String) throws {
     let play = "- { hosts: all, tasks: [{ copy: { content: a, dest: /tmp/helix-\(UUID()) } }] }"

@@ -7,7 +7,7 @@ import Testing
 @testable import HelixCLI
 @testable import HelixRun
 
-@Suite("the lock as JSON")
+@Suite("the JSON output of unlock")
 struct LockDocumentTests {
   private static let holder = """
     run run-12
@@ -69,14 +69,14 @@ struct LockDocumentTests {
   }
 
   @Test(
-    "the document matches its schema",
+    "the output of unlock --json matches its schema",
     .enabled(if: JSONSchemaOracle.isInstalled, "Python's jsonschema is not installed"))
   func schema() throws {
     #expect(try validateAgainstSchema(Self.document()).status == 0)
   }
 
   @Test(
-    "the schema rejects invalid documents",
+    "the unlock --json schema rejects invalid documents",
     .enabled(if: JSONSchemaOracle.isInstalled, "Python's jsonschema is not installed"),
     arguments: [
       ("\"state\" : \"free\"", "\"state\" : \"live\""), ("\"pid\"", "\"process\""),

@@ -66,7 +66,7 @@ struct LogsTests {
     #expect(lines == expected)
   }
 
-  @Test("skips an entry truncated by the output limit")
+  @Test("skips a journal entry truncated by the output size limit")
   func truncatedEntry() throws {
     #expect(JournalPage(String(try recordedJournal().dropLast(20))).entries.count == 5)
   }
@@ -89,13 +89,13 @@ struct LogsTests {
     #expect(next == JournalQuery(since: "@1798369219"))
   }
 
-  @Test("with -n 0, a host is not reported as empty")
+  @Test("logs -n 0 does not report a host's journal as empty")
   func zeroLines() async throws {
     let hosts = ScriptedJournals(["a": [journalPage([])], "b": [journalPage([], "absent")]])
     #expect(try await hosts.read(JournalQuery(lines: 0)).events == ["b empty false"])
   }
 
-  @Test("merges the pages of several hosts by time, and prints no entry twice")
+  @Test("merges the journals of several hosts by time, and prints no entry twice")
   func mergesPagesByTime() async throws {
     let hosts = ScriptedJournals([
       "a": [journalPage([1, 2], "more"), journalPage([2, 3, 7], "more"), journalPage([7, 8])],
@@ -149,7 +149,7 @@ struct LogsTests {
   }
 }
 
-/// Hosts that return the given outcomes in order, and then hang.
+/// Simulated hosts that answer journal queries with the given outcomes in order, and then hang.
 private final class ScriptedJournals: Sendable {
   /// The cursor of each query that was answered.
   let cursors = Mutex<[HostName: [String?]]>([:])

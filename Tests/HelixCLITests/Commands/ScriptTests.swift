@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// A test case in `Scripts/`: commands, their expected output and their input files.
+/// A test case in `Scripts/` that consists of commands, their expected output and their input files.
 struct Script: CustomTestStringConvertible, Sendable {
   struct Run: Sendable {
     var arguments: [String]

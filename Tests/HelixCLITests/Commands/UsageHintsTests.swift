@@ -13,7 +13,7 @@ struct UsageHintsTests {
     #expect(UsageHints(arguments: arguments).unknownCommandHint?.contains(expected) == true)
   }
 
-  @Test("accepts --version without a value")
+  @Test("init --version is not a usage error if no value follows it")
   func version() {
     #expect(UsageHints(arguments: ["init", "--version"]).versionOptionError == nil)
   }

@@ -7,7 +7,7 @@ import Testing
 /// Tests/container covers the wrapper with a real engine.
 @Suite("the container wrapper")
 struct ContainerWrapperTests {
-  @Test("runs the matching image as the current user, without secret values on the command line")
+  @Test("runs the helix-infra image as the current user, without secret values on the command line")
   func commandLine() throws {
     let folder = try ScratchFolder()
     let (home, project) = (try folder.folder("my home"), try folder.folder("project"))

@@ -42,7 +42,7 @@ struct DriftTextTests {
         == ["worker-1  deferred: no quorum", "worker-2/k3s-token  refused: another token"])
   }
 
-  @Test("the local kubeconfig is not drift")
+  @Test("does not report changes to the local kubeconfig as drift")
   func kubeconfig() throws {
     for status in [ChangeStatus.planned, .refused(Diagnostic("contains other clusters"))] {
       let change = Change(address: .kubeconfig, action: .create, reason: "missing", status: status)
@@ -51,7 +51,8 @@ struct DriftTextTests {
     }
   }
 
-  @Test("warns about a live lock, and names its holder", arguments: ["live", "expired", "free"])
+  @Test(
+    "warns if another run holds the cluster lock, and names the holder", arguments: ["live", "expired", "free"])
   func lockHolder(state: String) {
     let lock =
       "helix-lock seen \(state)\nuser alice\nhost laptop\npid 7\ncommand apply\nstarted noon\n"
@@ -64,7 +65,7 @@ struct DriftTextTests {
     #expect(CommandContext.otherRunWarning(in: observation)?.summary == expected)
   }
 
-  @Test("omits follow-up changes unless they are the only changes")
+  @Test("omits follow-up changes, such as hooks, unless they are the only changes")
   func consequences() throws {
     var config = change("worker-1", "k3s-config")
     config.origin = .files

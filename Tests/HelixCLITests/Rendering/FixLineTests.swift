@@ -22,7 +22,8 @@ struct FixLineTests {
     for remedy in remedies { #expect(text.contains("fix: \(remedy)\n"), "\(text)") }
   }
 
-  @Test("a refusal's fix is printed once", arguments: [PlanText.Detail.summary, .changes, .steps])
+  @Test(
+    "prints the suggested fix for a refused change only once", arguments: [PlanText.Detail.summary, .changes, .steps])
   func refusalOnce(detail: PlanText.Detail) {
     let why = Diagnostic("cannot connect", remedy: "check the cable")
     let changes = ["a", "b"].map {

@@ -50,7 +50,7 @@ struct OutcomeTextTests {
     #expect(try run([.done]).status() == .success)
   }
 
-  @Test("exits as partly applied if an operation reaches its goal but defers changes")
+  @Test("exits as partly applied if an operation succeeds but defers some changes")
   func reachedGoal() throws {
     let goal = Goal(resources: [Self.service], reached: "Upgraded.", next: "Again.", incomplete: "")
     let outcome = try run([.done], goal: goal, deferring: true)
@@ -124,7 +124,7 @@ struct OutcomeTextTests {
     #expect(try outcome(.delete).status() == .refused)
   }
 
-  @Test("reports that no step succeeded")
+  @Test("the last line of a run reports when no step succeeded")
   func noStepSucceeded() throws {
     let outcome = try run([.failed(Diagnostic("no room"))])
     #expect(text(outcome) == "No step succeeded. Fix the errors, then run apply again.\n")
@@ -139,7 +139,7 @@ struct OutcomeTextTests {
         "\nIncomplete. Run the same command again when the remaining nodes can be changed.\n"))
   }
 
-  @Test("exits with a nonzero status if an operation marks its goal as failed")
+  @Test("exits with a nonzero status if an operation reports a failure, even if no step failed")
   func nothingRotated() throws {
     var goal = Goal.alreadyReached("Not rotated.")
     #expect(try run([], goal: goal).status() == .success)
@@ -149,7 +149,7 @@ struct OutcomeTextTests {
     #expect(try run([.done], goal: goal).status() == .partlyApplied)
   }
 
-  @Test("a saved plan omits the goals of an operation")
+  @Test("a saved plan omits an operation's outcome messages")
   func goalsAreNotSaved() throws {
     let json = try JSONEncoder().encode(try run([.done], goal: rotation).plan)
     #expect(!String(decoding: json, as: UTF8.self).contains("notes"))

@@ -129,7 +129,7 @@ struct SharedChangesTests {
     ).map { "\($0.title): \($0.changes[0].text.details[0].text)" }
   }
 
-  @Test("merges changes with different values only if no two hosts share a value")
+  @Test("merges similar changes into one entry only if the differing value is unique to each host")
   func values() {
     #expect(
       sections([("a1", "1 of a1"), ("a2", "2 of a2"), ("a3", "3 of a3")]) == [
@@ -145,7 +145,7 @@ struct SharedChangesTests {
       ])
   }
 
-  @Test("matches a host name only as a whole word")
+  @Test("matches a host name in a change's text only as a whole word")
   func matchesWholeHostNames() {
     #expect(
       sections([("a", "name: a, at cat"), ("db", "name: db, at cat")]) == [

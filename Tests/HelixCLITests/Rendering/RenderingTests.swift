@@ -208,7 +208,7 @@ struct RenderingTests {
       ])
   }
 
-  @Test("shows only the number of objects that helix-infra starts tracking, unless -v is set")
+  @Test("shows a count of newly tracked Kubernetes objects, and lists them only with -v")
   func trackedObjects() {
     let change = Change(
       address: ResourceAddress(host: "a", kind: "k"), action: .update,
@@ -217,7 +217,7 @@ struct RenderingTests {
     #expect(ChangeText(change, generated: .contents).details.count == 2)
   }
 
-  @Test("shows a field's note instead of its values unless -v is set")
+  @Test("shows a changed field's description instead of its old and new values unless -v is set")
   func notes() {
     let change = Change(
       address: ResourceAddress(host: "a", kind: "k"), action: .update,
@@ -247,7 +247,7 @@ struct RenderingTests {
     }
   }
 
-  @Test("a summary has one line for each new object of the cluster")
+  @Test("the plan summary has one line for each new Kubernetes object")
   func objects() {
     let changes = ["a", "b"].map {
       Change(

@@ -30,7 +30,7 @@ struct RunScreenTests {
   }
 
   @Test(
-    "matches its golden file",
+    "the live view matches its golden file",
     arguments: [
       ("nodes-1", 1, .success, [13, 999]), ("nodes-7", 7, .success, [0, 95, 210, 999]),
       ("nodes-200", 200, .success, [3, 95, 330, 999]), ("rollback", 7, .rollback, [40, 999]),
@@ -50,7 +50,7 @@ struct RunScreenTests {
       screens.joined(), at: Self.fixtures.appending(path: "\(run.name)-\(width).txt"))
   }
 
-  @Test("fits any terminal size, even if names contain wide or control characters")
+  @Test("the live view fits any terminal size, even if names contain wide or control characters")
   func fitsTerminal() throws {
     let state = state(try ExampleRollout(nodes: 30, suffix: "节点\t\n\u{1B}[2J"), .success, at: 210)
     for (width, height) in [(2, 3), (12, 4), (30, 5), (45, 10), (200, 60)] {

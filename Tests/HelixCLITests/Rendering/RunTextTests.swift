@@ -47,7 +47,8 @@ struct RunTextTests {
     #expect(events.flatMap { verbose.lines($0) }.count { $0.contains(" done ") } == 10)
   }
 
-  @Test("lists only successful hosts on a grouped line, even if the run is interrupted")
+  @Test(
+    "a resource's progress line lists only the hosts that succeeded, even after an interruption")
   func partlySuccessfulGroup() throws {
     let plan = try ExampleRollout(nodes: 3).plan
     var text = RunText(style: .plain)

@@ -107,7 +107,7 @@ struct ReportTests {
       values == ["200", "0", "worker-157", "1 of 200 match", "1", "0", "worker-157", "false"])
   }
 
-  @Test("a run report shows node lanes, the critical path and etcd membership")
+  @Test("a run report shows a timeline per node, the critical path and etcd membership")
   func timeline() throws {
     try folder.write(ExampleRollout.record(ExampleRollout(nodes: 5).events()), to: "run.jsonl")
     let bar = """

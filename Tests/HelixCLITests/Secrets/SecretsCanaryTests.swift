@@ -49,7 +49,7 @@ struct SecretsCanaryTests {
     #expect(plan.all.contains(expected) && !plan.all.contains("canary-value"), "\(plan.all)")
   }
 
-  /// Runs the secrets commands on the canary and returns their results.
+  /// Runs the secrets commands on the canary (a recognizable secret value) and returns their results.
   ///
   /// The result of the successful `decrypt` is omitted, because it contains the canary.
   private func runAll(_ fixture: SecretsFixture, _ first: String) throws -> [ProcessResult] {

@@ -22,7 +22,8 @@ extension SecretsCommandTests {
     #expect(plain.status == 1 && plain.errors.contains("templates/secret.yaml"), "\(plain.all)")
   }
 
-  @Test("check finds plaintext, keys, wrong recipients, and values added without SOPS")
+  @Test(
+    "check finds plaintext secrets, private keys, wrong recipients, and values added without SOPS")
   func check() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()

@@ -165,7 +165,8 @@ struct SecretsCommandTests {
     #expect(try fixture.text("secrets/a.yaml").split(separator: "\n") == after)
   }
 
-  @Test("rotate revokes a removed recipient's access, and lists the values it could read")
+  @Test(
+    "rotate revokes a removed recipient's access, and lists the values that the recipient could read")
   func rotate() throws {
     let fixture = try SecretsFixture()
     let first = try fixture.prepare()
@@ -353,7 +354,7 @@ struct SecretsCommandTests {
     #expect(others.output.contains("its recipients match its rule"), "\(others.all)")
   }
 
-  @Test("doctor shows a file's matching rule and explains decryption problems")
+  @Test("doctor shows a file's SOPS creation rule and explains decryption problems")
   func doctor() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()

@@ -142,7 +142,7 @@ struct TeamTests {
     #expect(!output.contains("--add-age") && output.contains("keys.txt"), "\(output)")
   }
 
-  @Test("doctor fails if the project key is missing and the user's key matches no rule")
+  @Test("doctor fails if the project's age key is missing and no SOPS rule lists the user's key")
   func unrelatedKey() throws {
     try shell("echo '  identity: .age.key' >>inventory/cluster.yaml")
     try shell(

@@ -16,7 +16,7 @@ struct FailoverReadinessTests {
     try project.folder.write(text.replacing(old, with: new), to: "inventory/cluster.yaml")
   }
 
-  @Test("reports a request that the policy does not allow", .long)
+  @Test("failover status reports an AWS request that the IAM policy denies", .long)
   func reportsDeniedRequest() throws {
     let policy = project.folder.text(of: "policy.json")
     try project.folder.write(
@@ -30,7 +30,7 @@ struct FailoverReadinessTests {
     #expect(result.errors.contains("helix-infra failover policy"), "\(result.all)")
   }
 
-  @Test("grants access to the snapshot bucket only if cluster.yaml names no S3 keys")
+  @Test("the IAM policy covers the snapshot bucket only if cluster.yaml has no S3 access keys")
   func bucketAccess() throws {
     #expect(project.folder.text(of: "policy.json").contains("s3:::backups/helix-infra/home/*"))
     try editCluster(
@@ -41,7 +41,7 @@ struct FailoverReadinessTests {
   }
 
   @Test(
-    "warns once about each service that appears to be at the primary site",
+    "warns once about each failover dependency that appears to be hosted at the primary site",
     .long)
   func onSiteServices() throws {
     let url: String = try #require(project.environment["AWS_ENDPOINT_URL"])

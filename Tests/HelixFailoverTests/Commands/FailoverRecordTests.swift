@@ -54,7 +54,7 @@ struct FailoverRecordTests {
       drilled.status == 4 && drilled.errors.contains("is at site frankfurt"), "\(drilled.all)")
   }
 
-  @Test("during a pending restore, plan is refused and failover back names the backup")
+  @Test("while a volume restore is pending, plan is refused and failover back names the backup")
   func pendingRestore() throws {
     let name = try project.uploadSnapshot("home", hoursAgo: 1)
     try project.write {
@@ -169,7 +169,7 @@ struct FailoverRecordTests {
     #expect(status.status == 1 && status.errors.contains("too old for failovers"), "\(status.all)")
   }
 
-  @Test("derives the first record from legacy tags if they are consistent")
+  @Test("derives the initial cluster record from legacy AWS tags if they agree on the active site")
   func initialRecord() throws {
     func record(_ stages: [SiteName: TargetStage], homeServes: Bool = false) -> ClusterRecord? {
       let targets = stages.mapValues { TargetMachines(stage: $0, all: []) }

@@ -33,7 +33,7 @@ struct FailoverSafetyTests {
     try project.helix("failover", "back", "dublin", "--place", "home", "--auto-approve")
   }
 
-  @Test("requires a repair for a faulty record, and rejects a record in a newer format")
+  @Test("requires a repair for a faulty cluster record, and rejects one in a newer format")
   func faultyRecords() throws {
     try upload(record: #"{"cluster": "ho"#)
     expect(try project.helix("plan"), 4, "cannot be decoded", "--place home", "--place dublin")
@@ -62,7 +62,7 @@ struct FailoverSafetyTests {
   /// Returns a PATH with an `aws` wrapper that strips the conditional write options.
   ///
   /// The wrapper runs the shell code in `lines` first.
-  private func pathWithUnconditionalAWS(_ lines: String) throws -> String {
+  private func pathWithoutConditionalWrites(_ lines: String) throws -> String {
     let path = project.environment["PATH"] ?? ""
     try project.folder.program(
       """
@@ -98,14 +98,14 @@ struct FailoverSafetyTests {
     try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
     let back = ["failover", "back", "dublin", "--auto-approve"]
     expect(
-      try project.helix(back, path: try pathWithUnconditionalAWS("")), 4,
+      try project.helix(back, path: try pathWithoutConditionalWrites("")), 4,
       "does not enforce conditional writes")
 
     // Simulate another operator completing the failover after this run has read the cluster record.
     let moved = try project.folder.write(
       #"{"cluster": "home", "number": 9, "place": "dublin", "stage": "serving", "version": 1}"#,
       to: "moved.json")
-    let path = try pathWithUnconditionalAWS(
+    let path = try pathWithoutConditionalWrites(
       """
       case "$*" in *probe*--if-match*)
         \(FailoverProject.policyVariable)= aws s3 cp --quiet \(moved) \(FailoverProject.recordAddress) ;;
@@ -118,12 +118,12 @@ struct FailoverSafetyTests {
   }
 
   @Test(
-    "refuses to continue if the record is rolled back during the approval prompt",
+    "refuses to continue if the cluster record is rolled back during the approval prompt",
     .long)
   func rollbackDuringApproval() throws {
     try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
     let marker = FailoverProject.recordAddress.replacing("record.json", with: "generations/1000")
-    let path = try pathWithUnconditionalAWS(
+    let path = try pathWithoutConditionalWrites(
       """
       case "$*" in *probe*--if-match*)
         \(FailoverProject.policyVariable)= aws s3 cp --quiet inventory/aws.yaml \(marker) ;;
@@ -135,11 +135,11 @@ struct FailoverSafetyTests {
   }
 
   @Test(
-    "writes the record unconditionally if the store rejects conditional writes",
+    "writes the cluster record unconditionally if the S3 store rejects conditional writes",
     .long)
   func rejectedConditions() throws {
     try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
-    let path = try pathWithUnconditionalAWS(
+    let path = try pathWithoutConditionalWrites(
       """
       case "$*" in *--if-*)
         echo 'An error occurred (NotImplemented) when calling the PutObject operation' >&2

@@ -66,7 +66,7 @@ struct FailoverServicesTests {
   }
 
   @Test(
-    "keeps tasks running from failover to failback, despite a drill or a template change", .long)
+    "keeps ECS tasks running until failback, even if a drill or a stack update is attempted", .long)
   func failover() throws {
     if isLongRun {
       try helix("failover", "drill", "front")

@@ -57,7 +57,7 @@ package struct ApplyRun: Sendable {
       saved?.request ?? settings.request, operation: operation, catalogue: settings.catalogue,
       vault: settings.vault)
     if let approvedDigest, approvedDigest != project.digest {
-      throw Failure(.refused, changedFilesError)
+      throw Failure(.refused, inventoryChangedError)
     }
     do {
       return try await RunLock.withLock(for: project.inventory.cluster?.name.value) {
@@ -80,7 +80,7 @@ package struct ApplyRun: Sendable {
     defer { signals.end() }
     let run = RunIdentity.current(command)
     let lock = session.clusterLock(for: run)
-    let (held, lockErrors) = try await unlessStopped(cancellation) {
+    let (held, lockErrors) = try await runUnlessStopped(cancellation) {
       try await acquire(lock, for: project)
     }
     let approvalStop = StopRequest()
@@ -88,7 +88,7 @@ package struct ApplyRun: Sendable {
     do {
       // A signal may have arrived while the handler was being swapped.
       if cancellation.isRequested { throw Failure(.interrupted) }
-      let (plan, overview, applied) = try await unlessStopped(approvalStop) {
+      let (plan, overview, applied) = try await runUnlessStopped(approvalStop) {
         try await planAndApprove(session, lockErrors: lockErrors)
       }
       if approvalStop.isRequested { throw Failure(.interrupted) }
@@ -98,7 +98,7 @@ package struct ApplyRun: Sendable {
         summary = try await execute(plan, overview, applied, session, run, held, progress, signals)
       } else {
         if let applied { await session.storeAppliedState(plan, applied, nil, fence: held?.fence) }
-        try await recordDeferred(plan, overview, session, run)
+        try await recordDeferredRun(plan, overview, session, run)
       }
       await held?.release()
       if (summary?.verdict ?? .done) == .done {
@@ -121,7 +121,7 @@ package struct ApplyRun: Sendable {
   ) async {
     let stop = StopRequest()
     signals.forward(to: stop)
-    let warning = try? await unlessStopped(stop) {
+    let warning = try? await runUnlessStopped(stop) {
       try await session.endpointWarning(afterChanges: !plan.pendingChanges.isEmpty)
     }
     if let warning { ui.report([warning]) }
@@ -174,9 +174,9 @@ package struct ApplyRun: Sendable {
     if approvedDigest == nil || plan.changes.contains(where: \.isDifference) {
       ui.show(plan, hostCount: session.project.hosts.count)
     }
-    try refuseUnsafe(plan, isSaved: saved != nil)
+    try throwIfChangesRefused(plan, isSaved: saved != nil)
     if let saved {
-      try refuseUnsafe(currentPlan, isSaved: true)
+      try throwIfChangesRefused(currentPlan, isSaved: true)
       try saved.refuseDifferingChanges(now: currentPlan, key: session.fingerprints)
     }
     if let question = plan.graph.steps.lazy.compactMap(\.question).first, !TerminalPrompter().canAsk
@@ -188,7 +188,7 @@ package struct ApplyRun: Sendable {
           reason: "a pause task without a duration waits for input",
           remedy: "run helix-infra apply in a terminal, or set seconds on the pause task"))
     }
-    // Read the Git revision first: the user may check out another commit while approval is pending.
+    // Read the Git revision before the prompt, because the user may check out another commit while approval is pending.
     let overview = await session.overview(of: plan)
     let lost = (session.project.request.lost ?? []).joined(separator: ",")
     let name = asksForClusterName ? session.project.inventory.cluster?.name.value : nil
@@ -204,7 +204,7 @@ package struct ApplyRun: Sendable {
     return (plan, overview, lockErrors.isEmpty ? applied : nil)
   }
 
-  private func refuseUnsafe(
+  private func throwIfChangesRefused(
     _ plan: Plan, isSaved: Bool
   ) throws {
     guard !plan.refusals.isEmpty else { return }
@@ -219,7 +219,7 @@ package struct ApplyRun: Sendable {
       .refused, plan.refusals.filter { !plan.notes.unreachableHosts.values.contains($0) })
   }
 
-  private var changedFilesError: Diagnostic {
+  private var inventoryChangedError: Diagnostic {
     Diagnostic(
       "the inventory files have changed since \(command) started",
       reason: "the new changes have not been approved",
@@ -259,7 +259,7 @@ package struct ApplyRun: Sendable {
   }
 
   /// Records a run in which every change was deferred.
-  private func recordDeferred(
+  private func recordDeferredRun(
     _ plan: Plan, _ overview: RunOverview?, _ session: CommandContext, _ run: RunIdentity
   ) async throws {
     guard parent == nil, !plan.deferredScopes.isEmpty else { return }

@@ -41,8 +41,8 @@ extension SavedPlan {
   }
 
   func refuseIfAlreadyApplied(now plan: Plan) throws {
-    let remaining = Set(plan.changes.filter(\.isDifference).map(\.address.wholePool))
-    let wanted = self.plan.pendingChanges.map(\.address.wholePool)
+    let remaining = Set(plan.changes.filter(\.isDifference).map(\.address.mainPoolAddress))
+    let wanted = self.plan.pendingChanges.map(\.address.mainPoolAddress)
     guard !wanted.isEmpty, remaining.isDisjoint(with: wanted) else { return }
     throw Failure(
       .refused,
@@ -63,8 +63,11 @@ extension SavedPlan {
 }
 
 extension ResourceAddress {
-  /// The address of the pool for either part of its change, because a new claim moves a machine between the parts.
-  fileprivate var wholePool: ResourceAddress {
+  /// The main address of a Linode pool, or `self` for any other resource.
+  ///
+  /// A pool has a second address for its machines with volumes. A new claim moves a machine to that address, so both
+  /// addresses count as one resource.
+  fileprivate var mainPoolAddress: ResourceAddress {
     kind == LinodePool.kindWithVolumes
       ? ResourceAddress(scope, kind: LinodePool.kind, name: name) : self
   }

@@ -73,7 +73,7 @@ package final class StopSignals {
 /// Runs `work`, and cancels it if a stop is requested.
 ///
 /// `work` may still return a result after cancellation. The caller must handle that result.
-package func unlessStopped<Value: Sendable>(
+package func runUnlessStopped<Value: Sendable>(
   _ stop: StopRequest, _ work: @escaping @Sendable () async throws -> Value
 ) async throws -> Value {
   let working = Task { try await work() }

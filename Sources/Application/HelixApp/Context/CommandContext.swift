@@ -92,9 +92,9 @@ package struct CommandContext {
     return observation
   }
 
-  /// Removes the contents of secret-bearing files from the observation.
+  /// Removes the contents of files that contain secrets from the observation.
   ///
-  /// Detection decrypts the project's secrets only if a task removes a line from a file.
+  /// The project's secrets are decrypted for this check only if a task removes a line from a file.
   private func withholdSecretFiles(from observation: inout Observation) {
     var records = AppliedState(observation).recordedDigests
     var cached: Redactor?
@@ -166,7 +166,7 @@ package struct CommandContext {
     var known = KnownSecrets(project.inventory, in: secrets)
     known.add(passwordsOf: connections.shells)
     let json = String(decoding: try JSONEncoder().encode(observation), as: UTF8.self)
-    // Exempt fact IDs such as `secret:default/db`, which the redactor would mistake for credentials.
+    // Do not redact fact IDs such as `secret:default/db`, which the redactor would mistake for credentials.
     var ids: Set<String> = []
     for case .answered(let answers) in observation.hosts.values {
       ids.formUnion(answers.keys.map(\.rawValue).filter { $0.hasPrefix("secret:") })

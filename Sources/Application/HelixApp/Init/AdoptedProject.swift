@@ -37,7 +37,7 @@ package struct AdoptedProject {
 
   /// Prepares the files without writing them, and generates the user's age key if it is needed.
   package init(_ cluster: RunningCluster, named name: String, in inventory: Inventory) throws {
-    let (key, keyWarnings) = try Self.keyForNewRules()
+    let (key, keyWarnings) = try Self.ageKeyForNewSOPSConfig()
     self.key = key
     var description = ClusterDescription(cluster)
     if let secrets = try? NewSecrets(description.secrets, recipient: key?.recipient) {
@@ -68,7 +68,7 @@ package struct AdoptedProject {
   /// Returns the age key for a new `.sops.yaml`, or nil if the repository already uses SOPS.
   ///
   /// If the key cannot be read or created, the result is nil and a warning.
-  private static func keyForNewRules() throws -> (UserAgeKey?, [Diagnostic]) {
+  private static func ageKeyForNewSOPSConfig() throws -> (UserAgeKey?, [Diagnostic]) {
     guard try !AtomicFile.exists(NewSecrets.sopsFile),
       try SecretsContext(SecretsSpec(), isInteractive: false).config().config == nil
     else { return (nil, []) }

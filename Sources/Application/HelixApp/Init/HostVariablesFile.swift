@@ -3,7 +3,7 @@ import HelixModel
 import HelixSpec
 import HelixYAML
 
-/// The host_vars/ file that can take a new variable without shadowing or changing existing variables.
+/// The host_vars/ file to which a variable can be added without shadowing or changing existing variables.
 enum HostVariablesFile: Equatable {
   case new(path: String)
   case existing(path: String)

@@ -5,7 +5,7 @@ import HelixPlan
 import HelixSpec
 
 extension Project {
-  /// Refuses the run if an inventory host has the name of a pseudo-host that the run uses.
+  /// Refuses the run if an inventory host has a name that the run reserves for local commands.
   ///
   /// Otherwise, commands meant for the local aws CLI or Ansible would be sent to that host.
   func refuseHostNameConflicts() throws(Diagnostics) {

@@ -14,7 +14,7 @@ extension Project {
   func ansibleEnvironment() async throws(Diagnostic) -> ExtraEnvironment {
     guard desired.requiredFacts[.ansible] != nil else { return ExtraEnvironment() }
     var environment = try vault?.environment() ?? ExtraEnvironment()
-    environment.files.merge(try await promptAnswers()) { $1 }
+    environment.files.merge(try await promptForVariables()) { $1 }
     return environment
   }
 
@@ -23,7 +23,7 @@ extension Project {
   /// Prompting happens once, before planning. Ansible reads the answers from the file at `HELIX_ANSWERS`.
   ///
   /// - Throws: a `Diagnostic` when a variable has no default and there is no terminal.
-  private func promptAnswers() async throws(Diagnostic) -> [String: SecretValue] {
+  private func promptForVariables() async throws(Diagnostic) -> [String: SecretValue] {
     let prompts = plays.flatMap(\.items).flatMap { item -> [VariablePrompt] in
       if case .ansible(let play) = item { play.prompts } else { [] }
     }

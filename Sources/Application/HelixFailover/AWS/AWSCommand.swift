@@ -2,7 +2,7 @@ import HelixModel
 import HelixPlan
 
 extension HostName {
-  /// The pseudo-host that runs the aws CLI on this machine, with the user's settings.
+  /// The reserved host name for aws CLI commands, which run on this machine with the user's settings.
   static let aws = HostName("aws")
 }
 

@@ -42,7 +42,7 @@ package enum AWSFailoverRole: BuiltInRole {
     return stack
   }
 
-  /// Returns a fact that applies a predicate to the value of another fact.
+  /// Returns a Boolean fact that is computed from the value of another fact.
   private static func fact<State>(
     _ state: Fact<State>, _ test: @escaping @Sendable (State) -> Bool
   ) -> Fact<Bool> {

@@ -171,7 +171,7 @@ extension OperatorPolicy {
     case .serviceRoles:
       // Also allow the EKS role's ARN without a path. EKS looks up the role with the caller's permissions, and the ARN
       // has no path until the role exists (terraform-aws-modules/terraform-aws-eks#823).
-      return linkedServices.map { arn("iam", "role/aws-service-role/\($0).amazonaws.com/*") }
+      return servicesWithLinkedRoles.map { arn("iam", "role/aws-service-role/\($0).amazonaws.com/*") }
         + (uses(.eks) ? [arn("iam", "role/AWSServiceRoleForAmazonEKS*")] : [])
     case .eks:
       return ["cluster", "nodegroup", "addon", "podidentityassociation", "access-entry"].map {
@@ -187,7 +187,7 @@ extension OperatorPolicy {
     case .snapshots: return [store, "\(store)/*"]
     case .clusterRecord:
       let targets = spec.targets.filter(\.isSite).map(\.site)
-      return SiteSnapshots.prunedDirectories(of: cluster, targets: targets).map {
+      return SiteSnapshots.directoriesToPrune(of: cluster, targets: targets).map {
         "\(store)/\($0)/*"
       }
     case .dns:
@@ -200,7 +200,7 @@ extension OperatorPolicy {
   }
 
   /// The services that create a service-linked role when the account first uses them.
-  private var linkedServices: [String] {
+  private var servicesWithLinkedRoles: [String] {
     var services: [String] = []
     if uses(.ec2) { services.append("autoscaling") }
     if uses(.eks) { services += ["eks", "eks-nodegroup"] }

@@ -57,7 +57,7 @@ package struct TargetMachines: Sendable, Hashable {
   package var all: [TargetMachine]
   /// The number of machines that have a node name but are stopping, stopped or restarting.
   package var stoppedCount = 0
-  /// The number of machines of each role, whether or not they run.
+  /// The number of machines of each role, including machines that are not running.
   var countsByRole: [TargetMachine.Role: Int] = [:]
 
   package var hasMachines: Bool { stoppedCount > 0 || !all.isEmpty }

@@ -53,7 +53,7 @@ struct StopMachines: TargetOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    target.withElasticGroup(target.machineGroups { _ in .stop })
+    target.addingElasticGroupTermination(target.machineGroups { _ in .stop })
   }
 }
 
@@ -64,11 +64,11 @@ struct TerminateMachines: TargetOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    target.withElasticGroup(target.machineGroups { _ in .terminate })
+    target.addingElasticGroupTermination(target.machineGroups { _ in .terminate })
   }
 }
 
-/// Waits until the target's checks in aws.yaml pass.
+/// Waits until the target's health checks in aws.yaml pass.
 struct CheckTarget: TargetOperation {
   let target: FailoverTarget
   let addresses: [String]
@@ -96,7 +96,7 @@ struct SwitchTraffic: TargetOperation {
   }
 }
 
-/// Points the DNS record of a former target at the addresses of the primary site, without any check.
+/// Points the DNS record of a previously active target at the primary site, without running health checks.
 struct ResetTraffic: TargetOperation {
   let target: FailoverTarget
   let addresses: [String]
@@ -119,10 +119,10 @@ extension FailoverTarget {
     }
   }
 
-  /// Appends a resource that terminates the elastic group.
+  /// Appends a resource that terminates the machines of the elastic (autoscaled) group.
   ///
   /// The termination runs last, because the servers and their autoscaler must stop first.
-  fileprivate func withElasticGroup(_ fixed: [any Resource]) -> [any Resource] {
+  fileprivate func addingElasticGroupTermination(_ fixed: [any Resource]) -> [any Resource] {
     // Always include the elastic group. It may still exist after being removed from aws.yaml.
     fixed + [machineGroup(ElasticGroup.name, .terminate, after: fixed.map(\.address))]
   }

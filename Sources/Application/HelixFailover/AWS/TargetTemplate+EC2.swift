@@ -23,7 +23,7 @@ extension TargetTemplate {
         "Resource: !Sub arn:${AWS::Partition}:autoscaling:${AWS::Region}:${AWS::AccountId}"
         + ":autoScalingGroup:*:autoScalingGroupName/\(groupName(ElasticGroup.name))"
       resources += launchTemplate("Server", policies: snapshots + [autoscalerPolicy(scope: scope)])
-      resources += elasticMachines(maximum: limits.upperBound)
+      resources += elasticGroupResources(maximum: limits.upperBound)
     }
     resources.append(
       autoScalingGroup(
@@ -34,7 +34,7 @@ extension TargetTemplate {
         ? [] : [autoScalingGroup("Agents", "agents", size: target.agents, from: "Machine")])
   }
 
-  private func elasticMachines(maximum: Int) -> [StackTemplate.Resource] {
+  private func elasticGroupResources(maximum: Int) -> [StackTemplate.Resource] {
     let secret = StackTemplate.Resource(
       "JoinScript", "AWS::SecretsManager::Secret",
       properties: """

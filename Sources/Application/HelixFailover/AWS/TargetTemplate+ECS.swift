@@ -3,7 +3,7 @@ import HelixSpec
 
 /// The services of an ECS target, behind one Network Load Balancer.
 extension TargetTemplate {
-  /// The service for each port of the load balancer; if several services use a port, the first service gets it.
+  /// The service that each load balancer port forwards to. If several services use a port, the first is selected.
   var listeners: [Int: String] {
     Dictionary(
       target.services.compactMap { service in

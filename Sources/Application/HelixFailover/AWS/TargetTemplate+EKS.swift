@@ -6,7 +6,7 @@ import HelixSpec
 ///
 /// A target without `restore` gets only a control plane and an empty node group.
 extension TargetTemplate {
-  /// The name prefix of the node group that receives traffic and has the volumes.
+  /// The name prefix of the fixed-size node group, which receives traffic and mounts the volumes.
   static let fixedNodeGroupPrefix = "agents"
 
   /// The number of fixed nodes while the target is in use.
@@ -37,7 +37,7 @@ extension TargetTemplate {
     let fixed = nodeGroup(
       "Nodes", "[\(subnetList.first ?? "")]", maximum: fixedNodeCount,
       nameAndAMIProperties(Self.fixedNodeGroupPrefix))
-    return base + [fixed] + ingressResources + ebsDriverRole + veleroRole + elasticNodes
+    return base + [fixed] + ingressResources + ebsDriverRole + veleroRole + elasticNodeGroupResources
   }
 
   /// Returns a node group name that includes a hash of the settings that require node replacement.
@@ -106,7 +106,7 @@ extension TargetTemplate {
       policies: [("backups", BucketTemplate.policy(on: [bucket.value]))])
   }
 
-  private var elasticNodes: [StackTemplate.Resource] {
+  private var elasticNodeGroupResources: [StackTemplate.Resource] {
     guard let limits = target.autoscale else { return [] }
     let marks = """
 

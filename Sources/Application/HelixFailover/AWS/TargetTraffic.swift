@@ -3,7 +3,7 @@ import HelixPlan
 import HelixSpec
 
 extension FailoverTarget {
-  /// Returns the checks that must pass before traffic is switched to the addresses.
+  /// Returns the health checks that must pass before traffic is switched to the addresses.
   func checks(of addresses: [String]) -> [any Resource] {
     target.checks.enumerated().map { number, check in
       ServiceCheck(target: target, number: number + 1, command: check, addresses: addresses)

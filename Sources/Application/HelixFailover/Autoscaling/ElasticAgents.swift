@@ -60,7 +60,7 @@ struct ElasticAgents: Resource {
         kubernetes.apply(
           group.autoscalerObjects(minor: cluster.version.value.minor, onServers: true),
           titled: "apply cluster-autoscaler"),
-        ElasticGroup.tokenDeletion(kubernetes),
+        ElasticGroup.deleteJoinTokensInstruction(kubernetes),
         .learn(
           Self.token,
           script:

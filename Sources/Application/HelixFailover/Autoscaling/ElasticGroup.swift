@@ -58,7 +58,7 @@ struct ElasticGroup: Sendable {
     return ["apiVersion": "v1", "kind": "List", "items": .list(items)]
   }
 
-  static func tokenDeletion(_ api: KubernetesAPI) -> Instruction {
+  static func deleteJoinTokensInstruction(_ api: KubernetesAPI) -> Instruction {
     .run(
       titled: "delete earlier join tokens of the elastic group",
       renderScript(
@@ -80,7 +80,7 @@ struct ElasticGroup: Sendable {
       fields: [FieldChange("Deployment \(own)", before: "restored")],
       reason: "this site has no elastic group",
       instructions: [
-        tokenDeletion(objects.api),
+        deleteJoinTokensInstruction(objects.api),
         objects.api.run(
           ["-n", own.namespace, "delete", types, own.name, "--ignore-not-found"],
           titled: "delete \(own)"),

@@ -10,7 +10,7 @@ struct ECSState: Sendable {
   /// The tag with the time at which the last drill passed.
   static let drillTag = "helix-drill-passed"
 
-  static let drillRefusal = Diagnostic(
+  static let drillWhileServingError = Diagnostic(
     "cannot run a drill while the services may be receiving traffic",
     reason: "a drill ends by scaling them to 0", remedy: "fail back first")
 
@@ -56,7 +56,7 @@ extension FailoverTarget {
   var ecsState: Fact<ECSState> { ECSState.fact(template) }
 
   /// Returns a diagnostic if a drill has started the services and has not stopped them.
-  func unfinishedDrill(_ state: ECSState, _ severity: Diagnostic.Severity) -> Diagnostic? {
+  func unfinishedDrillDiagnostic(_ state: ECSState, _ severity: Diagnostic.Severity) -> Diagnostic? {
     guard state.usage != nil, !state.mayServe else { return nil }
     return Diagnostic(
       "a drill at \(target.name.value) is running or was interrupted",

@@ -51,7 +51,7 @@ struct ServiceFailover: TargetFailover {
     guard state.mayServe else {
       throw Failure(
         .refused,
-        target.unfinishedDrill(state, .error)
+        target.unfinishedDrillDiagnostic(state, .error)
           ?? Diagnostic(
             "the services of \(name) are not in use", reason: "there is nothing to fail back",
             remedy: "check the target: helix-infra failover status \(name)"))
@@ -63,7 +63,7 @@ struct ServiceFailover: TargetFailover {
 
   func drill() async throws {
     if try await home.read(target.ecsState, of: target).mayServe {
-      throw Failure(.refused, ECSState.drillRefusal)
+      throw Failure(.refused, ECSState.drillWhileServingError)
     }
     // Check the DNS record explicitly. A drill does not switch traffic, so it would otherwise miss DNS problems.
     let obstacles = try target.dnsProblems(await home.queryAWS(target.stateRequests))

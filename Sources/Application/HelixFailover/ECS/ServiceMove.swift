@@ -6,7 +6,7 @@ import HelixModel
 package protocol TargetServices {
   /// Returns whether the services may be receiving traffic.
   func mayServe() async throws -> Bool
-  /// Records that this run uses the services.
+  /// Marks the services as in use by this run, replacing the claim of any earlier run.
   func claim(for command: FailoverNotice.ServiceCommand) async throws
   /// Scales the services up, and waits until they are stable.
   func start() async throws
@@ -28,7 +28,7 @@ package struct ServiceMove<Services: TargetServices> {
   package init(_ services: Services) { self.services = services }
 
   package func run(_ command: FailoverNotice.ServiceCommand) async throws {
-    if command == .drill, try await services.mayServe() { throw ECSState.drillRefusal }
+    if command == .drill, try await services.mayServe() { throw ECSState.drillWhileServingError }
     try await services.claim(for: command)
     switch command {
     case .failover:

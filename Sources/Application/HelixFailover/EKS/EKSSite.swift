@@ -113,7 +113,7 @@ extension FailoverTarget {
   /// The path of an EKS target's kubeconfig.
   package var kubeconfig: String { "\(StateDirectory.path)/kubeconfig-\(target.name.value)" }
 
-  var missingManifests: [Diagnostic] {
+  var missingManifestErrors: [Diagnostic] {
     target.manifests.filter { !FileManager.default.fileExists(atPath: $0) }.map {
       Diagnostic(
         "the manifest \"\($0)\" does not exist",

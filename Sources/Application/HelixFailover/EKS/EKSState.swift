@@ -27,7 +27,7 @@ struct EKSState: Sendable {
     usage == nil ? .gone : addresses.isEmpty ? .down : .running
   }
 
-  /// The state expressed as `TargetMachines`, for validating the cluster record.
+  /// The EKS state converted to `TargetMachines`, which is the input for validating the cluster record.
   ///
   /// An EKS cluster that is in use counts as one stopped machine.
   var machines: TargetMachines {

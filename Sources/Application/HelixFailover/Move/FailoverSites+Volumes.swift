@@ -9,7 +9,7 @@ import HelixSpec
 /// The phases that move the data of node-bound volumes.
 extension FailoverSites {
   /// The backup name that makes a restore command use its newest backup.
-  private static let latestBackup = "latest"
+  private static let latestBackupAlias = "latest"
 
   var restoresVolumes: Bool { target.target.restore != nil }
 
@@ -19,8 +19,8 @@ extension FailoverSites {
 
   func markVolumeRestorePending(at name: SiteName) async throws {
     let site = try loadSite(name)
-    // Do not overwrite an `unpaused` restore mark, because an interrupted run may already have restored a snapshot
-    // here.
+    // Keep an existing `unpaused` restore mark. It indicates that an interrupted run may already have restored an etcd
+    // snapshot at this site.
     guard let server = site.firstServer, try await site.restoreMark() != .unpaused else { return }
     try await runner.apply(RestoreMark.change(to: .stopped, on: server), at: site)
   }
@@ -29,7 +29,7 @@ extension FailoverSites {
     try await home.platform(of: name).awaitsRestore()
   }
 
-  /// Sets the restore mark on a site before its etcd data is replaced.
+  /// Writes the `RestoreMark` file at a site before its etcd data is replaced.
   ///
   /// If the failover or failback does not include volumes, any earlier mark is removed instead.
   func markRestore(at site: Site) async throws {
@@ -71,7 +71,7 @@ extension FailoverSites {
       }
     }
     let pause = WorkloadPause(objects: try await site.objects())
-    try await runner.apply(pause.initialPause(for: requiredRestore()), at: site)
+    try await runner.apply(pause.initialPausePhase(for: requiredRestore()), at: site)
   }
 
   func selectBackup(at name: SiteName, recorded wanted: String?) async throws -> String {
@@ -83,10 +83,10 @@ extension FailoverSites {
     }
     // For Velero, treat "latest" as the newest backup. An earlier run may have recorded that name if it had no volumes
     // to restore.
-    let isNewest = restore.veleroSchedule != nil && wanted == Self.latestBackup
+    let isNewest = restore.veleroSchedule != nil && wanted == Self.latestBackupAlias
     let coverage = try requireCoverage(objects, by: isNewest ? nil : wanted)
     ui.show(.volumes(coverage))
-    return coverage.backup?.name ?? wanted ?? Self.latestBackup
+    return coverage.backup?.name ?? wanted ?? Self.latestBackupAlias
   }
 
   func restoreVolumes(from backup: String, at name: SiteName) async throws {

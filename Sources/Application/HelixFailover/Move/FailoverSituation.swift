@@ -4,7 +4,7 @@ import HelixCluster
 import HelixModel
 import HelixPlan
 
-/// The observed state from which a failover command decides what to do.
+/// The cluster record, site states and snapshots that a failover command uses to select its steps.
 package struct FailoverSituation {
   var stored: StoredRecord
   /// The state of the active site.
@@ -24,8 +24,8 @@ package struct FailoverSituation {
   /// Returns the sites that are running although the cluster record does not allow it.
   ///
   /// A failover or failback stops these sites first.
-  package func straySites(except destination: SiteName) -> [SiteName] {
-    survey.straySites(by: record).filter { $0 != destination }
+  package func unexpectedlyRunningSites(except destination: SiteName) -> [SiteName] {
+    survey.unexpectedlyRunningSites(by: record).filter { $0 != destination }
   }
 }
 
@@ -81,10 +81,10 @@ extension Failover {
     let isHome = record.place == .home
     if destination == .home {
       guard !isHome || record.destination != nil || record.stage == .moving else {
-        throw Failure(.refused, alreadyHomeRefusal)
+        throw Failure(.refused, alreadyAtPrimarySiteError)
       }
       let away = isHome ? record.target ?? record.destination ?? name : record.place
-      guard name == away else { throw Failure(.refused, wrongTargetRefusal(away)) }
+      guard name == away else { throw Failure(.refused, wrongFailbackTargetError(away)) }
     } else if isHome, !record.isRestorePending {
       if situation.state == .running, !isPlanned {
         throw Failure(.refused, clusterStillRunningError(record))
@@ -117,17 +117,18 @@ extension Failover {
     else { throw noSnapshotError(record.place) }
     // Skip the data loss checks if a restore is pending, because the active site has not served traffic yet.
     guard !record.isRestorePending else { return origin }
-    // Refuse to return to the former site's data, because the unreachable active site may have served traffic.
+    // Refuse to resume from the previous active site's old data, because the current active site is unreachable and may
+    // have served traffic.
     if origin == .ownData, destination == record.former, situation.hasUnreachableServers,
       let snapshot = situation.newest ?? record.snapshot
     {
-      throw Failure(.refused, unreachableRefusal(record.place, situation, snapshot))
+      throw Failure(.refused, unreachableSiteError(record.place, situation, snapshot))
     }
     // Refuse to restore a snapshot, because the active target's machines may still be serving traffic.
     if case .snapshot(let snapshot) = origin, !isHome, record.stage == .serving,
       situation.state == .down
     {
-      throw Failure(.refused, unreachableRefusal(record.place, situation, snapshot))
+      throw Failure(.refused, unreachableSiteError(record.place, situation, snapshot))
     }
     return origin
   }
@@ -194,21 +195,21 @@ extension Failover {
     )
   }
 
-  private var alreadyHomeRefusal: Diagnostic {
+  private var alreadyAtPrimarySiteError: Diagnostic {
     Diagnostic(
       "cluster \(cluster) is already at the primary site",
       reason: "no failover is in progress, so there is nothing to fail back",
       remedy: "check the active site: helix-infra failover status")
   }
 
-  private func wrongTargetRefusal(_ site: SiteName) -> Diagnostic {
+  private func wrongFailbackTargetError(_ site: SiteName) -> Diagnostic {
     Diagnostic(
       "cannot fail back cluster \(cluster) from \(name)",
       reason: "the cluster is at site \(site), or is being moved there",
       remedy: "run: helix-infra failover back \(site)")
   }
 
-  private func unreachableRefusal(
+  private func unreachableSiteError(
     _ site: SiteName, _ situation: FailoverSituation, _ newest: ClusterRecord.Snapshot
   ) -> Diagnostic {
     let remedy =

@@ -86,7 +86,7 @@ extension Failover {
   }
 
   func requireManifests() throws {
-    guard target.missingManifests.isEmpty else { throw Failure(.refused, target.missingManifests) }
+    guard target.missingManifestErrors.isEmpty else { throw Failure(.refused, target.missingManifestErrors) }
   }
 
   var unusedBackupOptionError: Diagnostic {

@@ -16,7 +16,7 @@ struct ClusterRecordFile: ClusterRecordStore {
   /// The failover targets that can be the active site.
   let targets: [SiteName]
   /// Whether writes are conditional; false for a store that rejects conditional writes.
-  var sendsConditions = true
+  var usesConditionalWrites = true
 
   /// The content of the object at the record's key.
   enum Content {
@@ -102,7 +102,7 @@ struct ClusterRecordFile: ClusterRecordStore {
     defer { withExtendedLifetime(file) {} }
     let condition = version.map { ["--if-match", $0] } ?? ["--if-none-match", "*"]
     let answer = try await runS3Command(
-      ["put-object", "--key", key, "--body", file.path] + (sendsConditions ? condition : []))
+      ["put-object", "--key", key, "--body", file.path] + (usesConditionalWrites ? condition : []))
     if answer.status == 0 {
       // Ignore a failure to write the generation marker, because the record itself has already been written.
       _ = try? await runS3Command(["put-object", "--key", "\(generationPrefix)\(record.number)"])
@@ -132,8 +132,8 @@ struct ClusterRecordFile: ClusterRecordStore {
     let keys = try JSONReader.readAll(answer.output).flatMap { $0.list ?? [] }.compactMap(\.text)
     return keys.compactMap { key in
       if key.hasPrefix(generationPrefix) { return Int(key.dropFirst(generationPrefix.count)) }
-      // Count a snapshot in this directory as generation 0. The snapshot proves that a record existed, even if an older
-      // helix-infra wrote no markers.
+      // Count a snapshot in the cluster record's directory as generation 0. The snapshot proves that a record existed,
+      // even if an older helix-infra wrote no markers.
       return snapshotTime(in: key) == nil || key.dropFirst(directory.count).contains("/") ? nil : 0
     }.max()
   }

@@ -57,9 +57,9 @@ package actor HeldRecord {
     let now = Int(clock.wallTime / 1000)
     acquisitionTime = now
     try await change {
-      // Raise the generation to the current time, because servers ignore generations older than the last one they saw.
-      // If the record was lost or rolled back, only the time is certain to exceed the generations stored on unreachable
-      // servers.
+      // Raise the generation to at least the current Unix time, because servers ignore a record with a lower generation
+      // than the last one they saw. If the record was lost or rolled back, only the time is certain to exceed the
+      // generations stored on unreachable servers.
       $0.number = max($0.number, now)
       $0.run = run
       edit(&$0)
@@ -97,7 +97,7 @@ package actor HeldRecord {
   /// Releases the record regardless of the run's outcome; the next run resumes from the recorded state.
   package func release() async {
     guard record.run != nil else { return }
-    // If this write fails, the next run may have to confirm a takeover.
+    // If this write fails, the record stays locked, and the next run may need approval to take over the lock.
     try? await change { $0.run = nil }
   }
 

@@ -17,7 +17,7 @@ package struct RecordEvidence: Hashable, Sendable {
     _ stored: ClusterRecord?, initial: ClusterRecord?
   ) -> Result<ClusterRecord, RecordFault> {
     guard let stored else {
-      guard generation == nil, let initial, unexplainedTargets(by: initial).isEmpty else {
+      guard generation == nil, let initial, targetsWithUnexpectedMachines(by: initial).isEmpty else {
         return .failure(.missing)
       }
       return .success(initial)
@@ -25,14 +25,14 @@ package struct RecordEvidence: Hashable, Sendable {
     if let generation, stored.number < generation {
       return .failure(.outdated(generation: stored.number, seen: generation))
     }
-    let targets = unexplainedTargets(by: stored)
+    let targets = targetsWithUnexpectedMachines(by: stored)
     return targets.isEmpty ? .success(stored) : .failure(.unexplainedMachines(targets))
   }
 
-  /// Returns the targets that have machines although the record implies that they should not.
+  /// Returns the targets that have machines although the cluster record lists no move, drill or active cluster there.
   ///
   /// A completed failover or failback deletes the machines of all inactive targets.
-  private func unexplainedTargets(by record: ClusterRecord) -> [SiteName] {
+  private func targetsWithUnexpectedMachines(by record: ClusterRecord) -> [SiteName] {
     guard record.destination == nil else { return [] }
     return targetsWithMachines.filter { $0 != record.place && $0 != record.drill }
   }

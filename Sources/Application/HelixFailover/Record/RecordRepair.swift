@@ -34,14 +34,14 @@ package struct RecordRepair {
     case .success(let record) where record.place == site: return nil
     case .success where survey.version == nil:
       problem = Diagnostic("the cluster record of \(request.cluster) does not exist")
-    case .success(let record): throw Failure(.refused, Self.validRecordRefusal(record))
+    case .success(let record): throw Failure(.refused, Self.repairNotNeededError(record))
     }
     let state = try survey.state(of: site)
     var record = survey.evidence.repairedRecord(
       of: request.cluster, site: site, state: state, target: request.target)
     record.snapshot = request.preservedSnapshot
     replacement = StoredRecord(record, version: survey.version)
-    sitesToStop = survey.straySites(by: record)
+    sitesToStop = survey.unexpectedlyRunningSites(by: record)
     let running = sitesToStop.joined(separator: " and ")
     if state == .gone, let reason = Self.emptySiteRejectionReason(request, running: running) {
       throw Failure(
@@ -74,7 +74,7 @@ package struct RecordRepair {
       ?? "the site has never saved a snapshot"
   }
 
-  private static func validRecordRefusal(_ record: ClusterRecord) -> Diagnostic {
+  private static func repairNotNeededError(_ record: ClusterRecord) -> Diagnostic {
     Diagnostic(
       "the cluster record of \(record.cluster) is valid, and its active site is \(record.place)",
       reason: "--place only repairs a record that is missing, outdated or corrupt",

@@ -147,8 +147,8 @@ extension Inventory {
 extension StatusReport {
   /// The state of the site.
   ///
-  /// An empty site is detected with `hasNoData`. A failover also fences empty hosts, whose status is then unclear
-  /// rather than that of a new cluster.
+  /// An empty site is detected with `hasNoData` instead of the cluster status. A failover also fences empty hosts, and
+  /// a fenced host is not reported as part of a new cluster.
   var siteState: ClusterRecord.SiteState { mayServe ? .running : hasNoData ? .gone : .down }
 
   /// Whether k3s runs on a server, with or without quorum.

@@ -12,7 +12,7 @@ struct InstallFirstServer: ClusterOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    try restoringCluster(spec, inventory).installation
+    try clusterForRestore(spec, inventory).installation
   }
 }
 
@@ -23,7 +23,7 @@ struct VerifySnapshot: ClusterOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    let (cluster, installation) = try restoringCluster(spec, inventory)
+    let (cluster, installation) = try clusterForRestore(spec, inventory)
     return installation + [
       SnapshotCheck(
         cluster: cluster, name: snapshot.name, folder: snapshot.folder, location: spec.name.location
@@ -48,7 +48,7 @@ struct RestoreSiteData: ClusterOperation {
       spec.k3s.serverConfig.set(
         .init(key: key, keyLocation: location, value: YAMLNode(.bool(true), at: location)))
     }
-    let (cluster, installation) = try restoringCluster(spec, inventory)
+    let (cluster, installation) = try clusterForRestore(spec, inventory)
     return installation + [
       SnapshotRestore(
         cluster: cluster, name: snapshot.name, part: .data(folder: snapshot.folder),
@@ -104,7 +104,7 @@ struct IsolateDrillCluster: ClusterOperation {
 }
 
 /// Returns a cluster configured to start from a snapshot, and the resources that install its first server.
-private func restoringCluster(
+private func clusterForRestore(
   _ spec: ClusterSpec, _ inventory: Inventory
 ) throws(Diagnostics) -> (cluster: K3sCluster, installation: [any Resource]) {
   var cluster = try K3sCluster(spec, inventory: inventory, managed: [])

@@ -140,14 +140,14 @@ struct SiteSnapshots {
   /// Returns the snapshot directories used by failovers, failbacks, drills and targets.
   ///
   /// After a failback, k3s does not prune these directories.
-  static func prunedDirectories(of cluster: String, targets: [SiteName]) -> [String] {
+  static func directoriesToPrune(of cluster: String, targets: [SiteName]) -> [String] {
     [ClusterRecordPath.directory(cluster), TargetHostsFile.drillDirectory]
       + targets.map(TargetHostsFile.snapshotDirectory)
   }
 
-  /// Deletes the oldest snapshots in `prunedDirectories`.
+  /// Deletes the oldest snapshots in `directoriesToPrune`.
   func prune(targets: [SiteName]) throws {
-    let directories = Self.prunedDirectories(of: cluster.name.value, targets: targets)
+    let directories = Self.directoriesToPrune(of: cluster.name.value, targets: targets)
     for directory in directories where directory != bucket.folder {
       var own = bucket
       own.folder = directory

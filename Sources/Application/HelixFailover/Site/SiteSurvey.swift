@@ -67,7 +67,7 @@ package struct SiteSurvey {
   }
 
   /// Returns the sites that are running the cluster but are neither the active site nor the drill target.
-  func straySites(by record: ClusterRecord) -> [SiteName] {
+  func unexpectedlyRunningSites(by record: ClusterRecord) -> [SiteName] {
     ([SiteName.home] + machines.keys.sorted()).filter { site in
       let runs =
         clusters[site]?.isServing ?? report(of: site)?.runsK3s

@@ -19,7 +19,7 @@ package struct TargetStatus {
   /// Whether the snapshot has no token hash.
   package var isTokenUnverified = false
   /// The time at which the last drill of an ECS target passed, in seconds since 1970.
-  var lastServiceDrill: Int?
+  var lastECSDrillTime: Int?
   package var problems: [Diagnostic] = []
 
   private var location: Diagnostic.Place { .source(target.target.name.location) }
@@ -39,7 +39,7 @@ package struct TargetStatus {
     for check in home.platform(of: target.name).readinessChecks {
       try await status.runCheck { _ in try await check() }
     }
-    status.problems += target.missingManifests + OnSiteServices.warnings(home.inventory)
+    status.problems += target.missingManifestErrors + OnSiteServices.warnings(home.inventory)
     return status
   }
 
@@ -66,10 +66,10 @@ package struct TargetStatus {
       return try await home.platform(of: target.name).addState(observation, to: &self)
     }
     let services = try await home.read(target.ecsState, of: target)
-    (machines, lastServiceDrill) = (services.totalTaskCount, services.lastDrill)
+    (machines, lastECSDrillTime) = (services.totalTaskCount, services.lastDrill)
     addresses = services.addresses
     problems +=
-      target.portConflictWarnings + [target.unfinishedDrill(services, .warning)].compactMap(\.self)
+      target.portConflictWarnings + [target.unfinishedDrillDiagnostic(services, .warning)].compactMap(\.self)
   }
 
   private mutating func checkSnapshot(_ home: Site, _ record: ClusterRecord?, now: Int) throws {

@@ -12,7 +12,7 @@ extension ClusterObjects {
     // Set the reclaim policy to Retain. Otherwise, local-path deletes the directory of a released volume
     // (rancher/local-path-provisioner provisioner.go, `Delete`).
     let retained = replaced.flatMap { volume in
-      let annotations: ManifestValue = [NodeVolume.claimAnnotation: .text(volume.emptyClaim)]
+      let annotations: ManifestValue = [NodeVolume.claimAnnotation: .text(volume.emptyClaimManifest)]
       return volume.volumes.map {
         ObjectPatch(
           $0,
@@ -26,7 +26,7 @@ extension ClusterObjects {
     let jobs = pausableObjects.filter { job in
       job.kind == .job && !job.isFinished && replaced.contains { job.mounts($0.claim) }
     }
-    let lines = replaced.map { "\($0.claim.namespace) \($0.claim.name) \($0.emptyClaim)\n" }
+    let lines = replaced.map { "\($0.claim.namespace) \($0.claim.name) \($0.emptyClaimManifest)\n" }
     let replace = StdinScript(
       "replace the claims",
       script: renderScript(PackageResources.replace_claims_sh, using: [api.kubectl]),

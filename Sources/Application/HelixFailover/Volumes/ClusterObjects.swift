@@ -5,7 +5,7 @@ import HelixPlan
 /// The Kubernetes objects needed for a volume restore, read from one API server.
 struct ClusterObjects: Sendable {
   /// The taint that a server sets when it detects a failover; see site-check.sh.
-  static let movedTaint = "helix.infra/moved"
+  static let failoverTaint = "helix.infra/moved"
 
   /// The API through which the objects are listed and changed.
   let api: KubernetesAPI
@@ -17,7 +17,7 @@ struct ClusterObjects: Sendable {
   let claims: [ObjectName: Claim]
   let namespaces: [String]
   let pausableObjects: [PausableObject]
-  /// The nodes that have `movedTaint`.
+  /// The nodes that have `failoverTaint`.
   let taintedNodes: [String]
   let velero: VeleroObjects
   /// The mounted claims, each paired with the controller of the mounting pod.
@@ -47,7 +47,7 @@ struct ClusterObjects: Sendable {
     }
   }
 
-  private enum ClusterColumn: String, ObjectColumn {
+  private enum ClusterScopedObjectColumn: String, ObjectColumn {
     static let table = "cluster"
     static let kinds = ["Node", "Namespace"]
 
@@ -72,7 +72,7 @@ struct ClusterObjects: Sendable {
   static func fact(through api: KubernetesAPI) -> Fact<ClusterObjects> {
     let template =
       ObjectRow<PersistentVolume.Column>.template + ObjectRow<NodeVolume.ClaimColumn>.template
-      + ObjectRow<PausableObject.Column>.template + ObjectRow<ClusterColumn>.template
+      + ObjectRow<PausableObject.Column>.template + ObjectRow<ClusterScopedObjectColumn>.template
       + ObjectRow<PodColumn>.template + VeleroObjects.template
     return Fact<ClusterObjects>(
       "failover-objects",
@@ -103,9 +103,9 @@ struct ClusterObjects: Sendable {
     }
     pausableObjects = try ObjectRow<PausableObject.Column>.all(in: output).compactMap(
       PausableObject.init)
-    let rows = try ObjectRow<ClusterColumn>.all(in: output)
+    let rows = try ObjectRow<ClusterScopedObjectColumn>.all(in: output)
     namespaces = rows.filter { $0.kind == "Namespace" }.map(\.name.name)
-    taintedNodes = rows.filter { $0.words(.taints).contains(Self.movedTaint) }.map(\.name.name)
+    taintedNodes = rows.filter { $0.words(.taints).contains(Self.failoverTaint) }.map(\.name.name)
     velero = try VeleroObjects(output)
     mounts = try ObjectRow<PodColumn>.all(in: output).filter { pod in
       pod[.deleted].isEmpty && !["", "Job", "PersistentVolumeClaim"].contains(pod[.ownerKinds])

@@ -1,12 +1,12 @@
 import HelixKubernetes
 import HelixModel
 
-/// A claim whose data is on the disk of one node, and so does not move with an etcd snapshot.
+/// A PersistentVolumeClaim whose data is on one node's disk, so an etcd snapshot does not transfer the data.
 struct NodeVolume: Sendable {
   /// The annotation that stores a replaced claim's manifest on the old PersistentVolume during a restore.
   ///
-  /// Only this annotation links the volume to the claim. The new claim is unbound, and may be missing after an
-  /// interruption.
+  /// This annotation is the only link from the old volume to its claim, because the replacement claim is unbound and
+  /// may be missing after an interruption.
   static let claimAnnotation = "helix.infra/claim"
 
   let claim: ObjectName
@@ -14,7 +14,7 @@ struct NodeVolume: Sendable {
   let uid: String?
   let isBound: Bool
   /// The manifest of an unbound claim with the same settings, as JSON.
-  let emptyClaim: String
+  let emptyClaimManifest: String
   /// The claim's bound volume, if any, followed by the volumes replaced in earlier runs.
   let volumes: [PersistentVolume]
 
@@ -39,7 +39,7 @@ struct NodeVolume: Sendable {
       found.append(
         NodeVolume(
           claim: name, uid: claim?[.uid], isBound: claim?[.volume].isEmpty == false,
-          emptyClaim: manifest, volumes: bound + replaced))
+          emptyClaimManifest: manifest, volumes: bound + replaced))
     }
     return found.sorted { $0.claim < $1.claim }
   }

@@ -131,7 +131,7 @@ struct VeleroObjects: Sendable {
   }
 
   /// Returns the instructions that discard the former site's Restores and unfinished Backups after an etcd restore.
-  func staleStateCleanup(_ api: KubernetesAPI) -> [Instruction] {
+  func cleanupInstructionsAfterEtcdRestore(_ api: KubernetesAPI) -> [Instruction] {
     // Delete in-progress Backup objects so that Velero imports them again from the bucket. Otherwise, Velero would mark
     // them as failed (pkg/cmd/server/server.go), even if they completed after the etcd snapshot.
     let unfinished = backups.filter { $0.phase == "InProgress" }.map {

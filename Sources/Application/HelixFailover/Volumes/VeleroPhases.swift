@@ -159,7 +159,7 @@ struct VeleroPhases {
 
   /// Returns the instructions that wait for a Backup or Restore to start and finish.
   ///
-  /// The limits are generous, because Velero enforces its own timeouts.
+  /// The timeouts are long, because Velero enforces its own timeouts.
   func waitInstructions(for kind: String, _ name: String) -> [Instruction] {
     let isFinal = "\(VeleroObjects.finalPhases.joined(separator: " | "))) ;; *) exit 1"
     return [

@@ -49,12 +49,12 @@ struct VeleroRestore: ModifierRules {
     let wanted = volumes.compactMap { velero.volumeBackup(of: $0.claim, in: backup) }
       .filter(\.hasFiles)
     let pods = Dictionary(grouping: wanted, by: \.pod).sorted { $0.key < $1.key }
-    let rules = namespaces.flatMap(skippingRules) + pods.map { restoringRule(for: $0, $1) }
+    let rules = namespaces.flatMap(rulesToSkipClaimsAndPods) + pods.map { restorePodRule(for: $0, $1) }
     return configMap(ObjectName(namespace: backup.namespace, name: name), rules)
   }
 
   /// Returns the rules that keep Velero from creating claims and from running pods in a namespace.
-  private func skippingRules(in namespace: String) -> [ManifestValue] {
+  private func rulesToSkipClaimsAndPods(in namespace: String) -> [ManifestValue] {
     guard let volume = volumes.first(where: { $0.claim.namespace == namespace }) else { return [] }
     // Set a claim as the pod's controller in `ownerReferences`, so that a paused workload cannot adopt and delete the
     // pod. The pod must keep its labels for pod anti-affinity.
@@ -83,7 +83,7 @@ struct VeleroRestore: ModifierRules {
   ///
   /// Velero's init container is first in the pod, and mounts each volume under /restores
   /// (pkg/restore/actions/pod_volume_restore_action.go).
-  private func restoringRule(
+  private func restorePodRule(
     for pod: ObjectName, _ wanted: [VeleroObjects.VolumeBackup]
   ) -> ManifestValue {
     let claims = wanted.map { backup -> ManifestValue in

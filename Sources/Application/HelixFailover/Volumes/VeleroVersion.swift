@@ -2,7 +2,7 @@ import HelixKubernetes
 import HelixModel
 
 /// An operation that requires a minimum Velero version.
-enum VeleroUse {
+enum VeleroOperation {
   case restore
   case drill
 
@@ -20,7 +20,7 @@ enum VeleroUse {
 
 extension ClusterObjects {
   /// Returns an error if the Velero version in the image tag is too old for `use`.
-  func veleroProblem(in namespace: String, for use: VeleroUse) -> Diagnostic? {
+  func veleroProblem(in namespace: String, for use: VeleroOperation) -> Diagnostic? {
     let server = ObjectName(namespace: namespace, name: "velero")
     guard
       let image = pausableObjects.first(where: { $0.kind == .deployment && $0.name == server })?

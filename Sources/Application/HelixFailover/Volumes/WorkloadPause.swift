@@ -16,7 +16,7 @@ struct WorkloadPause {
   ///
   /// Only the initial pause suspends Jobs. A Job created later may belong to a restore command, and must not be resumed
   /// with the workloads.
-  func initialPause(for restore: AWSSpec.Restore) -> PhaseChange {
+  func initialPausePhase(for restore: AWSSpec.Restore) -> PhaseChange {
     let jobs = objects.pausableObjects.filter {
       $0.kind == .job && !$0.isFinished && !$0.installsChart
     }
@@ -27,7 +27,7 @@ struct WorkloadPause {
       reason: "the volumes are not restored yet",
       instructions: objects.api.patchInstructions(
         paused.compactMap(\.pause), titled: "pause workloads and backups")
-        + objects.velero.staleStateCleanup(objects.api) + [RestoreMark.updateInstruction(.paused)])
+        + objects.velero.cleanupInstructionsAfterEtcdRestore(objects.api) + [RestoreMark.updateInstruction(.paused)])
   }
 
   /// The instructions that pause Velero's schedules, and make its locations read-only.
@@ -90,7 +90,7 @@ struct WorkloadPause {
     }
     var instructions = objects.api.patchInstructions(patches, titled: "resume workloads")
     if !objects.taintedNodes.isEmpty {
-      let taint = ClusterObjects.movedTaint
+      let taint = ClusterObjects.failoverTaint
       // Ignore errors, because kubectl fails if a server's timer has just removed the taint.
       let script = objects.api.script(["taint", "nodes"] + objects.taintedNodes + ["\(taint)-"])
       instructions.append(.run(titled: "remove the taint \(taint)", "\(script) || true"))

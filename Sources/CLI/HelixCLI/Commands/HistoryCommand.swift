@@ -40,8 +40,8 @@ struct HistoryCommand: AsyncParsableCommand {
       switch (cluster, record) {
       case (false, nil): list(try localRuns(), on: console)
       case (false, let record?): try show(record, on: console)
-      case (true, nil): list(try await clusterRuns(console), on: console)
-      case (true, let name?): try show(name, among: await clusterRuns(console), on: console)
+      case (true, nil): list(try await fetchClusterRuns(console), on: console)
+      case (true, let name?): try show(name, among: await fetchClusterRuns(console), on: console)
       }
     }
   }
@@ -64,7 +64,7 @@ struct HistoryCommand: AsyncParsableCommand {
     }
   }
 
-  private func clusterRuns(_ console: Console) async throws -> [HistoryText] {
+  private func fetchClusterRuns(_ console: Console) async throws -> [HistoryText] {
     let inventory = try self.inventory.read()
     guard let servers = inventory.cluster?.k3s.servers, !servers.isEmpty else {
       throw Failure(

@@ -90,7 +90,7 @@ struct LogsCommand: AsyncParsableCommand {
   ) async throws -> Int32 {
     let exec = ParallelExec(shells: shells, parallelism: hosts.count)
     let first = JournalQuery(lines: lines, since: since)
-    return try await unlessStopped(stop) { [follow] in
+    return try await runUnlessStopped(stop) { [follow] in
       var printer = printer
       var reader = JournalReader(
         hosts: hosts, query: first,

@@ -8,7 +8,7 @@ import HelixSpec
 extension FailoverText {
   func outline(_ move: MoveOutline) -> String {
     let situation = move.situation
-    let strays: [String?] = situation.straySites(except: move.destination).map {
+    let strays: [String?] = situation.unexpectedlyRunningSites(except: move.destination).map {
       "stop k3s at \($0), which is not the active site"
     }
     guard move.origin != .neverLeft else {

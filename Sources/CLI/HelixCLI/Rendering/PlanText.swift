@@ -48,7 +48,7 @@ package struct PlanText {
       switch detail {
       case .summary: summary(plan)
       case .changes: changesText(plan)
-      case .steps: hostByHost(plan)
+      case .steps: perHostText(plan)
       }
     return changes + interruptionsText(plan)
   }
@@ -254,10 +254,10 @@ extension PlanText {
   }
 }
 
-// MARK: - Host by host
+// MARK: - Per-host details
 
 extension PlanText {
-  private func hostByHost(_ plan: Plan) -> String {
+  private func perHostText(_ plan: Plan) -> String {
     let steps = Dictionary(
       plan.graph.steps.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
     var refusals: Set<[PlanLine]> = []

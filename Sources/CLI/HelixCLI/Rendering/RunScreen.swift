@@ -94,7 +94,7 @@ struct RunScreen {
       return Row(name: name, text: "failed: \(printable(why.summary))", time: time, colour: .red)
     case .some: return Row(name: name, text: "interrupted", time: time, colour: .red)
     case nil where node.isDone: return Row(name: name, text: "done", time: time, colour: .green)
-    case nil where node.hasDoneSteps && (node.stepsLeft == 0 || state.phase != .running):
+    case nil where node.hasSuccessfulSteps && (node.stepsLeft == 0 || state.phase != .running):
       return Row(name: name, text: "partly done", time: time, colour: .yellow)
     case nil:
       let text =

@@ -12,7 +12,7 @@ struct RunState {
     /// The start time; nil while the step waits for quorum.
     var start: Double?
     var detail = ""
-    /// The time at which the current timeout started counting.
+    /// The start time of the current timeout.
     ///
     /// The timeout applies to either the current instruction or the whole step.
     var timeoutStart: Double
@@ -31,7 +31,7 @@ struct RunState {
     var busySince: Double?
     /// The outcome of the node's first failed or interrupted step.
     var failure: StepOutcome?
-    var hasDoneSteps = false
+    var hasSuccessfulSteps = false
     var hasSkippedSteps = false
 
     var isDone: Bool { stepsLeft == 0 && failure == nil && !hasSkippedSteps }
@@ -107,7 +107,7 @@ struct RunState {
     nodes[index].stepsLeft -= 1
     updateBusyTime(of: index, now)
     switch event.outcome {
-    case .done: nodes[index].hasDoneSteps = true
+    case .done: nodes[index].hasSuccessfulSteps = true
     case .failed, .interrupted: nodes[index].failure = nodes[index].failure ?? event.outcome
     case .skipped, .notStarted: nodes[index].hasSkippedSteps = true
     }

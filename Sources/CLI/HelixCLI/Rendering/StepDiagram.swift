@@ -1,15 +1,15 @@
 import HelixPlan
 
-/// The boxes and arrows of a step graph.
+/// The nodes and edges to draw for a step graph.
 struct StepDiagram {
-  /// An arrow from an earlier step.
+  /// An incoming edge from an earlier step.
   struct Edge {
     let source: Int
     /// Whether the earlier step must succeed, rather than only finish.
     var needsSuccess: Bool
   }
 
-  /// The steps in dependency order, each with its incoming arrows.
+  /// The steps in dependency order, each with its incoming edges.
   private(set) var nodes: [(step: Step, edges: [Edge])]
 
   /// Creates a diagram with every step and dependency.
@@ -38,9 +38,9 @@ struct StepDiagram {
   ///
   /// An edge with `needsSuccess` is redundant only if an alternative path has `needsSuccess` on every edge.
   private mutating func removeImpliedEdges() {
-    var earlier: [(any: IndexBits, succeeded: IndexBits)] = []
+    var earlier: [(any: StepIndexSet, succeeded: StepIndexSet)] = []
     for index in nodes.indices {
-      var reached = (any: IndexBits(count: index), succeeded: IndexBits(count: index))
+      var reached = (any: StepIndexSet(count: index), succeeded: StepIndexSet(count: index))
       var kept: [Edge] = []
       // Visit the edges from later steps first. An edge can be made redundant only by a path through a later step.
       let edges = nodes[index].edges.sorted {
@@ -85,7 +85,7 @@ struct StepDiagram {
 }
 
 /// A fixed-size bit set of step indices.
-private struct IndexBits {
+private struct StepIndexSet {
   private var words: [UInt64]
 
   init(count: Int) { words = [UInt64](repeating: 0, count: count / 64 + 1) }
@@ -95,7 +95,7 @@ private struct IndexBits {
   /// Inserts `index` and all members of `lower`.
   ///
   /// The capacity of `lower` must not exceed the capacity of this set.
-  mutating func insert(_ index: Int, and lower: IndexBits) {
+  mutating func insert(_ index: Int, and lower: StepIndexSet) {
     for position in lower.words.indices { words[position] |= lower.words[position] }
     words[index / 64] |= 1 << UInt64(index % 64)
   }

@@ -39,7 +39,7 @@ struct DoctorCommand: AsyncParsableCommand {
       let search = try context.config()
       for path in files { _ = try AtomicFile.readArgument(path) }
       let scan = context.scan(files, config: search.config)
-      let (cluster, queryWarnings) = try await clusterKeys(context, Progress(console))
+      let (cluster, queryWarnings) = try await queryClusterKeys(context, Progress(console))
       let reading = DoctorInput(
         findings: context.identityFindings, configuredIdentity: context.configuredIdentity,
         config: search.config,
@@ -52,7 +52,7 @@ struct DoctorCommand: AsyncParsableCommand {
   }
 
   /// Returns the keys in the cluster's Secret, or a warning if the cluster could not be queried.
-  private func clusterKeys(
+  private func queryClusterKeys(
     _ context: SecretsContext, _ progress: Progress
   ) async throws -> (ClusterKeys?, [Diagnostic]) {
     guard !offline, let bootstrap = context.spec?.bootstrap else { return (nil, []) }
