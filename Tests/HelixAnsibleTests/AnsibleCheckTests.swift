@@ -88,7 +88,7 @@ struct AnsibleCheckTests {
   }
 
   @Test(
-    "pauses before each server if a play could stop k3s",
+    "pauses Ansible before each server if a play could stop k3s on that server",
     arguments: [
       "- hosts: master\n  serial: 1\n  tasks: [{ reboot: , changed_when: false }]\n",
       // A role's handler restarts k3s, using the alias `unit` for `name`.
@@ -124,7 +124,7 @@ struct AnsibleCheckTests {
       "sync\\nshutdown -r now", "sudo /sbin/reboot", "systemctl restart --no-block {{ 'k3s' }}",
       "systemctl disable --now k3s", "k3s-killall.sh", "pkill k3s",
     ]
-    // The leading `exit` keeps the command from running if the plan executes the task.
+    // The leading `exit` keeps the rest of the command from running if planning executes the task by mistake.
     let tasks = (reads + stops).map {
       #"    - { shell: "exit\n\#($0)", changed_when: false, check_mode: false }"# + "\n"
     }
@@ -137,7 +137,7 @@ struct AnsibleCheckTests {
     #expect(try check(play + tasks[0]).gates.isEmpty)
   }
 
-  @Test("refuses a reboot that is delegated to servers, but allows a delegated kubectl")
+  @Test("delegate_to may name a server in a kubectl task, but not in a reboot task")
   func delegatedReboot() throws {
     let play = "- hosts: localhost\n  gather_facts: false\n  tasks:\n    - "
     let refusal = try #require(throws: Diagnostic.self) {
@@ -368,7 +368,7 @@ struct AnsibleCheckTests {
     #expect(prepared.unavailableHosts == [] && prepared.tasks.map(\.outcome) == [.runs, .unknown])
   }
 
-  @Test("continues the check after a task whose outcome is unknown")
+  @Test("check mode continues after a task whose outcome cannot be predicted")
   func unknownOutcomes() throws {
     let tasks = try check(
       """

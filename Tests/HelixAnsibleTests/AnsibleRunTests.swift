@@ -31,7 +31,7 @@ struct AnsibleRunTests {
     return try run(script: script, in: "sh")
   }
 
-  @Test("pauses at a gate, and returns Ansible's exit status after the gate is opened")
+  @Test("Ansible pauses before stopping a server, and its exit status is returned after it resumes")
   func gate() throws {
     try stubAnsiblePlaybook(
       """
@@ -51,7 +51,7 @@ struct AnsibleRunTests {
     #expect(try perform(AnsibleCommand.open("one", isLast: true)).status == 0)
   }
 
-  @Test("fails if Ansible pauses at an unplanned gate")
+  @Test("fails if Ansible pauses to stop a server at a point that the plan does not list")
   func unplannedGate() throws {
     try stubAnsiblePlaybook("echo helix-gate one")
     let result = try perform(command.start(without: [], isLast: true))

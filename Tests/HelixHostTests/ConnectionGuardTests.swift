@@ -40,7 +40,7 @@ struct ConnectionGuardTests {
   }
 
   @Test(
-    "restores the last good content if a write blocks SSH access",
+    "restores a file's previous content if writing the file blocks SSH access",
     arguments: [
       "/etc/hosts.deny", "/etc/hosts.allow", "/etc/ssh/sshd_config",
       "/etc/ssh/sshd_config.d/site.conf",
@@ -57,7 +57,7 @@ struct ConnectionGuardTests {
     #expect(try host.apply("cat \(path)").output == "good\n")
   }
 
-  @Test("confirming one write does not cancel the rollback of a concurrent write")
+  @Test("cancelling one file's rollback timer keeps the timer of a concurrently written file")
   func concurrentWrites() throws {
     try host.root.write("old\n", to: "etc/hosts.deny")
     for script in try instructions(writing: "bad", to: "/etc/hosts.deny").prefix(3).map(\.script) {
@@ -108,7 +108,7 @@ struct ConnectionGuardTests {
     ).status
   }
 
-  @Test("immediately restores the files and the unit if a change fails")
+  @Test("immediately rolls back a service and its files if the service change fails")
   func failedChange() throws {
     try host.root.write("old\n", to: "etc/nftables.conf")
     #expect(try apply("new", to: "/etc/nftables.conf", isLockedOut: false) == 0)
@@ -127,7 +127,7 @@ struct ConnectionGuardTests {
   }
 
   @Test(
-    "the timer restores a kernel parameter, unless a newer run has logged in",
+    "the rollback timer restores a kernel parameter, unless a newer run has connected to the host",
     arguments: [false, true])
   func restoresKernelParameter(hasNewerRun: Bool) throws {
     #expect(

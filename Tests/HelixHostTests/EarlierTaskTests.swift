@@ -71,7 +71,7 @@ struct EarlierTaskTests {
 
   private let installChronyTask: (String, [String: Value]) = ("apt", ["name": .text("chrony")])
 
-  @Test("preserves the mode and owner of a file that a new package may install")
+  @Test("a copy task preserves the mode and owner of a file that an earlier package may install")
   func fileOfNewPackage() throws {
     let file: (String, [String: Value]) = (
       "copy",
@@ -111,7 +111,7 @@ struct EarlierTaskTests {
     #expect(plan.pendingChanges.map(\.address.kind) == ["package"])
   }
 
-  @Test("accepts a missing unit only if an earlier task installs a package")
+  @Test("a service task accepts a missing unit only if an earlier task installs a package")
   func serviceOfNewPackage() throws {
     let service: (String, [String: Value]) = (
       "service", ["name": .text("rpcbind"), "state": .text("stopped"), "enabled": .bool(false)]
@@ -196,7 +196,7 @@ struct EarlierTaskTests {
         == [])
   }
 
-  @Test("always writes a file below a new symlink, even if its current content matches")
+  @Test("rewrites an up-to-date file if an earlier task makes its parent directory a symlink")
   func link() throws {
     let link: (String, [String: Value]) = (
       "file", ["path": .text("/srv/now"), "state": .text("link"), "src": .text("/srv/2")]
@@ -229,7 +229,7 @@ struct EarlierTaskTests {
   }
 
   @Test(
-    "applies recursive permissions after earlier writes, and detects conflicting package states"
+    "sets recursive permissions after earlier copy tasks, and detects conflicting apt tasks"
   )
   func recursionOrderAndConflicts() throws {
     let folder: [String: Value] = ["path": .text("/srv/a"), "state": .text("directory")]

@@ -60,7 +60,7 @@ struct FileComparisonTests {
   }
 
   @Test(
-    "matches Ansible for arguments that need conversion or path resolution", .long,
+    "file tasks give the same result as Ansible if arguments need conversion or path resolution", .long,
     .enabled(
       if: ansiblePlaybook != nil && geteuid() == 0, "needs root, and Ansible in $HELIX_ORACLES"))
   func matchesAnsibleConversions() async throws {
@@ -75,7 +75,7 @@ struct FileComparisonTests {
   }
 
   @Test(
-    "matches Ansible for randomly generated tasks",
+    "randomly generated file tasks give the same result as in Ansible",
     .enabled(
       if: ansiblePlaybook != nil && geteuid() == 0, "needs root, and Ansible in $HELIX_ORACLES"),
     arguments: cases([1], long: [2, 3, 4]) as [UInt64])
@@ -87,7 +87,7 @@ struct FileComparisonTests {
   }
 
   @Test(
-    "a play is delegated if its result could differ from Ansible's",
+    "a play is delegated to Ansible if running it natively could give a different result",
     arguments: [
       "copy: { content: a, dest: /home/$USER/f }", "file: { path: '/srv/${X}', state: absent }",
       "file: { path: srv, state: directory }", "file: { path: /l, src: ~/f, state: link }",

@@ -10,7 +10,7 @@ import Testing
 
 @Suite("host resources: fixtures")
 struct HostFixtureTests {
-  @Test("each fixture produces its recorded plan or refusal", arguments: HostCase.all)
+  @Test("each fixture produces the plan or error in its golden file", arguments: HostCase.all)
   func recordedPlan(_ fixture: HostCase) throws {
     switch try outcome(of: fixture) {
     case .success(let plan):
@@ -45,7 +45,7 @@ struct HostFixtureTests {
     }
   }
 
-  @Test("fact and step scripts are valid sh", arguments: HostCase.all)
+  @Test("the scripts that gather facts and apply changes are valid POSIX shell", arguments: HostCase.all)
   func scriptsAreShell(_ fixture: HostCase) throws {
     guard let resource = try? NativeModules.resource(for: fixture.call()) else { return }
     let plan = try planResource(resource, fixture.observation(of: resource))

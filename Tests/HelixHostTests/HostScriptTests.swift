@@ -44,7 +44,7 @@ struct HostScriptTests {
     #expect(plan.changes.flatMap(\.fields).map(\.after) == ["enabled"])
   }
 
-  @Test("fails if an unmet condition keeps a unit from starting", arguments: ["no", "yes"])
+  @Test("a service task fails if an unmet systemd condition keeps the unit from starting", arguments: ["no", "yes"])
   func condition(result: String) throws {
     try host.stub(
       "systemctl",

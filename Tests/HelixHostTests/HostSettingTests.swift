@@ -55,7 +55,7 @@ struct HostSettingTests {
     #expect(try host.plan([("sysctl", arguments)]).warnings.count == 1)
   }
 
-  @Test("delegates a sysctl reload to Ansible if it would activate earlier tasks' values")
+  @Test("delegates a sysctl task to Ansible if its reload would also load values from earlier tasks")
   func sharedReload() throws {
     var declared = TaskDeclarations()
     for (name, reload) in [("a", "false"), ("b", "true")] {
@@ -83,7 +83,7 @@ struct HostSettingTests {
   }
 
   @Test(
-    "delegates arguments that only Ansible handles",
+    "delegates a task to Ansible if its arguments are not supported natively",
     arguments: [
       ("systemd", ["name": "getty@", "enabled": "true"]),
       ("systemd", ["name": "/srv/data", "state": "started"]),

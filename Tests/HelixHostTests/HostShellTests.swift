@@ -167,7 +167,7 @@ struct HostShellTests {
   }
 
   @Test(
-    "sysctl converges for different spellings of names and values",
+    "a sysctl task is idempotent for different spellings of parameter names and values",
     arguments: [
       ("net/ipv4/ip_forward", "1"), ("net.ipv4.conf.eth0/1.rp_filter", "2"),
       ("net/ipv4/conf/eth0.1/rp_filter", "2"), ("net.ipv4.ip_local_port_range", "1024 \t 65535"),
@@ -211,7 +211,7 @@ struct HostShellTests {
         == "sysctl.conf")
   }
 
-  @Test("distinguishes installed packages from unknown names")
+  @Test("an apt task distinguishes installed packages from unknown package names")
   func packages() async throws {
     let installed = try await runner.plan("apt", ["name": .text("awk")])
     #expect(installed.changes.map(\.reason) == ["already installed"], "\(installed.changes)")
@@ -223,7 +223,7 @@ struct HostShellTests {
   }
 
   @Test(
-    "reads the facts for host settings on any machine",
+    "plans hostname, timezone, swap, modprobe and sysctl tasks from the local machine's facts",
     arguments: [
       ("hostname", ["name": "helix-no-such-host"]), ("timezone", ["name": "Europe/Berlin"]),
       ("mount", ["fstype": "swap", "state": "absent"]), ("modprobe", ["name": "loop"]),

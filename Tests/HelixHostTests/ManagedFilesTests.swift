@@ -62,7 +62,7 @@ struct ManagedFilesTests {
     #expect(try warnings("", after: recordsAfterApplying("", to: records)).isEmpty)
   }
 
-  @Test("keeps tracking the file without a warning during a partial run or an unrelated playbook")
+  @Test("postpones the warning about a removed copy task during a partial run or another playbook")
   func otherRuns() throws {
     var requests = Array(repeating: Self.siteRequest, count: 5) + [Self.request("other.yaml")]
     requests[0].tags = ["motd"]
@@ -81,7 +81,7 @@ struct ManagedFilesTests {
   }
 
   @Test(
-    "does not report a file that another task deletes or may write",
+    "does not warn about a removed copy task if another task deletes or may write its file",
     arguments: [
       "{ file: { path: /etc/app/conf, state: absent } }",
       "{ file: { path: /etc/app, state: absent } }",
@@ -91,7 +91,7 @@ struct ManagedFilesTests {
     #expect(try warnings(task, after: recordsAfterApplying(Self.copyTask)).isEmpty)
   }
 
-  @Test("does not report a file that was deferred, or applied only by an earlier version")
+  @Test("does not warn about a removed copy task that was deferred or run by an older helix-infra")
   func neverRecorded() throws {
     let deferred = try recordsAfterApplying(
       Self.copyTask, status: .deferred(Diagnostic("deferred")))

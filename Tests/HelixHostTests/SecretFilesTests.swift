@@ -26,7 +26,7 @@ struct SecretFilesTests {
   }
 
   @Test(
-    "hides a file if its recorded hash matches neither its current nor its desired content",
+    "hides a file's diff if the last applied hash matches neither its current nor desired content",
     arguments: ["/etc/app/conf", "/etc/app"],
     [("id=‹secret id›", false), ("id=old", true), ("id=new", true)])
   func hidesFileWithMismatchedHash(dest: String, last: (content: String, isShown: Bool)) {

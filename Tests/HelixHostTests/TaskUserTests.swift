@@ -122,7 +122,7 @@ struct TaskUserTests {
     #expect(plan.deferredScopes.map(\.reason) == ["unknown user missing"])
   }
 
-  @Test("root uses its own umask")
+  @Test("a file task that runs as root uses root's umask")
   func rootUmask() async throws {
     let plan = try await converge(
       [task("copy", "f", as: .root), task("file", "d", ["state": "directory"], as: .root)],

@@ -43,7 +43,7 @@ struct UnitTaskTests {
   }
 
   @Test(
-    "runs systemctl enable only if it would create a symlink",
+    "runs systemctl enable only if the command would create a symlink",
     arguments: [
       ("indirect", "Also=a.timer", "disabled", true),
       ("indirect", "Also=%N.timer", "disabled", true),
@@ -81,7 +81,9 @@ struct UnitTaskTests {
     #expect(try systemctlCommands(["name": "b", "enabled": "false"]) == ["disable -- a.service"])
   }
 
-  @Test("disables an indirect unit only if it has links", arguments: ["enabled", "disabled"])
+  @Test(
+    "disables a unit in systemd's 'indirect' state only if it has symlinks to remove",
+    arguments: ["enabled", "disabled"])
   func disableIndirect(also: String) throws {
     try stubUnit("UnitFileState=indirect", install: "Also=a.timer", also: also)
     #expect(

@@ -4,7 +4,7 @@ import HelixYAML
 
 @testable import HelixInventory
 
-@Suite("Connections and typed values")
+@Suite("Connection settings and cluster.yaml values")
 struct ConnectionTests {
   private func connection(_ yaml: String) throws -> (Connection, [String]) {
     let document = try #require(try YAMLReader.readOne(yaml, file: "h.yaml"))
@@ -182,7 +182,7 @@ struct ConnectionTests {
     #expect(k3s.secrets.contains(SecretName("agent-token")))
   }
 
-  @Test("the endpoint is added to the end of tls-san")
+  @Test("the cluster endpoint is appended to tls-san")
   func addsEndpointToTLSSAN() throws {
     let folder = try #require(
       FixtureFolder.all("good").first { $0.name == "endpoint-not-in-tls-san" })
@@ -191,7 +191,7 @@ struct ConnectionTests {
     #expect(names == ["k3s.example.org", "10.0.0.10"])
   }
 
-  @Test("reads the lab's settings from the released example inventory")
+  @Test("reads the test lab's settings from the example project's inventory")
   func releasedInventory() throws {
     let inventory = try InventoryReader.read(
       folder: "inventory", reader: FixtureFolder.releasedInventory.reader)
@@ -268,7 +268,7 @@ struct ConnectionTests {
     #expect(seconds == [300, 300, 5400, nil, nil, nil, nil, nil])
   }
 
-  @Test("every typed document has a strict JSON Schema", arguments: DocumentSchemas.files)
+  @Test("cluster.yaml, linode.yaml and aws.yaml each have a strict JSON Schema", arguments: DocumentSchemas.files)
   func schemas(file: String) throws {
     let text = try #require(DocumentSchemas.schema(of: file))
     let schema = try #require(try YAMLReader.readOne(text, file: "schema.json"))

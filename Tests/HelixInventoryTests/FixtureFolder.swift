@@ -13,7 +13,7 @@ struct FixtureFolder: Sendable, CustomTestStringConvertible {
   static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
     .appendingPathComponent("Fixtures")
 
-  /// The inventory of the released example.
+  /// The inventory of the example project in Tests/ReleasedExample.
   static let releasedInventory = FixtureFolder(
     name: "the repository's own",
     url: releasedExample.appendingPathComponent("inventory"))

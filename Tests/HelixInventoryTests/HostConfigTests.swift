@@ -107,7 +107,7 @@ struct HostConfigTests {
       ])
   }
 
-  @Test("the networks in k3s_config are checked")
+  @Test("rejects a cluster-cidr in k3s_config that overlaps the Service network")
   func networks() {
     let found = errors("k3s_config: { cluster-cidr: 10.43.0.0/16 }")
     #expect(found.count == 1 && found.allSatisfy { $0.contains("overlaps") })
@@ -134,7 +134,7 @@ struct HostConfigTests {
     #expect(errors("{}", hosts: swapped) == ["the name \"s1\" refers to both s1 and s2"])
   }
 
-  @Test("warns once about other installers' variables without printing their values")
+  @Test("warns once about variables of other k3s installers without printing their values")
   func warnsAboutIgnoredVariables() throws {
     let warnings = try read(
       """
@@ -153,14 +153,14 @@ struct HostConfigTests {
   }
 
   @Test(
-    "does not warn about installer variables that are empty, generic or consistent with cluster.yaml",
+    "ignores variables of other k3s installers that are empty, generic or match cluster.yaml",
     arguments: [
       "extra_agent_args: ''", "k3s_release_version: false", "k3s_agent: {}", "token: abc",
       "k3s_version: v1.31.12+k3s1",
     ])
   func harmlessVariables(_ variables: String) throws { #expect(try read(variables).warnings == []) }
 
-  @Test("does not warn about an installer variable used in cluster.yaml")
+  @Test("does not warn about another k3s installer's variable if cluster.yaml refers to it")
   func usedVariable() throws {
     let inventory = try read("k3s_version: v1.31.12", version: "{{ k3s_version }}+k3s1")
     #expect(inventory.warnings == [])

@@ -73,7 +73,7 @@ struct InventorySelectionTests {
     #expect(select(reader).warnings == [])
   }
 
-  @Test("reports a conflict if creating cluster.yaml would add another environment's hosts")
+  @Test("reports a conflict if creating cluster.yaml would select another environment's hosts files too")
   func clusterFileConflict() {
     var reader = ConfiguredReader(files: Self.environments)
     #expect(

@@ -48,7 +48,7 @@ struct OctalVariableTests {
   }
 
   @Test(
-    "keeps octal notation in strings, except for arithmetic results and values below 8",
+    "a template renders an octal variable in octal, except after arithmetic or if it is below 8",
     arguments: [
       ("m-{{ mode }}", "m-0640"), ("{{ mode + 1 }}", "417"), ("{{ mode * 2 }}", "832"),
       ("z-{{ zone }}", "z-1"),
@@ -67,7 +67,7 @@ struct OctalVariableTests {
   }
 
   @Test(
-    "octal digits without a leading zero are accepted", arguments: ["600", "640", "644", "400"])
+    "accepts an octal file mode without a leading zero", arguments: ["600", "640", "644", "400"])
   func withoutZero(value: String) throws {
     _ = try read("{ write-kubeconfig-mode: \(value) }")
   }

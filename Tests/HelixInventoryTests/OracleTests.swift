@@ -87,7 +87,8 @@ struct OracleTests {
 
   private func hostsFile(of folder: FixtureFolder) throws -> URL {
     let names = try #require(folder.reader.names(in: "inventory"))
-    // If cluster.yaml exists, pass the hosts file instead of the directory, so that Ansible does not parse both.
+    // If cluster.yaml exists, pass the hosts file instead of the directory, so that Ansible does not parse cluster.yaml
+    // as a hosts file.
     guard names.contains("cluster.yaml"),
       let name = HostsFiles.names.first(where: names.contains)
     else {

@@ -36,7 +36,7 @@ struct RolloutSectionTests {
   }
 
   @Test(
-    "the rollout section and its deprecated alias produce the same spec",
+    "'rollout' and its deprecated alias 'turns' produce the same settings",
     arguments: [
       "rollout: { watch: 5s, hooks: { \(hooks) } }", "turns: { watch: 5s, \(hooks) }",
       "rollout:\nturns: { watch: 5s, \(hooks) }",
@@ -62,7 +62,7 @@ struct RolloutSectionTests {
     #expect(try read("rollout: { watch: 5s }").cluster?.rollout.watchSeconds == 5)
   }
 
-  @Test("rollout.watch can be zero only if there are no checks")
+  @Test("rollout.watch can be zero only if rollout.checks is empty")
   func noWatch() throws {
     for zero in ["0s", "0"] {
       #expect(try read("rollout: { watch: \(zero) }").cluster?.rollout.watchSeconds == 0)
@@ -71,7 +71,7 @@ struct RolloutSectionTests {
       errors("rollout: { watch: 0s, checks: a }").plainText.contains("checks would never run"))
   }
 
-  @Test("rejects a file with both rollout and its deprecated alias")
+  @Test("rejects a cluster.yaml with both 'rollout' and its deprecated alias 'turns'")
   func conflictingSections() {
     #expect(
       errors("rollout: { watch: 5s }\nturns: { after: ./add }").plainText == """
@@ -108,7 +108,7 @@ struct RolloutSectionTests {
   }
 
   @Test(
-    "reports an invalid check at its source location",
+    "reports an invalid rollout.checks entry at its source location",
     arguments: [
       ("checks: [curl, -f]", "3:27"), ("checks: { run: a, hosts: 'all:!s1' }", "3:37"),
       ("watch: 0s, checks: a", "3:31"), ("checks: { run: a, timeout: 0s }", "3:39"),
@@ -120,7 +120,7 @@ struct RolloutSectionTests {
     #expect(found.plainText.hasPrefix("inventory/cluster.yaml:\(position): "), "\(found.plainText)")
   }
 
-  @Test("a hook directly under rollout is an error")
+  @Test("rejects a hook under 'rollout' instead of 'rollout.hooks'")
   func flatHook() {
     #expect(errors("rollout: { after: ./add }").count == 1)
   }

@@ -27,7 +27,7 @@ struct AptTaskTests {
     #expect(unpack.hasPrefix("noninteractive 1 --force-confdef --force-confold "))
   }
 
-  @Test("accepts an installed provider only in place of a virtual package")
+  @Test("an installed package's Provides field satisfies a virtual package, but not a real package")
   func resolvesVirtualPackages() throws {
     let host = try ShellHost.withApt(
       """

@@ -59,7 +59,7 @@ struct PackageManagerTests {
     #expect(try host.packages() == ["aa=1"])
   }
 
-  @Test("retries a command if another process took a lock first")
+  @Test("retries an apt command if another process acquires the apt lock first")
   func retriesAfterLockRace() throws {
     let host = try ShellHost.withApt("true")
     let holder = try host.lock("var/lib/apt/lists/lock")
@@ -139,7 +139,7 @@ struct PackageManagerTests {
     #expect(try packageListStatus(host) == .current)
   }
 
-  @Test("defers the update if any package source failed to refresh")
+  @Test("defers an OS update if any package source failed to refresh")
   func partialRefresh() throws {
     let host = try ShellHost.withApt(
       """

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Bundled playbooks")
 struct BundledPlaybooksTests {
-  @Test("the released playbooks produce the expected calls")
+  @Test("the example project's playbooks produce the expected module and role calls")
   func calls() throws {
     let reader = FolderReader(root: releasedExample)
     let plays = try PlaybookReader(
@@ -17,7 +17,7 @@ struct BundledPlaybooksTests {
     try expectRecorded(dump(plays), at: fixtures.appending(path: "own/expected.txt"))
   }
 
-  @Test("the playbooks of the frozen example project target every host in its inventory")
+  @Test("the example project's playbooks target every host in its inventory")
   func targetsReleasedInventory() throws {
     let reader = FolderReader(root: releasedExample)
     let inventory = try InventoryReader.read(folder: "inventory", reader: reader)
@@ -27,7 +27,7 @@ struct BundledPlaybooksTests {
     #expect(plays.map(\.hosts) == [inventory.hosts.map(\.name), inventory.hosts.map(\.name)])
   }
 
-  @Test("the Raspberry Pi recipe disables swap natively, and delegates the kernel parameters")
+  @Test("raspberry-pi.yaml disables swap natively, and delegates its boot parameter play to Ansible")
   func raspberryPi() throws {
     let plays = try PlaybookReader(
       inventory: Self.inventory(), catalogue: .sample, sources: FolderReader(root: repository)

@@ -47,7 +47,7 @@ struct AnsibleCheck: Sendable {
     }
   }
 
-  /// A point at which the run pauses until a server can be stopped safely.
+  /// A point at which `ansible-playbook` pauses until helix-infra confirms that a server can be stopped safely.
   struct Gate: Sendable {
     var name: String
     var play: String
@@ -62,7 +62,7 @@ struct AnsibleCheck: Sendable {
   /// - Throws: a diagnostic if Ansible reported an error or did not complete the check.
   init(_ answer: FactAnswer, of command: AnsibleCommand) throws(Diagnostic) {
     var otherLines: [String] = []
-    var checkedPlaybooks = 0
+    var checkedPlaybookCount = 0
     var directory = ""
     for line in answer.output.split(separator: "\n").map(String.init) {
       if line.hasPrefix("folder ") { directory = "\(line.dropFirst(7))/" }
@@ -72,7 +72,7 @@ struct AnsibleCheck: Sendable {
         .split(separator: "\u{1F}", omittingEmptySubsequences: false)
       func field(_ number: Int) -> String { number < fields.count ? String(fields[number]) : "" }
       switch event {
-      case "helix-end": checkedPlaybooks += 1
+      case "helix-end": checkedPlaybookCount += 1
       case "helix-ask": questions.append(field(0))
       case "helix-gate":
         gates.append(Gate(name: field(0), play: field(1), host: HostName(field(2))))
@@ -92,10 +92,11 @@ struct AnsibleCheck: Sendable {
       default: otherLines.append(line)
       }
     }
-    // Ansible exits early after a playbook with unreachable hosts.
+    // Do not require a result for every playbook if a host was unreachable, because Ansible then skips the remaining
+    // playbooks.
     guard
-      checkedPlaybooks == command.playbookIndices.count
-        || checkedPlaybooks > 0 && !unavailableHosts.isEmpty
+      checkedPlaybookCount == command.playbookIndices.count
+        || checkedPlaybookCount > 0 && !unavailableHosts.isEmpty
     else {
       throw AnsibleFailure(lines: otherLines, status: answer.status, command: command).diagnostic
     }

@@ -91,7 +91,7 @@ package struct AnsiblePlays: Resource {
             ? "record the pending restarts of \(gate.host)"
             : "move etcd leadership away from \(gate.host)", on: gate.host,
           after: steps.suffix(1).map(\.id),
-          [.run(script: "\(Self.recordPendingRestarts)\n\(EtcdLeadership.transferScript)")]))
+          [.run(script: "\(Self.recordPendingRestartsScript)\n\(EtcdLeadership.transferScript)")]))
       steps.append(
         step(
           gate.name, "run \(gate.play) on \(gate.host) with Ansible", on: .ansible,
@@ -105,8 +105,8 @@ package struct AnsiblePlays: Resource {
             + (usesSQLite
               ? "" : " and the other servers have recovered from any etcd leader change"),
           on: gate.host, after: steps.suffix(1).map(\.id),
-          [.wait(Self.noPendingRestart)] + (usesSQLite ? [] : [.wait(EtcdLeadership.electionWait)]),
-          timeout: Self.noPendingRestart.timeout + 120))
+          [.wait(Self.pendingRebootWait)] + (usesSQLite ? [] : [.wait(EtcdLeadership.electionWait)]),
+          timeout: Self.pendingRebootWait.timeout + 120))
     }
     return steps
   }
@@ -116,13 +116,13 @@ package struct AnsiblePlays: Resource {
   private static let pendingRestartsPath = "/run/helix-infra-restarts"
   private static let pendingRestartsLibrary = ScriptLibrary(
     "pending-restarts.sh", PackageResources.pending_restarts_sh)
-  /// Records a server's pending restarts before the play runs, so that `noPendingRestart` can ignore them.
-  private static let recordPendingRestarts = """
+  /// Records the restarts that are pending on a server before the play, so that `pendingRebootWait` ignores them.
+  private static let recordPendingRestartsScript = """
     \(pendingRestartsLibrary)
     helix_restarts >\(pendingRestartsPath)
     """
   /// Waits for any reboot scheduled by a task, for example with `shutdown -r +1` or `poll: 0`.
-  private static let noPendingRestart = Wait(
+  private static let pendingRebootWait = Wait(
     "the host is up and no reboot is pending",
     script: """
       \(pendingRestartsLibrary)

@@ -38,7 +38,7 @@ enum ConnectionGuard {
 
   /// Returns the instructions that back up a file if it controls access to the host.
   ///
-  /// The backup is kept until a later task has loaded the new content and a new connection has succeeded.
+  /// The backup is kept until a later task has loaded the new content and a new SSH connection has succeeded.
   static func backupInstructions(_ path: String) -> [Instruction] {
     guard covers(file: path) else { return [] }
     let copy = backup(of: path).directory

@@ -14,8 +14,8 @@ package struct DaemonReloadResource: TaskResource {
 
   package init(_ call: TaskCall) throws(Diagnostics) {
     host = call.host
-    // Give each reload task its own address so that reloads are not merged. A service may be started between two
-    // reloads.
+    // Give each reload task its own address so that reloads are not merged. Each reload is needed, because another task
+    // may start a service between them.
     let source = call.location
     address = ResourceAddress(
       host: host, kind: "daemon-reload", name: "\(source.file):\(source.line)")
@@ -55,7 +55,7 @@ package struct DaemonReloadResource: TaskResource {
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let outdated = try facts.read(Self.fact, on: host)
-    let changed = outdated.first ?? facts.newUnitFile(on: host)?.name
+    let changed = outdated.first ?? facts.earlierUnitFileChange(on: host)?.name
     guard let changed else { return .unchanged(reason: "nothing to reload") }
     return .change(
       ResourceChange(

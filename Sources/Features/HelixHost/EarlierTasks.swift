@@ -24,7 +24,7 @@ extension FactReader {
   /// Returns an earlier change that creates a symlink at one of the path's parent directories.
   ///
   /// Such a change invalidates the facts about the path.
-  func newLink(above path: String, on host: HostName) -> ResourceAddress? {
+  func earlierSymlinkChange(above path: String, on host: HostName) -> ResourceAddress? {
     directories(above: path).map { ResourceAddress(host: host, kind: "file", name: $0) }
       .first { (changing($0) as? FileStateResource)?.isLink == true }
   }
@@ -32,7 +32,7 @@ extension FactReader {
   /// Whether an earlier change creates, retargets or replaces a symlink at this address.
   ///
   /// Such a change invalidates the facts about the symlink's target.
-  func changesLink(_ file: ResourceAddress) -> Bool {
+  func hasEarlierSymlinkChange(_ file: ResourceAddress) -> Bool {
     guard let resource = changing(file), let host = file.host else { return false }
     return (resource as? FileStateResource)?.isLink == true
       || changing("file", on: host).contains {
@@ -51,7 +51,7 @@ extension FactReader {
   }
 
   /// Returns the first earlier change to a file that systemd reads.
-  func newUnitFile(on host: HostName) -> ResourceAddress? {
+  func earlierUnitFileChange(on host: HostName) -> ResourceAddress? {
     firstChangedFile(on: host) { $0.contains("/systemd/") || $0.hasPrefix("/etc/init.d/") }
   }
 

@@ -85,7 +85,7 @@ package struct FileContentResource: TaskResource, FileTask {
     mayContainSecrets(path) ? .secretFile(path) : .file(path)
   }
 
-  /// Whether the file may have secrets before or after the task.
+  /// Whether the file's current or desired content may contain secrets.
   private func mayContainSecrets(_ path: String) -> Bool {
     content.containsSecret || bytes == nil && K3sPaths.isSecretEnvironment(path)
   }
@@ -112,7 +112,7 @@ package struct FileContentResource: TaskResource, FileTask {
     var observed = try facts.read(fact(path), on: host)
     // If dest is a directory, Ansible copies the file into it (`_copy_file` in plugins/action/copy.py).
     if observed.resolvesToDirectory, let pathInDirectory,
-      facts.newLink(above: path, on: host) == nil
+      facts.earlierSymlinkChange(above: path, on: host) == nil
     {
       guard !ConnectionGuard.covers(file: pathInDirectory) else {
         return .refused(lockoutProtectionError(pathInDirectory))
@@ -132,8 +132,8 @@ package struct FileContentResource: TaskResource, FileTask {
     // An earlier change that may create the file before this task runs.
     var provider =
       observed.type == .nothing ? facts.earlierPackageInstallation(for: path, on: host) : nil
-    if let link = facts.newLink(above: path, on: host) { (observed, provider) = (.nothing, link) }
-    guard !observed.resolvesToDirectory else { return .refused(typeConflict(observed)) }
+    if let link = facts.earlierSymlinkChange(above: path, on: host) { (observed, provider) = (.nothing, link) }
+    guard !observed.resolvesToDirectory else { return .refused(fileTypeConflictError(observed)) }
     guard !keepsExisting || observed.type == .nothing else {
       return .unchanged(reason: "file already exists and force is false")
     }
@@ -141,7 +141,7 @@ package struct FileContentResource: TaskResource, FileTask {
     let link = observed.type == .link ? observed.target : nil
     if link != nil { observed = .nothing }
     guard observed.type == .file || observed.type == .nothing else {
-      return .refused(typeConflict(observed))
+      return .refused(fileTypeConflictError(observed))
     }
     let contentFields = try contentDifference(from: observed, facts.fingerprints)
     var fields =
@@ -167,7 +167,7 @@ package struct FileContentResource: TaskResource, FileTask {
     )
   }
 
-  private func typeConflict(_ observed: FileState) -> Diagnostic {
+  private func fileTypeConflictError(_ observed: FileState) -> Diagnostic {
     let type = observed.type == .link ? "a symlink to a directory" : observed.type.description
     return Diagnostic(
       "\(path) is \(type), not a file",
@@ -203,7 +203,7 @@ package struct FileContentResource: TaskResource, FileTask {
   /// directory determines the file's group.
   private func preservedParts(mayExist: Bool) -> [FileWrite.Part] {
     var parts: [FileWrite.Part] = keepsExisting ? [.content] : []
-    // A file with secrets always gets the mode that the plan shows.
+    // Treat the default mode of a file with secrets as explicit, so that the file gets the mode shown in the plan.
     let hasExplicitMode =
       attributes.permissions.map { $0.symbolicArgument == nil } ?? content.containsSecret
     if mayExist, !hasExplicitMode { parts.append(.mode) }
@@ -229,13 +229,13 @@ package struct FileContentResource: TaskResource, FileTask {
         ? [] : [FieldChange("sha256", before: observed.sha256, after: sum)]
     }
     guard let text = content.plain, !mayContainSecrets(path) else {
-      return try secretDifference(from: observed, fingerprints)
+      return try secretContentDiff(from: observed, fingerprints)
     }
-    return plainDifference(from: observed, to: text, sum: fingerprints.digest(of: text))
+    return plaintextContentDiff(from: observed, to: text, sum: fingerprints.digest(of: text))
   }
 
   /// Returns a diff that shows secrets by name and hides the existing content.
-  private func secretDifference(
+  private func secretContentDiff(
     from observed: FileState, _ fingerprints: any Fingerprinter
   ) throws(Diagnostic) -> [FieldChange] {
     let wanted = try fingerprints.fingerprint(of: content)
@@ -249,7 +249,7 @@ package struct FileContentResource: TaskResource, FileTask {
   }
 
   /// Returns a line diff if both sides are short text, and the checksums otherwise.
-  private func plainDifference(
+  private func plaintextContentDiff(
     from observed: FileState, to content: String, sum: String
   ) -> [FieldChange] {
     guard observed.sha256 != sum else { return [] }

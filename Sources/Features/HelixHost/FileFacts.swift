@@ -145,7 +145,9 @@ extension Fact where Value == FileState {
     return FileState.Principal(name: name == "UNKNOWN" ? number : name, number: number)
   }
 
-  /// Whether content is text; invalid UTF-8 has already been decoded to replacement characters.
+  /// Whether the content is text.
+  ///
+  /// Invalid UTF-8 appears in the content as replacement characters, because the content has already been decoded.
   private static func isText(_ content: String) -> Bool {
     !content.unicodeScalars.contains { $0 == "\u{FFFD}" || $0 == "\0" }
   }

@@ -136,7 +136,9 @@ package struct FileStateResource: TaskResource, FileTask {
     // An earlier change that may create the path before this task runs.
     var provider = facts.earlierPackageInstallation(for: path, on: host)
     let file = ResourceAddress(host: host, kind: "file", name: path)
-    if let link = facts.newLink(above: path, on: host) ?? (facts.changesLink(file) ? file : nil) {
+    if let link = facts.earlierSymlinkChange(above: path, on: host)
+      ?? (facts.hasEarlierSymlinkChange(file) ? file : nil)
+    {
       (observed, contents, provider) = (.nothing, nil, link)
     }
     let attributes = try attributes.with(umask: defaults.umask).resolvingNames(
@@ -169,7 +171,7 @@ package struct FileStateResource: TaskResource, FileTask {
     _ defaults: FileDefaults, writtenBy writer: ResourceAddress?
   ) -> ComparisonOutcome {
     guard observed.type == .directory || observed.type == .nothing else {
-      return typeConflict(observed)
+      return fileTypeConflictOutcome(observed)
     }
     let isNew = observed.type == .nothing
     let directory = FileState(
@@ -213,7 +215,7 @@ package struct FileStateResource: TaskResource, FileTask {
   // MARK: - Links, removal and permissions
 
   private func compareLink(_ observed: FileState, to target: String) -> ComparisonOutcome {
-    guard observed.type == .link || observed.type == .nothing else { return typeConflict(observed) }
+    guard observed.type == .link || observed.type == .nothing else { return fileTypeConflictOutcome(observed) }
     guard observed.target != target else { return .unchanged(reason: "already links to \(target)") }
     let isNew = observed.type == .nothing
     return change(
@@ -279,7 +281,7 @@ package struct FileStateResource: TaskResource, FileTask {
           at: .resource(address)))
     }
     guard observed.type != .link, !mustBeFile || observed.type != .directory else {
-      return typeConflict(observed)
+      return fileTypeConflictOutcome(observed)
     }
     let fields = attributes.differences(from: observed)
     guard !fields.isEmpty else { return .unchanged(reason: "mode and owner already match") }
@@ -293,7 +295,7 @@ package struct FileStateResource: TaskResource, FileTask {
         run: attributes.script(for: path)))
   }
 
-  private func typeConflict(_ observed: FileState) -> ComparisonOutcome {
+  private func fileTypeConflictOutcome(_ observed: FileState) -> ComparisonOutcome {
     .refused(
       Diagnostic(
         "\(observed.type.description) already exists at \(path)",

@@ -63,15 +63,15 @@ package struct KernelModuleResource: TaskResource {
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let observed = try facts.read(fact, on: host)
-    let mustList = isPersistent && !observed.isLoadedAtBoot
-    guard !observed.isLoaded || mustList else { return .unchanged(reason: "already loaded") }
+    let needsFileEntry = isPersistent && !observed.isLoadedAtBoot
+    guard !observed.isLoaded || needsFileEntry else { return .unchanged(reason: "already loaded") }
     var instructions: [Instruction] = []
     var fields: [FieldChange] = []
     if !observed.isLoaded {
       instructions.append(.run(script: "modprobe \(name)"))
       fields.append(FieldChange("loaded", before: "no", after: "yes"))
     }
-    if mustList {
+    if needsFileEntry {
       let path = "/etc/modules-load.d/\(name).conf"
       instructions.append(.write(FileWrite(path: path, content: TemplateText("\(name)\n"))))
       fields.append(FieldChange("at boot", before: "no", after: path))

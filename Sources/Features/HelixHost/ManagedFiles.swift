@@ -12,6 +12,8 @@ package struct ManagedFiles {
   private static let untrackedPaths: Set<String> = [K3sPaths.config, K3sPaths.registries]
 
   /// The digests of the requested playbooks, separated by commas.
+  ///
+  /// This value is recorded as the owner of each file that the run applies.
   private let ownerDigests: String
   /// The digests of the playbooks whose tasks are all included in this run.
   private let coveredPlaybooks: Set<String>
@@ -48,7 +50,7 @@ package struct ManagedFiles {
   /// Hosts with the same list of files share one warning.
   package func warnings(_ records: SecretFiles.Records) -> [Diagnostic] {
     let hosts = Dictionary(grouping: records.keys.sorted()) { host in
-      coveredPaths(in: records[host] ?? [:]).filter { !isDeclared($0, on: host) }
+      pathsOwnedByCoveredPlaybooks(in: records[host] ?? [:]).filter { !isDeclared($0, on: host) }
     }
     return hosts.filter { !$0.key.isEmpty }.sorted { $0.value[0] < $1.value[0] }.map {
       warning(about: $0.key, on: $0.value)
@@ -62,7 +64,7 @@ package struct ManagedFiles {
     let copiesByHost = Dictionary(grouping: copyDestinations) { $0.key.host }
     for (host, record) in records {
       let written = Set(copiesByHost[host, default: []].flatMap { [$0.key.name, $0.value] })
-      for path in coveredPaths(in: record) where !written.contains(path) {
+      for path in pathsOwnedByCoveredPlaybooks(in: record) where !written.contains(path) {
         records[host]?[Self.recordKeyPrefix + path] = nil
       }
     }
@@ -84,7 +86,7 @@ package struct ManagedFiles {
     }
   }
 
-  private func coveredPaths(in record: [String: String]) -> [String] {
+  private func pathsOwnedByCoveredPlaybooks(in record: [String: String]) -> [String] {
     record.filter { key, owner in
       key.hasPrefix(Self.recordKeyPrefix)
         && owner.split(separator: ",").allSatisfy { coveredPlaybooks.contains(String($0)) }

@@ -5,7 +5,7 @@ import HelixSpec
 ///
 /// This is needed because a task does not refresh the package lists if it has nothing to install.
 struct PackageRefreshes {
-  /// The strictest limit so far on the age of each host's package lists, in seconds.
+  /// The lowest maximum age of the package lists that any earlier task has set, in seconds, by host.
   private var maxAges: [HostName: Int] = [:]
 
   /// Returns the task's maximum age for the package lists, or nil if the task never refreshes them.
@@ -22,8 +22,8 @@ struct PackageRefreshes {
   mutating func inherited(by call: TaskCall) -> TaskCall? {
     let maxAge = [maxAges[call.host], Self.maxAge(Arguments(call))].compactMap(\.self).min()
     maxAges[call.host] = maxAge
-    let concernsLists = ["update_cache", "cache_valid_time"].contains { call.arguments[$0] != nil }
-    if call.arguments["name"] == nil, concernsLists { return nil }
+    let hasCacheArguments = ["update_cache", "cache_valid_time"].contains { call.arguments[$0] != nil }
+    if call.arguments["name"] == nil, hasCacheArguments { return nil }
     guard let maxAge else { return call }
     var call = call
     let values: [(String, Value)] = [

@@ -33,7 +33,8 @@ struct PackageState: Sendable {
     packages[name]?.isUsable ?? providedNames.contains(name)
   }
 
-  /// A summary without installed versions, because unattended upgrades change them without affecting the plan.
+  /// A summary that omits installed versions, because unattended upgrades can change those versions without affecting
+  /// the plan.
   private var summary: String {
     let own = packages.keys.sorted().map { name in
       "\(name) \(packages[name]?.isUsable == true ? "installed" : packages[name]?.status ?? "")"

@@ -22,7 +22,7 @@ struct PathAccess: Sendable {
   var isParentWritable: Bool { isVisible && flags.contains("writable") }
   var isReadable: Bool { isVisible && !flags.contains("unreadable") }
   /// Whether a directory contains entries that the user cannot change or remove.
-  var hasForeignContents: Bool { flags.contains("foreign-contents") }
+  var hasUnmodifiableContents: Bool { flags.contains("foreign-contents") }
   var resolvesToDirectory: Bool { flags.contains("directory") }
   var isLink: Bool { flags.contains("link") }
 

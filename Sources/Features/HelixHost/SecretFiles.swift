@@ -30,11 +30,11 @@ package enum SecretFiles {
     }
   }
 
-  /// Detects and records untracked files that contain secrets, such as files written by an earlier version or another
-  /// tool.
+  /// Detects and records untracked files that contain secrets, such as files written by an earlier helix-infra version
+  /// or another tool.
   ///
-  /// A file is checked only for lines that no task contains as plain text. A detected file therefore already differs
-  /// from its desired content, so redacting its checksum cannot cause a spurious change.
+  /// Only lines that appear in no task's plaintext content are searched for secrets. A file with such a line already
+  /// differs from its desired content, so redacting its checksum cannot cause a spurious change.
   package static func detect(
     in observation: Observation, tasks: [TaskCall], addingTo records: inout Records,
     hasSecret: (String) -> Bool
@@ -55,7 +55,7 @@ package enum SecretFiles {
       for file in differing {
         let removed = lines(of: file.content).filter { !plain.contains($0) }
         guard !removed.isEmpty,
-          mayHaveFormerSecret(file, calls, record: records[host] ?? [:])
+          mayContainPreviouslyWrittenSecret(file, calls, record: records[host] ?? [:])
             || hasSecret(removed.joined(separator: "\n"))
         else { continue }
         records[host, default: [:]][recordKeyPrefix + file.path] = "1"
@@ -68,7 +68,7 @@ package enum SecretFiles {
   /// `AppliedState` replaces secrets with their names before hashing content. If the recorded hash matches neither the
   /// file's current content nor its desired content, the file probably contains a secret. A file that has changed both
   /// on the host and in its task is a false positive.
-  private static func mayHaveFormerSecret(
+  private static func mayContainPreviouslyWrittenSecret(
     _ file: (path: String, content: String), _ calls: [TaskCall], record: [String: String]
   ) -> Bool {
     guard record[recordKeyPrefix + file.path] == nil else { return false }

@@ -102,7 +102,7 @@ package struct ServiceResource: TaskResource {
 
   /// Returns the error for a task that targets a k3s unit.
   ///
-  /// Tasks ignore etcd quorum, so such a task would stop all servers at once.
+  /// Service tasks do not check etcd quorum, so such a task would stop all servers at once.
   private static func managedByRoleError(_ unit: String, at location: Diagnostic.Place)
     -> Diagnostic
   {
@@ -162,7 +162,7 @@ package struct ServiceResource: TaskResource {
     guard !observed.isMissing || provider != nil || (mustRun == nil && mustBeEnabled == nil) else {
       return .refused(missingUnitError)
     }
-    let changedUnits = reloadsSystemd ? facts.newUnitFile(on: host) : nil
+    let changedUnits = reloadsSystemd ? facts.earlierUnitFileChange(on: host) : nil
     let staleFile = try staleFile(observed, &facts)
     let stale = observed.isActive ? staleFile : nil
     let unmet = settings(of: observed, isStale: staleFile != nil, facts).filter(\.needsChange)
@@ -267,8 +267,8 @@ package struct ServiceResource: TaskResource {
   }
 
   private func script(for observed: UnitState, _ unmet: [UnitSetting], refreshes: Bool) -> String {
-    // Restart or reload a new unit instead of starting it. Its package starts it on installation, before later tasks
-    // write the configuration.
+    // Restart or reload a newly installed unit instead of starting it. The package starts the unit during installation,
+    // before later tasks write the unit's configuration.
     let refreshVerb = refresh == .restart ? "restart" : "reload-or-restart"
     let startVerb = observed.isMissing && refresh != nil ? refreshVerb : "start"
     var verbs = unmet.map { $0.verb == "start" ? startVerb : $0.verb }
@@ -279,7 +279,7 @@ package struct ServiceResource: TaskResource {
       [
         "unit": systemctlUnitName(observed), "verbs": verbs.joined(separator: " "),
         "reloads_systemd": reloadsSystemd, "is_new": observed.isMissing && mustBeMasked != true,
-        "checks_start": starts, "stamp": UnitState.stampPath(of: unit),
+        "checks_start": starts, "stamp": UnitState.oneshotMarkerPath(of: unit),
       ])
   }
 
@@ -294,9 +294,9 @@ package struct ServiceResource: TaskResource {
       mustRun == true && observed.hasCompleted && !isStale && changedFiles.isEmpty
       && facts.earlierPackageInstallation(on: host) == nil
     // systemd does not report whether a masked unit is enabled.
-    let isHidden = observed.isMasked && mustBeMasked == false && mustBeEnabled == false
+    let isEnabledStateUnknown = observed.isMasked && mustBeMasked == false && mustBeEnabled == false
     // Assume that the unit can be enabled if its file changes, because the new file may add an [Install] section.
-    let isEffective =
+    let canApplyEnabledSetting =
       mustBeEnabled != true || observed.canBeEnabled
       || changedFiles.contains { $0.hasSuffix("/\(observed.id)") }
     return [
@@ -304,8 +304,8 @@ package struct ServiceResource: TaskResource {
         "masked", wanted: mustBeMasked, current: observed.isMasked, words: ("unmasked", "masked"),
         verbs: ("unmask", "mask")),
       UnitSetting(
-        "at boot", wanted: isEffective ? mustBeEnabled : nil,
-        current: observed.isMissing || isHidden ? nil : isEnabled(observed),
+        "at boot", wanted: canApplyEnabledSetting ? mustBeEnabled : nil,
+        current: observed.isMissing || isEnabledStateUnknown ? nil : isEnabled(observed),
         words: ("disabled", "enabled"),
         verbs: ("disable", "enable")),
       UnitSetting(

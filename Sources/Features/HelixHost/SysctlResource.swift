@@ -74,7 +74,7 @@ package struct SysctlResource: TaskResource {
         file=\(shellQuoted(file)) awk \(Self.awkProgram)
         if [ -r \(shellQuoted(key.file)) ]; then echo known yes
         elif [ -e \(shellQuoted(key.file)) ]; then echo known write-only; fi
-        \(bootCheck)
+        \(readAtBootCheckScript)
         """,
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)
@@ -95,7 +95,7 @@ package struct SysctlResource: TaskResource {
   ///
   /// systemd-sysctl reads only the directories listed in sysctl.d(5). Up to version 12, Debian links
   /// /etc/sysctl.conf into one of these directories.
-  private var bootCheck: String {
+  private var readAtBootCheckScript: String {
     let folders = ["/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"].map { "\($0)/sysctl.d" }
     if file.hasSuffix(".conf"), folders.contains(directories(above: file).first ?? "") {
       return ":"
@@ -127,10 +127,10 @@ package struct SysctlResource: TaskResource {
     let observed = try facts.read(fact, on: host)
     guard let wanted = value else { return planRemoval(observed) }
     let value = wanted.text
-    let mayAppear =
+    let mayBeCreatedEarlier =
       facts.earlierPackageInstallation(on: host) != nil
       || ["kernel-module", "service"].contains { !facts.changing($0, on: host).isEmpty }
-    guard observed.existsInKernel || !setsRunningValue || mayAppear else {
+    guard observed.existsInKernel || !setsRunningValue || mayBeCreatedEarlier else {
       return .refused(
         Diagnostic(
           "the kernel of \(host) has no parameter \(key.name)",
@@ -141,21 +141,21 @@ package struct SysctlResource: TaskResource {
             "correct the name, or load the module that provides it first; list the parameters with:"
             + " sysctl -a", at: location.map { .source($0) } ?? .resource(address)))
     }
-    let mustList = observed.persistedValue != value
+    let needsFileEntry = observed.persistedValue != value
     let isSet =
       observed.runningValue.map { wanted.isReported(as: $0, for: key) }
-      ?? (observed.isWriteOnly && !mustList)
+      ?? (observed.isWriteOnly && !needsFileEntry)
     let mustSet = setsRunningValue && !isSet
     let warning = observed.isFileReadAtBoot ? nil : bootWarning
-    guard mustSet || mustList else {
+    guard mustSet || needsFileEntry else {
       return .unchanged(reason: "already \(value)", warning: warning)
     }
     let fields = [
       mustSet ? FieldChange("running", before: observed.runningValue, after: value) : nil,
-      mustList ? FieldChange("in \(file)", before: observed.persistedValue, after: value) : nil,
+      needsFileEntry ? FieldChange("in \(file)", before: observed.persistedValue, after: value) : nil,
     ]
     // Set the running value first. If the kernel rejects the value, it is not persisted for the next boot.
-    let script = [mustSet ? setCommand(value) : nil, mustList ? editScript(to: value) : nil]
+    let script = [mustSet ? setCommand(value) : nil, needsFileEntry ? editScript(to: value) : nil]
       .compactMap(\.self).joined(separator: "\n")
     let title = "set \(key.name) to \(value)"
     var instructions = [Instruction.run(titled: title, script)]

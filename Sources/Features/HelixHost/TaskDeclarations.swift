@@ -10,7 +10,7 @@ package struct TaskDeclarations {
   /// The services whose merged task runs at the position of the last original task.
   ///
   /// This ensures that a service starts after its files are written.
-  private var servicesPlacedLast: Set<ResourceAddress> = []
+  private var servicesMergedAtLastTask: Set<ResourceAddress> = []
   /// The files and packages that the current play has declared so far.
   private var earlierResources: [HostName: [ResourceAddress]] = [:]
   private var refreshes = PackageRefreshes()
@@ -79,7 +79,7 @@ package struct TaskDeclarations {
           }
           remaining[address] = count - 1
           let isMergePosition =
-            servicesPlacedLast.contains(address) ? count == 1 : count == counts[address]
+            servicesMergedAtLastTask.contains(address) ? count == 1 : count == counts[address]
           if isMergePosition { kept.append(try NativeModules.resource(for: call)) }
         }
         stages[stage].items[item].resources = kept
@@ -104,9 +104,9 @@ extension TaskDeclarations {
         "the tasks set different states for \(address.name.isEmpty ? address.kind : address.name)")
     }
     if address.kind == "service",
-      new.addsAnything(to: old) || ServiceResource.restartsOrReloads(call)
+      new.addsRequirements(to: old) || ServiceResource.restartsOrReloads(call)
     {
-      servicesPlacedLast.insert(address)
+      servicesMergedAtLastTask.insert(address)
     }
     var merged = first
     for entry in call.arguments.entries
@@ -148,7 +148,7 @@ struct TaskSettings {
     }
   }
 
-  func addsAnything(to other: TaskSettings) -> Bool {
+  func addsRequirements(to other: TaskSettings) -> Bool {
     settings.contains { key, _ in other.settings[key] == nil || subsumes(other, in: key) }
   }
 

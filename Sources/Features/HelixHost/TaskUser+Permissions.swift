@@ -46,14 +46,14 @@ extension TaskUser {
     let isOwned = account.owns(entry)
     switch operation {
     case .setAttributes: return isOwned || attributes.isEmpty ? nil : foreign
-    case .setAttributesRecursively: return isOwned && !access.hasForeignContents ? nil : foreign
+    case .setAttributesRecursively: return isOwned && !access.hasUnmodifiableContents ? nil : foreign
     case .write where !access.isLink:
       let inheritsGroup = parent.mode & Self.setGroupIDBit != 0 && parent.group == entry.group
       let keepsGroup = attributes.group != nil || account.isMember(of: entry.group) || inheritsGroup
       return denied ?? (isOwned && keepsGroup ? nil : foreign)
     case .write, .unlink:
       let mayUnlink = isOwned || parent.mode & Self.stickyBit == 0 || account.owns(parent)
-      return denied ?? (mayUnlink && !access.hasForeignContents ? nil : foreign)
+      return denied ?? (mayUnlink && !access.hasUnmodifiableContents ? nil : foreign)
     }
   }
 

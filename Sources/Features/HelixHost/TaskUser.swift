@@ -71,7 +71,7 @@ struct TaskUser: Sendable {
     return inner
   }
 
-  /// Returns the queries of a task, for each user that may run it.
+  /// Returns a task's fact queries for each user that may run the task.
   func queries(_ own: [FactQuery]) -> [FactQuery] {
     let shared = own + [FactQuery(Account.fact, on: host)]
     guard become != .root else { return shared }
@@ -87,7 +87,8 @@ struct TaskUser: Sendable {
     _ body: (inout FactReader, FileDefaults) throws(Diagnostic) -> ComparisonOutcome
   ) throws(Diagnostic) -> ComparisonOutcome {
     guard become != .root else {
-      // Read the umask without recording a dependency on the fact. A saved plan already has the umask in its steps.
+      // Read the umask without recording a dependency on the fact, because the steps of a saved plan already contain
+      // the umask.
       let umask = facts.observation.value(of: Account.fact, on: host)?.umask
       return try body(&facts, FileDefaults(umask: umask ?? FileDefaults().umask))
     }

@@ -12,7 +12,7 @@ enum UnitRefresh: String {
 
   /// Returns a fact listing the files modified since the unit last loaded them.
   func newerFiles(among files: [String], of unit: String) -> Fact<[String]> {
-    let stamp = UnitState.stampPath(of: unit)
+    let stamp = UnitState.oneshotMarkerPath(of: unit)
     return Fact(
       "unit-files:\(rawValue) \(unit) \(files.joined(separator: " "))",
       command: renderScript(

@@ -18,7 +18,7 @@ struct UnitState: Sendable {
   var isOneshot: Bool
   /// Whether this is a oneshot unit that a task has run successfully since the last boot.
   var hasCompleted: Bool
-  /// Whether systemd needs to reload the unit's files and the task sets `daemon_reload`.
+  /// Whether the task sets `daemon_reload` and systemd has not yet loaded the unit's changed files.
   var isOutdated: Bool
 
   var isMissing: Bool { loadState == "not-found" }
@@ -45,13 +45,13 @@ struct UnitState: Sendable {
 
 extension UnitState {
   /// Returns the file that records the last completed run of a oneshot unit.
-  static func stampPath(of unit: String) -> String { "/run/helix-infra-oneshots/\(unit)" }
+  static func oneshotMarkerPath(of unit: String) -> String { "/run/helix-infra-oneshots/\(unit)" }
 
   static func fact(of unit: String, checksDefinition: Bool) -> Fact<UnitState> {
     Fact(
       "unit:\(unit)",
       command: renderScript(
-        PackageResources.service_fact_sh, ["helix_name": unit, "helix_stamp": stampPath(of: unit)]),
+        PackageResources.service_fact_sh, ["helix_name": unit, "helix_stamp": oneshotMarkerPath(of: unit)]),
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)
         guard let load = lines["LoadState"] else {

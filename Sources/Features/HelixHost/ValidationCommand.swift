@@ -7,7 +7,7 @@ import HelixModel
 enum ValidationCommand {
   /// Returns the command, or nil if the task sets none.
   ///
-  /// - Throws: a diagnostic if `sh` and Ansible would interpret the command differently. Ansible then runs the play.
+  /// - Throws: a diagnostic that delegates the play to Ansible if `sh` would interpret the command differently.
   static func parse(_ arguments: Arguments, for path: String) throws(Diagnostics) -> String? {
     guard let command = arguments.text("validate"), !command.isEmpty else { return nil }
     // The path is substituted verbatim, whether or not the task quotes the placeholder.

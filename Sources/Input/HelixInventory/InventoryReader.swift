@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixSpec
 internal import HelixYAML
 
-/// Reads an inventory directory: hosts, variables and the typed documents.
+/// Reads an inventory directory: hosts, variables, cluster.yaml, linode.yaml and aws.yaml.
 package enum InventoryReader {
   /// Reads and validates an inventory, storing non-fatal problems in its `warnings`.
   ///

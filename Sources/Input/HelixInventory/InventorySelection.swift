@@ -42,7 +42,7 @@ package struct InventorySelection: Sendable {
       source = configured
       warnings = paths.flatMap { Self.subdirectoryWarnings(of: $0, reader: reader) }
       if let first = selected.first, own.contains(first), selected != own {
-        clusterFileConflict = Self.inventoryConflict(selected, own, at: setting.location)
+        clusterFileConflict = Self.clusterFileConflictError(selected, own, at: setting.location)
       }
       return
     }
@@ -71,7 +71,7 @@ package struct InventorySelection: Sendable {
       at: sources.location, severity: .warning)
   }
 
-  private static func inventoryConflict(
+  private static func clusterFileConflictError(
     _ selected: [String], _ own: [String], at location: SourceLocation
   ) -> Diagnostic {
     Diagnostic(

@@ -71,7 +71,7 @@ struct PlayReader {
       return call
     }
     guard !isNative else {
-      problems.add(builtInRoleConflict(reason))
+      problems.add(builtInRoleConflictError(reason))
       return nil
     }
     let name =
@@ -112,7 +112,7 @@ struct PlayReader {
     return nil
   }
 
-  private func builtInRoleConflict(_ reason: Diagnostic) -> Diagnostic {
+  private func builtInRoleConflictError(_ reason: Diagnostic) -> Diagnostic {
     var diagnostic = reason
     diagnostic.reason = "this requires ansible-playbook, which cannot run the play's built-in role"
     diagnostic.remedy =

@@ -66,7 +66,7 @@ struct AnsibleReader {
         name: $0.name, children: $0.children, hosts: $0.hosts, location: $0.location)
     }
     hostProblems = undecryptedFiles.mapValues(\.problems)
-    checkNames(hosts)
+    checkHostNames(hosts)
     readConnections(of: &hosts, in: groups)
     return (hosts, groups)
   }
@@ -213,7 +213,7 @@ struct AnsibleReader {
   // MARK: - Checks
 
   /// Reports host names that are invalid or differ only in case.
-  private mutating func checkNames(_ hosts: [Host]) {
+  private mutating func checkHostNames(_ hosts: [Host]) {
     var byName: [String: Host] = [:]
     for host in hosts {
       if !host.name.rawValue.allSatisfy({ $0.isLetter || $0.isNumber || "-_.:".contains($0) }) {

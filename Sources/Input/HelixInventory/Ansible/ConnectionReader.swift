@@ -270,8 +270,8 @@ extension ConnectionReader {
   /// Returns the become method, with the default become user and the become password.
   mutating func becomeMethod() -> BecomeMethod {
     let method = method()
-    // Do not warn about `sudo.ws`, the name of the original sudo on hosts with sudo-rs. Ansible needs the original, and
-    // helix-infra supports both.
+    // Do not warn about `sudo.ws`, which is the name of the original sudo on hosts with sudo-rs. Users set it because
+    // Ansible needs the original sudo; helix-infra supports both implementations.
     warnAboutUnusedVariable(
       "ansible_become_exe", unless: [method.rawValue, "/usr/bin/\(method.rawValue)", "sudo.ws"])
     warnAboutUnusedVariable(

@@ -82,8 +82,8 @@ struct ConnectionTemplates {
         }
       } catch {
         problems.append(renderingProblem(name, error))
-        // Unset the variable, unless it is the address. An unset address would default to the host name, which could
-        // resolve to the wrong machine.
+        // Unset the variable that failed to render, unless it is the address. An unset address would default to the
+        // host name, which could resolve to the wrong machine.
         if !ConnectionVariables.addressNames.contains(name) { entry.value.value = .null }
       }
       variables.set(entry)

@@ -138,7 +138,8 @@ extension DynamicInventory {
     return node
   }
 
-  /// Reports a problem in the `ansible-inventory` output against a host, because the output has no source file.
+  /// Attributes a problem in the `ansible-inventory` output to a host, because the output has no source file to point
+  /// to.
   static func attributedDiagnostic(
     _ problem: Diagnostic, at host: HostName, in answer: InventoryOutput, of files: [String]
   ) -> Diagnostic {

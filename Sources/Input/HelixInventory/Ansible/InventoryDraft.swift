@@ -156,7 +156,7 @@ extension InventoryDraft {
       }
     }
     computeDepths()
-    warnAboutSharedNames()
+    warnAboutHostsNamedLikeGroups()
   }
 
   /// Computes the depth of each group, visiting parents before their children.
@@ -173,7 +173,7 @@ extension InventoryDraft {
     }
   }
 
-  private mutating func warnAboutSharedNames() {
+  private mutating func warnAboutHostsNamedLikeGroups() {
     for name in groupNames {
       guard let host = hosts[HostName(name)] else { continue }
       warnings.append(

@@ -75,14 +75,14 @@ extension Inventory {
       inventory.hosts[position].connectionProblems = first.connectionProblems
       for other in seen.dropFirst()
       where other.connection.withoutLocations != first.connection.withoutLocations {
-        problems.append(Self.connectionConflict(first, other))
+        problems.append(Self.connectionConflictError(first, other))
       }
     }
     guard problems.isEmpty else { throw Diagnostics(problems.uniqued()) }
     return inventory
   }
 
-  private static func connectionConflict(_ host: Host, _ other: Host) -> Diagnostic {
+  private static func connectionConflictError(_ host: Host, _ other: Host) -> Diagnostic {
     let entry = ConnectionVariables.loginSettings.sorted().lazy.compactMap { name in
       let entries = (host.variables.entry(name), other.variables.entry(name))
       return entries.0?.value.value == entries.1?.value.value ? nil : entries.1 ?? entries.0

@@ -13,7 +13,7 @@ enum ShellWords {
         word = (word ?? "") + rest[..<end]
         rest = rest[rest.index(after: end)...]
       case "\"":
-        guard let quoted = takeQuoted(&rest) else { return nil }
+        guard let quoted = consumeDoubleQuotedString(&rest) else { return nil }
         word = (word ?? "") + quoted
       case "\\":
         guard let next = rest.popFirst() else { return nil }
@@ -31,7 +31,7 @@ enum ShellWords {
   }
 
   /// Consumes a double-quoted string, in which a backslash escapes only `"` and itself.
-  private static func takeQuoted(_ rest: inout Substring) -> String? {
+  private static func consumeDoubleQuotedString(_ rest: inout Substring) -> String? {
     var text = ""
     while let character = rest.popFirst() {
       switch character {

@@ -13,9 +13,9 @@ struct UndecryptedFile {
   let path: String
   let problems: [Diagnostic]
 
-  /// Unresolvable placeholders that replace the variables of each affected host.
+  /// The variables that each affected host gets instead of its own: a placeholder address that cannot be resolved.
   ///
-  /// None of the host's variables can be trusted, because the file could override any of them.
+  /// The host's own variables are discarded, because the undecrypted file could override any of them.
   var variables: Mapping {
     let top = SourceLocation(file: path)
     let address = SecretName.vaulted(file: path).entry("ansible_host")
@@ -77,9 +77,9 @@ struct VariableFiles {
     }
     let unused = ordered.filter { !existing.contains($0.key) }
     for (owner, candidates) in unused.prefix(Self.maxWarnings) {
-      warnUnused("\(root)/\(candidates[0])", owner: owner, kind: kind, known: known)
+      warnAboutUnmatchedFiles("\(root)/\(candidates[0])", owner: owner, kind: kind, known: known)
     }
-    if unused.count > Self.maxWarnings { warnUnused(unused.count, in: root, kind: kind) }
+    if unused.count > Self.maxWarnings { warnAboutUnmatchedFiles(unused.count, in: root, kind: kind) }
     return found
   }
 
@@ -172,7 +172,7 @@ struct VariableFiles {
       guard let text = try reader.text(of: path) else { return Mapping() }
       isVaulted = VaultedValues.isEncrypted(text)
       let variables = try VariableFile.read(text, file: path, reader: reader)
-      warnAboutPriority(variables)
+      warnAboutIgnoredGroupPriority(variables)
       rejectMisnamedSOPSFile(variables, path)
       return variables
     } catch {
@@ -186,7 +186,7 @@ struct VariableFiles {
     return Mapping()
   }
 
-  private mutating func warnAboutPriority(_ variables: Mapping) {
+  private mutating func warnAboutIgnoredGroupPriority(_ variables: Mapping) {
     guard let entry = variables.entry("ansible_group_priority") else { return }
     warnings.append(
       Diagnostic(
@@ -204,7 +204,7 @@ struct VariableFiles {
         remedy: "rename it to end with .sops.yaml", at: SourceLocation(file: path)))
   }
 
-  private mutating func warnUnused(_ count: Int, in root: String, kind: String) {
+  private mutating func warnAboutUnmatchedFiles(_ count: Int, in root: String, kind: String) {
     let word = kind == "group_vars" ? "group" : "host"
     warnings.append(
       Diagnostic(
@@ -215,7 +215,7 @@ struct VariableFiles {
         severity: .warning))
   }
 
-  private mutating func warnUnused(
+  private mutating func warnAboutUnmatchedFiles(
     _ path: String, owner: String, kind: String, known: [String]
   ) {
     let word = kind == "group_vars" ? "group" : "host"

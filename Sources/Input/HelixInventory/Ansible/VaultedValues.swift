@@ -39,7 +39,7 @@ package final class VaultedValues: SecretStore {
         return unknown
       }
       var variables = withSecretReferences(document, .vaulted(file: file)).mapping ?? Mapping()
-      // Connection variables other than the address, user and passwords stay plaintext.
+      // Only the address, user and passwords can be secret connection variables. Keep the others as plaintext.
       for var entry in document.mapping?.entries ?? []
       where ConnectionVariables.nonSecret.contains(entry.key) {
         entry.keyLocation = document.location

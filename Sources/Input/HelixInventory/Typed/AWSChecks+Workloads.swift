@@ -58,7 +58,7 @@ extension AWSDocument {
   }
 
   /// Reports keys that the target's platform would ignore.
-  static func misplacedKeys(_ target: Fields) -> [Diagnostic] {
+  static func ignoredKeyProblems(_ target: Fields) -> [Diagnostic] {
     guard let platform = target.text("platform").flatMap({ AWSSpec.Platform(rawValue: $0.value) })
     else { return [] }
     let keys =
@@ -153,7 +153,7 @@ extension AWSDocument {
       return parts.count < 6 || parts[0] != "arn" || !["ssm", "secretsmanager"].contains(parts[2])
         || parts.joined().contains(where: "*?".contains)
     }
-    // Report errors at the service instead of the variable, because the variable's line may contain a secret.
+    // Use the service's source location for these errors, because the variable's own line may contain a secret.
     return invalid.map {
       Diagnostic(
         "invalid variable \"\($0.key)\"",

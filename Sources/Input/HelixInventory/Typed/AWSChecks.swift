@@ -6,12 +6,12 @@ extension AWSDocument {
     guard let top = Fields(document) else { return [] }
     return accountProblems(top)
       + top.networkProblems(because: "AWS security groups require a prefix length")
-      + top.texts("buckets").filter { !$0.value.isBucket }.map(invalidBucketName)
+      + top.texts("buckets").filter { !$0.value.isBucket }.map(invalidBucketNameError)
       + top.mappingOrEmpty("targets").entries.flatMap { entry -> [Diagnostic] in
         guard let fields = Fields(entry.value) else { return [] }
         return nameAndRegionProblems(fields, of: entry, in: top)
           + platformProblems(fields, of: entry)
-          + bucketProblems(fields) + restoreProblems(fields) + misplacedKeys(fields)
+          + bucketProblems(fields) + restoreProblems(fields) + ignoredKeyProblems(fields)
           + autoscaleProblems(fields) + storageClassProblems(fields) + serviceProblems(fields)
       }
   }
@@ -135,10 +135,10 @@ extension AWSDocument {
 
   private static func bucketProblems(_ target: Fields) -> [Diagnostic] {
     ["snapshot-bucket", "velero-bucket"].compactMap { target.text($0) }
-      .filter { !$0.value.isBucket }.map(invalidBucketName)
+      .filter { !$0.value.isBucket }.map(invalidBucketNameError)
   }
 
-  private static func invalidBucketName(_ name: Located<String>) -> Diagnostic {
+  private static func invalidBucketNameError(_ name: Located<String>) -> Diagnostic {
     Diagnostic(
       "invalid S3 bucket name \"\(name.value)\"",
       reason: "a bucket name must consist of 3 to 63 lower-case letters, digits, dots and dashes",

@@ -116,7 +116,8 @@ struct ConfigChecks {
       remedy: nearest.map { "did you mean \"\($0)\"?" }
         ?? "see \"k3s server --help\"; write flags without the leading dashes",
       at: entry.keyLocation, severity: isNewer ? .warning : .error)
-    // Only warn if the k3s version is newer than the `K3sFlags` table, because the flag may be new.
+    // Report a warning instead of an error if the k3s version is newer than the `K3sFlags` table, because the flag may
+    // be new.
     if isNewer { warnings.append(diagnostic) } else { problems.append(diagnostic) }
   }
 

@@ -14,7 +14,9 @@ struct NetworkChecks {
   ]
 
   private let k3s: Fields
-  /// The `k3s_config` of one server, which is sufficient because all servers use the same networks.
+  /// The `k3s_config` of one server.
+  ///
+  /// One server is sufficient, because all servers use the same networks.
   private let serverOverrides: Mapping?
   private let nodes: [Host]
   private(set) var problems: [Diagnostic] = []
@@ -86,8 +88,8 @@ struct NetworkChecks {
           "\(pod.name) is \(ipFamilyNames(pods)), but \(service.name) is \(ipFamilyNames(services))",
           reason: reason, remedy: "give both the same IP families in the same order", at: place))
     } else if pods.count > 1 || services.count > 1 {
-      // The unset network defaults to the node's single IP family. Only warn, because config.yaml.d may set the
-      // network.
+      // The unset network defaults to the node's single IP family. This mismatch is only a warning, because
+      // config.yaml.d may set the network.
       let (dual, unset) = pod.location == nil ? (service, pod) : (pod, service)
       warnings.append(
         Diagnostic(
@@ -130,8 +132,8 @@ struct NetworkChecks {
       guard !services.isEmpty, !services.contains(where: { $0.range.contains(address) }) else {
         continue
       }
-      // Only warn if another resolver, such as NodeLocal DNSCache, may be in use. Kubelets accept any resolver, but
-      // the packaged CoreDNS needs a Service IP.
+      // Report a warning instead of an error if another resolver, such as NodeLocal DNSCache, may be in use. Kubelets
+      // accept any resolver, but the packaged CoreDNS needs a Service IP.
       report(
         asWarning: settingContains("coredns", in: "disable") || text.value.hasPrefix("169.254."),
         Diagnostic(

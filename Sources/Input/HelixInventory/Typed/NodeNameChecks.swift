@@ -2,15 +2,15 @@ internal import HelixModel
 
 /// Checks that every node has a valid name, and that no host name or node name refers to two hosts.
 ///
-/// Names must be unambiguous, because commands accept both host names and node names. A lost server is also removed by
-/// its node name.
+/// Names must be unambiguous, because commands accept both host names and node names, and because a permanently lost
+/// server is removed by its node name.
 enum NodeNameChecks {
   static func problems(of nodes: [Host], _ configs: [HostName: Mapping]) -> [Diagnostic] {
     var problems: [Diagnostic] = []
     var owners: [String: HostName] = [:]
     for host in nodes {
       let declared = configs[host.name]?["node-name"]
-      if let problem = invalidName(of: host, declared) { problems.append(problem) }
+      if let problem = invalidNodeNameError(of: host, declared) { problems.append(problem) }
       var names = [(host.name.rawValue, host.location)]
       if let declared, let name = declared.scalarText { names.append((name, declared.location)) }
       for (name, location) in names {
@@ -27,7 +27,7 @@ enum NodeNameChecks {
     return problems
   }
 
-  private static func invalidName(of host: Host, _ declared: YAMLNode?) -> Diagnostic? {
+  private static func invalidNodeNameError(of host: Host, _ declared: YAMLNode?) -> Diagnostic? {
     let hostName = host.name.rawValue
     guard let declared else {
       guard !DNSName.isSubdomain(hostName.lowercased()) else { return nil }

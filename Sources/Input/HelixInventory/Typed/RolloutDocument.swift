@@ -146,10 +146,10 @@ enum RolloutDocument {
     }
     let checks = top.fields("rollout").map { commandNodes($0, "checks") } ?? []
     return problems(hooks, of: "hook", in: hosts) + problems(checks, of: "check", in: hosts)
-      + checks.prefix(1).compactMap { checkWithoutWatch($0, top) }
+      + checks.prefix(1).compactMap { zeroWatchPeriodError($0, top) }
   }
 
-  private static func checkWithoutWatch(_ check: YAMLNode, _ top: Fields) -> Diagnostic? {
+  private static func zeroWatchPeriodError(_ check: YAMLNode, _ top: Fields) -> Diagnostic? {
     guard top.fields("rollout")?.seconds("watch") == 0 else { return nil }
     return Diagnostic(
       "rollout.checks would never run", reason: "checks run during the canary watch, which is 0s",

@@ -1,6 +1,6 @@
 internal import HelixModel
 
-/// The structure of a typed document, used both to validate it and to generate its JSON Schema.
+/// The structure of cluster.yaml, linode.yaml or aws.yaml, used to validate the file and to generate its JSON Schema.
 package indirect enum Schema: Sendable {
   /// Any scalar, read as a string; `example` appears in error messages.
   case text(example: String)
@@ -124,7 +124,7 @@ extension Value {
   }
 }
 
-/// The JSON Schemas of the typed documents, for editors and for `helix-infra schema`.
+/// The JSON Schemas of cluster.yaml, linode.yaml and aws.yaml, for editors and for `helix-infra schema`.
 package enum DocumentSchemas {
   /// The files that have a schema.
   package static let files = ["cluster.yaml", "linode.yaml", "aws.yaml"]

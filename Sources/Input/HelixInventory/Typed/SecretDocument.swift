@@ -49,8 +49,8 @@ struct SecretDocument {
     let commands =
       origin == .kustomization
       ? "" : ": helix-infra secrets decrypt -i \(file) && helix-infra secrets encrypt -i \(file)"
-    // Suggest a separate rule. Adding `encrypted_regex` to a shared rule would leave other files, such as the cluster
-    // token, unencrypted.
+    // Suggest a separate SOPS creation rule. Adding `encrypted_regex` to a shared rule would leave other files, such as
+    // the cluster token, unencrypted.
     throw Diagnostic(
       "the kind, type or metadata of this object is encrypted",
       reason: "only the values of a Secret may be encrypted, which takes a separate creation rule"
@@ -114,7 +114,7 @@ struct SecretDocument {
             reason: "\"\(entry.key)\" is \(entry.value.value.typeName)",
             remedy: "write it as a block scalar, with | after the key", at: location)
         }
-        // SOPS does not encrypt empty values.
+        // Accept an empty plaintext value, because SOPS does not encrypt empty values.
         if text.isEmpty {
           values[entry.key] = TemplateText("")
           continue

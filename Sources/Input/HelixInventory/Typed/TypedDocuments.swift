@@ -2,7 +2,7 @@ internal import HelixModel
 import HelixSpec
 internal import HelixYAML
 
-/// Reads the typed files of an inventory directory: cluster.yaml, linode.yaml and aws.yaml.
+/// Reads the files that have a schema (the "typed files"): cluster.yaml, linode.yaml and aws.yaml.
 struct TypedDocuments {
   static let names = ["aws.yaml", "cluster.yaml", "linode.yaml"]
 
@@ -21,7 +21,7 @@ struct TypedDocuments {
 
   /// Parses the typed files into an inventory whose hosts are already loaded.
   mutating func read(names: [String], into inventory: inout Inventory, checkingHosts: Bool) {
-    checkNames(names, &inventory)
+    checkFileNames(names, &inventory)
     inventory.warnings += ignoredDocumentWarnings
     let overrides = clusterOverrides(inventory.hosts)
     let variables = SharedVariables(inventory, folder: folder, extraVariables: extraVariables)
@@ -161,7 +161,7 @@ struct TypedDocuments {
   }
 
   /// Reports misspelt file names, which would otherwise be ignored silently.
-  private mutating func checkNames(_ found: [String], _ inventory: inout Inventory) {
+  private mutating func checkFileNames(_ found: [String], _ inventory: inout Inventory) {
     let read = inventory.hostsFiles.filter { $0.hasPrefix("\(folder)/") }.map {
       String($0.dropFirst(folder.count + 1))
     }

@@ -27,7 +27,7 @@ struct UpgradeChecks {
       check(plan)
       if role == "servers" {
         checkConcurrency(plan)
-        refusePrepare(plan)
+        rejectServerPrepareKey(plan)
       }
     }
   }
@@ -83,7 +83,7 @@ struct UpgradeChecks {
             remedy: "remove it, or set a newer k3s.version", at: tag.location))
         continue
       }
-      checkStep(from: before?.value, to: Located(version, at: tag.location))
+      checkVersionStep(from: before?.value, to: Located(version, at: tag.location))
       before = Located(version, at: tag.location)
     }
     guard let before, let targetVersion else { return }
@@ -92,7 +92,7 @@ struct UpgradeChecks {
     }
   }
 
-  private mutating func checkStep(from before: K3sVersion?, to stop: Located<K3sVersion>) {
+  private mutating func checkVersionStep(from before: K3sVersion?, to stop: Located<K3sVersion>) {
     guard let before else { return }
     if stop.value <= before {
       problems.append(
@@ -134,7 +134,7 @@ struct UpgradeChecks {
   }
 
   /// Rejects `prepare` for servers, because a server's upgrade Job would wait for itself.
-  private mutating func refusePrepare(_ plan: Fields) {
+  private mutating func rejectServerPrepareKey(_ plan: Fields) {
     guard !usesSSHStrategy, let entry = plan.entry("prepare") else { return }
     problems.append(
       Diagnostic(

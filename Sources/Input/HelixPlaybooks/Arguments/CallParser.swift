@@ -5,7 +5,7 @@ internal import HelixTemplates
 /// Checks a module's arguments against its parameters.
 struct CallParser {
   /// The argument that passes a source file's contents to resource types.
-  static let contentName = "content"
+  static let contentArgumentName = "content"
 
   private let module: ModuleSpec
   private let entry: Mapping.Entry
@@ -38,7 +38,7 @@ struct CallParser {
         continue
       }
       if let first = taken[parameter.name] {
-        problems.add(duplicateArgument(entry, first, parameter))
+        problems.add(duplicateArgumentError(entry, first, parameter))
         isValid = false
         continue
       }
@@ -62,7 +62,7 @@ struct CallParser {
     guard var own = arguments(in: entry) else { return nil }
     guard let args else { return own }
     guard let more = args.value.mapping else {
-      problems.add(KeywordReader.wrongType(of: "args", args.value, wanted: "a mapping"))
+      problems.add(KeywordReader.wrongTypeError(of: "args", args.value, wanted: "a mapping"))
       return nil
     }
     let known = Set(own.map(\.key))
@@ -79,7 +79,7 @@ struct CallParser {
       return problems.catchingAll { () throws(Diagnostics) in try freeForm.entries() }
     default:
       problems.add(
-        KeywordReader.wrongType(of: entry.key, entry.value, wanted: "a mapping of arguments"))
+        KeywordReader.wrongTypeError(of: entry.key, entry.value, wanted: "a mapping of arguments"))
       return nil
     }
   }
@@ -129,7 +129,7 @@ struct CallParser {
   private func fileContent(_ entry: Mapping.Entry, rendered: Bool) -> ModuleCall.Content? {
     let place = entry.value.location
     guard let path = entry.value.text else {
-      problems.add(KeywordReader.wrongType(of: entry.key, entry.value, wanted: "a path"))
+      problems.add(KeywordReader.wrongTypeError(of: entry.key, entry.value, wanted: "a path"))
       return nil
     }
     guard rendered else {
@@ -156,18 +156,18 @@ struct CallParser {
     let sourceFile = module.parameters.first { parameter in
       if case .sourceFile = parameter.type { true } else { false }
     }
-    guard let sourceFile, module.parameters.contains(where: { $0.name == Self.contentName }) else {
+    guard let sourceFile, module.parameters.contains(where: { $0.name == Self.contentArgumentName }) else {
       return isValid
     }
     return checkContent(taken, orFile: sourceFile.name) && isValid
   }
 
   private func checkContent(_ taken: [String: Mapping.Entry], orFile file: String) -> Bool {
-    switch (taken[Self.contentName], taken[file]) {
+    switch (taken[Self.contentArgumentName], taken[file]) {
     case (nil, nil):
       problems.add(
         Diagnostic(
-          "\"\(entry.key)\" requires the argument \"\(Self.contentName)\" or \"\(file)\"",
+          "\"\(entry.key)\" requires the argument \"\(Self.contentArgumentName)\" or \"\(file)\"",
           remedy: "add one of them", at: entry.keyLocation))
       return false
     case (let content?, let source?):
@@ -177,7 +177,7 @@ struct CallParser {
       }
       problems.add(
         Diagnostic(
-          "\"\(Self.contentName)\" and \"\(file)\" are mutually exclusive",
+          "\"\(Self.contentArgumentName)\" and \"\(file)\" are mutually exclusive",
           remedy: "remove one of them", at: max(content.keyLocation, source.keyLocation)
         ).delegated(mayOmitOne ? .always : .never))
       return false
@@ -185,7 +185,7 @@ struct CallParser {
     }
   }
 
-  private func duplicateArgument(
+  private func duplicateArgumentError(
     _ entry: Mapping.Entry, _ first: Mapping.Entry, _ parameter: ModuleSpec.Parameter
   ) -> Diagnostic {
     let other = first.key == entry.key ? "it" : "its alias \"\(first.key)\""

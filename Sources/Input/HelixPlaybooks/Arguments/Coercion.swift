@@ -26,7 +26,7 @@ struct Coercion {
     guard !isOmitted(node) else { return nil }
     try Self.rejectNestedOmit(in: node.value, at: node.location)
     if let name = node.value.secrets.first {
-      guard parameter.mayHoldSecrets else { throw secretNotAllowed(name, at: node.location) }
+      guard parameter.mayHoldSecrets else { throw secretNotAllowedError(name, at: node.location) }
       if case .sensitive = node.value { return node }
     }
     var node = node
@@ -57,7 +57,7 @@ struct Coercion {
       return json
     case .bool:
       guard let flag = Self.boolean(node.value) else {
-        let error = typeMismatch(node, wanted: "true or false")
+        let error = typeMismatchError(node, wanted: "true or false")
         throw node.value == .null ? error.delegated() : error
       }
       return .bool(flag)
@@ -65,7 +65,7 @@ struct Coercion {
     case .mode: return .text(try FileMode.text(of: node, named: parameter.name))
     case .list: return .list(try list(of: node))
     case .mapping:
-      guard node.mapping != nil else { throw typeMismatch(node, wanted: "a mapping") }
+      guard node.mapping != nil else { throw typeMismatchError(node, wanted: "a mapping") }
       return node.value
     case .any: return node.value
     }
@@ -93,7 +93,7 @@ struct Coercion {
         "\"\(node.sourceText ?? "")\" would be converted to \"\(text)\"",
         reason: "YAML reads it as a boolean, but \"\(parameter.name)\" must be a string",
         remedy: "quote the value", at: node.location)
-    default: throw typeMismatch(node, wanted: "a string")
+    default: throw typeMismatchError(node, wanted: "a string")
     }
   }
 
@@ -124,7 +124,7 @@ struct Coercion {
       if let number = Int(text.hasSuffix(".0") ? String(text.dropLast(2)) : text) { return number }
     default: break
     }
-    throw typeMismatch(node, wanted: "an integer")
+    throw typeMismatchError(node, wanted: "an integer")
   }
 
   private func list(of node: YAMLNode) throws(Diagnostic) -> [YAMLNode] {
@@ -132,7 +132,7 @@ struct Coercion {
     case .list(let nodes):
       return try nodes.map { element throws(Diagnostic) in
         guard element.list == nil, element.mapping == nil, element.value != .null else {
-          throw typeMismatch(element, wanted: "a list of strings").delegated()
+          throw typeMismatchError(element, wanted: "a list of strings").delegated()
         }
         return YAMLNode(.text(try text(of: element)), at: element.location)
       }
@@ -140,11 +140,11 @@ struct Coercion {
       return Self.splitAtCommas(text).map { YAMLNode(.text($0), at: node.location) }
     case .integer, .number:
       return [YAMLNode(.text(try self.text(of: node)), at: node.location)]
-    default: throw typeMismatch(node, wanted: "a list")
+    default: throw typeMismatchError(node, wanted: "a list")
     }
   }
 
-  private func secretNotAllowed(_ name: SecretName, at place: SourceLocation) -> Diagnostic {
+  private func secretNotAllowedError(_ name: SecretName, at place: SourceLocation) -> Diagnostic {
     Diagnostic(
       "argument \"\(parameter.name)\" of \"\(module)\" cannot contain the secret \(name.rawValue)",
       reason: "this argument is shown in plans and passed to the host on a command line",
@@ -153,7 +153,7 @@ struct Coercion {
     ).delegated(name.isVaulted ? .always : .never)
   }
 
-  private func typeMismatch(_ node: YAMLNode, wanted: String) -> Diagnostic {
+  private func typeMismatchError(_ node: YAMLNode, wanted: String) -> Diagnostic {
     Diagnostic(
       "argument \"\(parameter.name)\" of \"\(module)\" must be \(wanted)",
       reason: "the value is \(node.text.map { "\"\($0)\"" } ?? node.value.typeName)",

@@ -32,7 +32,7 @@ struct CopySource {
     shared.arguments = Mapping(arguments.entries.filter { $0.key != "directory_mode" })
     if isFolder || destination.hasSuffix("/") {
       // Always set `directory_mode`, so that new parent directories get the task's owner, as in Ansible. The fallback
-      // keeps mkdir's default mode.
+      // value `u+rwx` leaves mkdir's default mode unchanged.
       shared.arguments.set("directory_mode", mode?.value ?? .text("u+rwx"), at: place)
     } else {
       shared.sourceName = items.first?.name

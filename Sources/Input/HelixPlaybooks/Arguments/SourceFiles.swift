@@ -116,7 +116,7 @@ final class SourceFiles {
   ) throws(Diagnostics) -> Template {
     let file: (path: String, text: String)
     do { file = try findFile(path, in: "templates", beside: folder, at: place) } catch {
-      // Delegate the play if the file is readable, because Ansible can render templates that are not valid UTF-8.
+      // If the file is readable but not valid UTF-8, delegate the play, because Ansible can render such templates.
       let isReadable = candidatePaths(path, in: "templates", beside: folder)
         .contains { (try? reader.bytes(of: $0)) != nil }
       throw Diagnostics(isReadable ? error.delegated() : error)

@@ -27,7 +27,7 @@ struct BecomeKeywords {
     let name = "ansible_become_user"
     if let node = try scope.playbookVariable(name, renderer) {
       guard let user = node.text, !user.isEmpty else {
-        throw KeywordReader.wrongType(of: name, node, wanted: "a user name").delegated()
+        throw KeywordReader.wrongTypeError(of: name, node, wanted: "a user name").delegated()
       }
       return user == "root" ? .root : .user(user)
     }
@@ -39,7 +39,7 @@ struct BecomeKeywords {
     let name = "ansible_become"
     if let node = try scope.playbookVariable(name, renderer) {
       guard let flag = Coercion.boolean(node.value) else {
-        throw KeywordReader.wrongType(of: name, node, wanted: "true or false").delegated()
+        throw KeywordReader.wrongTypeError(of: name, node, wanted: "true or false").delegated()
       }
       return flag
     }

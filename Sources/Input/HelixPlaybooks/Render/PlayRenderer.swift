@@ -64,12 +64,12 @@ struct PlayRenderer {
       var patterns: [Located<String>] = []
       for part in node.list ?? [node] {
         guard let text = part.text else {
-          throw KeywordReader.wrongType(of: "hosts", part, wanted: "a host pattern")
+          throw KeywordReader.wrongTypeError(of: "hosts", part, wanted: "a host pattern")
         }
         patterns.append(Located(text, at: part.location))
       }
       guard let pattern = try HostPattern(joining: patterns) else {
-        throw KeywordReader.wrongType(of: "hosts", node, wanted: "a host pattern")
+        throw KeywordReader.wrongTypeError(of: "hosts", node, wanted: "a host pattern")
       }
       do throws(Diagnostic) {
         return (pattern.text.value, try selection.hosts(of: pattern))
@@ -111,7 +111,7 @@ struct PlayRenderer {
     let found = problems.catching { () throws(Diagnostic) in
       let path = try renderer.render(file, in: scope)
       guard let text = path.text else {
-        throw KeywordReader.wrongType(of: "vars_files", path, wanted: "a path")
+        throw KeywordReader.wrongTypeError(of: "vars_files", path, wanted: "a path")
       }
       return try context.sources.findFile(
         text, in: "vars", beside: play.folder, at: path.location)

@@ -64,7 +64,7 @@ struct TaskRenderer {
     let node = try renderer.render(loop.elements, in: scope)
     guard loop.flattens else {
       guard let list = node.list else {
-        throw KeywordReader.wrongType(of: "loop", node, wanted: "a list")
+        throw KeywordReader.wrongTypeError(of: "loop", node, wanted: "a list")
       }
       return list
     }

@@ -94,12 +94,12 @@ package struct FreeForm {
         depth = max(0, depth - 1)
       }
     }
-    if let quote { throw Diagnostics(unclosedQuote(quote.index)) }
+    if let quote { throw Diagnostics(unclosedQuoteError(quote.index)) }
     if let begin = start { words.append(begin..<scalars.count) }
     return words
   }
 
-  private func unclosedQuote(_ quote: Int) -> Diagnostic {
+  private func unclosedQuoteError(_ quote: Int) -> Diagnostic {
     Diagnostic(
       "unclosed quotation mark", remedy: "add the closing quotation mark, or use \(otherForm)",
       at: sourceLocation(quote..<quote + 1))

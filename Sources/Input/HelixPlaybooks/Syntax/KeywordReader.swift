@@ -71,7 +71,7 @@ struct KeywordReader {
   func variables() -> Mapping {
     guard let node = mapping["vars"], node.value != .null else { return Mapping() }
     guard let variables = node.mapping else {
-      problems.add(Self.wrongType(of: "vars", node, wanted: "a mapping of names to values"))
+      problems.add(Self.wrongTypeError(of: "vars", node, wanted: "a mapping of names to values"))
       return Mapping()
     }
     for entry in variables.entries {
@@ -86,7 +86,7 @@ struct KeywordReader {
   func name() -> TemplatedNode? {
     guard let node = mapping["name"], node.value != .null else { return nil }
     guard node.list == nil, node.mapping == nil else {
-      problems.add(Self.wrongType(of: "name", node, wanted: "text"))
+      problems.add(Self.wrongTypeError(of: "name", node, wanted: "text"))
       return nil
     }
     return context.template(node)
@@ -96,11 +96,11 @@ struct KeywordReader {
   func list(_ key: String) -> [YAMLNode] {
     guard let node = mapping[key], node.value != .null else { return [] }
     if let list = node.list { return list }
-    problems.add(Self.wrongType(of: key, node, wanted: "a list"))
+    problems.add(Self.wrongTypeError(of: key, node, wanted: "a list"))
     return []
   }
 
-  static func wrongType(of key: String, _ node: YAMLNode, wanted: String) -> Diagnostic {
+  static func wrongTypeError(of key: String, _ node: YAMLNode, wanted: String) -> Diagnostic {
     Diagnostic(
       "\"\(key)\" must be \(wanted)", reason: "the value is \(node.value.typeName)",
       remedy: "set it to \(wanted)", at: node.location

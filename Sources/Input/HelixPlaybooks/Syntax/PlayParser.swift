@@ -72,7 +72,7 @@ struct PlayParser {
     var files: [TemplatedNode] = []
     for element in node.list ?? [node] {
       guard element.text != nil else {
-        problems.add(KeywordReader.wrongType(of: "vars_files", element, wanted: "a path"))
+        problems.add(KeywordReader.wrongTypeError(of: "vars_files", element, wanted: "a path"))
         continue
       }
       if let file = context.template(element) { files.append(file) }

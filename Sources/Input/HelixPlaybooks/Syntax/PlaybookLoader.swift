@@ -63,7 +63,7 @@ struct PlaybookLoader {
     of path: String, namedAt place: SourceLocation?, inheriting: Inheritance
   ) -> [PlayEntry] {
     guard !importStack.contains(path) else {
-      problems.add(importCycle(path, at: place))
+      problems.add(importCycleError(path, at: place))
       return []
     }
     playbookCount += 1
@@ -148,7 +148,7 @@ struct PlaybookLoader {
       tags: inheriting.tags.union(keywords.tags()),
       variables: keywords.variables().merging(inheriting.variables), condition: condition)
     guard let name = imported.text else {
-      problems.add(KeywordReader.wrongType(of: "import_playbook", imported, wanted: "a path"))
+      problems.add(KeywordReader.wrongTypeError(of: "import_playbook", imported, wanted: "a path"))
       return []
     }
     let target = FilePath.joined(FilePath.folder(of: path), name)
@@ -173,7 +173,7 @@ struct PlaybookLoader {
 
   // MARK: - Messages
 
-  private func importCycle(_ path: String, at place: SourceLocation?) -> Diagnostic {
+  private func importCycleError(_ path: String, at place: SourceLocation?) -> Diagnostic {
     let start = importStack.firstIndex(of: path) ?? 0
     return Diagnostic(
       "the playbook \"\(path)\" imports itself",

@@ -54,7 +54,7 @@ struct TaskParser {
         found.append((entry, module))
       } else if PlaybookKeywords.task.isKeyword(entry.key) {
         guard let problem = PlaybookKeywords.task.problem(with: entry) else { continue }
-        isExplained = isExplained || Self.moduleSubstitutes.contains(entry.key)
+        isExplained = isExplained || Self.keysUsedInsteadOfModule.contains(entry.key)
         problems.add(problem)
       } else {
         unknownKeys.append(entry)
@@ -62,7 +62,7 @@ struct TaskParser {
     }
     for entry in unknownKeys {
       problems.add(
-        found.isEmpty ? unknownModule(entry) : PlaybookKeywords.task.unknownKeyError(entry))
+        found.isEmpty ? unknownModuleError(entry) : PlaybookKeywords.task.unknownKeyError(entry))
     }
     if let second = found.dropFirst().first {
       problems.add(multipleModulesError(found[0].0, second.0))
@@ -77,10 +77,10 @@ struct TaskParser {
     return found.first
   }
 
-  /// Keys that can replace the module in a task.
-  private static let moduleSubstitutes: Set<String> = ["action", "block", "local_action"]
+  /// Keys that a task can use instead of a module name.
+  private static let keysUsedInsteadOfModule: Set<String> = ["action", "block", "local_action"]
 
-  private func unknownModule(_ entry: Mapping.Entry) -> Diagnostic {
+  private func unknownModuleError(_ entry: Mapping.Entry) -> Diagnostic {
     if let short = UnsupportedModules.shortName(of: entry.key) {
       return Diagnostic(
         "the module \"\(entry.key)\" is not supported in native plays",
@@ -92,8 +92,8 @@ struct TaskParser {
     let keys = PlaybookKeywords.task.supportedKeywords.union(
       PlaybookKeywords.task.unsupportedKeywords)
     let nearest = nearestName(to: entry.key, among: modules + keys)
-    // Treat a very close match as a typo. No module in an Ansible collection has a short name that similar to a native
-    // module or a keyword.
+    // Treat a very close match as a typo, because no module in an Ansible collection has a short name that closely
+    // resembles a native module or a keyword.
     let near =
       entry.key.contains(".")
       ? nil
@@ -140,7 +140,7 @@ struct TaskParser {
     }
     guard let elements = context.template(entry.value) else { return nil }
     if entry.key == "loop", elements.isConstant, entry.value.list == nil {
-      problems.add(KeywordReader.wrongType(of: "loop", entry.value, wanted: "a list"))
+      problems.add(KeywordReader.wrongTypeError(of: "loop", entry.value, wanted: "a list"))
       return nil
     }
     return LoopSyntax(
@@ -152,7 +152,7 @@ struct TaskParser {
   private func loopControl() -> Mapping? {
     guard let node = mapping["loop_control"] else { return nil }
     guard let control = node.mapping else {
-      problems.add(KeywordReader.wrongType(of: "loop_control", node, wanted: "a mapping"))
+      problems.add(KeywordReader.wrongTypeError(of: "loop_control", node, wanted: "a mapping"))
       return nil
     }
     for entry in control.entries {
@@ -160,7 +160,7 @@ struct TaskParser {
     }
     if let variable = control["loop_var"], variable.text == nil {
       problems.add(
-        KeywordReader.wrongType(of: "loop_var", variable, wanted: "a variable name"))
+        KeywordReader.wrongTypeError(of: "loop_var", variable, wanted: "a variable name"))
     }
     return control
   }

@@ -44,7 +44,7 @@ package struct AWSSpec: Sendable {
     /// Local commands that must succeed before traffic is switched to the target.
     package var checks: [Located<String>] = []
     package var dns: DNSRecord?
-    /// The Deployments to keep stopped during a drill, as `namespace/name`, in addition to the built-in list.
+    /// The Deployments to keep stopped during a failover drill, as `namespace/name`, in addition to the built-in list.
     package var deploymentsStoppedInDrills: [Located<String>] = []
     /// The restore settings for node-bound volumes; nil if their data is not restored on failover or failback.
     package var restore: Restore?

@@ -26,7 +26,8 @@ package struct Inventory: Sendable {
 
   /// The `k3s.environment` variables for these hosts, or nil if there are none.
   ///
-  /// The value is also nil for failover and drill hosts, because they cannot reach the primary site's proxy.
+  /// The value is also nil for the hosts of a failover or a drill, because the variables may point to a proxy that is
+  /// reachable only from the primary site.
   package var k3sEnvironment: Located<Mapping>? {
     guard let environment = cluster?.k3s.environment, !environment.value.isEmpty,
       hosts.allSatisfy({ $0.variables["helix_place"] == nil })
@@ -69,7 +70,8 @@ package struct Inventory: Sendable {
 
   package func host(_ name: HostName) -> Host? { hosts.first { $0.name == name } }
 
-  /// Returns a diagnostic if an inventory host has the name of the given pseudo-host.
+  /// Returns a diagnostic if an inventory host uses `pseudoHost`, a host name that helix-infra reserves for its own
+  /// use.
   package func nameConflict(
     with pseudoHost: HostName, severity: Diagnostic.Severity = .error
   ) -> Diagnostic? {

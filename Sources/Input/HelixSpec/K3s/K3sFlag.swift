@@ -20,11 +20,11 @@ package struct K3sFlag: Sendable {
   package enum ServerConsistency: Sendable {
     /// Different values are an error.
     case required
-    /// Different values cause only a warning, because released versions of helix-infra accept them.
+    /// Different values cause only a warning, because earlier helix-infra versions accept them.
     case expected
     /// Values may differ between servers.
     ///
-    /// If all servers have the same value, failover targets use that value too.
+    /// If all servers have the same value, that value is also applied to the servers of failover targets.
     case ifEqual
   }
 
@@ -79,7 +79,7 @@ package struct K3sFlag: Sendable {
   package let changesLayout: Bool
   /// Whether this is a hidden k3s flag.
   ///
-  /// Released versions of helix-infra did not import or compare hidden flags.
+  /// Earlier helix-infra versions did not import or compare hidden flags.
   package let isHidden: Bool
   /// The first patch version that supports the flag, for v1.28 and each following minor version.
   ///

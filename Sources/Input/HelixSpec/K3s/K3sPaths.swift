@@ -5,14 +5,15 @@ package enum K3sPaths {
   /// The marker file in which a failover records the name of the active site.
   package static let movedMarker = "/etc/rancher/helix-moved"
   package static let binary = "/usr/local/bin/k3s"
-  /// The history of cluster tokens, kept from the first token rotation onward to decrypt older snapshots.
+  /// The file that lists all cluster tokens since the first token rotation, which are needed to decrypt older
+  /// snapshots.
   package static let tokenHistory = "/var/lib/helix-infra/k3s-tokens"
   /// The hashes of the cluster's successive CAs, oldest first, recorded since its first CA rotation.
   package static let caHashHistory = "/var/lib/helix-infra/k3s-authorities"
-  /// Marks a node whose certificates were rotated.
+  /// The marker file that records a rotation of the node's certificates.
   ///
-  /// File age does not prove a rotation, because an agent rewrites its certificates at every start
-  /// (k3s pkg/agent/config/config.go, `get`).
+  /// The age of the certificate files does not prove a rotation, because an agent rewrites its certificates at every
+  /// start (k3s pkg/agent/config/config.go, `get`).
   package static let certificateRotationMarker = "/run/helix-infra-certificates"
   package static let config = "/etc/rancher/k3s/config.yaml"
   /// The user's drop-in files, which override the config in the order of their names.

@@ -52,7 +52,7 @@ package struct PlaySource: Sendable, Hashable {
   package var number: Int
   /// Whether this position also includes all later plays.
   ///
-  /// This is needed after an import that only Ansible can resolve, because the later plays cannot be counted.
+  /// This is true after an import that only Ansible can resolve, because the indexes of the later plays are unknown.
   package var includesLaterPlays: Bool
 
   package init(playbook: Int, number: Int, includesLaterPlays: Bool = false) {
