@@ -187,7 +187,7 @@ struct ClusterDescriptionTests {
   }
 
   @Test(
-    "imports a join address as the endpoint only if it is valid for all servers",
+    "imports the address that nodes join through as the endpoint only if it is valid for all servers",
     arguments: [
       ("https://[FD00::10]:6443/", "fd00::10", 0),
       ("https://lb.example.org:6443", "lb.example.org", 0),
@@ -279,7 +279,7 @@ struct ClusterDescriptionTests {
   }
 
   @Test(
-    "refuses an unsupported layout",
+    "refuses to import a cluster with an unsupported configuration",
     arguments: [
       ("server", "setting k3s\tdatastore-endpoint\tk3s.service\tsecret"),
       ("server --disable-apiserver", "setting k3s\tdisable-apiserver\tk3s.service\ttrue"),

@@ -18,7 +18,7 @@ struct ImportedValuesTests {
   }
 
   @Test(
-    "imports unusual values unchanged",
+    "imports unusual k3s setting values unchanged",
     arguments: [
       "--cluster-dns=169.254.20.10", "--cluster-dns=192.0.2.53 --disable=coredns",
       "--flannel-backend=ipsec --flannel-conf=/etc/flannel.json",
@@ -59,7 +59,7 @@ struct ImportedValuesTests {
     #expect(!result.clusterFile.contains("config:"))
   }
 
-  @Test("does not import a null, which k3s reads as an empty value")
+  @Test("does not import a null setting, which k3s reads as an empty value")
   func nullValues() throws {
     let config =
       "flannel-iface: null\ndatastore-endpoint: ~\ndisable: [traefik, null]\netcd-s3-folder: 'null'"

@@ -73,7 +73,7 @@ struct JoinScriptTests {
   }
 
   @Test(
-    "keeps the compacted scripts valid and within their size limit")
+    "keeps the minified user data scripts valid and within their size limit")
   func scriptsFitSizeLimit() throws {
     let scripts =
       [NodeScripts.kill, MetadataRules.text].map(JoinScript.compact) + [

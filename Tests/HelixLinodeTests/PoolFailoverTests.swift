@@ -60,7 +60,7 @@ struct PoolFailoverTests {
     #expect(desired.requiredFacts["linode"] == nil)
   }
 
-  @Test("refuses the deletion if Linode's API or the cluster is unreachable")
+  @Test("refuses to delete pool machines if Linode's API or the cluster is unreachable")
   func refusesDeletionIfUnreachable() throws {
     let cases = [
       try PoolPlanCase(deletionConfig, "linode silent"),
@@ -72,7 +72,7 @@ struct PoolFailoverTests {
     }
   }
 
-  @Test("never deletes machines in a drill")
+  @Test("never deletes pool machines in a failover drill")
   func refusesDeletionInDrill() throws {
     let pools = try PoolPlanCase("place home", "delete-pool-machines", "machine 101 burst-1 600")
     let error = #expect(throws: Diagnostics.self) { try pools.makePlan() }
@@ -94,7 +94,7 @@ struct PoolFailoverTests {
     #expect(plan.graph.steps.filter { $0.after.isEmpty }.map(\.id.name) == ["confirm"])
   }
 
-  @Test("keeps a Ready node that has no Linode instance, unless the servers just started")
+  @Test("does not delete a Ready node that has no Linode instance, unless the servers have just started")
   func runningNodes() throws {
     let plan = try PoolPlanCase(readyNode).makePlan(uptime: 3600)
     #expect(plan.graph.steps.isEmpty)

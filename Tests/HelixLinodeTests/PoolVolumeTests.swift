@@ -5,7 +5,9 @@ import Testing
 
 @Suite("local volumes on pool machines")
 struct PoolVolumeTests {
-  /// Plans a pool whose machine burst-1 has a claim; `machines` are the templates of burst-1, burst-2 and so on.
+  /// Plans a pool in which the machine burst-1 stores the data of a PVC.
+  ///
+  /// `machines` lists the template that each machine was created from, starting with burst-1.
   private func plan(
     _ machines: [String], _ lines: String..., isUnattended: Bool = false,
     volumes: String = ListedVolume.answer([ListedVolume("shop/db", on: "burst-1", backupAge: 600)])
@@ -32,7 +34,7 @@ struct PoolVolumeTests {
 
   private let deleted = "its data on burst-1 is deleted; newest backup 10 min ago"
 
-  @Test("an approved replacement includes the machines with claims, and names the claims")
+  @Test("an approved plan also replaces machines that store PVC data, and lists the PVCs")
   func approvedReplacement() throws {
     let plan = try plan(["old", "old"], "pool burst 1 5")
     #expect(
@@ -45,7 +47,7 @@ struct PoolVolumeTests {
         "linode/pool-with-volumes:burst#size", after: "linode/pool:burst#remove-burst-2"))
   }
 
-  @Test("--auto-approve defers a machine with a claim, and does not create its replacement")
+  @Test("--auto-approve defers replacing a machine that stores PVC data, and creates no new machine for it")
   func unattendedReplacement() throws {
     let first = try plan(["old", "old"], "pool burst 1 5", isUnattended: true)
     #expect(machineSteps(first) == ["create burst-3", "remove burst-2"])
@@ -66,7 +68,7 @@ struct PoolVolumeTests {
       plan.pendingChanges.flatMap(\.fields).contains { $0.note?.hasPrefix("unknown") == true })
   }
 
-  @Test("a shrinking pool keeps the machines with claims")
+  @Test("scaling a pool down prefers to keep the machines that store PVC data")
   func shrinking() throws {
     let volumes = ListedVolume.answer([ListedVolume("shop/db", on: "burst-2")])
     let plan = try plan(["current", "current"], "pool burst 1 1", volumes: volumes)
@@ -74,7 +76,7 @@ struct PoolVolumeTests {
   }
 
   @Test(
-    "every other deletion of a machine names its claims",
+    "lists the affected PVCs when scaling to zero, removing a pool or deleting all pool machines",
     arguments: [
       "pool burst 0 1\nscale burst 0", "pool other 0 0", "pool burst 1 1\ndelete-pool-machines",
     ])

@@ -29,7 +29,7 @@ struct AgeSecretTests {
     try encrypt("a.yaml", for: [alice, bob])
   }
 
-  @Test("installs only the project's keys, and keeps them when another operator applies")
+  @Test("installs only the project's age keys, and keeps them when another user runs apply")
   func twoOperators() throws {
     let created = try apply(.keep, as: [unrelatedKeyPair, alice])
     #expect(
@@ -50,7 +50,7 @@ struct AgeSecretTests {
     #expect(try apply(.replace, as: [bob], projectKey: absent) == refusal)
   }
 
-  @Test("apply warns about an unrelated key, and bootstrap removes it")
+  @Test("apply warns about an installed age key that the project does not use, and bootstrap removes it")
   func unrelatedKey() throws {
     try installKeys(
       [alice, unrelatedKeyPair].map { "# public key: \($0.recipient)\n\(privateKeyText($0))\n" }
@@ -80,7 +80,7 @@ struct AgeSecretTests {
     #expect(try installedKeys() == [privateKeyText(alice)])
   }
 
-  @Test("rotates keys, but refuses to remove a key that is still needed")
+  @Test("rotates age keys, but refuses to remove a key that is still needed to decrypt a file")
   func rotation() throws {
     try encrypt("b.yaml", for: [alice])
     try installKeys(privateKeyText(alice))

@@ -6,7 +6,7 @@ import HelixSpec
 @testable import ResourceTestSupport
 import Testing
 
-@Suite("the advice for an immutable field")
+@Suite("the suggested fix for a change to an immutable field")
 struct ApplyFailureTests {
   @Test(
     "suggests a delete command, and warns if the deletion can lose data",

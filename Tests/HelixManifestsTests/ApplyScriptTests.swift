@@ -47,7 +47,7 @@ struct ApplyScriptTests {
     #expect(kubectl.calls.count == 1)
   }
 
-  @Test("marks a chart as unmanaged before its phase is recorded as ready")
+  @Test("annotates a HelmChart as unmanaged by helm-controller before recording its phase as ready")
   func unmanagedChart() throws {
     let objects = try ["helm.cattle.io/v1 HelmChart", "v1 Pod"].map { try WaitCase.manifest($0) }
     try kubectl.answer("get", "found")

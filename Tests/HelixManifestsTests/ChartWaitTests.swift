@@ -28,7 +28,7 @@ struct ChartWaitTests {
   }
 
   @Test(
-    "ignores an install Job from before the chart changed",
+    "ignores an install Job that was created before the HelmChart changed",
     arguments: [
       (["created": timeBeforeApply, "complete": "True"], "waiting"),
       (["created": timeBeforeApply, "failed": "True"], "waiting"),
@@ -57,7 +57,7 @@ struct ChartWaitTests {
     #expect(try cluster.outcome(of: updateInstructions(fields)).state == expected)
   }
 
-  @Test("reports a controller that does not create or replace the Job")
+  @Test("reports when helm-controller does not create or replace the install Job")
   func reportsInactiveController() throws {
     #expect(
       try cluster.diagnose(updateInstructions()).finding?.knownError.cause.contains(

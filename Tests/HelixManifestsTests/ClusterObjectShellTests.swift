@@ -85,7 +85,7 @@ struct ClusterObjectShellTests {
     #expect(message == "error: Apply failed\n- .data.a")
   }
 
-  @Test("manual changes are reverted", arguments: shells)
+  @Test("reverts manual changes to an object", arguments: shells)
   func manualChanges(shell: String) throws {
     let kubectl = try #require(kubectl)
     let refusal = """
@@ -108,7 +108,7 @@ struct ClusterObjectShellTests {
       Issue.record("\(answer)")
       return
     }
-    #expect(LiveObject.revertedCommands(on: live, after: after) == ["kubectl-scale"])
+    #expect(LiveObject.revertedKubectlCommands(on: live, after: after) == ["kubectl-scale"])
     try kubectl.answer("apply", "", failing: refusal)
     let script =
       "helix_manifest() { echo '{}'; }\nhelix_force=\n\(ScriptLibrary.kubectl)\n\(ScriptLibrary.serverSideApply)\nhelix_apply"
@@ -153,7 +153,7 @@ struct ClusterObjectShellTests {
     #expect(try kubectl.ask(LiveObject.fact(object)) == .absent(.kind))
   }
 
-  @Test("a stopped server is not queried")
+  @Test("does not query a stopped server for an object")
   func stoppedServer() throws {
     let kubectl = try #require(kubectl)
     let object = try object(specialCharacterManifest)
@@ -348,7 +348,7 @@ struct ClusterObjectShellTests {
   }
 
   @Test(
-    "skips the wait if an object has no automatic rollout or opts out",
+    "does not wait for an object that has no automatic rollout or has waiting disabled",
     arguments: [
       #"{"apiVersion":"apps/v1","kind":"DaemonSet","metadata":{"name":"a"},"spec":{"updateStrategy":{"type":"OnDelete"}}}"#,
       #"{"apiVersion":"batch/v1","kind":"Job","metadata":{"name":"a"},"spec":{"suspend":true}}"#,

@@ -50,7 +50,7 @@ struct HandedOverObjectsTests {
   }
 
   @Test(
-    "does not compare a handed-over object with its manifest",
+    "does not compare an object with its manifest after another manager takes ownership",
     arguments: [
       // An earlier run handed the chart over. The handover stays in effect after the phases are removed.
       ("same", "left \(chartEntryKey)\n", [[String]]()),
@@ -75,7 +75,7 @@ struct HandedOverObjectsTests {
     #expect(reasons[Self.chartAddress] == "object differs from the manifest")
   }
 
-  @Test("hands over an object added to an apply-once phase that was already ready")
+  @Test("creates and then stops managing an object added to a completed apply-once phase")
   func addedToReadyPhase() throws {
     let reasons = try reasons(
       object: "absent", phases: "ready network\n", phase: [["network", "1", "once"]])
@@ -85,7 +85,7 @@ struct HandedOverObjectsTests {
     )
   }
 
-  @Test("does not prune a handed-over object when its manifest and phase are removed")
+  @Test("does not prune an object handed over to another manager, even if its manifest and phase are removed")
   func doesNotPruneHandedOverObject() throws {
     let applied =
       "entry \(Self.chartEntryKey) helm.cattle.io/v1 HelmChart kube-system cilium\nstale \(Self.chartEntryKey) ours\n"

@@ -156,7 +156,7 @@ struct ManifestSecretTests {
     #expect(try kubectl.perform("{\n\(script)\n} </dev/null").status == 0)
   }
 
-  @Test("defers a Secret that cannot be decrypted, unless it was handed over")
+  @Test("defers a Secret that cannot be decrypted, unless it was handed over to another manager")
   func missingKey() throws {
     var cluster = try cluster()
     let plan = try makePlan(cluster, fingerprints: FailingFingerprinter())
@@ -169,7 +169,7 @@ struct ManifestSecretTests {
     }
   }
 
-  @Test("overwrites another program's value only if forced", arguments: ["data", "stringData"])
+  @Test("overwrites another program's Secret value only if forced", arguments: ["data", "stringData"])
   func conflict(field: String) throws {
     var cluster = try cluster()
     let secret = liveSecretOutput("operator", value: "other", fields: #""f:\#(field)":{"f:a":{}}"#)
@@ -190,7 +190,7 @@ struct ManifestSecretTests {
   }
 
   @Test(
-    "prunes a Secret and its namespace, unless the Secret moved to bootstrap or was handed over")
+    "prunes a Secret and its namespace, unless the Secret moved to secrets.bootstrap or another manager")
   func pruning() throws {
     var cluster = try cluster()
     let secret = try #require(cluster.objects?.first?.secret)

@@ -4,7 +4,7 @@ import HelixModel
 @testable import ResourceTestSupport
 import Testing
 
-@Suite("claims that are deleted with a pruned object")
+@Suite("PVCs that are deleted with a pruned object")
 struct PruningLossesTests {
   private static let volumes = ListedVolume.answer([
     ListedVolume("shop/plain"),
@@ -25,7 +25,7 @@ struct PruningLossesTests {
   ])
 
   @Test(
-    "finds a claim through its owner, its release, its Kustomization or its storage",
+    "finds the PVCs affected by pruning their owner, Helm release, Kustomization or storage provider",
     arguments: [
       ("v1 PersistentVolumeClaim shop plain", ["deletes plain"]),
       ("v1 PersistentVolumeClaim blog plain", []),

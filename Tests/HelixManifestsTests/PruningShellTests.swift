@@ -78,7 +78,7 @@ struct PruningShellTests {
     #expect(try kubectl.perform(script, in: shell).output == "unknown\n")
   }
 
-  @Test("accepts an empty record, but fails if the server is stopped or unreachable")
+  @Test("reading the tracking ConfigMap succeeds if it is empty, and fails if the server is down")
   func emptyRecord() throws {
     let kubectl = try #require(kubectl)
     let fact = AppliedObjects.fact(wanted: [])
@@ -106,7 +106,7 @@ struct PruningShellTests {
     #expect(try other.perform(scripts[0]).status == 1)
   }
 
-  @Test("removes only the deleted object's key from the record")
+  @Test("removes only the deleted object's key from the tracking ConfigMap")
   func removesRecordEntry() throws {
     let kubectl = try #require(kubectl)
     _ = try kubectl.perform(

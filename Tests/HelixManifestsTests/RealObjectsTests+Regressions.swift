@@ -26,7 +26,7 @@ extension RealObjectsTests {
       try api.kubectl("get configmap web -o jsonpath={.data}") == #"{"a":"2","precious":"1"}"#)
   }
 
-  @Test("completes an adoption that left kubectl as a co-owner", arguments: RealAPI.versions)
+  @Test("removes kubectl as a field co-owner after an incomplete adoption", arguments: RealAPI.versions)
   func interruptedAdoption(version: String) throws {
     let api = try RealAPI(version)
     let both = Self.workload("StatefulSet", "db", container: #""args":["a"],"#)
@@ -220,7 +220,7 @@ extension RealObjectsTests {
   }
 
   @Test(
-    "an aggregated ClusterRole with empty rules converges", .long,
+    "the next plan is empty after applying an aggregated ClusterRole with empty rules", .long,
     arguments: RealAPI.versions)
   func aggregatedRole(version: String) throws {
     let api = try RealAPI(version)

@@ -76,7 +76,7 @@ struct RolloutWaitTests {
     #expect(try !cluster.host.calls.contains { $0.contains(#""done."#) })
   }
 
-  @Test("includes completed Jobs in the fact summary of a saved plan")
+  @Test("includes completed Jobs in the state that is used to detect a stale saved plan")
   func summary() {
     #expect(
       PhaseRecord.fact.summary(PhaseRecord(ready: ["a"], handedOverKeys: ["b"]))
@@ -84,7 +84,7 @@ struct RolloutWaitTests {
     #expect(PhaseRecord.fact.summary(PhaseRecord(completedJobs: ["job 1"])) == "done job 1")
   }
 
-  @Test("an unready phase waits for an unfinished rollout from an earlier run")
+  @Test("a manifest phase that is not ready yet waits for a rollout started by an earlier run")
   func unfinishedRollout() throws {
     let steps = try WaitCase.steps(
       try WaitCase.manifest("apps/v1 Deployment"), live: "same\nunfinished\nno pod is available")

@@ -31,7 +31,7 @@ struct FirewallTests {
   }
 
   @Test(
-    "refuses a new node only if its firewall definitely blocks a required port",
+    "refuses to install a node only if its firewall definitely blocks a required port",
     arguments: [
       ("ufw-default", ["refused: ufw on master-1 blocks \(everyPort) from master-2, worker-1"]),
       (
@@ -76,14 +76,14 @@ struct FirewallTests {
     #expect(try plan("fixed").preflight == [])
   }
 
-  @Test("the fix uses the firewalld zone that matches the traffic")
+  @Test("the suggested fix uses the firewalld zone that handles the blocked traffic")
   func fixUsesMatchingZone() throws {
     #expect(
       try scenario(Self.nodes, "firewalld-zones").plan().preflightRemedy.contains(
         "--zone=internal "))
   }
 
-  @Test("the fix uses a subnet instead of addresses if there are many nodes")
+  @Test("the suggested firewall rule allows a subnet instead of single addresses if there are many nodes")
   func fixUsesSubnet() throws {
     let agents = (1...17).map { "agent worker-\($0) fresh" }.joined(separator: "\n")
     let remedy = try scenario("server master-1 fresh\n\(agents)", "ufw-default").plan()
@@ -91,7 +91,7 @@ struct FirewallTests {
     #expect(remedy.contains("for a in 192.0.2.0/24; do"))
   }
 
-  @Test("blocked VRRP is a warning")
+  @Test("only warns if a firewall blocks VRRP traffic")
   func vrrp() throws {
     var scenario = try scenario("endpoint 192.0.2.10\n\(Self.nodes)", "ufw-fixed")
     scenario.cluster.usesVirtualIP = true
@@ -137,7 +137,7 @@ struct FirewallTests {
   }
 
   @Test(
-    "only warns about peers behind a router, because NAT may change their addresses")
+    "only warns about blocked traffic from nodes behind a router, because NAT may change their addresses")
   func warnsAboutRoutedPeers() throws {
     var scenario = try scenario(Self.nodes, "nftables-set")
     try scenario.setMachine(of: "master-1", adding: "interface eth0 {address}/32")
@@ -145,7 +145,7 @@ struct FirewallTests {
   }
 
   @Test(
-    "only warns if the rules cannot be parsed",
+    "warns instead of failing if the firewall rules cannot be parsed",
     arguments: ["ufw-default", "nftables-default", "firewalld-default"])
   func warnsAboutTruncatedRules(name: String) throws {
     var scenario = try scenario(Self.nodes, name)

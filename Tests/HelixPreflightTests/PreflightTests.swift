@@ -48,7 +48,7 @@ struct PreflightTests {
   }
 
   @Test(
-    "a node is deferred only if an earlier task on its host may fix the cause",
+    "defers a node that fails a preflight check only if an earlier task on its host may fix the problem",
     arguments: [
       ("master-1", "task", "Reboot", "deferred"),
       ("master-1", "file", "/boot/firmware/cmdline.txt", "deferred"),
@@ -86,7 +86,7 @@ struct PreflightTests {
     #expect(try scenario.plan().preflight.count == (isRefused ? 1 : 0))
   }
 
-  @Test("the machine fact reads routes, mount options and cmdline.txt", arguments: [true, false])
+  @Test("gathers a machine's routes, mount options and cmdline.txt", arguments: [true, false])
   func readsMachineFacts(hasRoute: Bool) throws {
     let host = try ShellHost()
     try host.write("", to: "boot/firmware/cmdline.txt")

@@ -54,7 +54,7 @@ struct SELinuxPolicyTests {
     #expect(refusals.first?.remedy?.hasSuffix("&& dnf install -y k3s-selinux'") == true)
   }
 
-  @Test("warns if a running node lacks the policy")
+  @Test("warns if a running node lacks the k3s SELinux policy")
   func warnsWithoutPolicy() throws {
     let plan = try makePlan("server", selinux: selinuxStateOutput())
     #expect(plan.refusals.isEmpty)

@@ -25,7 +25,7 @@ struct EndpointRequestTests {
 
   // curl exits with 28 on a timeout, and with 58 on a client certificate problem; see curl(1).
   @Test(
-    "counts a request as served only if an authenticated read succeeds",
+    "considers the endpoint working only if an authenticated API read succeeds",
     arguments: [
       (0, "200", .served), (0, "401", .rejected), (0, "503", .failed), (28, "000", .failed),
       (58, "000", .notSent),

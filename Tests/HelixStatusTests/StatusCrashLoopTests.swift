@@ -27,7 +27,7 @@ struct StatusCrashLoopTests {
     #expect(loops.last?.remedy == "check the logs: helix-infra logs worker-1")
   }
 
-  @Test("shows the state as crash loop, not as starting or exited")
+  @Test("shows a repeatedly crashing k3s service as 'crash loop', not as 'starting' or 'exited'")
   func rendersCrashLoopState() {
     let text = StatusText().render(report)
     let rows = text.split(separator: "\n").filter {
@@ -37,7 +37,7 @@ struct StatusCrashLoopTests {
     #expect(!text.contains("starting") && !text.contains("exited unexpectedly"), "\(text)")
   }
 
-  @Test("suggests --lost if one of five servers is down")
+  @Test("suggests apply --lost if one of five servers is down")
   func suggestsLostFlag() throws {
     let folder = StatusCase.root.appending(path: "one-of-five-down")
     let remedies = try StatusCase(folder: folder).report().problems.compactMap(\.remedy)

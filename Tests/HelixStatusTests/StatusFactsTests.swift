@@ -222,7 +222,7 @@ extension StatusFactsTests {
     #expect(messages.pods?.count == 5 && messages.conditions?.count == 2)
   }
 
-  @Test("omits a chart if its Job could not be listed", arguments: [0, 1])
+  @Test("omits a HelmChart from the status if its install Job could not be listed", arguments: [0, 1])
   func chartWithoutJob(status: Int) throws {
     let cells = ["component", "HelmChart", "shop", "web", "1"] + Array(repeating: "", count: 12)
     let chart = (cells + ["helm.cattle.io/v1", "", "", ""]).joined(separator: "\t")
@@ -271,7 +271,7 @@ extension StatusFactsTests {
     #expect(try readFact(fact, in: shell).apiIsReady)
   }
 
-  @Test("splits the output of a shared node query between its facts", arguments: shells)
+  @Test("answers several facts from the output of a single node query", arguments: shells)
   func splitsSharedNodeQuery(shell: String) throws {
     let requests = ["a", "b", "c"].map {
       FactRequest(id: FactID($0), command: "{.\($0)}", batchScript: NodeQuery.program)

@@ -46,7 +46,7 @@ struct StatusSnapshotTests {
       try warnings(scheduleOutput(age: 72 * Self.hour, "schedule CRON_TZ=UTC 0 2 * * 1-5")) == [])
   }
 
-  @Test("a new or restored cluster has one interval for its first snapshot")
+  @Test("gives a new or restored cluster one schedule interval to save its first snapshot")
   func youngCluster() throws {
     #expect(try warnings(scheduleOutput(age: nil, memberAge: 13 * Self.hour)) == [])
     #expect(try warnings(scheduleOutput(age: 99 * Self.hour, memberAge: Self.hour)) == [])
@@ -67,7 +67,7 @@ struct StatusSnapshotTests {
     #expect(try warnings(scheduleOutput(age: 99 * Self.hour), of: "sqlite") == [])
   }
 
-  @Test("uses the reachable servers while another server is down")
+  @Test("checks for overdue snapshots on the reachable servers while another server is down")
   func unreachableServer() throws {
     #expect(try warnings(scheduleOutput(age: Self.hour), of: "server-down") == [])
     #expect(try warnings(scheduleOutput(age: 99 * Self.hour), of: "server-down") == [Self.overdue])
@@ -94,7 +94,7 @@ struct StatusSnapshotTests {
     return try host.ask(SnapshotSchedule.fact)
   }
 
-  @Test("dates snapshots by name, and skips partial files, other files and future times")
+  @Test("reads snapshot times from file names, ignoring partial files, unrelated files and future times")
   func defaults() throws {
     let names = [
       "etcd-snapshot-a-1700000001", "on-demand-a-1700000002.zip", "a-1700000003.part", "notes",
@@ -107,7 +107,7 @@ struct StatusSnapshotTests {
           expression: "0 */12 * * *", memberSince: 1_600_000_000, savedAt: 1_700_000_002))
   }
 
-  @Test("reads the schedule and the directory that are in effect on the host")
+  @Test("reads the snapshot schedule and directory from the host's k3s settings")
   func hostSettings() throws {
     let custom = try readSchedule(
       config: "etcd-snapshot-schedule-cron: '*/5 * * * *'\netcd-snapshot-dir: $ROOT/my backups\n",

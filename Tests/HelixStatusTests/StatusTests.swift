@@ -52,11 +52,11 @@ struct StatusTests {
       ])
   }
 
-  @Test("finds the fixture cases")
+  @Test("finds the status fixtures")
   func casesAreFound() { #expect(StatusCase.all.count >= 23) }
 
   @Test(
-    "every document matches its schema",
+    "every JSON status document matches its schema",
     .enabled(if: JSONSchemaOracle.isInstalled, "Python's jsonschema is not installed"))
   func schema() throws {
     let documents = StatusCase.all.map { $0.folder.appending(path: "status.json") }

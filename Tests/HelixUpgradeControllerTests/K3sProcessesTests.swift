@@ -76,14 +76,14 @@ struct K3sProcessesTests {
     #expect(k3s.program == "k3s" && !k3s.programExists && k3s.unit == "session-3.scope")
   }
 
-  @Test("reports the script as the program, not its interpreter")
+  @Test("if k3s is a script, reports the path of the script instead of its interpreter")
   func interpreter() throws {
     try addProcess(1, "/sbin/init|")
     try addProcess(812, "/usr/bin/python3|/usr/local/bin/k3s|server|")
     #expect(try findProcesses().selectedProcesses.map(\.program) == ["/usr/local/bin/k3s"])
   }
 
-  @Test("rejects incomplete output, and omits the PID from the summary")
+  @Test("rejects an incomplete process list, and omits PIDs from the process summary")
   func parse() throws {
     #expect(throws: Diagnostic.self) {
       try K3sProcesses.fact.parse(FactAnswer(status: 0, output: "k3s 1 host there /k3s"))

@@ -72,7 +72,7 @@ struct UpgradeCanaryTests {
     #expect(last.notes.goals.compactMap(\.successMessage) == ["Upgraded to \(Self.newVersion)."])
   }
 
-  @Test("plans no verification after a cancelled upgrade")
+  @Test("plans no node health checks after a cancelled upgrade")
   func skipsVerificationAfterCancel() throws {
     #expect(try makePlan(upgraded: 6, "unverified worker-1 \(Self.newVersion)").graph.steps.isEmpty)
   }

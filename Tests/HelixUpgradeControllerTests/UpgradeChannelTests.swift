@@ -78,7 +78,7 @@ struct UpgradeChannelTests {
   ]
 
   @Test(
-    "pauses all server upgrades until the channel is resolved", arguments: unresolvedStatuses
+    "pauses all server upgrades until the release channel is resolved to a version", arguments: unresolvedStatuses
   )
   func waitsForChannelResolution(_ row: String) throws {
     try host.program(
@@ -139,7 +139,7 @@ struct UpgradeChannelTests {
   }
 
   @Test(
-    "triggers a poll of a new channel before removing the pending-poll annotation",
+    "makes the controller poll a new release channel before clearing the annotation that requests the poll",
     arguments: [true, false])
   func pollsNewChannel(_ isPollPending: Bool) throws {
     try host.program(

@@ -48,7 +48,7 @@ struct UpgradeNodeLabelTests {
     }
   }
 
-  @Test("labels upgraded agents as done, and pauses the upgrade of all other agents")
+  @Test("labels up-to-date agents as upgraded, and pauses the upgrade of all other agents")
   func markAgents() throws {
     let rows = [
       "done|v1.29.15+k3s1|\(Self.hash)||True|done", "fresh|v1.29.15+k3s1|||True|fresh",
@@ -88,7 +88,7 @@ struct UpgradeNodeLabelTests {
         ])
   }
 
-  @Test("labels a node as due when its upgrade starts, so that the controller selects it")
+  @Test("sets a node's UpgradePlan label to 'due' so that the controller starts its upgrade")
   func releasesNode() throws {
     #expect(
       try labelAndAnnotateCalls(UpgradeScripts(plan: plan(.agent)).release("worker-1"), []) == [
@@ -96,7 +96,7 @@ struct UpgradeNodeLabelTests {
       ])
   }
 
-  @Test("pauses the upgrade of all agents until the channel is resolved")
+  @Test("pauses all agent upgrades until the release channel is resolved to a version")
   func channel() throws {
     let channel = UpgradePlanObject.Target.channel("https://example.org/v1.29")
     let script = UpgradeScripts(plan: plan(.agent, channel)).labelNodes

@@ -117,7 +117,7 @@ struct UpgradePathTests {
     "v1.35.10+k3s1", "v1.36.6+k3s1",
   ]
 
-  @Test("suggests the full path from v1.29 to the newest version, and allows each hop")
+  @Test("suggests every intermediate version from v1.29 to the newest, and allows each of those upgrades")
   func fullPath() throws {
     let newest = "v1.37.2+k3s1"
     let first = try Self.nextUpgradeStep(servers: ["v1.29.15+k3s1"], wanted: newest)
@@ -134,7 +134,7 @@ struct UpgradePathTests {
   }
 
   @Test(
-    "refuses an etcd upgrade if the current members are too old for it",
+    "refuses an etcd upgrade if the members run a version that cannot be upgraded safely",
     arguments: [
       ("v1.32.3+k3s1", "v1.33.13+k3s2", "through: [v1.32.13+k3s1]"),
       ("v1.33.1+k3s1", "v1.34.13+k3s1", "through: [v1.33.10+k3s1]"),

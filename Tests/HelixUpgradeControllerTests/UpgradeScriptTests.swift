@@ -138,7 +138,7 @@ struct UpgradeScriptTests {
   }
 
   @Test(
-    "records a server's cordon state only before the first upgrade attempt",
+    "records whether a server is cordoned only before the first upgrade attempt",
     arguments: [
       ("server-plan||", "open"), ("server-plan||true", "cordoned"), ("server-plan|open|true", nil),
       ("server-plan|cordoned|", nil), ("||true", nil), ("server-plan||trueupgrade", "open"),
@@ -155,7 +155,7 @@ struct UpgradeScriptTests {
   }
 
   @Test(
-    "attributes an agent's cordon to a user unless a Job could have set it",
+    "assumes that a user cordoned an agent unless an upgrade Job could have cordoned it",
     arguments: [
       // While the UpgradePlan has the old version, a user set the cordon unless the controller selected the node.
       ("[]|v1.29.1+k3s2", "", "", true), ("", "", "", true),
@@ -199,7 +199,7 @@ struct UpgradeScriptTests {
   }
 
   @Test(
-    "deletes a node's completed Job before restoring the node's cordon",
+    "deletes a node's completed upgrade Job before cordoning the node again",
     arguments: [true, false])
   func deletesCompletedJobs(_ wasInterrupted: Bool) throws {
     let row =

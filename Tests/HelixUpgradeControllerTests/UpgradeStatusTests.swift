@@ -40,7 +40,7 @@ struct UpgradeStatusTests {
   }
 
   @Test(
-    "reports a disruption budget only if the running Job drains its node",
+    "reports a blocking disruption budget only while an upgrade Job is draining a node",
     arguments: ["servers", "agents"])
   func reportsBudgetOnlyWhenDraining(_ role: String) throws {
     let status = try status(

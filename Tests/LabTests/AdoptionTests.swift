@@ -41,7 +41,7 @@ extension EndToEndTests {
       try adoption.rotateCertificates()
     }
 
-    @Test("restores three servers whose units have no join address")
+    @Test("restores a snapshot on three servers whose systemd units specify no server to join")
     func restoreWithoutJoinAddress() throws {
       let adoption = try Adoption(
         "techno-tim", servers: (1...3).map { .server("k3s-0\($0)", number: $0) },
@@ -101,7 +101,7 @@ private struct Adoption {
   init(_ layout: String, servers: [ForeignCluster.Node], agent: ForeignCluster.Node) throws {
     let cluster = ForeignCluster(
       lab: try Lab.acquire(), layout: layout, servers: servers, agent: agent)
-    // Installing also marks the lab's cluster as not reusable.
+    // `install()` also marks the lab's cluster as not reusable by later tests.
     try cluster.install()
     try cluster.startPods()
     self.cluster = cluster

@@ -103,7 +103,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "a delegated play produces the same state as running Ansible directly",
+      "a play delegated to Ansible produces the same state as running Ansible directly",
       .enabled(if: ansiblePlaybook != nil, "ansible is not in $HELIX_ORACLES/bin"))
     func delegatedPlayMatches() throws {
       let playbook = Self.playbooks.appending(path: "ansible.yaml").path

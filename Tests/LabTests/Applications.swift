@@ -29,7 +29,7 @@ struct Applications {
   /// Runs `scenario` while a client inserts database rows through the web app.
   ///
   /// Afterwards, the cluster must work and the plan must be empty.
-  func expectToSurvive(playbooks: [String] = [], _ scenario: () throws -> Void) throws {
+  func expectWorkloadsSurvive(playbooks: [String] = [], _ scenario: () throws -> Void) throws {
     let writer = try workingCopy.start(Self.program, ["write"])
     let result = Result<Void, any Error> { try scenario() }
     writer.signal(SIGTERM)

@@ -58,7 +58,7 @@ extension EndToEndTests {
         #expect(try configChecksums() == before, "\(setting)")
       }
       try workingCopy.expectAllNodesReady()
-      // The last setting is unchanged since its rollback, so apply does not retry it.
+      // The last invalid setting is still in cluster.yaml, but apply does not retry a setting that was rolled back.
       let startTimes = try startTimes()
       let again = try workingCopy.helix("apply", "--auto-approve")
       #expect(

@@ -129,7 +129,7 @@ extension EndToEndTests {
       try backUpShop()
       let drill = try site.failover("drill", "--auto-approve", "warm")
       #expect(drill.errors.contains("out of standard support"), "\(drill.all)")
-      #expect(try site.takeCheckOutput() == "0 1: before\n", "the mailer must not run in a drill")
+      #expect(try site.consumeHealthCheckOutput() == "0 1: before\n", "the mailer must not run in a drill")
       #expect(try namespaces() == "" && nodeGroupSize() == "0" && site.dnsRecord == "")
 
       try site.kubectl("master-4", "create namespace shop")
@@ -139,7 +139,7 @@ extension EndToEndTests {
 
       try site.addOrder("late", on: "master-1")
       try site.failover("apply", "--planned", "--auto-approve", "warm")
-      #expect(try site.takeCheckOutput() == "1 1: before\nlate\n")
+      #expect(try site.consumeHealthCheckOutput() == "1 1: before\nlate\n")
       #expect(try site.lab.shell("master-1", "systemctl is-active k3s").output == "inactive\n")
       #expect(try nodeGroupSize() == "1" && !["", "203.0.113.7"].contains(site.dnsRecord))
       try site.kubectl("master-4", "-n kube-system get deployment cluster-autoscaler-aws")
@@ -150,7 +150,7 @@ extension EndToEndTests {
 
       let back = try site.failover("back", "--auto-approve", "warm")
       #expect(back.output.contains("changed at warm do not return"), "\(back.all)")
-      #expect(try site.takeCheckOutput() == "1 1: before\nlate\nduring\n")
+      #expect(try site.consumeHealthCheckOutput() == "1 1: before\nlate\nduring\n")
       #expect(try namespaces() == "" && nodeGroupSize() == "0" && site.dnsRecord == "203.0.113.7")
       site.expectNoDeniedRequest()
     }
@@ -171,7 +171,7 @@ extension EndToEndTests {
         "\(failed.all)")
       try FileManager.default.moveItem(at: files[1], to: files[0])
       try site.failover("apply", "--auto-approve", "warm")
-      #expect(try site.takeCheckOutput() == "1 1: before\n")
+      #expect(try site.consumeHealthCheckOutput() == "1 1: before\n")
 
       let file = workingCopy.folder.appending(path: "inventory/aws.yaml")
       let text = try String(contentsOf: file, encoding: .utf8)
@@ -187,7 +187,7 @@ extension EndToEndTests {
       try site.addOrder("during", on: "master-4")
       try site.failover("apply", "--auto-approve", "warm")
       #expect(
-        try site.takeCheckOutput() == "1 1: before\nduring\n",
+        try site.consumeHealthCheckOutput() == "1 1: before\nduring\n",
         "a repeated failover must not restore again")
       site.expectNoDeniedRequest()
     }

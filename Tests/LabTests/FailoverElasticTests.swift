@@ -26,7 +26,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "joins new instances automatically and replaces a lost agent"
+      "new EC2 instances join the cluster automatically, and a lost agent is replaced"
     )
     func scalesAndReplacesInstances() throws {
       try site.declareTarget(["autoscale: { min: 0, max: 2 }"])

@@ -69,7 +69,7 @@ extension FailoverLab {
   }
 
   /// Reads the output of the last health check from the file `answer`, then deletes the file.
-  func takeCheckOutput() throws -> String {
+  func consumeHealthCheckOutput() throws -> String {
     let file = workingCopy.folder.appending(path: "answer")
     defer { try? FileManager.default.removeItem(at: file) }
     return try String(contentsOf: file, encoding: .utf8)

@@ -59,7 +59,7 @@ extension EndToEndTests {
     func lostSite() throws {
       for host in workingCopy.hosts { try site.lab.control("kill", host) }
       let moved = try site.failover("apply", "--auto-approve", "pilot-light")
-      #expect(try site.takeCheckOutput() == "before\n")
+      #expect(try site.consumeHealthCheckOutput() == "before\n")
       #expect(moved.output.contains(":/var/lib/rancher/k3s/storage/pvc-"), "\(moved.all)")
       #expect(try pausedState(on: "worker-3") == "1 false")
       try site.addOrder("during", on: "worker-3")
@@ -82,7 +82,7 @@ extension EndToEndTests {
       #expect(applied.status == 4 && applied.errors.contains("not been restored"), "\(applied.all)")
 
       try site.failover("back", "--auto-approve", "pilot-light")
-      #expect(try site.takeCheckOutput() == "before\nduring\n")
+      #expect(try site.consumeHealthCheckOutput() == "before\nduring\n")
       #expect(try instanceStates() == "" && site.dnsRecord == "203.0.113.7")
       #expect(try pausedState(on: "master-1") == "1 false")
       site.expectNoDeniedRequest()
@@ -92,7 +92,7 @@ extension EndToEndTests {
     func failedRestore() throws {
       let drill = try site.failover("drill", "--auto-approve", "pilot-light")
       #expect(drill.output.contains("volumes   1 bound to nodes"), "\(drill.all)")
-      #expect(try site.takeCheckOutput() == "before\n")
+      #expect(try site.consumeHealthCheckOutput() == "before\n")
       let status = try site.failover("status")
       #expect(status.output.contains("shop/uploads"), "\(status.all)")
 
@@ -106,7 +106,7 @@ extension EndToEndTests {
 
       // The file `fail` still exists, so this failback succeeds only if it skips the volume restore.
       try site.failover("back", "--auto-approve", "pilot-light")
-      #expect(try site.takeCheckOutput() == "before\n")
+      #expect(try site.consumeHealthCheckOutput() == "before\n")
       #expect(try instanceStates() == "")
       site.expectNoDeniedRequest()
     }

@@ -17,7 +17,7 @@ extension EndToEndTests {
 
     /// The test modifies machines directly only to simulate incidents; helix-infra performs all maintenance.
     @Test(
-      "converges after each of several routine maintenance tasks",
+      "the next plan is empty after each of several routine maintenance tasks",
       .long)
     func routineTasks() throws {
       let summary = try workingCopy.helix("apply", "--auto-approve", "--summary")

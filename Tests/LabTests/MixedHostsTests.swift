@@ -18,7 +18,7 @@ extension EndToEndTests {
       workingCopy = try WorkingCopy(lab)
     }
 
-    @Test("installs and resets a three-node cluster covering all host profiles", .long)
+    @Test("installs and resets a three-node cluster whose hosts combine all test host configurations", .long)
     func combinedProfiles() throws {
       try prepareHosts([
         "master-1": ["sudo-rs", "behind-proxy"], "worker-1": ["hardened", "german", "tcsh"],

@@ -20,7 +20,7 @@ extension EndToEndTests {
       "removes an agent and replaces the first server without losing an acknowledged write", .long)
     func replacesFirstServer() throws {
       try createVolume(on: "worker-2")
-      try expectRefusalOfMount(on: "worker-2")
+      try expectMountBlocksRemoval(on: "worker-2")
       let writer = try APIWriter(workingCopy)
       let removed = try workingCopy.helix(
         "node", "remove", "--auto-approve", "worker-2", "master-1")
@@ -69,7 +69,7 @@ extension EndToEndTests {
       try workingCopy.expectAllNodesReady()
 
       for server in ["master-4", "master-2"] { try lab.control("kill", server) }
-      try expectAdviceToRecover(from: ["master-2", "master-4"])
+      try expectLostFlagSuggested(for: ["master-2", "master-4"])
       try apply(
         losing: ["master-4", "master-2"], status: 3, outcome: "Quorum is restored on master-3.")
       try apply(losing: ["master-4", "master-2"], outcome: "The cluster no longer has master-")
@@ -103,8 +103,10 @@ extension EndToEndTests {
       try #require(created.status == 0, "\(created.all)")
     }
 
-    /// Checks that a mount below k3s's directory refuses the removal before the node is cordoned or stopped.
-    private func expectRefusalOfMount(on node: String) throws {
+    /// Checks that removing a node is refused if a file system is mounted below the k3s directory.
+    ///
+    /// The refusal must come before the node is cordoned or stopped.
+    private func expectMountBlocksRemoval(on node: String) throws {
       let path = "/var/lib/rancher/k3s/storage/share"
       try #require(
         try lab.shell(node, "mkdir -p \(path) && mount -t tmpfs share \(path)").status == 0)
@@ -119,7 +121,7 @@ extension EndToEndTests {
     /// Checks that status, drift and apply suggest `--lost` even for servers that were removed from the inventory.
     ///
     /// apply must fail immediately instead of waiting for the lost servers.
-    private func expectAdviceToRecover(from servers: [String]) throws {
+    private func expectLostFlagSuggested(for servers: [String]) throws {
       let command = "helix-infra apply" + servers.map { " --lost \($0)" }.joined()
       let hosts = workingCopy.folder.appendingPathComponent("inventory/hosts.yaml")
       let inventory = try String(contentsOf: hosts, encoding: .utf8)

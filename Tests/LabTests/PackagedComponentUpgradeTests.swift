@@ -20,7 +20,7 @@ extension EndToEndTests {
       try workingCopy.setUpgradeSection("  strategy: ssh")
       let applications = try Applications(formingClusterOf: workingCopy)
       try workingCopy.setRelease(Lab.nextMinorRelease)
-      try applications.expectToSurvive { try workingCopy.apply() }
+      try applications.expectWorkloadsSurvive { try workingCopy.apply() }
       try workingCopy.expectAllNodesRun(Lab.nextMinorRelease)
     }
 
@@ -43,8 +43,8 @@ extension EndToEndTests {
         in: try workingCopy.clusterText())
       let applications = try Applications(formingClusterOf: workingCopy)
       try workingCopy.setRelease(Lab.patchRelease)
-      try applications.expectToSurvive(playbooks: [playbook]) {
-        try withoutNewImage {
+      try applications.expectWorkloadsSurvive(playbooks: [playbook]) {
+        try withNewImageUnavailable {
           try expectStopAfterServer(playbook)
           // The server is already upgraded, so the second run stops only if it checks CoreDNS again.
           try expectStopAfterServer(playbook)
@@ -56,7 +56,7 @@ extension EndToEndTests {
       try workingCopy.expectAllNodesRun(Lab.patchRelease)
     }
 
-    private func withoutNewImage(_ body: () throws -> Void) throws {
+    private func withNewImageUnavailable(_ body: () throws -> Void) throws {
       let tag = "1.8.4-" + Lab.patchRelease.replacing("+", with: "-")
       let marker = ".lab/mirror/withheld/rancher/mirrored-coredns-coredns:\(tag)"
       try workingCopy.write("", to: marker)

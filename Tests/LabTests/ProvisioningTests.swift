@@ -131,7 +131,7 @@ extension EndToEndTests {
       try workingCopy.expectEmptyPlan()
     }
 
-    @Test("drift reports whether the project files or the host changed", .long)
+    @Test("the drift command distinguishes changes to the project files from changes on a host", .long)
     func drift() throws {
       try workingCopy.reuseOrCreateCluster()
       try workingCopy.apply()

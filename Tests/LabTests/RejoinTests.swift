@@ -29,7 +29,7 @@ extension EndToEndTests {
         ip address del 10.77.0.1\(number)/24 dev eth0 && ip address add \(new)/24 dev eth0 &&
           ip route replace default via 10.77.0.1 && systemctl --no-block restart k3s
         """)
-      // The lab's routes take the place of flannel.
+      // The lab uses static routes instead of flannel.
       let routed = try workingCopy.runInLab(
         "ip", ["route", "replace", "10.42.1\(number).0/24", "via", new])
       try #require(routed.status == 0, "\(routed.all)")
@@ -38,13 +38,13 @@ extension EndToEndTests {
         "ansible_host: \(new)\nhost_key: \(key)", to: "inventory/host_vars/\(host).yaml")
     }
 
-    /// Removes the new address, which would outlast a reinstallation, and powers off the nodes.
+    /// Removes the new IP address, because it would survive a reinstallation, and powers off the nodes.
     private func restoreAddress(ofServer number: Int) {
       _ = try? lab.shell("master-\(number)", "ip address del 10.77.0.11\(number)/24 dev eth0")
       try? lab.install([])
     }
 
-    @Test("repairs a changed address with the printed command, and keeps the database", .long)
+    @Test("the suggested command rejoins a server whose IP address changed, and preserves its database pod", .long)
     func changedAddress() throws {
       try workingCopy.writeInventory(servers: 3, agents: 0)
       try workingCopy.editClusterFile { text in
@@ -56,8 +56,8 @@ extension EndToEndTests {
       let (nodes, pod) = (try workingCopy.nodeIdentities(), try workingCopy.kubectl(database))
       try #require(pod.hasPrefix("master-3 "))
 
-      // The example's message of the day has the address, so only the k3s playbook has an empty plan.
-      try applications.expectToSurvive(playbooks: ["playbooks/k3s.yaml"]) {
+      // Expect an empty plan only for the k3s playbook, because the example's /etc/motd contains the changed address.
+      try applications.expectWorkloadsSurvive(playbooks: ["playbooks/k3s.yaml"]) {
         try changeAddress(ofServer: 3)
         var status = try workingCopy.helix("status")
         _ = try pollBlocking {
@@ -95,7 +95,7 @@ extension EndToEndTests {
       #expect(try workingCopy.nodeIdentities() == nodes)
     }
 
-    @Test("rejoins one of two servers after quorum is recovered from the other", .long)
+    @Test("rejoins a server of a two-server cluster after quorum is recovered on the other server", .long)
     func twoServers() throws {
       try workingCopy.writeInventory(servers: 2, agents: 0)
       try workingCopy.formCluster()

@@ -28,7 +28,7 @@ extension EndToEndTests {
         ("master-2", "master-3/k3s-config#write"),
       ]
       for (server, step) in failures {
-        try expectRunStops(at: step, poweringOff: server)
+        try expectApplyStops(at: step, poweringOff: server)
         try workingCopy.powerOn(server)
       }
       try workingCopy.apply()
@@ -60,7 +60,7 @@ extension EndToEndTests {
     }
 
     /// Runs apply, powers off `server` when `step` starts on another server, and expects a quorum error.
-    private func expectRunStops(at step: String, poweringOff server: String) throws {
+    private func expectApplyStops(at step: String, poweringOff server: String) throws {
       try workingCopy.makeLastServerLeader()
       var isPoweredOff = false
       let result = try workingCopy.apply(try savePlanWithShortTimeouts()) { started, _ in

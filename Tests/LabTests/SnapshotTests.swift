@@ -30,14 +30,14 @@ extension EndToEndTests {
     func restoresCluster() throws {
       let applications = try Applications(formingClusterOf: workingCopy)
       try createConfigMap("before")
-      let name = try saveWithCopy()
+      let name = try saveAndCopySnapshot()
       try createConfigMap("after")
       #expect(try tokenStatusByLocation(name) == ["master": "matches", "s3:": "matches"])
 
       try expectForeignSnapshotRefused()
       let containers = try RunningContainer.all(in: workingCopy)
       let nodes = try workingCopy.nodeIdentities()
-      try applications.expectToSurvive { try restore("backups/\(name)") }
+      try applications.expectWorkloadsSurvive { try restore("backups/\(name)") }
       #expect(try workingCopy.nodeIdentities() == nodes)
       try expectGracefulReplacement(of: containers)
       #expect(try configMapNames() == ["before"])
@@ -47,13 +47,13 @@ extension EndToEndTests {
     func wipedServers() throws {
       let applications = try Applications(formingClusterOf: workingCopy)
       try workingCopy.kubectl("create secret generic kept --from-literal=a=b")
-      let name = try saveWithCopy()
+      let name = try saveAndCopySnapshot()
       let identity = try workingCopy.caChecksum(on: "master-1")
       let kubeconfig = workingCopy.folder.appending(path: ".helix-infra/kubeconfig")
       try FileManager.default.removeItem(at: kubeconfig)
 
-      // Only the agent, the repository, its secrets and S3 remain.
-      try applications.expectToSurvive {
+      // Wipe all servers, so that only the agent, the repository, its secrets and S3 remain.
+      try applications.expectWorkloadsSurvive {
         let servers = workingCopy.hosts.filter { $0.hasPrefix("master") }
         for server in servers { try #require(try lab.control("wipe", server).status == 0) }
         #expect(try tokenStatusByLocation(name) == ["s3:": "unknown"])
@@ -78,9 +78,9 @@ extension EndToEndTests {
     func singleServer() throws {
       try workingCopy.writeInventory(servers: 1, agents: 1)
       let applications = try Applications(formingClusterOf: workingCopy)
-      let name = try saveWithCopy()
+      let name = try saveAndCopySnapshot()
       let containers = try RunningContainer.all(in: workingCopy)
-      try applications.expectToSurvive {
+      try applications.expectWorkloadsSurvive {
         let restored = try workingCopy.helix("etcd", "restore", "--auto-approve", name)
         try #require(restored.status == 0, "\(restored.all)")
       }
@@ -88,7 +88,7 @@ extension EndToEndTests {
     }
 
     /// Saves a snapshot, copies it to the directory `backups`, and returns its name.
-    private func saveWithCopy() throws -> String {
+    private func saveAndCopySnapshot() throws -> String {
       let saved = try workingCopy.helix(
         "etcd", "save", "--auto-approve", "--name", "kept", "--copy", "backups")
       try #require(saved.status == 0, "\(saved.all)")

@@ -40,7 +40,7 @@ extension EndToEndTests {
       try workingCopy.setUpgradeSection("  strategy: ssh\n\(plans)")
       let applications = try Applications(formingClusterOf: workingCopy)
       let app = try WebApp(workingCopy)
-      try applications.expectToSurvive { try upgrade(with: workingCopy.apply) }
+      try applications.expectWorkloadsSurvive { try upgrade(with: workingCopy.apply) }
       #expect(try app.expectNoDowntime().count > 3, "no pod was evicted")
       try expectSecondCopyOfSnapshot()
     }
@@ -81,7 +81,7 @@ extension EndToEndTests {
       let query = "-n ledger get pods -o jsonpath='{.items[*].metadata.uid}'"
       let pods = try workingCopy.kubectl(query)
       try workingCopy.setRelease(Lab.patchRelease)
-      try applications.expectToSurvive {
+      try applications.expectWorkloadsSurvive {
         let blocked = try workingCopy.helix("apply", "--auto-approve")
         try #require(blocked.status == 3, "\(blocked.all)")
         #expect(blocked.all.contains("cannot drain worker-1"), "\(blocked.all)")

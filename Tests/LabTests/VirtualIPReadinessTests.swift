@@ -29,7 +29,7 @@ extension EndToEndTests {
       try expectMoveAfterEtcdLoss(isLeader: false)
       try expectMoveAfterEtcdLoss(isLeader: true)
       try expectNoMoveDuringElections()
-      try expectHolderWithoutQuorum()
+      try expectVirtualIPHeldWithoutQuorum()
       try expectStatusProbesAPI()
       try expectRemovalWhenUnused()
     }
@@ -67,7 +67,7 @@ extension EndToEndTests {
       #expect(try virtualIPHolders() == [before] || hasExited, "\(keepalivedLogs())")
     }
 
-    private func expectHolderWithoutQuorum() throws {
+    private func expectVirtualIPHeldWithoutQuorum() throws {
       try withEtcdTrafficBlocked(Self.servers) {
         try #require(try pollBlocking { try !Self.servers.contains(where: isReady) })
         // Wait long enough for two failed checks, which would release the address.

@@ -17,7 +17,7 @@ extension EndToEndTests {
       workingCopy = try WorkingCopy(lab)
     }
 
-    @Test("an agent is rolled back when its pods are evicted")
+    @Test("rolls back a change to an agent when the agent's pods are evicted")
     func rollsBackAgent() throws {
       try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.newCluster()
@@ -28,7 +28,7 @@ extension EndToEndTests {
       try expectRollback(of: "worker-1", quoting: /DiskPressure|kubelet evicted/)
     }
 
-    @Test("a server is rolled back when its pods are evicted, and when a check fails", .long)
+    @Test("rolls back a change to a server when its pods are evicted or a health check fails", .long)
     func rollsBackServer() throws {
       try workingCopy.writeInventory(servers: 3, agents: 1)
       try workingCopy.newCluster()
@@ -88,7 +88,7 @@ extension EndToEndTests {
       #expect(slow.contains("1/1"), "apply did not wait for \(slow)")
     }
 
-    @Test("a cluster without a network plugin is not rolled back", .long)
+    @Test("does not roll back a change because the cluster has no network plugin", .long)
     func withoutNetwork() throws {
       try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.set("flannel-backend: none", of: "server", in: try workingCopy.clusterText())

@@ -3,7 +3,7 @@ package import HelixModel
 import HelixPlan
 
 extension HostName {
-  /// The pseudo-host whose facts are read from Linode's API.
+  /// A placeholder host name for Linode's API. Facts for this name are read from the API instead of a machine.
   package static let linode = HostName("linode")
 }
 

@@ -110,7 +110,7 @@ package struct LinodePool: Resource {
     if let problem, problem.severity == .error { return .refused(problem) }
     let volumes = state.removedNodes.isEmpty ? nil : try clusterState.volumes(&facts)
     state.preferKeeping(volumes?.nodesWithData ?? [])
-    // One failed listing must not let an unattended run delete the machines that earlier runs have deferred.
+    // If listing the volumes fails, an unattended run must not delete the machines that earlier runs deferred.
     state.select(approvalStage, withVolumes: volumes?.nodesWithData ?? Set(state.removedNodes))
     let warnings = [
       problem, others.isEmpty ? nil : otherClusterWarning(others),

@@ -108,7 +108,7 @@ struct PoolState: Sendable {
     unknownNodes = []
   }
 
-  /// Chooses the surplus machines among those that are not in `names`, as far as possible.
+  /// Chooses which surplus machines to delete, keeping the machines in `names` if possible.
   mutating func preferKeeping(_ names: Set<String>) {
     let order =
       currentMachines.filter { names.contains($0.name) }
@@ -119,7 +119,7 @@ struct PoolState: Sendable {
     }
   }
 
-  /// Reduces the change to one stage; `names` are the nodes with local volumes.
+  /// Keeps only the creations and removals of one approval stage; `names` are the nodes with local volumes.
   ///
   /// A machine and its replacement are in the same stage. Otherwise each run that defers the machine would grow the pool.
   mutating func select(_ stage: ApprovalStage, withVolumes names: Set<String>) {

@@ -23,7 +23,7 @@ extension LinodePool {
     return change
   }
 
-  /// Adds the claims that lose data with the removed machines.
+  /// Adds the PersistentVolumeClaims whose data is lost when the machines are removed.
   func addVolumes(_ volumes: ClusterVolumes?, of state: PoolState, to change: inout ResourceChange)
   {
     let nodes = state.removedNodes
@@ -102,7 +102,7 @@ package struct PoolSteps {
   func allSteps(_ creation: MachineCreation) -> [Step] {
     let new = state.namesToCreate.isEmpty ? [] : [creationStep(creation), joinStep]
     let last = new.last?.id ?? stepID("size")
-    return confirmationSteps + [saveSizeStep] + new
+    return confirmationSteps + [saveDesiredSizeStep] + new
       + state.removals.map {
         MachineRemoval($0.machine, in: clusterState)
           .step(of: pool.address, on: server, after: [last])
@@ -142,7 +142,7 @@ package struct PoolSteps {
   ///
   /// A stale password would make k3s reject the new machine. Passwords are left behind when machines are deleted while
   /// the cluster runs at another site.
-  private var deleteStalePasswords: Instruction {
+  private var stalePasswordDeletion: Instruction {
     let secrets = state.namesToCreate.map { shellQuoted("\($0).node-password.k3s") }
     return .run(
       script: "NO_PROXY='*' timeout 100 \(K3sPaths.binary) kubectl -n kube-system delete secret "
@@ -152,7 +152,7 @@ package struct PoolSteps {
   /// The step that saves the pool's desired size.
   ///
   /// It must run before any machine is created or deleted, or cluster-autoscaler would revert the change.
-  private var saveSizeStep: Step {
+  private var saveDesiredSizeStep: Step {
     let token = Instruction.learn(
       LinodePool.joinToken,
       script: "\(K3sPaths.binary) token create --ttl 1h --description \(shellQuoted(name))"
@@ -161,7 +161,7 @@ package struct PoolSteps {
       stepID("size"), title: "save the desired size of pool \(name), on \(server)", on: server,
       after: confirmationSteps.map(\.id),
       [.run(script: PoolSizes.script(pool: name, size: state.size))]
-        + (state.namesToCreate.isEmpty ? [] : [deleteStalePasswords, token]))
+        + (state.namesToCreate.isEmpty ? [] : [stalePasswordDeletion, token]))
   }
 
   private func creationStep(_ creation: MachineCreation) -> Step {

@@ -4,7 +4,9 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The record of applied objects, stored in a ConfigMap so that objects removed from the files can be pruned.
+/// The list of objects that helix-infra has applied.
+///
+/// The list is stored in a tracking ConfigMap, so that objects removed from the manifests can be pruned.
 struct AppliedObjects: Sendable, Hashable {
   static let namespace = "kube-system"
   static let name = "helix-infra-manifests"

@@ -16,15 +16,15 @@ struct ApplyFailure {
   }
 
   var outcome: ComparisonOutcome {
-    if message.contains("failed calling webhook") { return .deferred(unreachableWebhook) }
-    if isTransient { return .deferred(dryRunFailed) }
-    if message.contains("because it is being terminated") { return .deferred(terminatingNamespace) }
+    if message.contains("failed calling webhook") { return .deferred(unreachableWebhookDiagnostic) }
+    if isTransient { return .deferred(dryRunFailureDiagnostic) }
+    if message.contains("because it is being terminated") { return .deferred(terminatingNamespaceDiagnostic) }
     if let conflictDiagnostic { return .refused(conflictDiagnostic) }
-    if message.contains("does not support dry run") { return .refused(dryRunUnsupported) }
+    if message.contains("does not support dry run") { return .refused(dryRunUnsupportedDiagnostic) }
     if Self.immutableMessages.contains(where: { message.contains($0) }) {
       return .refused(immutableFieldError)
     }
-    return .refused(genericRejection)
+    return .refused(genericRejectionDiagnostic)
   }
 
   /// The error messages that Kubernetes v1.29 and v1.34 return for a change to an immutable field.
@@ -60,11 +60,11 @@ struct ApplyFailure {
     }
     return errorLines.isEmpty
       ? "no error message was returned"
-      : errorLines.map { Self.withoutLongValues($0[...]) }.joined(separator: "; ")
+      : errorLines.map { Self.abbreviatingLongValues($0[...]) }.joined(separator: "; ")
   }
 
   /// Replaces long Go or JSON structures after "Invalid value" with an ellipsis.
-  private static func withoutLongValues(_ line: Substring) -> String {
+  private static func abbreviatingLongValues(_ line: Substring) -> String {
     guard let mark = line.firstRange(of: "Invalid value: ") else { return String(line) }
     let rest = line[mark.upperBound...]
     var (length, depth, isQuoted, isEscaped) = (0, 0, false, false)
@@ -81,7 +81,7 @@ struct ApplyFailure {
       length += 1
     }
     let value = length > 100 && rest.first != "\"" ? "…" : String(rest.prefix(length))
-    return String(line[..<mark.upperBound]) + value + withoutLongValues(rest.dropFirst(length))
+    return String(line[..<mark.upperBound]) + value + abbreviatingLongValues(rest.dropFirst(length))
   }
 }
 
@@ -175,7 +175,7 @@ extension ApplyFailure {
     "storage",
   ].map { "\($0).k8s.io" }
 
-  private var dryRunUnsupported: Diagnostic {
+  private var dryRunUnsupportedDiagnostic: Diagnostic {
     Diagnostic(
       "cannot determine what applying \(object.title) would change",
       reason: "an admission webhook does not support dry runs: \(details)",
@@ -183,14 +183,14 @@ extension ApplyFailure {
       at: .source(object.manifest.location))
   }
 
-  private var unreachableWebhook: Diagnostic {
+  private var unreachableWebhookDiagnostic: Diagnostic {
     Diagnostic(
       "an admission webhook for \(object.title) is unreachable", reason: details,
       remedy: "fix the webhook's pods, then run apply again; other objects are still applied",
       at: .resource(object.address))
   }
 
-  private var dryRunFailed: Diagnostic {
+  private var dryRunFailureDiagnostic: Diagnostic {
     Diagnostic(
       "the server-side dry run of \(object.title) failed", reason: details,
       remedy:
@@ -198,7 +198,7 @@ extension ApplyFailure {
       at: .resource(object.address))
   }
 
-  /// The diagnostic for an object whose CRD is updated in the same run.
+  /// The diagnostic for a rejected object whose CRD is updated in the same run.
   var pendingCRDDiagnostic: Diagnostic {
     Diagnostic(
       "cannot validate \(object.title) until its CRD is updated", reason: details,
@@ -206,14 +206,14 @@ extension ApplyFailure {
       at: .resource(object.address))
   }
 
-  private var terminatingNamespace: Diagnostic {
+  private var terminatingNamespaceDiagnostic: Diagnostic {
     Diagnostic(
       "the namespace of \(object.title) is being deleted", reason: details,
       remedy: "wait for the deletion to finish, then run apply again", at: .resource(object.address)
     )
   }
 
-  private var genericRejection: Diagnostic {
+  private var genericRejectionDiagnostic: Diagnostic {
     Diagnostic(
       "the API server rejected \(object.title)", reason: details,
       remedy: "correct the manifest", at: .source(object.manifest.location))

@@ -110,7 +110,7 @@ package struct ClusterObject: Resource {
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    if let diagnostic = HelmChartSpec.invalidTimeout(in: manifest) { return .refused(diagnostic) }
+    if let diagnostic = HelmChartSpec.invalidTimeoutError(in: manifest) { return .refused(diagnostic) }
     switch try api.availability(&facts) {
     case .unavailable(let diagnostic): return .deferred(diagnostic)
     case .starting(let host): return .change(creationChange(.cluster, on: host))
@@ -185,7 +185,7 @@ package struct ClusterObject: Resource {
     }
   }
 
-  /// Returns whether the object was handed over to another manager.
+  /// Returns whether helix-infra has stopped managing the object and handed it over to another manager.
   ///
   /// An object in a `once` phase also counts as handed over if another manager has already installed it.
   func isHandedOver(_ facts: inout FactReader, on host: HostName) throws(Diagnostic) -> Bool {
@@ -246,14 +246,14 @@ package struct ClusterObject: Resource {
     // Also treat the object as managed if an apply would not make helix-infra a field manager. Some objects have no
     // fields that can be owned.
     let isOurs = LiveObject.isManaged(live) || !LiveObject.isManaged(after)
-    if let obstacle = ObjectAdoption.blockedRemoval(in: manifest, live: live, after: after) {
+    if let obstacle = ObjectAdoption.blockedFieldRemovalError(in: manifest, live: live, after: after) {
       return .deferred(obstacle)
     }
     let isAdopted = isOurs && ObjectAdoption.sharedFields(of: live).isEmpty
     guard !fields.isEmpty || !isAdopted else { return planUnchangedObject(unfinished, on: host) }
     // Do not report the kubectl command that created the object as a manual change.
     let creators = ["kubectl-create"] + (isOurs ? [] : ["kubectl-client-side-apply"])
-    let commands = LiveObject.revertedCommands(on: live, after: after).filter {
+    let commands = LiveObject.revertedKubectlCommands(on: live, after: after).filter {
       !creators.contains($0)
     }
     .joined(separator: " and ")
@@ -342,9 +342,9 @@ extension ClusterObject {
     on host: HostName
   ) -> ResourceChange {
     // If no server was running during the plan, check at apply time whether the object was handed over.
-    let checksRecord = phase != nil && isUnknown
+    let checksHandoverAtApply = phase != nil && isUnknown
     var instructions: [Instruction] = []
-    if waitsForKind { instructions.append(.wait(untilKindIsKnown)) }
+    if waitsForKind { instructions.append(.wait(waitForKindToBeServed)) }
     if let name = phase?.name, self.rollout != nil, !waitsAgain {
       instructions.append(PhaseRecord.reopen(name))
     }
@@ -354,7 +354,7 @@ extension ClusterObject {
     if differs {
       instructions.append(
         applyInstruction(
-          first, skippedIfHandedOver: checksRecord, preparation(for: live, isUnknown: isUnknown),
+          first, skippedIfHandedOver: checksHandoverAtApply, preparation(for: live, isUnknown: isUnknown),
           strategyPatch: strategy?.patch))
     }
     if strategy != nil || live.map(LiveObject.hasManualFields) == true {
@@ -369,7 +369,7 @@ extension ClusterObject {
       instructions.append(
         differs
           ? applyInstruction(
-            json, skippedIfHandedOver: checksRecord, .nothing, completionPatch: patch)
+            json, skippedIfHandedOver: checksHandoverAtApply, .nothing, completionPatch: patch)
           : PhaseRecord.write(patch, titled: "record that \(title) has completed"))
       instructions = instructions.map(expiringJob.skippedIfExpired)
     }
@@ -413,7 +413,7 @@ extension ClusterObject {
   /// Waits until the API serves the object's kind.
   ///
   /// The kind's CRD may come from an earlier manifest or from a chart.
-  private var untilKindIsKnown: Wait {
+  private var waitForKindToBeServed: Wait {
     Wait(
       "the API serves kind \(manifest.kind) in \(manifest.apiVersion)",
       script: """

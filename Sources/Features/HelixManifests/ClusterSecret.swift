@@ -73,7 +73,7 @@ struct ClusterSecret: Resource {
     with live: LiveSecret, adoption: FieldChange? = nil, on host: HostName,
     _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {
-    guard live.type == manifest.type else { return .refused(typeMismatch(live, on: host)) }
+    guard live.type == manifest.type else { return .refused(typeMismatchError(live, on: host)) }
     var fields = try dataChanges(from: live, &facts)
     // Refuse only data changes, because the metadata of an immutable Secret can still be updated.
     guard fields.isEmpty || !live.isImmutable else {
@@ -186,7 +186,7 @@ extension ClusterSecret {
       + FixCommand.kubectl(arguments, on: server)
   }
 
-  private func typeMismatch(_ live: LiveSecret, on server: HostName) -> Diagnostic {
+  private func typeMismatchError(_ live: LiveSecret, on server: HostName) -> Diagnostic {
     Diagnostic(
       "Secret \(manifest.namespace)/\(manifest.name) already exists with type \(live.type)",
       reason: "the type of a Secret is immutable, so it cannot be changed to \(manifest.type)",

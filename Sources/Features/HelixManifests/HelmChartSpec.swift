@@ -15,7 +15,7 @@ enum HelmChartSpec {
   /// Returns an error if the chart's `timeout` is not a Go duration.
   ///
   /// The API accepts any text, but one invalid duration prevents the controller from decoding its list of charts.
-  static func invalidTimeout(in manifest: ManifestObject) -> Diagnostic? {
+  static func invalidTimeoutError(in manifest: ManifestObject) -> Diagnostic? {
     guard isHelmChart(manifest), let node = manifest.body["spec"]?.mapping?["timeout"],
       let text = node.text,
       text.wholeMatch(of: #/[-+]?(?:0|(?:(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[nuµμm]?s|m|h))*)/#) == nil

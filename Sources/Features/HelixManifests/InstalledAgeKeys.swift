@@ -69,7 +69,7 @@ struct InstalledAgeKeys {
 
   /// The warnings to report if the Secret is left unchanged.
   var warnings: [Diagnostic] {
-    unrelatedKeyWarnings(except: []) + [coverageWarning].compactMap(\.self)
+    unrelatedKeyWarnings(except: []) + [decryptionCoverageWarning].compactMap(\.self)
   }
 
   func unrelatedKeyWarnings(except removed: [Key]) -> [Diagnostic] {
@@ -90,7 +90,7 @@ struct InstalledAgeKeys {
     }
   }
 
-  private var coverageWarning: Diagnostic? {
+  private var decryptionCoverageWarning: Diagnostic? {
     if hasUnknownKey {
       return warning(
         "\(name) has a private key that may be unrelated to this project",

@@ -110,7 +110,7 @@ extension LiveObject {
 }
 
 extension LiveObject {
-  // Omits the status and server-maintained metadata, which change constantly and do not affect the plan.
+  // A summary that omits the status and server-maintained metadata, which change constantly and do not affect the plan.
   private var summary: String {
     switch self {
     case .absent(.nothing): return "absent"
@@ -152,7 +152,7 @@ extension LiveObject {
   }
 
   /// Returns the kubectl commands that made manual changes which the apply will revert.
-  static func revertedCommands(on live: Mapping, after: Mapping) -> [String] {
+  static func revertedKubectlCommands(on live: Mapping, after: Mapping) -> [String] {
     let fields = { (object: Mapping, command: String) in
       managedFields(of: object).filter { Self.managerName($0) == command }.compactMap {
         $0["fieldsV1"].map { JSONText.write($0.value) }

@@ -43,7 +43,7 @@ struct ManifestSecret: PhaseMember {
     do throws(Diagnostic) {
       return try comparison(&facts)
     } catch {
-      // Handle a decryption error like a rejection by the API, so that the Secret's phase stays recorded as ready.
+      // Report a decryption error as a refusal, like an API rejection. The Secret's phase then stays recorded as ready.
       return .refused(error)
     }
   }
@@ -62,7 +62,7 @@ struct ManifestSecret: PhaseMember {
     guard let live = try facts.read(secret.fact, on: host) else {
       return try secret.compare(&facts)
     }
-    if let diagnostic = try ownershipConflict(with: live, &facts) { return .refused(diagnostic) }
+    if let diagnostic = try ownershipConflictError(with: live, &facts) { return .refused(diagnostic) }
     let outcome = try secret.comparison(
       with: live, adoption: adoptionChange(of: live), on: host, &facts)
     guard case .change(var change) = outcome, LiveObject.hasManualFields(live.ownership) else {
@@ -85,7 +85,7 @@ struct ManifestSecret: PhaseMember {
   /// Returns an error if the manifest would overwrite a value owned by another program.
   ///
   /// An example is a password rotated by a Kubernetes operator.
-  private func ownershipConflict(
+  private func ownershipConflictError(
     with live: LiveSecret, _ facts: inout FactReader
   ) throws(Diagnostic) -> Diagnostic? {
     guard !ManifestOptions(of: object.body).forcesConflicts else { return nil }

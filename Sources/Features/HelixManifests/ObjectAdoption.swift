@@ -44,7 +44,7 @@ extension ObjectAdoption {
   /// Returns an error if a field was removed from the manifest while kubectl still co-owns it.
   ///
   /// The apply would keep the field, and a dry run cannot preview its removal.
-  static func blockedRemoval(in manifest: ManifestObject, live: Mapping, after: Mapping)
+  static func blockedFieldRemovalError(in manifest: ManifestObject, live: Mapping, after: Mapping)
     -> Diagnostic?
   {
     let applied = appliedFields(of: after)

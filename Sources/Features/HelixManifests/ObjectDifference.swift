@@ -63,9 +63,9 @@ extension ObjectDifference {
     case (nil, .mapping(let new)) where !new.isEmpty: collectEntryDifferences(path, Mapping(), new)
     case (.mapping(let old), nil) where !old.isEmpty: collectEntryDifferences(path, old, Mapping())
     case (.list(let old), .list(let new)): collectElementDifferences(path, old, new)
-    case (nil, .list(let new)) where Self.holdsMappings(new):
+    case (nil, .list(let new)) where Self.containsMapping(new):
       collectElementDifferences(path, [], new)
-    case (.list(let old), nil) where Self.holdsMappings(old):
+    case (.list(let old), nil) where Self.containsMapping(old):
       collectElementDifferences(path, old, [])
     default: add(path, old, new)
     }
@@ -91,7 +91,7 @@ extension ObjectDifference {
         FieldChange(
           "order of \(path)", before: common.joined(separator: ", "),
           after: moved.joined(separator: ", ")))
-    } else if Self.holdsMappings(old + new) {
+    } else if Self.containsMapping(old + new) {
       for number in 0..<max(old.count, new.count) {
         collectDifferences(
           "\(path)[\(number)]", old.count > number ? old[number] : nil,
@@ -103,7 +103,7 @@ extension ObjectDifference {
     }
   }
 
-  private static func holdsMappings(_ nodes: [YAMLNode]) -> Bool {
+  private static func containsMapping(_ nodes: [YAMLNode]) -> Bool {
     nodes.contains { $0.mapping != nil }
   }
 
@@ -134,7 +134,7 @@ extension ObjectDifference {
 
   private static func displayValue(_ node: YAMLNode) -> String {
     if let text = node.text { return text.isEmpty ? "\"\"" : text }
-    if let list = node.list, !holdsMappings(list) {
+    if let list = node.list, !containsMapping(list) {
       return "[\(list.map(displayValue).joined(separator: ", "))]"
     }
     return JSONText.write(node)

@@ -123,7 +123,7 @@ struct ObjectRemoval: Resource {
     [
       step(
         "delete", "delete \(title)", on: host,
-        [.run(script: deletionScript), .wait(untilGone), .run(script: untrackScript)])
+        [.run(script: deletionScript), .wait(waitForDeletion), .run(script: untrackScript)])
     ]
   }
 
@@ -172,7 +172,7 @@ struct ObjectRemoval: Resource {
     """
   }
 
-  private var untilGone: Wait {
+  private var waitForDeletion: Wait {
     Wait(
       "\(title) is deleted",
       script: """

@@ -108,7 +108,7 @@ package struct ObjectRollout {
 }
 
 extension ObjectRollout {
-  /// The jsonpath that prints a line about each object of a list.
+  /// The jsonpath that prints one line of rollout state for each object in a list.
   static let stateJSONPath =
     "{range .items[*]}{.kind}/{.metadata.namespace}/{.metadata.name}"
     + stateColumns.map { "|\($0.path)" }.joined() + #"{"\n"}{end}"#

@@ -8,7 +8,7 @@ import HelixSpec
 protocol PhaseMember: Resource {
   /// The instructions that wait until the object is ready.
   var untilReady: [Instruction] { get }
-  /// Returns whether the object was handed over to another manager.
+  /// Returns whether helix-infra has stopped managing the object and handed it over to another manager.
   ///
   /// An object in a `once` phase also counts as handed over if another manager has already installed it.
   func isHandedOver(_ facts: inout FactReader, on host: HostName) throws(Diagnostic) -> Bool

@@ -8,7 +8,7 @@ struct PruningLosses: Sendable, Hashable {
     case claimDeleted
     /// A controller decides whether the claim is deleted.
     case claimMayBeDeleted
-    /// The object seems to be a part of the product that stores the volume.
+    /// The deleted object appears to belong to the volume's storage provider, such as Longhorn.
     case storageRemoved
   }
 
@@ -36,7 +36,9 @@ struct PruningLosses: Sendable, Hashable {
   /// Unlike `contents`, this list is always shown in full.
   var volumeEffects: [String] { volumes.map { $0.effect(adding: [$0.entry.backupDescription]) } }
 
-  /// The effects without the age of the backups, which would make every saved plan stale.
+  /// The effects on each volume, without backup ages.
+  ///
+  /// The ages change constantly, so including them would make every saved plan stale.
   var volumeSummaries: [String] { volumes.map { $0.effect(adding: []) } }
 
   func description(ofNamespace name: String) -> String {
@@ -52,7 +54,7 @@ struct PruningLosses: Sendable, Hashable {
 }
 
 extension PruningLosses {
-  /// Finds the claims that are deleted with an object.
+  /// Finds the PersistentVolumeClaims that are deleted with an object.
   init(of object: ManifestObject, _ all: ClusterVolumes) {
     volumes = all.entries.filter { !$0.volume.isReleased }.compactMap { entry in
       if object.deletes(entry) { return Volume(entry: entry, cause: .claimDeleted) }
@@ -99,7 +101,7 @@ extension ManifestObject {
       owners.references.contains {
         $0.group == name.split(separator: ".").dropFirst().joined(separator: ".")
       }
-    // The release has the name of the HelmChart. Its namespace is not recorded.
+    // The Helm release is named after the HelmChart. The release's namespace is not recorded.
     case ("helm.cattle.io", "HelmChart"): owners.helmRelease == name
     case ("helm.toolkit.fluxcd.io", "HelmRelease"):
       // Flux prefixes the release name with `targetNamespace`, if that is set.

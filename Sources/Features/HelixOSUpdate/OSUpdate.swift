@@ -45,7 +45,7 @@ package struct OSUpdate: K3sResource {
     guard let packages = try facts.read(PendingPackages.fact, on: node.host) else {
       return .refused(aptMissingError)
     }
-    if let aptError = packages.aptError { return .refused(aptFailure(aptError)) }
+    if let aptError = packages.aptError { return .refused(aptFailureDiagnostic(aptError)) }
     // Defer if the package lists are not current and show nothing to do, because they may be missing updates.
     guard packages.listStatus == .current || packages.requiredActions(spec) != nil else {
       return .deferred(refreshDeferral(packages.listStatus))
@@ -252,7 +252,7 @@ extension OSUpdate {
       remedy: "limit the play to hosts that have apt", at: place)
   }
 
-  private func aptFailure(_ aptError: String) -> Diagnostic {
+  private func aptFailureDiagnostic(_ aptError: String) -> Diagnostic {
     Diagnostic(
       "apt cannot resolve the package updates on \(node.host)", reason: aptError,
       remedy: "repair the packages: \(FixCommand.asRoot("apt-get -f install -y", on: node.host))",

@@ -78,10 +78,10 @@ package struct K3sPreflight: NodeResource {
       return refusedResults(diagnostic)
     }
     let refusals = [
-      membershipConflict(state, clusterState), unsupportedMachine(machine),
-      duplicateMachineID(machine, try ClusterPeers.read(node.cluster, &facts)),
+      membershipConflict(state, clusterState), unsupportedMachineError(machine),
+      duplicateMachineIDError(machine, try ClusterPeers.read(node.cluster, &facts)),
       try clockSkew(&facts),
-      try portConflict(&facts),
+      try portConflictError(&facts),
     ]
     if let refusal = refusals.compactMap(\.self).first { return refusedResults(refusal) }
     let isNewNode = !clusterState.isMember(node.role, state) && !state.unit(node.role).isActive
@@ -106,7 +106,9 @@ package struct K3sPreflight: NodeResource {
   }
 }
 
-/// A resource that was removed from the inventory and appears in a plan only if it still exists on a host.
+/// A resource that was removed from the inventory.
+///
+/// A plan includes the resource only if it still exists on a host.
 package protocol LeftoverResource: Resource {
   func exists(in observation: Observation) -> Bool
 }
@@ -114,7 +116,7 @@ package protocol LeftoverResource: Resource {
 // MARK: - The machine
 
 extension K3sPreflight {
-  private func unsupportedMachine(_ machine: MachineFacts) -> Diagnostic? {
+  private func unsupportedMachineError(_ machine: MachineFacts) -> Diagnostic? {
     if ArtifactReference.k3s(node.cluster.version.value, machine: machine.architecture) == nil {
       return refusal(
         "the architecture of \(node.host) is not supported",
@@ -129,7 +131,7 @@ extension K3sPreflight {
     return nil
   }
 
-  private func duplicateMachineID(_ machine: MachineFacts, _ peers: ClusterPeers) -> Diagnostic? {
+  private func duplicateMachineIDError(_ machine: MachineFacts, _ peers: ClusterPeers) -> Diagnostic? {
     let duplicates = (peers.hostsByMachineID[machine.machineID] ?? []).filter { $0 != node.host }
     guard !duplicates.isEmpty else { return nil }
     let all = ([node.host] + duplicates).sorted().map(\.rawValue).joined(separator: ", ")
@@ -154,7 +156,7 @@ extension K3sPreflight {
       "synchronize the clocks of all hosts, for example with systemd-timesyncd")
   }
 
-  private func portConflict(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+  private func portConflictError(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     guard let portsFact, let port = try facts.read(portsFact, on: node.host).first else {
       return nil
     }

@@ -20,11 +20,11 @@ extension HealthChecks {
       ]
     }
     return messages.backupSchedules.compactMap { (schedule: BackupSchedule) -> Diagnostic? in
-      invalidSchedule(schedule) ?? failedBackup(of: schedule) ?? overdueBackup(of: schedule)
+      invalidScheduleWarning(schedule) ?? failedBackupWarning(of: schedule) ?? overdueBackupWarning(of: schedule)
     }
   }
 
-  private func invalidSchedule(_ schedule: BackupSchedule) -> Diagnostic? {
+  private func invalidScheduleWarning(_ schedule: BackupSchedule) -> Diagnostic? {
     guard schedule.isInvalid else { return nil }
     return Diagnostic(
       "\(schedule.title) is invalid and creates no backups",
@@ -32,7 +32,7 @@ extension HealthChecks {
       remedy: "correct spec.schedule in its manifest", severity: .warning)
   }
 
-  private func failedBackup(of schedule: BackupSchedule) -> Diagnostic? {
+  private func failedBackupWarning(of schedule: BackupSchedule) -> Diagnostic? {
     guard let newest = schedule.backups.last(where: { $0.isCompleted || $0.hasFailed }),
       newest.hasFailed
     else { return nil }
@@ -45,7 +45,7 @@ extension HealthChecks {
       remedy: "inspect the backup: \(kubectl(describe))", severity: .warning)
   }
 
-  private func overdueBackup(of schedule: BackupSchedule) -> Diagnostic? {
+  private func overdueBackupWarning(of schedule: BackupSchedule) -> Diagnostic? {
     guard !schedule.isPaused else { return nil }
     guard let interval = CronSchedule.longestInterval(of: schedule.expression) else {
       return Diagnostic(

@@ -19,7 +19,7 @@ extension HealthChecks {
       return [node.role == .agent && isReady ? failure.asWarning : failure]
     }
     // A changed address also crashes k3s or isolates its etcd member, so those symptoms are omitted.
-    let own = changedAddress(node).map { [$0] } ?? [nodeIPProblem(node), membershipProblem(node)]
+    let own = changedAddressProblem(node).map { [$0] } ?? [nodeIPProblem(node), membershipProblem(node)]
     return (own + machineProblems(node)).compactMap(\.self).map { problem in
       var placed = problem
       placed.place = problem.place ?? place(node)
@@ -56,7 +56,7 @@ extension HealthChecks {
           + kubectl("describe node \(node.name)"))
   }
 
-  private func changedAddress(_ node: StatusReport.Node) -> Diagnostic? {
+  private func changedAddressProblem(_ node: StatusReport.Node) -> Diagnostic? {
     guard node.role == .server, let member = member(node), let host = reading.hosts[member.host],
       let machine = host.machine,
       let old = host.state?.lostEtcdAddress(machine, node: reading.liveNodes[node.name])

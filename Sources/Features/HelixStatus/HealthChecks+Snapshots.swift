@@ -15,10 +15,10 @@ extension HealthChecks {
   /// expect a snapshot, even if others are unreachable. k3s schedules no snapshots of SQLite.
   var snapshotScheduleWarnings: [Diagnostic] {
     guard report.status == .running else { return [] }
-    return Array(reading.cluster.servers.compactMap(missedSnapshot).prefix(1))
+    return Array(reading.cluster.servers.compactMap(missedSnapshotWarning).prefix(1))
   }
 
-  private func missedSnapshot(on server: K3sCluster.Member) -> Diagnostic? {
+  private func missedSnapshotWarning(on server: K3sCluster.Member) -> Diagnostic? {
     guard let host = reading.hosts[server.host], host.state?.datastore == .etcd,
       host.state?.unit(.server).isActive == true, let expression = host.snapshotSchedule?.expression
     else { return nil }
@@ -30,7 +30,7 @@ extension HealthChecks {
         remedy: "correct the schedule in cluster.yaml, then run: helix-infra apply",
         at: .host(server.host, address: server.address), severity: .warning)
     }
-    // A new or restored member has a whole interval for its first snapshot.
+    // Give a new or restored etcd member one full schedule interval to save its first snapshot.
     let memberAge = host.snapshotSchedule?.memberSince.map {
       reading.time(on: server.host, now: now) - $0
     }

@@ -12,7 +12,7 @@ extension HealthChecks {
     return [
       clusterState.unfinishedCARotation ?? outdatedAgentCAWarning(clusterState),
       clusterState.unfinishedSecretsKeyRotation,
-      pendingAfterHooks, pendingAfterAllHook,
+      pendingAfterHooksWarning, pendingAfterAllHookWarning,
     ].compactMap { $0?.asWarning }
   }
 
@@ -28,7 +28,7 @@ extension HealthChecks {
       remedy: "run helix-infra apply to switch to the new CA")
   }
 
-  private var pendingAfterHooks: Diagnostic? {
+  private var pendingAfterHooksWarning: Diagnostic? {
     let nodes = reading.liveNodes.filter { $0.value.pendingHooks != nil }.keys.sorted()
     guard !nodes.isEmpty else { return nil }
     return Diagnostic(
@@ -37,7 +37,7 @@ extension HealthChecks {
       remedy: remedy(.node, on: nodes))
   }
 
-  private var pendingAfterAllHook: Diagnostic? {
+  private var pendingAfterAllHookWarning: Diagnostic? {
     let nodes = reading.liveNodes.filter(\.value.hasPendingAfterAll).keys.sorted()
     guard !nodes.isEmpty else { return nil }
     return Diagnostic(

@@ -5,7 +5,7 @@ extension HealthChecks {
   /// The errors and warnings for failed list requests.
   ///
   /// Without these diagnostics, checks that depend on a missing list would pass silently.
-  var listFailures: [Diagnostic] {
+  var failedListRequestProblems: [Diagnostic] {
     let servers = reading.cluster.servers.compactMap { reading.hosts[$0.host] }
     guard report.status == .running, servers.contains(where: { $0.state?.apiIsReady == true })
     else { return [] }

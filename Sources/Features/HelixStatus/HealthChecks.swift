@@ -23,7 +23,7 @@ struct HealthChecks {
       + orphanedMemberProblems
     all +=
       [quorumProblem].compactMap(\.self) + unfinishedWorkWarnings + clusterProblems
-      + componentProblems + listFailures
+      + componentProblems + failedListRequestProblems
     all += snapshotScheduleWarnings + backupWarnings + parseErrors
     return all.filter { $0.severity == .error } + all.filter { $0.severity != .error }
   }
@@ -186,7 +186,7 @@ extension HealthChecks {
         let name = target.name.value
         let remedy = "check that k3s uploads snapshots to S3: helix-infra etcd list"
         guard let age = report.snapshot?.age else {
-          // If k3s is not configured to upload snapshots, the target is not enabled yet.
+          // If k3s is not configured to upload snapshots, the failover target is not enabled yet.
           guard reading.cluster.serverSettings["etcd-s3"] != nil else { return nil }
           return Diagnostic(
             "no snapshot found in S3 for target \(name)",

@@ -6,7 +6,7 @@ extension StatusFacts {
   /// Builds the status report from the facts, without running the health checks.
   func report(now: Int) -> StatusReport {
     let agents = cluster.agents.filter { query.selectedHosts.contains($0.host) }
-    let reference = Self.commonOffset((cluster.servers + agents).compactMap(clockReading(of:)))
+    let reference = Self.sharedClockOffset((cluster.servers + agents).compactMap(clockReading(of:)))
     let declared =
       cluster.servers.map { nodeReport($0, .server, now: now, clockReference: reference) }
       + agents.map { nodeReport($0, .agent, now: now, clockReference: reference) }
@@ -23,7 +23,7 @@ extension StatusFacts {
   }
 
   /// Returns an excessive clock offset that most hosts share, which means that the operator's clock is wrong.
-  private static func commonOffset(_ clocks: [ClockReading]) -> Int? {
+  private static func sharedClockOffset(_ clocks: [ClockReading]) -> Int? {
     guard clocks.count >= 3, let median = ClockReading.medianOffset(of: clocks) else { return nil }
     let agreeing = clocks.count {
       abs($0.offset(closestTo: median) - median) <= StatusReport.clockWarningSeconds

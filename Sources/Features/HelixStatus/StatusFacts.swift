@@ -115,7 +115,7 @@ struct StatusFacts: Sendable {
     return (local + (uploaded ?? [])).max { $0.saved < $1.saved }
   }
 
-  /// Returns the time of a host's clock, which also dates the host's files.
+  /// Returns the current time on a host's clock, for comparison with the host's file timestamps.
   func time(on host: HostName, now: Int) -> Int { hosts[host]?.clock?.hostTime ?? now }
 
   /// Whether a server could list the snapshots in S3.

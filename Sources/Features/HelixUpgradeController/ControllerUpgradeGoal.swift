@@ -19,8 +19,8 @@ extension RemainingControllerUpgrades {
     switch rollout.next {
     case .refused: return nil
     case .hop(let hop): goal = hop.goal(resources: resources)
-    // Return a goal if any work remains. An upgrade that follows a channel has no hops, and the last node may still
-    // need its health check.
+    // Return a goal if any work remains. An upgrade that follows a channel has no intermediate versions, and the last
+    // node may still need its health check.
     case .upToDate: if !rollout.hasPendingNodes, !hasUnverifiedNode(rollout, facts) { return nil }
     }
     // The goal cannot be reached if outdated nodes are excluded or unreachable, because the UpgradePlans skip them.

@@ -40,7 +40,7 @@ struct K3sProcesses: Sendable, Hashable {
             programExists: cells[2] == "there", unit: cells.count > 4 ? cells[4] : nil)
         })
     },
-    // Omits process IDs, so that a restart alone does not invalidate a saved plan.
+    // The summary omits process IDs, so that a restart alone does not invalidate a saved plan.
     summary: { processes in
       let descriptions = processes.selectedProcesses.map { "\($0.program) \($0.unit ?? "")" }
       return descriptions.isEmpty ? "no k3s" : descriptions.joined(separator: ", ")

@@ -6,8 +6,9 @@ import HelixSpec
 
 /// The per-node upgrade steps for one role.
 ///
-/// Each node is released (its hold is removed, so that the controller upgrades it) and then checked, starting with a
-/// canary. Step addresses include the node's name, so the live view and the report show one row per node.
+/// The controller skips a node while the node is on hold. The steps remove each node's hold and check the node after
+/// its upgrade, starting with a canary. Step addresses include the node's name, so the live view and the report show
+/// one row per node.
 struct NodeUpgrades {
   private let plan: UpgradePlanSteps
   private let scripts: UpgradeScripts
@@ -106,7 +107,7 @@ struct NodeUpgrades {
   // node is schedulable.
   private func upgradeSteps(_ node: UpgradeNode) -> [Step] {
     let phases: [Step?] = [
-      awaitBudgets(node), recordBaseline(node),
+      disruptionBudgetWaitStep(node), recordBaseline(node),
       node.isServer ? upgradeServer(node) : upgradeAgent(node),
       checkComponents(node), verificationStep(node, .verify),
     ]
@@ -152,7 +153,7 @@ extension NodeUpgrades {
   ///
   /// If the node is not blocked, the step only removes a cordon left by an interrupted run. In both cases the step
   /// uncordons the node, because the Job sets its own cordon and would not remove helix-infra's cordon annotation.
-  private func awaitBudgets(_ node: UpgradeNode) -> Step? {
+  private func disruptionBudgetWaitStep(_ node: UpgradeNode) -> Step? {
     if blockedNodeNames.contains(node.name) {
       let drain = plan.rollout.drain(of: node)
       return Step(
@@ -160,7 +161,7 @@ extension NodeUpgrades {
         on: plan.apiServer,
         drain.cordonAndAwaitBudgets + [drain.uncordon], undo: [drain.uncordon])
     }
-    guard node.cordonedFor == "upgrade", !plan.rollout.isInProgress(node) else { return nil }
+    guard node.cordonPurpose == "upgrade", !plan.rollout.isInProgress(node) else { return nil }
     return Step(
       stepID(node, "uncordon"), title: "uncordon \(node.name) after an interrupted run",
       on: plan.apiServer,

@@ -74,7 +74,7 @@ package enum SystemUpgradeRole: BuiltInRole {
   }
 }
 
-/// The upgrades that are deferred to a later run: further version hops, and upgrades of unreachable agents.
+/// The upgrades deferred to a later run: those beyond the next intermediate version, and those of unreachable agents.
 struct RemainingControllerUpgrades: Resource {
   let api: ClusterAPI
   let spec: UpgradeSpec

@@ -25,7 +25,7 @@ struct UpgradeLints {
 
   /// Returns the problems that make it unsafe to upgrade the nodes of a role.
   func errors(_ role: K3sNodeRole) -> [Diagnostic] {
-    let others = (nameConflicts(role) + overlappingPlans(role)).filter { $0.severity == .error }
+    let others = (nameConflicts(role) + overlappingPlanDiagnostics(role)).filter { $0.severity == .error }
     return taintErrors(role) + concurrencyErrors(role) + others + hostnameLabelErrors(role)
       + processErrors(role)
       + buildDateErrors(role)
@@ -54,7 +54,7 @@ struct UpgradeLints {
   /// The problems that do not block an upgrade.
   var warnings: [Diagnostic] {
     let roleProblems = K3sNodeRole.allCases.flatMap { role in
-      nameConflicts(role) + overlappingPlans(role) + processWarnings(role)
+      nameConflicts(role) + overlappingPlanDiagnostics(role) + processWarnings(role)
     }
     return roleProblems.filter { $0.severity == .warning } + overlapWarnings
       + unmanagedPlans.flatMap(misconfigurationWarnings)
@@ -142,7 +142,7 @@ extension UpgradeLints {
 
 extension UpgradeLints {
   /// Reports unmanaged UpgradePlans that select nodes of a role.
-  private func overlappingPlans(_ role: K3sNodeRole) -> [Diagnostic] {
+  private func overlappingPlanDiagnostics(_ role: K3sNodeRole) -> [Diagnostic] {
     unmanagedPlans.compactMap { plan in
       let nodes = rollout.nodes(role).filter { plan.selects($0) }
       guard !nodes.isEmpty else { return nil }

@@ -19,11 +19,11 @@ struct UpgradeNode: Sendable, Hashable {
   /// The UpgradePlan for which helix-infra has put the node on hold; nil if there is no hold.
   ///
   /// A hold sets the node's plan label to `disabled`, so that the controller does not upgrade the node yet.
-  var heldPlan: String?
+  var pausedPlanName: String?
   /// The node's scheduling state before the upgrade; nil if it was not recorded.
   var priorCordonState: NodeLabels.PreUpgradeState?
   /// The operation for which helix-infra has cordoned the node; nil if helix-infra has not cordoned it.
-  var cordonedFor: String?
+  var cordonPurpose: String?
 
   var isServer: Bool { labels[NodeLabels.controlPlane] == "true" }
 
@@ -47,7 +47,7 @@ struct LiveUpgradePlan: Sendable, Hashable {
   /// The status conditions by type.
   var conditions: [String: Condition]
   /// The target version or channel at the time when the nodes' cordon states were recorded.
-  var cordonsRecordedFor: String
+  var cordonRecordingTarget: String
   /// Whether the controller still has to poll a newly set channel.
   ///
   /// Until then, the status describes the previous target.
@@ -183,7 +183,7 @@ extension UpgradeObjects {
     return view
   }
 
-  // Omits the progress of Jobs and status messages, so that they do not invalidate a saved plan.
+  // A summary that omits Job progress and status messages, so that they do not invalidate a saved plan.
   private var summary: String {
     let descriptions = nodes.map { node in
       let marks = [
@@ -216,9 +216,9 @@ extension UpgradeNode {
       isUnreachable: cells[2] != "True" && cells[2] != "False",
       isVoter: EtcdMember(cell: cells[3])?.isVoter, isCordoned: cells[4] == "true",
       labels: stringFields(try json(cells[5])), taints: taints.compactMap { NodeTaint($0) },
-      heldPlan: cells[7].isEmpty ? nil : cells[7],
+      pausedPlanName: cells[7].isEmpty ? nil : cells[7],
       priorCordonState: NodeLabels.PreUpgradeState(rawValue: cells[8]),
-      cordonedFor: cells[9].isEmpty ? nil : cells[9])
+      cordonPurpose: cells[9].isEmpty ? nil : cells[9])
   }
 }
 
@@ -237,7 +237,7 @@ extension LiveUpgradePlan {
       latestVersion: status["latestVersion"]?.text ?? "",
       latestHash: status["latestHash"]?.text ?? "",
       applying: (status["applying"]?.list ?? []).compactMap(\.text), conditions: conditions,
-      cordonsRecordedFor: cells[4], awaitsPoll: !cells[5].isEmpty)
+      cordonRecordingTarget: cells[4], awaitsPoll: !cells[5].isEmpty)
   }
 }
 

@@ -207,12 +207,12 @@ extension UpgradePlanResource {
     -> ComparisonOutcome?
   {
     switch role {
-    case .server: serverBlocker(rollout, clusterState)
-    case .agent: agentBlocker(rollout)
+    case .server: blockedServerUpgradeOutcome(rollout, clusterState)
+    case .agent: blockedAgentUpgradeOutcome(rollout)
     }
   }
 
-  private func serverBlocker(_ rollout: UpgradeRollout, _ clusterState: ClusterState)
+  private func blockedServerUpgradeOutcome(_ rollout: UpgradeRollout, _ clusterState: ClusterState)
     -> ComparisonOutcome?
   {
     let pending = rollout.pendingNodes(.server)
@@ -232,7 +232,7 @@ extension UpgradePlanResource {
   /// Defers the agent upgrade if a server is excluded from the upgrade.
   ///
   /// The agents' `prepare` step would wait for that server forever.
-  private func agentBlocker(_ rollout: UpgradeRollout) -> ComparisonOutcome? {
+  private func blockedAgentUpgradeOutcome(_ rollout: UpgradeRollout) -> ComparisonOutcome? {
     let excluded = rollout.nodesExcludedByUser(.server)
     guard !rollout.pendingNodes(.agent).isEmpty, !excluded.isEmpty else { return nil }
     var diagnostic = Self.excludedNodesDiagnostic(excluded, .server, rollout)

@@ -156,7 +156,7 @@ extension UpgradeRollout {
 
   /// Returns whether a user has excluded a node from the upgrade with a label.
   func isExcludedByUser(_ node: UpgradeNode) -> Bool {
-    node.label(of: node.planName) == NodeLabels.disabled && node.heldPlan != node.planName
+    node.label(of: node.planName) == NodeLabels.disabled && node.pausedPlanName != node.planName
   }
 
   /// Returns the outdated nodes that a user has excluded.
@@ -198,7 +198,7 @@ extension UpgradeRollout {
 
   /// Returns the nodes that already run the target version but still have an upgrade hold.
   func nodesWithStaleHold(_ role: K3sNodeRole) -> [UpgradeNode] {
-    nodes(role).filter { $0.heldPlan == $0.planName && !isOutdated($0) }
+    nodes(role).filter { $0.pausedPlanName == $0.planName && !isOutdated($0) }
   }
 
   /// Returns the pending nodes that a user has cordoned.
@@ -222,9 +222,9 @@ extension UpgradeRollout {
       isInProgress(node)
       || liveObjects.jobs(of: name).contains { $0.node == node.name && $0.state != .complete }
     let isRecorded =
-      !node.isServer && node.heldPlan != name
-      && liveObjects.plan(name)?.cordonsRecordedFor == target.description
-    return node.isCordoned && node.cordonedFor == nil && !isTouched && !isRecorded
+      !node.isServer && node.pausedPlanName != name
+      && liveObjects.plan(name)?.cordonRecordingTarget == target.description
+    return node.isCordoned && node.cordonPurpose == nil && !isTouched && !isRecorded
   }
 
   /// Returns the upgraded nodes that still have a saved cordon state annotation.
@@ -247,7 +247,7 @@ extension UpgradeRollout {
   func isCordonedByFailedJob(_ node: UpgradeNode) -> Bool {
     let name = node.planName
     let plan = liveObjects.plan(name)
-    return node.priorCordonState == .open && node.isCordoned && node.cordonedFor == nil
+    return node.priorCordonState == .open && node.isCordoned && node.cordonPurpose == nil
       && (node.label(of: name) != plan?.latestHash || plan?.latestVersion != wantedTag)
   }
 

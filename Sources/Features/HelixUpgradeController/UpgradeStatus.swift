@@ -20,7 +20,7 @@ package struct UpgradeStatus: Sendable, Equatable, Encodable {
     package var node: String
     package var role: String
     package var from: String
-    /// The target version of the current hop, or nil if it is unknown or the node already runs it.
+    /// The version that the node is upgraded to next, or nil if it is unknown or the node already runs it.
     package var to: String?
     package var isReady: Bool
     /// The origin of the node's cordon: `helix-infra`, `upgrade`, `failed upgrade` or `somebody`; nil if it has none.
@@ -36,7 +36,7 @@ package struct UpgradeStatus: Sendable, Equatable, Encodable {
   package var strategy: String
   /// The final target version or channel.
   ///
-  /// `hop` is the target version of the current hop.
+  /// If the upgrade passes through intermediate versions, each stage is a hop. `hop` is the current stage's version.
   package var wanted: String
   package var hop: String
   /// The controller's image; nil if it is not installed.

@@ -16,7 +16,7 @@ package struct UpgradeStatusBuilder {
   private var liveObjects: UpgradeObjects { rollout.liveObjects }
   private var usesController: Bool { !rollout.cluster.upgradesOverSSH }
 
-  /// The target version of the current hop.
+  /// The version that nodes are upgraded to next, which may be an intermediate version.
   ///
   /// For a channel, the version is formatted as an image tag.
   private var hopVersion: String? {
@@ -41,7 +41,7 @@ package struct UpgradeStatusBuilder {
     let hasRunningJob = liveObjects.managedJobs.contains { $0.state == .running }
     // A cordon set by helix-infra means that the upgrade is unfinished, because uncordoning is the last step.
     return isBehind || !isHealthy || hasRunningJob
-      || liveObjects.nodes.contains { $0.cordonedFor != nil }
+      || liveObjects.nodes.contains { $0.cordonPurpose != nil }
       ? .underWay : .done
   }
 
@@ -59,7 +59,7 @@ package struct UpgradeStatusBuilder {
   }
 
   private func job(of node: UpgradeNode) -> UpgradeJob? {
-    // Ignore completed Jobs from other hops.
+    // Ignore completed Jobs for other target versions.
     let jobs = liveObjects.jobs(of: node.planName).filter {
       $0.node == node.name && ($0.state != .complete || $0.version == rollout.wantedTag)
     }
@@ -68,7 +68,7 @@ package struct UpgradeStatusBuilder {
 
   private func cordonSource(_ node: UpgradeNode, _ job: UpgradeJob?) -> String? {
     guard node.isCordoned else { return nil }
-    if node.cordonedFor != nil { return "helix-infra" }
+    if node.cordonPurpose != nil { return "helix-infra" }
     switch job?.state {
     case .running, .waiting: return "upgrade"
     case .failed: return node.priorCordonState == .cordoned ? "somebody" : "failed upgrade"
@@ -82,7 +82,7 @@ package struct UpgradeStatusBuilder {
 
   private func planLabelState(_ node: UpgradeNode, isBehind: Bool) -> String {
     switch node.label(of: node.planName) {
-    case NodeLabels.disabled: node.heldPlan == node.planName ? "held" : "left out"
+    case NodeLabels.disabled: node.pausedPlanName == node.planName ? "held" : "left out"
     case let hash? where hash == liveObjects.plan(node.planName)?.latestHash && !isBehind: "done"
     default: isBehind ? "waiting" : "-"
     }
@@ -282,7 +282,7 @@ extension UpgradeStatusBuilder {
         )
       case "helix-infra":
         return Diagnostic(
-          "\(node.name) is cordoned by helix-infra (reason: \(node.cordonedFor ?? "upgrade"))",
+          "\(node.name) is cordoned by helix-infra (reason: \(node.cordonPurpose ?? "upgrade"))",
           reason: "a run is still changing the node, or was interrupted",
           remedy: Self.remedyForCordon,
           severity: .warning)

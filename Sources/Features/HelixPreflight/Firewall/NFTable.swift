@@ -122,7 +122,7 @@ struct NFTable {
     case "meta nfproto": .family
     case "meta pkttype": .constant("host")
     case "ct state": .constant("new")
-    // Assume no status flags, because only NAT or earlier packets set them.
+    // Assume that no connection tracking status flags are set, because only NAT or earlier packets set them.
     case "ct status": .constant("")
     default: nil
     }

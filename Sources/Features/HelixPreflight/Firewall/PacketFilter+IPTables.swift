@@ -44,7 +44,7 @@ extension PacketFilter {
   }
 
   /// The iptables match extensions (`-m NAME`) that add no condition beyond their options.
-  private static let plainExtensions: Set = [
+  private static let optionOnlyMatchExtensions: Set = [
     "tcp", "udp", "multiport", "conntrack", "state", "addrtype", "comment",
   ]
 
@@ -68,7 +68,7 @@ extension PacketFilter {
           ? (option == "-j" ? .jump(target) : .goto(target)) : action(target)
         return action.map { Rule(conditions: conditions, action: $0) }
       } else if option == "--comment"
-        || option == "-m" && plainExtensions.contains(words.first ?? "")
+        || option == "-m" && optionOnlyMatchExtensions.contains(words.first ?? "")
       {
         _ = words.popFirst()
       } else {

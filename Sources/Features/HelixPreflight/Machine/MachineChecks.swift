@@ -12,7 +12,7 @@ struct MachineChecks {
     [
       memoryCgroupProblem, cgroupVersionProblem, diskSpaceProblem, noexecProblem,
       defaultRouteProblem,
-      machine.selinux?.missingPolicy(on: node),
+      machine.selinux?.missingPolicyProblem(on: node),
     ].compactMap(\.self)
   }
 
@@ -133,7 +133,7 @@ extension SELinuxState {
   /// Returns a problem if SELinux is enforcing but the k3s policy is not installed.
   ///
   /// The upstream install.sh also fails in this case.
-  func missingPolicy(on node: K3sNode) -> HostProblem? {
+  func missingPolicyProblem(on node: K3sNode) -> HostProblem? {
     guard isEnforcing, !hasPolicy else { return nil }
     let remedy = policyPackage.map { package in
       "\(package.needsReboot ? "install the policy, then reboot" : "install the policy"): "
