@@ -11,7 +11,7 @@ struct RejoinTests {
   private static let start = "master-3/k3s-service#start"
   private static let old = "192.0.2.77"
 
-  /// Returns three servers, whose etcd has the given members, and the further lines of cluster.txt.
+  /// Returns a three-server scenario with the given etcd members and extra cluster.txt lines.
   private func cluster(
     second: String = "server", third: String = "stopped-server", members: [Int] = [1, 2, 3],
     nodeIP: String = "192.0.2.13", _ lines: String...
@@ -39,13 +39,13 @@ struct RejoinTests {
     return plan.refusals.map { "\($0.summary); \($0.reason ?? ""); \($0.remedy ?? "")" }.joined()
   }
 
-  @Test("plan refuses a changed address, and prints the command")
+  @Test("plan refuses a server whose address has changed and suggests `node rejoin`")
   func planRefuses() throws {
     let refusals = try cluster(nodeIP: Self.old).plan().refusals
     #expect(refusals.first?.remedy?.hasSuffix(": helix-infra node rejoin master-3") == true)
   }
 
-  @Test("joins a server with its new address, and keeps its Node")
+  @Test("rejoins a server with its new address and keeps its Node object")
   func changedAddress() throws {
     var scenario = try cluster(nodeIP: Self.old, "agent worker-1 agent", "rejoin master-3")
     try scenario.setConfigFile(of: "worker-1", to: "server: https://\(Self.old):6443\n")
@@ -64,7 +64,7 @@ struct RejoinTests {
         "new=https://192.0.2.11:6443"))
   }
 
-  @Test("stops a running server only while etcd can replace its member, and stages no file")
+  @Test("a rejoin stops a running server only if etcd can replace its member, and stages no files")
   func runningServer() throws {
     let plan = try cluster(third: "server", "rejoin master-3", "turns before: true").plan()
     #expect(try plan.requireStep(Self.discard).quorumCost == .membership)
@@ -73,7 +73,7 @@ struct RejoinTests {
   }
 
   @Test(
-    "keeps the k3s version, unless the other servers are newer", arguments: [true, false],
+    "a rejoining server keeps its k3s version unless the other servers run a newer one", arguments: [true, false],
     ["ssh", "controller"])
   func version(areOthersNewer: Bool, strategy: String) throws {
     var scenario = try cluster(
@@ -89,7 +89,7 @@ struct RejoinTests {
     #expect(try !"\(plan.requireStep(Self.start).instructions)".contains("at version"))
   }
 
-  @Test("continues after the data was moved aside and the member removed")
+  @Test("resumes a rejoin that was interrupted after the etcd data and member were removed")
   func interrupted() throws {
     var scenario = try cluster(members: [1, 2], "rejoin master-3", "node master-3 ip=\(Self.old)")
     scenario.answers["master-3/k3s-state"] = try K3sScenario.profile("stopped-server", "k3s-state")
@@ -97,7 +97,7 @@ struct RejoinTests {
     #expect(try scenario.plan().runs(Self.start, after: Self.discard))
   }
 
-  @Test("refuses while the other servers cannot add a member")
+  @Test("refuses a rejoin while the other servers cannot add an etcd member")
   func quorum() throws {
     #expect(
       try refusal(cluster(second: "silent", "rejoin master-3")).contains("server is unreachable"))
@@ -112,14 +112,14 @@ struct RejoinTests {
   }
 
   @Test(
-    "refuses a server that etcd cannot do without",
+    "refuses to rejoin the only server or one of two voting members",
     arguments: [("", "the only server"), ("server master-2 server", "one of two voting members")])
   func tooFewServers(other: String, reason: String) throws {
     let scenario = try K3sScenario("server master-1 server", other, "rejoin master-1")
     #expect(try refusal(scenario).contains(reason))
   }
 
-  @Test("refuses a server with SQLite, a new host, an agent and an unknown name")
+  @Test("refuses to rejoin a SQLite server, a new host, an agent or an unknown node")
   func noMember() throws {
     var sqlite = try K3sScenario("server master-1 server", "rejoin master-1")
     sqlite.answers["master-1/k3s-state"] = try K3sScenario.profile("server", "k3s-state")
@@ -134,7 +134,7 @@ struct RejoinTests {
     }
   }
 
-  @Test("refuses before it stops k3s if the server could not join again")
+  @Test("refuses a rejoin before stopping k3s if the server would be unable to join again")
   func cannotJoin() throws {
     let cases = [
       ("host-config master-3 node-ip \(Self.old)", "its node-ip would be \(Self.old)"),
@@ -148,7 +148,7 @@ struct RejoinTests {
     #expect(!network.graph.steps.contains { $0.id.name == "discard" })
   }
 
-  @Test("moves only the etcd data, and only after k3s has stopped", arguments: [true, false])
+  @Test("a rejoin moves only the etcd data aside, and only after k3s has stopped", arguments: [true, false])
   func movesDataAside(stops: Bool) throws {
     let host = try ShellHost()
     try host.program("systemctl", stops ? "true" : #"[ "$1" != stop ]"#)
@@ -164,7 +164,7 @@ struct RejoinTests {
     #expect(try host.calls.contains("disable --quiet k3s.service"))
   }
 
-  @Test("replaces only the InternalIP of the Node")
+  @Test("a rejoin replaces only the InternalIP address of the Node")
   func patchesNode() throws {
     let host = try ShellHost()
     try host.program(

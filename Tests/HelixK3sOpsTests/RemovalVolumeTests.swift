@@ -42,7 +42,7 @@ struct RemovalVolumeTests {
     }
   }
 
-  @Test("node remove names each claim that can lose data, with its newest backup")
+  @Test("node remove lists each volume claim that can lose data, with its newest backup")
   func removedNode() throws {
     let plan = try plan("remove worker-1")
     #expect(
@@ -58,7 +58,7 @@ struct RemovalVolumeTests {
     #expect(plan.warnings.count { $0.summary.contains("loses its volume") } == 2)
   }
 
-  @Test("--lost names the claims that are stranded on the lost machine")
+  @Test("--lost lists the volume claims whose data is on the lost machine")
   func lostNode() throws {
     let plan = try plan("lost master-2", "node master-2 voter", master2: "silent")
     #expect(
@@ -67,7 +67,7 @@ struct RemovalVolumeTests {
     )
   }
 
-  @Test("reset names every claim once")
+  @Test("the reset plan lists every volume claim exactly once")
   func reset() throws {
     let plan = try plan("reset backups")
     let claims = try ["master-1", "master-2", "master-3", "worker-1"].map { host in
@@ -102,7 +102,7 @@ struct RemovalVolumeTests {
     #expect(!plan.graph.steps.contains { $0.id.address.host == "worker-1" })
   }
 
-  @Test("one of two servers is removed without the uninstall if k3s itself uses the mount")
+  @Test("removing one of two servers skips the uninstall if k3s uses a mount that blocks it")
   func mountOfOneOfTwoServers() throws {
     let cluster = try K3sCaseCluster(
       "server master-1 server\nserver master-2 server\nremove master-2")

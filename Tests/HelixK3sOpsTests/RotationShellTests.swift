@@ -109,7 +109,7 @@ struct RotationShellTests {
     return try #require(steps.first { $0.id.name == name }).instructions
   }
 
-  @Test("records the old and the new CA once, even if the step is repeated")
+  @Test("records the old and new CA hashes only once, even if the step is repeated")
   func recordedHashes() throws {
     for case .feed(let feed) in try instructions("note-master-1", of: "rotate-ca") {
       let record = Instruction.run(script: "echo new | {\n\(feed.script)\n}")

@@ -48,7 +48,7 @@ struct SQLitePlanTests {
     return lines.filter { $0.contains("etcd") || $0.contains("voting") }
   }
 
-  @Test("the upgrade of a stopped agent keeps k3s.prev")
+  @Test("upgrading a stopped agent keeps the previous binary as k3s.prev")
   func stoppedAgent() throws {
     let fixture = try K3sCase(
       folder: fixtureDirectory(of: "HelixK3sTests").appending(path: "k3s/sqlite-upgrade"))
@@ -90,7 +90,7 @@ struct SQLitePlanTests {
     #expect(refusals.first?.remedy?.contains("through: [v1.34.13+k3s1]") == true)
   }
 
-  @Test("the controller upgrades the server only after a snapshot")
+  @Test("the upgrade controller upgrades the server only after a snapshot is saved")
   func controllerUpgradeSavesSnapshot() throws {
     let folder = fixtureDirectory(of: "HelixUpgradeControllerTests").appending(
       path: "system-upgrade/sqlite")

@@ -112,7 +112,7 @@ struct SQLiteShellTests {
     #expect(try host.rows == "old" && host.isRunning)
   }
 
-  @Test("a failed copy restarts the old k3s version and leaves no partial snapshot")
+  @Test("a failed database copy restarts the old k3s version and leaves no partial snapshot")
   func failedCopy() throws {
     try host.program("tar", #"echo partial >"$2"; exit 2"#)
     #expect(try save().status == 1)

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("pruning snapshots")
 struct SnapshotPruneTests {
-  @Test("deletes old copies from another server, and counts them separately")
+  @Test("prunes copies of another server's snapshots separately from the server's own")
   func copies() throws {
     var scenario = try K3sScenario("server master-1 server", "server master-2 server")
     scenario.cluster.operation = PruneSnapshots(name: "before", keep: 1)

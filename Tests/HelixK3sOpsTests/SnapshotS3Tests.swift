@@ -109,7 +109,7 @@ struct SnapshotS3Tests {
   }
 
   @Test(
-    "disables the S3 retention only if k3s has the flag and no config secret",
+    "disables S3 retention only if k3s supports the flag and no S3 config Secret is set",
     arguments: [
       (bucket, "", [], true), ("", " --etcd-s3 --etcd-s3-retention=3", [], true),
       (bucket, "", ["old"], false), ("etcd-s3: true\netcd-s3-config-secret: s3\n", "", [], false),

@@ -108,7 +108,7 @@ struct SnapshotShellTests {
       steps(SaveSnapshot(name: "kept", copyDirectory: nil), settings).flatMap(\.instructions))
   }
 
-  @Test("saves into a configured directory that does not exist yet")
+  @Test("saves a snapshot into a configured directory that does not exist yet")
   func configuredDirectory() throws {
     try installK3s()
     try host.write("etcd-snapshot-dir: /\(Self.directory)\n", to: "etc/rancher/k3s/config.yaml")
@@ -118,7 +118,7 @@ struct SnapshotShellTests {
   }
 
   @Test(
-    "saves on the local server regardless of the join address in its config",
+    "saves a snapshot on the local server regardless of the join address in its config",
     arguments: ["", "server", "etcd-server"], [6443, 7443])
   func localServer(flag: String, port: Int) throws {
     try installK3s(serverFlag: flag, port: port)
@@ -250,7 +250,7 @@ struct SnapshotShellTests {
     return try host.apply(try #require(reset).instructions)
   }
 
-  @Test("restores on a new machine without passing the token as an argument")
+  @Test("restores a snapshot on a new machine without passing the token as an argument")
   func newMachine() throws {
     let result = try restore("plain")
     #expect(result.status == 0, "\(result.all)")

@@ -11,7 +11,7 @@ struct DisruptionBudgetFactTests {
 
   init() throws { host = try ShellHost() }
 
-  @Test("reports blocking budgets and queries pods only in the affected namespaces")
+  @Test("reports blocking disruption budgets and queries pods only in their namespaces")
   func evictions() throws {
     try host.program("systemctl", "true")
     try host.program(

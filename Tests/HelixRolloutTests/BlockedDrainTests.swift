@@ -80,7 +80,7 @@ struct BlockedDrainTests {
   }
 
   @Test(
-    "runs the after hooks even if a server is deferred", arguments: [Self.upgrade, "os-update"])
+    "runs the `after` hooks even if a server's upgrade is deferred", arguments: [Self.upgrade, "os-update"])
   func hooks(lines: String) throws {
     let hooks = "turns before-all: a | before: b | after: c | after-all: d"
     let blocked = try plan("\(lines)\n\(hooks)", blocking: "master-2")
@@ -120,7 +120,7 @@ struct BlockedDrainTests {
     #expect(upgraded(BackgroundScript.deferredStatus) == ["master-3", "master-2"])
   }
 
-  @Test("a node removal waits for the budget and can undo its cordon")
+  @Test("a node removal waits for a blocking disruption budget and can uncordon the node")
   func removal() throws {
     let blocked = try plan("remove worker-1", blocking: "worker-1")
     #expect(blocked.refusals.isEmpty)
@@ -128,7 +128,7 @@ struct BlockedDrainTests {
   }
 
   @Test(
-    "defers a node only if a dry-run drain is blocked by a budget",
+    "defers a node only if a disruption budget blocks a dry-run drain",
     arguments: [
       ("node/worker-1 drained (server dry run)", 0),
       ("error when evicting pods/db-1: global timeout reached: 2m0s", 75),

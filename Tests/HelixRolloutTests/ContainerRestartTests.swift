@@ -153,7 +153,7 @@ struct ContainerRestartTests {
   }
 
   @Test(
-    "postpones the restart while the API is unavailable",
+    "postpones the container restart while the API is unavailable",
     arguments: [true, false])
   func withoutAPI(mayDefer: Bool) throws {
     try addContainer("dns", "other")
@@ -163,7 +163,7 @@ struct ContainerRestartTests {
     #expect((try? host.read(Self.doneMarker)) == nil)
   }
 
-  @Test("does nothing if the datastore was not restored")
+  @Test("restarts no containers if the datastore was not restored")
   func withoutRestore() throws {
     try addContainer("dns", "other")
     try startAgent(in: 1970)
@@ -208,7 +208,7 @@ struct ContainerRestartTests {
     #expect(result.output == expected, "\(result.all)")
   }
 
-  @Test("a second restore requires another restart, even if the clock was set back")
+  @Test("a second restore requires another container restart, even if the clock was set back")
   func laterRestore() throws {
     try host.write("password", to: "etc/rancher/node/password")
     try host.write("9000000000\n", to: "var/lib/helix-infra/k3s-restore")

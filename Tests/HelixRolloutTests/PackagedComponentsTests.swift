@@ -93,7 +93,7 @@ struct PackagedComponentsTests {
     #expect(try runCheck(row).status == 1)
   }
 
-  @Test("waits until k3s has written and applied its manifest", arguments: [true, false])
+  @Test("waits until k3s has written and applied the component's manifest", arguments: [true, false])
   func waitsForManifest(isWritten: Bool) throws {
     try recordBaseline(Self.availableRow)
     let file = "\(Self.manifests)/coredns.yaml"
@@ -115,7 +115,7 @@ struct PackagedComponentsTests {
     #expect(try runCheck(Self.unavailableRow).status == 0)
   }
 
-  @Test("leaves the check pending if the API does not respond")
+  @Test("leaves the component check pending if the API does not respond")
   func staysPendingWithoutAPI() throws {
     try recordBaseline(Self.availableRow)
     #expect(try runCheck().status == 3)

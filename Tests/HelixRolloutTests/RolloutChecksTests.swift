@@ -37,7 +37,7 @@ struct RolloutChecksTests {
     ])
   }
 
-  @Test("reports a check and its output after three consecutive failures")
+  @Test("reports a failing rollout check and its output after three consecutive failures")
   func reportsRepeatedFailure() throws {
     let result = try run(
       ["true", "test ! -e bad || { echo >>count; grep -c '' count >&2; exit 7; }\n:"],
@@ -52,7 +52,7 @@ struct RolloutChecksTests {
         """)
   }
 
-  @Test("two failures in a row are tolerated")
+  @Test("tolerates two consecutive failures of a rollout check")
   func toleratesTwoFailures() throws {
     let result = try run(
       ["test ! -e bad || { echo >>count; test $(wc -l <count) = 3; }"], change: ": >bad")
@@ -71,7 +71,7 @@ struct RolloutChecksTests {
         """)
   }
 
-  @Test("ignores a check added after the baseline, but still runs the other checks")
+  @Test("ignores a check added after the baseline was recorded, but runs the other checks")
   func checkAddedAfterBaseline() throws {
     let old = "test ! -e bad"
     #expect(try run([old], polling: ["false", old]).status == 0)

@@ -62,14 +62,14 @@ struct UpgradeWarningsTests {
     expect(upgrade, warnsAbout: "Gateway API", warns)
   }
 
-  @Test("warns if only Docker Hub has a mirror", arguments: ["docker.io", "*"])
+  @Test("warns that packaged images move to ghcr.io if only Docker Hub has a mirror", arguments: ["docker.io", "*"])
   func registry(mirrored: String) throws {
     let all = try warnings(
       39, 40, #"registries {"mirrors":{"\#(mirrored)":{}}}"#, usesSQLite: false)
     #expect(all.contains("ghcr.io") == (mirrored != "*"))
   }
 
-  @Test("warns about VACUUM only with SQLite", arguments: [true, false])
+  @Test("warns about the VACUUM at startup only if the datastore is SQLite", arguments: [true, false])
   func vacuum(usesSQLite: Bool) throws {
     #expect(try warnings(35, 36, "", usesSQLite: usesSQLite).contains("VACUUM") == usesSQLite)
   }
@@ -84,7 +84,9 @@ struct UpgradeWarningsTests {
     ).all.map(\.summary).joined(separator: "\n")
   }
 
-  @Test("queries the API only before an upgrade", arguments: [("36.6", true), ("37.2", false)])
+  @Test(
+    "queries the API for upgrade warnings only if an upgrade is pending",
+    arguments: [("36.6", true), ("37.2", false)])
   func queriesOnlyBeforeUpgrade(installed: String, queries: Bool) throws {
     let host = try ShellHost()
     try host.program("systemctl", "true")

@@ -15,7 +15,7 @@ package struct JoinScript {
     let taints: [String]
     /// The library `identity.sh`, which reads a machine's name and provider ID from its cloud.
     let identity: ScriptLibrary
-    /// Further files to write before the agent starts.
+    /// Additional files to write before the agent starts.
     let files: [FileWrite]
 
     package init(

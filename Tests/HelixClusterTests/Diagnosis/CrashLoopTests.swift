@@ -105,7 +105,7 @@ struct CrashLoopTests {
   }
 
   @Test(
-    "selects the log line with the root cause of the exit",
+    "selects the log line that shows the root cause of a k3s exit",
     arguments: [
       ([admissionError, "F1222 00:28:30.1 1 controllermanager.go:234] leaderelection lost"], 0),
       ([#"level=info msg="Shutdown request received""#, #"level=fatal msg="Error: no cpu""#], 1),
@@ -255,14 +255,14 @@ struct CrashLoopTests {
       "\(reasons)")
   }
 
-  @Test("omits the fatal line if it may contain a secret that the host cannot redact")
+  @Test("omits the fatal log line if it may contain a secret that the host cannot redact")
   func secretSetting() throws {
     let warnings = try planWithLoopingAgent(config: "config kube-proxy-arg {argument}").warnings
     let reason = try #require(warnings.first { $0.summary.contains("crash loop") }?.reason)
     #expect(!reason.contains("oops") && reason.hasSuffix("a secret in kube-proxy-arg"))
   }
 
-  @Test("runs the join diagnosis on a new agent while waiting for it to become ready")
+  @Test("checks a new agent's journal for join errors while waiting for it to become ready")
   func newAgent() throws {
     let cluster = try K3sCaseCluster(
       "\(Self.clusterDeclaration)\nagent worker-1 fresh\nnode worker-1 gone")

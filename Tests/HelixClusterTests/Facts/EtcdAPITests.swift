@@ -95,7 +95,7 @@ struct EtcdAPITests {
     }
   }
 
-  @Test("removing a dead member is idempotent", arguments: Variant.allCases)
+  @Test("removing a dead etcd member is idempotent", arguments: Variant.allCases)
   func removal(_ variant: Variant) throws {
     let server = try Server(variant)
     try server.stubResponse(
@@ -108,7 +108,7 @@ struct EtcdAPITests {
     #expect(try server.callCount(with: #"{"ID":"\#(Self.master3)"}"#) == (variant == .ipv6 ? 2 : 1))
   }
 
-  @Test("refuses to remove a member that is running", arguments: Variant.allCases)
+  @Test("refuses to remove a running etcd member", arguments: Variant.allCases)
   func runningMember(_ variant: Variant) throws {
     let server = try Server(variant)
     for name in ["master-1", "master-2"] {
@@ -119,13 +119,13 @@ struct EtcdAPITests {
     #expect(try server.callCount(with: "member/remove") == 0)
   }
 
-  @Test("a removal fails if the member is still listed afterwards")
+  @Test("removing an etcd member fails if the member is still listed afterwards")
   func ineffectiveRemoval() throws {
     let result = try Server().run(EtcdAPI.removalScript(ofMember: "master-3"))
     #expect(result.status == 1 && result.errors.contains("still an etcd member"), "\(result.all)")
   }
 
-  @Test("retries a removal that etcd has rejected")
+  @Test("retries a member removal that etcd has rejected")
   func retriesRejectedRemoval() throws {
     let server = try Server()
     try server.stubResponse(
@@ -136,14 +136,14 @@ struct EtcdAPITests {
     #expect(result.status == 0, "\(result.all)")
   }
 
-  @Test("a removal fails if the response lists no member")
+  @Test("removing an etcd member fails if the member list is empty")
   func unreadableMembers() throws {
     let server = try Server()
     try server.host.write("{}", to: "etcd/\(Self.memberListCall)")
     #expect(try server.run(EtcdAPI.removalScript(ofMember: "master-3")).status == 1)
   }
 
-  @Test("transfers leadership to another member", arguments: Variant.allCases)
+  @Test("transfers etcd leadership to another member", arguments: Variant.allCases)
   func leadership(_ variant: Variant) throws {
     let server = try Server(variant)
     try server.stubMetrics(leader: 0, after: "maintenance-transfer-leadership")
@@ -152,7 +152,7 @@ struct EtcdAPITests {
     #expect(try server.callCount(with: Self.master2) == 0 && !server.fileExists(Self.leaderMarker))
   }
 
-  @Test("writes the failure marker if every leadership transfer fails")
+  @Test("records the failure in a file if every etcd leadership transfer fails")
   func ineffectiveTransfer() throws {
     let server = try Server()
     #expect(try server.run(EtcdLeadership.transferScript).status == 0)
@@ -188,7 +188,7 @@ struct EtcdAPITests {
     #expect(try server.host.read("etcd/maintenance-alarm") == "{}\n")
   }
 
-  @Test("defragmentation fails if the alarm remains, or cannot be read", arguments: [true, false])
+  @Test("defragmentation fails if the NOSPACE alarm remains or alarms cannot be listed", arguments: [true, false])
   func remainingAlarm(isReadable: Bool) throws {
     let server = try Server()
     if !isReadable { try server.host.remove("etcd/maintenance-alarm") }
@@ -206,7 +206,7 @@ struct EtcdAPITests {
     #expect((result.status == 0) == shrinks, "\(result.all)")
   }
 
-  @Test("ignores another member's alarm until the last defragmentation step")
+  @Test("another member's NOSPACE alarm fails only the last defragmentation step")
   func alarmOfAnotherMember() throws {
     let server = try Server()
     try server.host.write(
@@ -218,14 +218,14 @@ struct EtcdAPITests {
     #expect(try server.host.apply(try #require(steps.last).instructions).status == 1)
   }
 
-  @Test("reads the bootstrap key of the cluster token", arguments: Variant.allCases)
+  @Test("reads the cluster token's hash from the name of the bootstrap key in etcd", arguments: Variant.allCases)
   func tokenKey(_ variant: Variant) throws {
     let result = try Server(variant).run(
       "\(ScriptLibrary.etcdAPI)\n\(ScriptLibrary.tokenKey)\nhelix_token_in_etcd")
     #expect(result.output == "0123456789ab", "\(result.all)")
   }
 
-  @Test("reads a revision above 2^31 exactly, even with mawk")
+  @Test("reads an etcd revision above 2^31 exactly, even with mawk")
   func revision() throws {
     let inventory = try K3sCaseCluster("server master-1 server").inventory
     let cluster = try K3sCluster(

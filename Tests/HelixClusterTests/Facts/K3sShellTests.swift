@@ -71,7 +71,7 @@ struct K3sShellTests {
   }
 
   @Test(
-    "parses the properties of both units in any order",
+    "parses the properties of the server and agent systemd units in any order",
     arguments: ["sh", "bash", "busybox sh"])
   func units(shell: String) throws {
     let stubs = """
@@ -137,7 +137,7 @@ struct K3sShellTests {
   }
 
   @Test(
-    "parses the etcd member list and ignores the local-only fallback response",
+    "parses the etcd member list and ignores a fallback list of only the local server",
     arguments: ["sh", "bash", "busybox sh"])
   func members(shell: String) throws {
     try host.root.folder("var/lib/rancher/k3s/server/db/etcd/member")

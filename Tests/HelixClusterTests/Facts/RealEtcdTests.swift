@@ -87,7 +87,7 @@ struct RealEtcdTests {
   }
 
   @Test(
-    "supports member removal, alarms, token lookup and defragmentation"
+    "the member removal, alarm, token lookup and defragmentation scripts work with etcd"
   )
   func maintenanceOperations() throws {
     let removals = ["a", "b", "c"].map { name in

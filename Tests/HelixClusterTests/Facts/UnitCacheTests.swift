@@ -19,7 +19,7 @@ struct UnitCacheTests {
   }
 
   @Test(
-    "facts have the same output with and without the cache",
+    "facts have the same output with and without the systemd unit cache",
     arguments: [
       K3sInstallation(command: "server"),
       K3sInstallation(command: "agent", files: [K3sInstallation.config: "data-dir: /srv/k3s\n"]),

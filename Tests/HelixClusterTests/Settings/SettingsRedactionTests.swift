@@ -80,7 +80,7 @@ struct SettingsRedactionTests {
         && report.contains("max-pods=110"), "\(report)")
   }
 
-  @Test("redacts an unmarked value if the inventory declares its key as a secret")
+  @Test("redacts a value without a `# secret` comment if the inventory declares its key secret")
   func declaredSecret() throws {
     let host = K3sInstallation(
       command: "server", files: [Self.config: "kubelet-arg: id=canary\n\(Self.tokenFileLine)"])
@@ -90,7 +90,7 @@ struct SettingsRedactionTests {
   }
 
   @Test(
-    "redacts an unmarked secret even if the argument also has a plain-text value")
+    "redacts a secret without a `# secret` comment even if the argument also has a plain value")
   func repeatedArgument() throws {
     let host = K3sInstallation(
       command: "server",
@@ -119,7 +119,7 @@ struct SettingsRedactionTests {
         == (isSame ? [] : ["kubelet-arg"]), "\(raw)")
   }
 
-  @Test("adds the secret marker without a restart when a value becomes a secret")
+  @Test("adds the `# secret` comment without a restart when a value becomes a secret")
   func addsSecretMarker() throws {
     var scenario = try K3sScenario("server master-1 server", "config kubelet-arg {argument}")
     scenario.secrets["argument"] = "id=it's"

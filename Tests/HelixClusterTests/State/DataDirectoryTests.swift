@@ -22,13 +22,13 @@ struct DataDirectoryTests {
   }
 
   @Test(
-    "rejects a path that is unsafe to use in scripts",
+    "rejects a data-dir that is unsafe to use in scripts",
     arguments: ["", "/", "//", "k3s", "~/k3s", "/srv/..", "/my disk", "/a*", "/a'b", "/a\n", "/é"])
   func invalidPath(path: String) {
     #expect(K3sDataDirectory(path).problem != nil)
   }
 
-  @Test("repeated and trailing slashes do not matter")
+  @Test("ignores repeated and trailing slashes in data-dir")
   func normalizesSlashes() {
     #expect(K3sDataDirectory("/var/lib//rancher/k3s/") == .standard)
     #expect(K3sDataDirectory("/mnt/ssd-1/k3s_1.0/").problem == nil)
@@ -54,7 +54,7 @@ struct DataDirectoryTests {
     #expect(state.dataDirectory.path == "/disk" && state.datastore == .sqlite)
   }
 
-  @Test("inspects the declared directory before the host is configured to use it")
+  @Test("inspects the declared data-dir before the host is configured to use it")
   func declaredDirectory() throws {
     let host = try ShellHost()
     let fact = try #require(DeclaredDirectory.fact(K3sDataDirectory(host.path("disk/k3s"))))
@@ -74,13 +74,13 @@ struct DataDirectoryTests {
     }
   }
 
-  @Test("a new host needs free space in the declared directory")
+  @Test("a new host needs free space in the declared data-dir")
   func freeSpace() throws {
     let plan = try scenario("fresh", directory: "free-data 1000\n").plan()
     #expect(plan.refusals.first?.summary.hasSuffix("disk space in /srv/k3s") == true)
   }
 
-  @Test("a host that uses the declared directory is accepted")
+  @Test("accepts a host that uses the declared data-dir")
   func acceptsDeclaredDirectory() throws {
     var scenario = try scenario(
       "server", state: "data-dir /srv/k3s\n", directory: "has-data\n", "node master-1 ready voter")

@@ -12,7 +12,7 @@ struct QuorumLossTests {
   private static let etcd = component("etcd").map { "\($0)/etcd" }
 
   @Test(
-    "refuses the plan and suggests the recovery command",
+    "refuses to plan without etcd quorum and suggests the recovery command",
     arguments: ["unreachable", "not-in-inventory", "reinstalled"])
   func suggestsRecoveryCommand(_ state: String) throws {
     let fixture = try #require(K3sCase.all.first { $0.name == "quorum-lost-servers-\(state)" })

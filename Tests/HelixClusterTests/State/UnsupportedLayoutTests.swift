@@ -27,31 +27,31 @@ struct UnsupportedLayoutTests {
       + " ignore_errors=no ; start_time=[n/a] ; stop_time=[n/a] ; pid=0 ; code=(null) ; status=0/0 }\n"
   }
 
-  private static func inConfig(_ key: String, _ text: String) -> Source {
+  private static func configSource(_ key: String, _ text: String) -> Source {
     Source(key: key, files: [config: text], origin: "config.yaml")
   }
 
-  private static func inUnit(_ key: String, _ properties: String) -> Source {
+  private static func unitSource(_ key: String, _ properties: String) -> Source {
     Source(key: key, properties: properties, origin: "k3s.service")
   }
 
   static let sources: [Source] = [
-    inConfig("datastore-endpoint", "datastore-endpoint: \(database)\n"),
-    inConfig("datastore-endpoint", "datastore-endpoint: >-\n  \(database)\n"),
-    inConfig("disable-etcd", "\"disable-etcd\": yes # control plane only\r\n"),
-    inConfig("disable-apiserver", "{\"debug\": true, \"disable-apiserver\": true}\n"),
-    inConfig("disable-agent", "disable-agent: true"),
-    inConfig("data-dir", "\u{FEFF}data-dir: '/srv/k3s'\n"),
+    configSource("datastore-endpoint", "datastore-endpoint: \(database)\n"),
+    configSource("datastore-endpoint", "datastore-endpoint: >-\n  \(database)\n"),
+    configSource("disable-etcd", "\"disable-etcd\": yes # control plane only\r\n"),
+    configSource("disable-apiserver", "{\"debug\": true, \"disable-apiserver\": true}\n"),
+    configSource("disable-agent", "disable-agent: true"),
+    configSource("data-dir", "\u{FEFF}data-dir: '/srv/k3s'\n"),
     Source(
       key: "data-dir", files: ["\(config).d/50-disk.YML": "data-dir: /srv/k3s\n"],
       origin: "50-disk.YML"),
-    inUnit("data-dir", execStartProperty("-d /srv/k3s")),
-    inUnit("data-dir", execStartProperty("--data-dir=/srv/k3s")),
-    inUnit("disable-etcd", execStartProperty("--disable-etcd --server https://192.0.2.11:6443")),
-    inUnit("datastore-endpoint", execStartProperty("--datastore-endpoint \(database)")),
-    inUnit("config", execStartProperty("--config /srv/k3s.yaml")),
-    inUnit("datastore-endpoint", "Environment=A=b K3S_DATASTORE_ENDPOINT=\(database)\n"),
-    inUnit(
+    unitSource("data-dir", execStartProperty("-d /srv/k3s")),
+    unitSource("data-dir", execStartProperty("--data-dir=/srv/k3s")),
+    unitSource("disable-etcd", execStartProperty("--disable-etcd --server https://192.0.2.11:6443")),
+    unitSource("datastore-endpoint", execStartProperty("--datastore-endpoint \(database)")),
+    unitSource("config", execStartProperty("--config /srv/k3s.yaml")),
+    unitSource("datastore-endpoint", "Environment=A=b K3S_DATASTORE_ENDPOINT=\(database)\n"),
+    unitSource(
       "disable-etcd",
       execStartProperty("$FLAGS") + "Environment=\"FLAGS=--debug --disable-etcd\" A=b\n"),
     Source(
@@ -104,11 +104,11 @@ struct UnsupportedLayoutTests {
   }
 
   @Test(
-    "accepts settings that do not change the layout",
+    "accepts settings that neither move k3s data nor disable a server component",
     arguments: [
-      inConfig("", "disable-etcd: false\ndatastore-endpoint: ''\n# data-dir: /srv/k3s\n"),
-      inConfig("", "data-dir: $ROOT/var/lib/rancher/k3s/\netcd-arg:\n  - data-dir=/srv\n"),
-      inUnit(
+      configSource("", "disable-etcd: false\ndatastore-endpoint: ''\n# data-dir: /srv/k3s\n"),
+      configSource("", "data-dir: $ROOT/var/lib/rancher/k3s/\netcd-arg:\n  - data-dir=/srv\n"),
+      unitSource(
         "", execStartProperty("--config $ROOT/\(config) --kubelet-arg --config=/etc/kubelet.yaml")),
       Source(
         key: "",
@@ -140,15 +140,15 @@ struct UnsupportedLayoutTests {
 
   @Test("refuses an undeclared data-dir on an agent, but ignores server-only settings")
   func agents() throws {
-    let plan = try scenario(Self.inConfig("", "data-dir: /srv/k3s\n"), on: "worker-1").plan()
+    let plan = try scenario(Self.configSource("", "data-dir: /srv/k3s\n"), on: "worker-1").plan()
     #expect(plan.refusals.count == 1 && plan.graph.steps.isEmpty)
     let other = try scenario(
-      Self.inConfig("", "disable-etcd: true\n"), on: "worker-1", activity: "inactive")
+      Self.configSource("", "disable-etcd: true\n"), on: "worker-1", activity: "inactive")
     #expect(try other.plan().refusals == [])
   }
 
   @Test(
-    "commands that delete data are refused",
+    "refuses commands that delete data if a host has an unsupported layout",
     arguments: [
       ("master-2", "reset"), ("worker-1", "reset"), ("master-2", "remove master-2"),
       ("master-2", "remove master-1"), ("worker-1", "remove worker-1"),
@@ -156,13 +156,13 @@ struct UnsupportedLayoutTests {
       ("master-2", "lost master-3\nnode master-3 unheard voter"),
     ])
   func destructiveCommands(host: String, command: String) throws {
-    let plan = try scenario(Self.inConfig("", "data-dir: /srv/k3s\n"), on: host, command).plan()
+    let plan = try scenario(Self.configSource("", "data-dir: /srv/k3s\n"), on: host, command).plan()
     #expect(plan.refusals.contains { $0.summary.contains("data-dir") }, "\(plan.refusals)")
   }
 
   @Test("allows removing an agent even if a server has an unsupported layout")
   func harmlessRemoval() throws {
-    let source = Self.inConfig("", "disable-etcd: true\n")
+    let source = Self.configSource("", "disable-etcd: true\n")
     #expect(try scenario(source, "remove worker-1").plan().refusals == [])
   }
 

@@ -108,7 +108,7 @@ struct UndeclaredVirtualIPTests {
   }
 
   @Test(
-    "reports and removes only a configuration that helix-infra wrote", arguments: [true, false])
+    "reports and removes a keepalived configuration only if helix-infra wrote it", arguments: [true, false])
   func removesOnlyManagedConfig(isOurs: Bool) throws {
     let host = try ShellHost.withSystemd()
     let config =

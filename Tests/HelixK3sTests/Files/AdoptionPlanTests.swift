@@ -31,7 +31,7 @@ struct AdoptionPlanTests {
     "/etc/systemd/system/\(service).service.d/zz-helix-infra.conf"
   }
 
-  @Test("the first plan changes nothing")
+  @Test("the first plan for an adopted cluster has no changes")
   func firstPlan() throws {
     let plan = try scenario().plan()
     #expect(plan.changedAddresses == [] && plan.warnings == [])
@@ -143,7 +143,7 @@ struct AdoptionPlanTests {
     }
   }
 
-  @Test("a stopped node is started with its existing files")
+  @Test("starts a stopped adopted node without rewriting its files")
   func stoppedNode() throws {
     var scenario = try scenario()
     scenario.answers["worker-1/k3s-state"]?.replace("k3s-agent active", with: "k3s-agent inactive")
@@ -188,7 +188,7 @@ struct AdoptionPlanTests {
     #expect(plan.refusals == [] && plan.restartedHosts == ["master-1", "worker-1"])
   }
 
-  @Test("a credential in a URL is compared with its secret, and is never shown")
+  @Test("compares a credential in a URL with the declared secret without showing it")
   func credentialInURL() throws {
     let url = "http://user:canary@proxy"
     var server = Self.server
@@ -312,7 +312,7 @@ struct AdoptionPlanTests {
     #expect(refusals.map(\.summary) == ["worker-1 has more than one k3s service"])
   }
 
-  @Test("the token is not rotated before all nodes are migrated")
+  @Test("refuses to rotate the token until all adopted nodes are migrated")
   func rotation() throws {
     var scenario = try scenario("rotate token")
     scenario.secrets["k3s-token"] = "new"

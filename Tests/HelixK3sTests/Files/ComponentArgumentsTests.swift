@@ -49,7 +49,7 @@ struct ComponentArgumentsTests {
   }
 
   @Test(
-    "allows an issuer change only if old and new servers accept each other's tokens",
+    "allows a service account issuer change only if servers still accept each other's tokens",
     arguments: [
       ("https://a", "https://b", false), ("https://a", "https://a,https://b", true),
       ("https://a,https://b", "https://b,https://a", true),
@@ -64,7 +64,7 @@ struct ComponentArgumentsTests {
     }
     let arguments = try componentArguments(
       "server-config kube-apiserver-arg [\(list(after).joined(separator: ","))]")
-    let refusal = try arguments.stagedChangeRefusal(
+    let refusal = try arguments.unsafeRollingChangeError(
       from: K3sSettings(["kube-apiserver-arg": .list(list(before))]), PlainFingerprints())
     #expect((refusal == nil) == isAllowed, "\(String(describing: refusal))")
   }
@@ -74,10 +74,10 @@ struct ComponentArgumentsTests {
     let encrypted = try componentArguments(
       "server-config kube-apiserver-arg [encryption-provider-config=/etc/keys.yaml]")
     #expect(
-      try encrypted.stagedChangeRefusal(from: K3sSettings(), PlainFingerprints())?.remedy?.contains(
+      try encrypted.unsafeRollingChangeError(from: K3sSettings(), PlainFingerprints())?.remedy?.contains(
         "encrypt-data") == true)
     let pinned = try componentArguments("config kubelet-arg [cpu-manager-policy=static]", .agent)
-    #expect(try pinned.stagedChangeRefusal(from: K3sSettings(), PlainFingerprints()) == nil)
+    #expect(try pinned.unsafeRollingChangeError(from: K3sSettings(), PlainFingerprints()) == nil)
     #expect(
       try pinned.warnings(from: K3sSettings(), PlainFingerprints()).first?.remedy?.contains(
         "cpu_manager_state") == true)

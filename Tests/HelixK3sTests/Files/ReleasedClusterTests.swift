@@ -47,7 +47,7 @@ struct ReleasedClusterTests {
   }
 
   @Test(
-    "applies postponed corrections when k3s restarts for another reason",
+    "applies postponed config corrections when k3s restarts for another reason",
     arguments: ["config debug true", "runs v1.28.5+k3s1", "rotate certificates", "newer file"])
   func correctsDuringRestart(reason: String) throws {
     for name in Self.fixtureNames {
@@ -106,7 +106,7 @@ struct ReleasedClusterTests {
     }
   }
 
-  @Test("applies postponed corrections only on the node being restarted")
+  @Test("applies postponed config corrections only on the node being restarted")
   func correctsOnlyRestartedNode() throws {
     let scenario = try scenario("dns-names", "host-config master-2 debug true")
     #expect(

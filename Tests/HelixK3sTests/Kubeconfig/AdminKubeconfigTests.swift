@@ -28,7 +28,7 @@ struct AdminKubeconfigTests {
     #expect(fetch.disposal == .mergeKubeconfig)
   }
 
-  @Test("fetches from the first server, even if the local file is current")
+  @Test("fetches the kubeconfig from the first server, even if the local file is current")
   func fetchesDespiteCurrentFile() throws {
     let local = "mode 600\n" + (try K3sScenario.profile("server", "k3s-kubeconfig"))
     let plan = try makePlan(
@@ -37,7 +37,7 @@ struct AdminKubeconfigTests {
   }
 
   @Test(
-    "uses the address of a running server if the first one is down",
+    "points the kubeconfig at a running server if the first server is down",
     arguments: ["silent", "stopped-server"])
   func firstServerDown(profile: String) throws {
     try expectFetch(
@@ -61,7 +61,7 @@ struct AdminKubeconfigTests {
     try expectFetch(plan, from: "master-2", address: "192.0.2.12")
   }
 
-  @Test("fetches from a stopped cluster")
+  @Test("fetches the kubeconfig from a stopped cluster")
   func fetchesFromStoppedCluster() throws {
     try expectFetch(try makePlan(["stopped-server"]), from: "master-1", address: "192.0.2.11")
   }

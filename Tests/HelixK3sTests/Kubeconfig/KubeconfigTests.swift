@@ -142,7 +142,7 @@ struct KubeconfigTests {
   }
 
   @Test(
-    "makes no backup for a moved cluster, a rebuilt cluster or entries with another name",
+    "makes no kubeconfig backup if only the address or the CA differs, or no name conflicts",
     arguments: [
       kubeconfigText(named: "helix", server: "https://192.0.2.8:6443"),
       kubeconfigText(named: "helix", server: address, ca: "b3RoZXI="),
@@ -174,7 +174,7 @@ struct KubeconfigTests {
     #expect(try planKubeconfig().0.action == .none)
   }
 
-  @Test("renames the entries to the cluster name even if write-kubeconfig-name is set")
+  @Test("names the kubeconfig entries after the cluster even if write-kubeconfig-name is set")
   func replacesCustomEntryName() throws {
     try host.write(Self.kubeconfigText(named: "site-a"), to: "etc/rancher/k3s/k3s.yaml")
     try apply(merge: false)

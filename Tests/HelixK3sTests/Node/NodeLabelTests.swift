@@ -64,7 +64,7 @@ struct NodeLabelTests {
     return try #require(pools.first).template(&facts)
   }
 
-  @Test("splits the labels of pool machines without changing the template digest")
+  @Test("splits comma-separated labels of pool machines without changing the template digest")
   func splitsPoolLabels() throws {
     let split = try poolTemplate("config node-label rack=a1,disk=ssd")
     #expect(split.script.settings.words(of: "node-label").starts(with: ["rack=a1", "disk=ssd"]))

@@ -82,7 +82,7 @@ struct NodeTaintTests {
     )
   }
 
-  @Test("records a new node's startup taint in the annotation without reapplying it")
+  @Test("records a new node's startup taint in the tracking annotation without reapplying it")
   func recordsTaintOfNewNode() throws {
     let taint = "\(Self.ciliumTaintKey):NoExecute"
     let scenario = try K3sScenario("server master-1 fresh", "config node-taint [\(taint)]")

@@ -13,7 +13,7 @@ struct K3sFixtureTests {
       (fixture.name, Result { try planCluster(fixture.cluster, fixture.observation()) })
     })
 
-  @Test("each fixture produces its recorded plan", arguments: K3sCase.all)
+  @Test("each fixture produces its expected plan", arguments: K3sCase.all)
   func recordedPlan(_ fixture: K3sCase) throws {
     let plan = try #require(Self.plans[fixture.name]).get()
     try expectRecorded(fixtureText(of: plan), at: fixture.folder.appending(path: "plan.txt"))

@@ -12,7 +12,7 @@ struct K3sInvariantTests {
   private static let clusters = seeds.map { RandomCluster(seed: UInt64($0 + 1)) }
 
   @Test(
-    "only the first server initializes a cluster, and only if all servers are fresh",
+    "only the first server initializes a cluster, and only if no server has cluster data",
     arguments: seeds)
   func singleClusterInit(seed: Int) throws {
     let hosts = Self.clusters[seed]

@@ -78,7 +78,7 @@ struct K3sPlaysTests {
     turns before-all: one | before: two | after: three | after-all: four
     """
 
-  @Test("targeted plans include hooks, and run-wide hooks run only once across plays")
+  @Test("targeted plans include hooks, and before-all and after-all hooks run once across plays")
   func hooks() throws {
     let cluster = try K3sCaseCluster(Self.clusterWithHooks)
     let targeted = try plan(cluster, [["master-1", "worker-1"]], targets: ["worker-1/k3s-config"])

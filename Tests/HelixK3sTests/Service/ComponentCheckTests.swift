@@ -68,7 +68,7 @@ struct ComponentCheckTests {
     }
   }
 
-  @Test("applies a config change to the failed server before repeating the check")
+  @Test("applies a config change to the failed server before repeating the component check")
   func configRepair() throws {
     let plan = try planAfterFailedCheck(
       behind: ["master-1", "worker-1"], adding: "server-config system-default-registry example.org")
@@ -76,7 +76,7 @@ struct ComponentCheckTests {
     #expect(try plan.runs("master-1/k3s-service#restart", after: Self.checkStepID))
   }
 
-  @Test("applies a new registry mirror to all nodes before repeating the check")
+  @Test("applies a new registry mirror to all nodes before repeating the component check")
   func imageRepair() throws {
     let plan = try planAfterFailedCheck(
       behind: ["master-1", "worker-1"],

@@ -260,7 +260,7 @@ struct K3sRestartTests {
     #expect(try host.read(Self.binary) == old)
   }
 
-  @Test("keeps k3s.prev if no automatic rollback is possible", arguments: ["good\n", "bad\n"])
+  @Test("keeps the previous binary as k3s.prev if no automatic rollback is possible", arguments: ["good\n", "bad\n"])
   func previousBinary(config: String) throws {
     let old = try host.read(Self.binary)
     let restart = try restart(with: [Self.binary: "new", Self.config: config], canRollBack: false)
@@ -270,7 +270,7 @@ struct K3sRestartTests {
     #expect(try host.read("\(Self.binary).prev") == old && host.read(Self.binary) != old)
   }
 
-  @Test("syncs the rollback marker, the restored file and the rollback record in order")
+  @Test("a rollback flushes its start marker, the restored file and its result to disk in order")
   func durableRollback() throws {
     try host.program(
       "sync",

@@ -58,7 +58,7 @@ struct NodeCheckTests {
   }
 
   @Test(
-    "rolls back after a k3s crash, even without pods or a baseline",
+    "rolls back after a k3s crash, even without pods or a workload baseline",
     arguments: [
       RestartScenario.healthyConditions + RestartScenario.readyPod,
       RestartScenario.healthyConditions, "",

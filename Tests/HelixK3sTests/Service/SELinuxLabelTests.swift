@@ -38,7 +38,7 @@ struct SELinuxLabelTests {
     #expect(try result.status == 0 && host.read(name) == "new\n", "\(result.all)")
   }
 
-  @Test("a file keeps its label", .needsRootOrUserNamespace, arguments: Writer.allCases)
+  @Test("a replaced file keeps its SELinux label", .needsRootOrUserNamespace, arguments: Writer.allCases)
   func existingFile(_ writer: Writer) throws {
     let selinux = try FakeSELinux()
     try host.write("old\n", to: "shadow")
@@ -137,7 +137,7 @@ struct SELinuxLabelTests {
     #expect(try host.read(Self.config) == (hasPolicy ? "old\n" : "good\n"))
   }
 
-  @Test("an installation labels the binary")
+  @Test("installing k3s sets the SELinux label of the binary")
   func installation() throws {
     let selinux = try FakeSELinux()
     try host.program("k3s", "true")

@@ -36,7 +36,7 @@ struct ServerRejoinTests {
     #expect(try scripts(member: "master-3", node: "machine=0123").contains("delete node"))
   }
 
-  @Test("keeps the Node and updates its address if the host has a new one")
+  @Test("keeps the Node and updates its address if the host's address has changed")
   func changedAddress() throws {
     let changed = try scripts(member: nil, node: "ip=192.0.2.77")
     #expect(!changed.contains("delete node") && changed.contains("addresses=192.0.2.13"))

@@ -51,7 +51,7 @@ struct ServiceFilesTests {
     return state.filesChangedSinceStart
   }
 
-  @Test("detects changes only after apply has recorded a baseline")
+  @Test("detects service file changes only after apply has recorded their checksums")
   func requiresBaseline() throws {
     #expect(try changedFiles() == [] && host.files(below: ["var/lib/helix-infra"]) == [:])
     #expect(try recordFiles() && !recordFiles() && changedFiles() == [])
@@ -70,7 +70,7 @@ struct ServiceFilesTests {
     #expect(try changedFiles() == [])
   }
 
-  @Test("detects added and removed files")
+  @Test("detects added and removed service files")
   func detectsAddedAndRemovedFiles() throws {
     try recordFiles()
     try host.write("[Service]\n", to: "\(Self.directory)/a.conf")
@@ -79,7 +79,7 @@ struct ServiceFilesTests {
   }
 
   @Test(
-    "ignores a change if k3s was restarted afterwards", arguments: ["2001-01-01", "2101-01-03"])
+    "ignores a service file change if k3s was restarted afterwards", arguments: ["2001-01-01", "2101-01-03"])
   func externalRestart(day: String) throws {
     try recordFiles()
     try host.write("A=1\n", to: Self.file)

@@ -94,7 +94,9 @@ struct WorkloadCheckTests {
     "no network plugin": [withoutNetwork + unreadyPod, withoutNetwork + unreadyPod],
   ]
 
-  @Test("keeps the change despite unrelated failures", arguments: unrelatedFailures.keys.sorted())
+  @Test(
+    "does not roll back a change because of unrelated workload failures",
+    arguments: unrelatedFailures.keys.sorted())
   func ignoresUnrelatedFailures(situation: String) throws {
     let states = try #require(Self.unrelatedFailures[situation])
     var scenario = try RestartScenario(before: states[0])
@@ -250,7 +252,7 @@ extension WorkloadCheckTests {
     #expect(try scenario.activeConfig == "new\n")
   }
 
-  @Test("transfers leadership and completes a postponed rollback once quorum allows")
+  @Test("transfers etcd leadership and completes a postponed rollback once quorum is safe")
   func deferredRollback() throws {
     let scenario = try serverUnderPressure()
     try scenario.runEtcd(voters: 3, connected: 1)
@@ -271,7 +273,7 @@ extension WorkloadCheckTests {
 // MARK: - Interrupted and failed rollbacks
 
 extension WorkloadCheckTests {
-  @Test("verifies an interrupted change against its original baseline")
+  @Test("verifies an interrupted change against the workload baseline recorded before it")
   func verifiesInterruptedChange() throws {
     let scenario = try RestartScenario()
     try scenario.interruptChange()
@@ -298,7 +300,7 @@ extension WorkloadCheckTests {
     #expect(warning?.reason?.contains("worker-1: DiskPressure") == true)
   }
 
-  @Test("ignores a baseline that is older than an hour")
+  @Test("ignores a workload baseline that is older than an hour")
   func staleBaseline() throws {
     let scenario = try RestartScenario()
     try scenario.interruptChange()
@@ -311,7 +313,7 @@ extension WorkloadCheckTests {
   }
 
   @Test(
-    "a fix for an interrupted change is kept only if it clears the node pressure",
+    "a change that follows an interrupted change is kept only if it clears disk pressure",
     arguments: [true, false])
   func followUpMustClearPressure(removesPressure: Bool) throws {
     let scenario = try RestartScenario()

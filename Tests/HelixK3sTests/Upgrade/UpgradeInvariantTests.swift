@@ -98,7 +98,7 @@ struct UpgradeInvariantTests {
   }
 
   @Test(
-    "every restart verifies the version, and only the first server and agent are canaries",
+    "every restart verifies the k3s version, and only the first server and agent are canaries",
     arguments: upgrades)
   func restarts(_ upgrade: Upgrade) throws {
     let steps = try upgrade.plan().graph.steps

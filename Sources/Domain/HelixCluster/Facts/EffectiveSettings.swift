@@ -32,8 +32,8 @@ package struct EffectiveSettings: Sendable {
   package init?(_ config: InstalledConfig, _ unit: InstalledUnit, _ role: K3sNodeRole) {
     guard let file = config.settings else { return nil }
     self.init(unit, role)
-    self.file = file.withLongNames
-    dropIns = config.dropIns.compactMap { file in file.entries.map { (file.name, $0.withLongNames) }
+    self.file = file.withLongFlagNames
+    dropIns = config.dropIns.compactMap { file in file.entries.map { (file.name, $0.withLongFlagNames) }
     }
     guard dropIns.count == config.dropIns.count || !unit.isAdopted || usesTokenFile else {
       return nil
@@ -138,7 +138,7 @@ extension EffectiveSettings {
 // MARK: - Values
 
 extension K3sSettings {
-  fileprivate var withLongNames: K3sSettings {
+  fileprivate var withLongFlagNames: K3sSettings {
     let pairs = values.map { (K3sFlags.aliases[$0.key] ?? $0.key, $0.value) }
     return K3sSettings(Dictionary(pairs) { first, _ in first })
   }

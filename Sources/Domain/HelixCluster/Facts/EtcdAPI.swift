@@ -17,8 +17,8 @@ package enum EtcdAPI {
 /// Without the transfer, k3s on a second server may lose its leases during the election and exit about ten seconds
 /// later. Two of three servers would then be down at once.
 package enum EtcdLeadership {
-  /// A file that exists after a failed transfer.
-  private static let failureMarker = "/run/helix-infra-etcd-leader"
+  /// The path of the file that records a failed leadership transfer.
+  private static let transferFailureMarkerPath = "/run/helix-infra-etcd-leader"
 
   /// The script that transfers leadership if this server is the leader.
   ///
@@ -34,6 +34,6 @@ package enum EtcdLeadership {
   package static let electionWait = Wait(
     "the other servers are stable after the etcd leader election",
     script: """
-      [ ! -e \(failureMarker) ] || [ $(($(date +%s) - $(stat -c %Y \(failureMarker)))) -ge 15 ]
+      [ ! -e \(transferFailureMarkerPath) ] || [ $(($(date +%s) - $(stat -c %Y \(transferFailureMarkerPath)))) -ge 15 ]
       """, timeout: 60, interval: 1)
 }

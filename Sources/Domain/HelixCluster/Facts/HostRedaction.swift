@@ -16,7 +16,7 @@ struct HostRedaction: Sendable {
   /// The config.yaml lines for keys that are always secret, with each value replaced by the secret's name.
   private(set) var secretLines: String = ""
 
-  /// The `declared` input of redact.awk.
+  /// The value of redact.awk's `declared` input, a space-separated list of `declaredKeys`.
   var declaredWords: String {
     declaredKeys.filter { isPlain($0, and: "-_=") }.sorted().joined(separator: " ")
   }

@@ -1,7 +1,7 @@
 import HelixModel
 package import HelixPlan
 
-/// The state of the site check on a server, and its last result.
+/// The state and last result of a server's site check, which detects that the site is no longer active.
 package struct InstalledSiteCheck: Sendable, Hashable {
   /// The combined fingerprint of the site check's files, or nil if the check is not installed.
   package var fingerprint: String?

@@ -22,7 +22,7 @@ package struct K3sCommandLine: Sendable {
       return
     }
     var rest = command.dropFirst()
-    while let (key, inline) = nextFlag(&rest) {
+    while let (key, inline) = parseNextFlag(&rest) {
       var value = inline ?? (Self.takesValue(key, rest.first) ? rest.popFirst() ?? "" : "true")
       while role != nil, K3sFlags.type(of: key) != .flag, let next = rest.first,
         !next.hasPrefix("-")
@@ -37,7 +37,7 @@ package struct K3sCommandLine: Sendable {
   /// (pkg/nodeconfig/nodeconfig.go, `getNodeArgs`).
   init(annotation: [String]) {
     var rest = annotation[...]
-    while let (key, inline) = nextFlag(&rest) {
+    while let (key, inline) = parseNextFlag(&rest) {
       let isSubcommand = role == nil && rest.first.flatMap(K3sNodeRole.init(rawValue:)) != nil
       let hasValue = !isSubcommand && rest.first?.hasPrefix("-") == false
       var value =
@@ -50,7 +50,7 @@ package struct K3sCommandLine: Sendable {
     }
   }
 
-  private mutating func nextFlag(_ rest: inout ArraySlice<String>) -> (key: String, value: String?)?
+  private mutating func parseNextFlag(_ rest: inout ArraySlice<String>) -> (key: String, value: String?)?
   {
     while let word = rest.popFirst() {
       guard word.hasPrefix("-") else {

@@ -2,7 +2,7 @@ package import HelixModel
 import HelixSpec
 
 extension K3sHostState {
-  /// Returns the address of the server's etcd member if the host no longer has it.
+  /// Returns the address of the server's etcd member if that address is no longer assigned to the host.
   ///
   /// The member's address is the first of `node-ip`. Without that setting, k3s chose the address that the Node has
   /// (k3s pkg/cli/server/server.go, `PrivateIP`).

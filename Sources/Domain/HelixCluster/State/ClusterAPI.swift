@@ -44,7 +44,7 @@ package struct ClusterAPI: Sendable {
     switch clusterState.status {
     case .running:
       return clusterState.runningServers.first.map { .available($0.host) }
-        ?? .unavailable(noServerAvailable)
+        ?? .unavailable(noServerAvailableError)
     case .stopped: return starting(clusterState.serversWithData.first)
     case .new: return starting(cluster.servers.first)
     case .undetermined(let problem), .inconsistent(let problem): return .unavailable(problem)
@@ -53,12 +53,12 @@ package struct ClusterAPI: Sendable {
 
   private func starting(_ server: K3sCluster.Member?) -> Availability {
     guard let server, cluster.managedHosts.contains(server.host) else {
-      return .unavailable(noServerAvailable)
+      return .unavailable(noServerAvailableError)
     }
     return .starting(server.host)
   }
 
-  private var noServerAvailable: Diagnostic {
+  private var noServerAvailableError: Diagnostic {
     Diagnostic(
       "no server of cluster \(cluster.name) is responding",
       reason: "Kubernetes objects are applied through a running server",

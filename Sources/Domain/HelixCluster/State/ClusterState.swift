@@ -46,7 +46,7 @@ package struct ClusterState: Sendable {
   package static func read(
     _ cluster: K3sCluster, _ facts: inout FactReader
   ) throws(Diagnostic) -> ClusterState {
-    // A restore reads both the actual state and, to install k3s, the state that ignores existing data.
+    // Use separate cache keys. A restore needs the actual state, but installs k3s as if no data existed.
     let key = cluster.startsFromSnapshot ? ResourceAddress(.cluster, kind: "restore") : nil
     var clusterState = try facts.sharedView(ClusterState.self, for: key) {
       (facts) throws(Diagnostic) in

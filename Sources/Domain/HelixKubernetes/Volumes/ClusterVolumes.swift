@@ -60,13 +60,13 @@ package struct ClusterVolumes: Sendable, Hashable {
       Entry(
         volume: volume, storage: VolumeStorage(of: volume, endpoints),
         owners: owners[volume.claim] ?? ClaimOwners(), backupAge: ages[volume.claimUID])
-    }.filter(\.hasLastingData)
+    }.filter(\.hasPersistentData)
       .sorted { ($0.volume.claim, $0.volume.name) < ($1.volume.claim, $1.volume.name) }
   }
 
   /// Returns the age of each claim's newest backup, by the claim's UID.
   ///
-  /// The name would also match the backups of an earlier claim, which had other data.
+  /// Matching by name would include the backups of a deleted claim with the same name and different data.
   private static func backupAges(in lines: FactLines) -> [String: Int] {
     var ages: [String: Int] = [:]
     for cells in lines.all("backup").map({ words(of: $0) }) where cells.count == 2 {
@@ -78,7 +78,9 @@ package struct ClusterVolumes: Sendable, Hashable {
     return ages
   }
 
-  // Omits the backups, whose age would make every saved plan stale, and the volumes that no node's removal affects.
+  // Omits backups, because their changing age would make every saved plan stale.
+  //
+  // Volumes that are unaffected by node removal are also omitted.
   private var summary: String {
     let lines = entries.filter { $0.storage != .external }.map {
       "\($0.title) in \($0.volume.dataLocation)"
@@ -88,10 +90,10 @@ package struct ClusterVolumes: Sendable, Hashable {
 }
 
 extension ClusterVolumes.Entry {
-  /// Whether the volume has data that Kubernetes does not delete by itself.
+  /// Whether the volume has data that Kubernetes does not delete automatically.
   ///
   /// The claim of a generic ephemeral volume is deleted with its pod.
-  fileprivate var hasLastingData: Bool {
+  fileprivate var hasPersistentData: Bool {
     if volume.isReleased { return volume.reclaimPolicy == "Retain" }
     return !volume.claim.name.isEmpty && owners.references.map(\.kind) != ["Pod"]
   }

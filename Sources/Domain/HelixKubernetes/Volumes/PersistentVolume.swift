@@ -56,7 +56,7 @@ package struct PersistentVolume: Sendable, Hashable {
     claimUID = row[.claimUID]
     isReleased = row[.phase] == "Released"
     reclaimPolicy = row[.reclaimPolicy]
-    let pin = Self.onlyNode(try row.json(.nodeSelectors)?.list ?? [])
+    let pin = Self.singleNodeLabel(try row.json(.nodeSelectors)?.list ?? [])
     node = pin?.value
     isPinnedByName = ["hostname", "metadata.name"].contains(pin?.key ?? "")
     path = firstValue(.localPath, .hostPath)
@@ -75,10 +75,10 @@ package struct PersistentVolume: Sendable, Hashable {
     [node, path ?? name].compactMap(\.self).joined(separator: ":")
   }
 
-  /// Returns the last part of the key, and the value, if the selector terms match exactly one node.
+  /// Returns the node label (last key segment and value) if the selector terms match exactly one node.
   ///
   /// CSI drivers for local disks use their own keys, such as `openebs.io/nodename`.
-  private static func onlyNode(_ terms: [YAMLNode]) -> (key: String, value: String)? {
+  private static func singleNodeLabel(_ terms: [YAMLNode]) -> (key: String, value: String)? {
     guard terms.count == 1, let term = terms[0].mapping else { return nil }
     let nodeKeys = ["hostname", "node", "nodename", "nodeid", "metadata.name"]
     for requirement in ["matchExpressions", "matchFields"].flatMap({ term[$0]?.list ?? [] }) {

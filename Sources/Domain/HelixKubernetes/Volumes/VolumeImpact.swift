@@ -1,7 +1,7 @@
 package import HelixModel
 package import HelixPlan
 
-/// The description, in a plan, of the volumes that a change deletes, strands or puts at risk.
+/// Describes in a plan which volumes a change deletes, makes inaccessible or puts at risk.
 package struct VolumeImpact: Sendable {
   /// The affected volumes; nil if the volumes could not be listed.
   private let losses: [VolumeLoss]?
@@ -26,7 +26,7 @@ package struct VolumeImpact: Sendable {
     }
   }
 
-  /// Returns the disruption of the change, which is `other` followed by the affected claims.
+  /// Returns the disruption text for the plan: `other`, followed by the affected claims.
   package func disruption(after other: String?) -> String? {
     let parts = [
       other, losses == nil ? "may affect volumes that could not be listed" : nil,

@@ -36,7 +36,7 @@ extension ClusterVolumes {
   package func localLosses(on nodes: [String], disk: VolumeLoss.Disk) -> [VolumeLoss] {
     entries.compactMap { entry in
       guard let node = entry.node, nodes.contains(node) else { return nil }
-      guard disk.deletes(entry.volume.path) else { return entry.strandedOnNode }
+      guard disk.deletes(entry.volume.path) else { return entry.strandedVolumeLoss }
       return VolumeLoss(
         entry: entry, effect: .deleted, explanation: "its data on \(node) is deleted")
     }
@@ -58,14 +58,14 @@ extension ClusterVolumes {
     }
   }
 
-  /// Returns the losses in a reset of the volumes that are not pinned to one of these nodes.
-  package func lossesOfReset(outside nodes: [String]) -> [VolumeLoss] {
+  /// Returns the volume losses caused by a cluster reset, excluding volumes pinned to the given nodes.
+  package func lossesFromReset(outside nodes: [String]) -> [VolumeLoss] {
     entries.compactMap { entry in
       func loss(_ effect: VolumeLoss.Effect, _ explanation: String) -> VolumeLoss {
         VolumeLoss(entry: entry, effect: effect, explanation: explanation)
       }
       switch entry.storage {
-      case .nodeLocal(let node?): return nodes.contains(node) ? nil : entry.strandedOnNode
+      case .nodeLocal(let node?): return nodes.contains(node) ? nil : entry.strandedVolumeLoss
       case .nodeLocal(nil): return loss(.atRisk, "its data is deleted or stranded (local volume)")
       case .unknown(let type): return loss(.atRisk, "its data is deleted or stranded (\(type))")
       case .replicated(let product):
@@ -77,7 +77,7 @@ extension ClusterVolumes {
 }
 
 extension ClusterVolumes.Entry {
-  fileprivate var strandedOnNode: VolumeLoss {
+  fileprivate var strandedVolumeLoss: VolumeLoss {
     VolumeLoss(
       entry: self, effect: .stranded, explanation: "its data is stranded in \(volume.dataLocation)")
   }

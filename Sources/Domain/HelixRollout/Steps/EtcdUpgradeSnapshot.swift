@@ -4,7 +4,7 @@ package import HelixPlan
 
 /// The etcd snapshot of an upgrade, with a second copy that survives the loss of the server that saved it.
 package struct EtcdUpgradeSnapshot {
-  /// The time limit for the copy, in seconds; the upgrade then continues without it.
+  /// The timeout for copying the snapshot, in seconds. After a timeout, the upgrade continues without the copy.
   private static let copyTimeout = 900
 
   private let cluster: K3sCluster
@@ -27,7 +27,7 @@ package struct EtcdUpgradeSnapshot {
     secondServer = hasBegun ? nil : members.dropFirst().last
   }
 
-  /// The name and the servers, as the plan shows them.
+  /// The snapshot's name and the servers that store it, as shown in the plan.
   var summary: String {
     "\(name)-… on \(server)" + (secondServer.map { ", with a copy on \($0)" } ?? "")
   }

@@ -16,7 +16,7 @@ package struct NodeDeletion {
   package func instructions(machineID: String) -> [Instruction] {
     [
       .run(script: deleteScript(machineID)),
-      .wait(Wait("node \(name) is deleted", script: absenceCheck, timeout: 120, interval: 2)),
+      .wait(Wait("node \(name) is deleted", script: nodeIsDeletedScript, timeout: 120, interval: 2)),
     ]
   }
 
@@ -47,7 +47,7 @@ package struct NodeDeletion {
       + "\(shellQuoted("\(name).node-password.k3s")) --ignore-not-found --wait=false"
   }
 
-  private var absenceCheck: String {
+  private var nodeIsDeletedScript: String {
     """
     found=$(NO_PROXY='*' timeout 20 \(K3sPaths.binary) kubectl get node \(shellQuoted(name)) \\
       --ignore-not-found -o jsonpath='{.metadata.name}') && [ -z "$found" ]

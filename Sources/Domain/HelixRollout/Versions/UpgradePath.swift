@@ -79,7 +79,7 @@ package enum UpgradePath {
     let stops = (source.intermediateVersions.filter { $0 < wanted.value } + [wanted.value])
       .sorted().filter { $0 >= highest.version && $0 > lowest.version }
     guard let next = stops.first else { return .upToDate }
-    if let gap = firstVersionGap(
+    if let gap = firstSkippedMinorError(
       from: lowest, over: stops, servers: servers, wanted, by: source, usesSQLite: usesSQLite)
     {
       return .refused(gap)
@@ -143,7 +143,7 @@ extension UpgradePath {
   }
 
   /// Returns an error for the first hop that skips a minor version.
-  private static func firstVersionGap(
+  private static func firstSkippedMinorError(
     from lowest: NodeVersion, over stops: [K3sVersion], servers: [NodeVersion],
     _ wanted: Located<K3sVersion>,
     by source: Source, usesSQLite: Bool

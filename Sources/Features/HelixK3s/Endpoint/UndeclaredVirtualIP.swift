@@ -35,8 +35,8 @@ struct UndeclaredVirtualIP: LeftoverResource {
     guard state.isEnabled else {
       return removalOutcome(of: value, reason: "keepalived is disabled")
     }
-    var found = endpointUse(of: value, facts.observation)
-    if found == nil { found = try nodeUse(of: value, &facts) }
+    var found = reasonToKeepForEndpoint(of: value, facts.observation)
+    if found == nil { found = try reasonToKeepForNodes(of: value, &facts) }
     guard let use = found else {
       return removalOutcome(of: value, reason: "neither the endpoint nor any node uses \(value)")
     }
@@ -79,14 +79,14 @@ extension UndeclaredVirtualIP {
       + FixCommand.asRoot("systemctl disable --now keepalived", on: HostName(servers))
   }
 
-  private func possibleUse(_ reason: String) -> ReasonToKeep {
+  private func reasonToKeepIfUnsure(_ reason: String) -> ReasonToKeep {
     (reason, "if nothing needs the address, \(disableRemedy)")
   }
 
   /// Returns a reason to keep the virtual IP if the endpoint may point to it.
   ///
   /// All servers are checked, because a DNS name may resolve differently on each server.
-  private func endpointUse(of value: String, _ observation: Observation) -> ReasonToKeep? {
+  private func reasonToKeepForEndpoint(of value: String, _ observation: Observation) -> ReasonToKeep? {
     guard let endpoint = cluster.endpoint else { return nil }
     let results: [(host: HostName, isEndpoint: Bool?)] = cluster.servers.compactMap { server in
       let use = observation.value(of: fact(server.host, .server), on: server.host)
@@ -101,11 +101,11 @@ extension UndeclaredVirtualIP {
     }
     guard !isIPAddress(endpoint), let server = results.first(where: { $0.isEndpoint == nil })?.host
     else { return nil }
-    return possibleUse(
+    return reasonToKeepIfUnsure(
       "the endpoint \(endpoint) does not resolve on \(server), and may use the address")
   }
 
-  private func nodeUse(of value: String, _ facts: inout FactReader) throws(Diagnostic)
+  private func reasonToKeepForNodes(of value: String, _ facts: inout FactReader) throws(Diagnostic)
     -> ReasonToKeep?
   {
     for role in K3sNodeRole.allCases {
@@ -114,9 +114,9 @@ extension UndeclaredVirtualIP {
       }
     }
     let nodes = try ClusterState.read(cluster, &facts).nodes
-    guard !nodes.isEmpty else { return possibleUse("no server lists the nodes of the cluster") }
+    guard !nodes.isEmpty else { return reasonToKeepIfUnsure("no server lists the nodes of the cluster") }
     return Set(nodes.keys).subtracting(cluster.members.map(\.nodeName)).min().map {
-      possibleUse("\($0) is not in the inventory, and may use the address")
+      reasonToKeepIfUnsure("\($0) is not in the inventory, and may use the address")
     }
   }
 
@@ -124,14 +124,14 @@ extension UndeclaredVirtualIP {
     of value: String, by node: HostName, _ role: K3sNodeRole, _ facts: inout FactReader
   ) throws(Diagnostic) -> ReasonToKeep? {
     guard facts.isReachable(node) else {
-      return possibleUse("\(node) is unreachable, and may use the address")
+      return reasonToKeepIfUnsure("\(node) is unreachable, and may use the address")
     }
     let config = try facts.read(InstalledConfig.fact, on: node)
     let unit = try facts.read(InstalledUnit.fact(role), on: node)
     guard let settings = EffectiveSettings(config, unit, role) else {
-      return possibleUse("the config of \(node) cannot be read, and may use the address")
+      return reasonToKeepIfUnsure("the config of \(node) cannot be read, and may use the address")
     }
-    if let name = settings.joinURL.flatMap({ hostPossiblyMatching(for: value, in: $0) }) {
+    if let name = settings.joinURL.flatMap({ possibleVirtualIPHost(for: value, in: $0) }) {
       return (
         "\(node) is configured to join through \(name)",
         "apply replaces that address in the config.yaml of an agent; if it remains and nothing needs"
@@ -139,7 +139,7 @@ extension UndeclaredVirtualIP {
       )
     }
     guard role == .agent, let url = try facts.read(fact(node, role), on: node).balancerURL,
-      let name = hostPossiblyMatching(for: value, in: url)
+      let name = possibleVirtualIPHost(for: value, in: url)
     else { return nil }
     let service = try facts.read(K3sHostState.fact, on: node).unit(role).name
     return (
@@ -152,7 +152,7 @@ extension UndeclaredVirtualIP {
   /// Returns the URL's host if that host may refer to the virtual IP.
   ///
   /// Any unknown DNS name counts as a possible match.
-  private func hostPossiblyMatching(for value: String, in url: String) -> String? {
+  private func possibleVirtualIPHost(for value: String, in url: String) -> String? {
     let name = urlAuthority(of: url).host
     if isIPAddress(name) { return name == value.lowercased() ? name : nil }
     let known = cluster.servers.map(\.address) + [cluster.endpoint].compactMap(\.self)

@@ -91,7 +91,7 @@ extension ComponentArguments {
   }
 
   /// Returns an error if an API server argument cannot be changed safely in a single rolling restart.
-  func stagedChangeRefusal(from installed: K3sSettings, _ fingerprints: any Fingerprinter)
+  func unsafeRollingChangeError(from installed: K3sSettings, _ fingerprints: any Fingerprinter)
     throws(Diagnostic) -> Diagnostic?
   {
     guard node.role == .server, node.cluster.servers.count > 1 else { return nil }

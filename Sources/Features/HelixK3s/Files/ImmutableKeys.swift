@@ -13,7 +13,7 @@ struct ImmutableKeys {
 
   private let state: K3sHostState
   /// The fingerprint of the token in the declared `agent-token-file`.
-  private var tokenInFile: String?
+  private var agentTokenFileFingerprint: String?
 
   private static let flags: [K3sFlag] = K3sFlags.all.filter { $0.procedure != nil }
 
@@ -25,7 +25,7 @@ struct ImmutableKeys {
     known = clusterState.nodes[node.name]
     self.state = state
     if let fact = Self.agentTokenFileFact(of: node) {
-      tokenInFile = try facts.read(fact, on: node.host)
+      agentTokenFileFingerprint = try facts.read(fact, on: node.host)
     }
   }
 
@@ -60,7 +60,7 @@ struct ImmutableKeys {
     if node.cluster.servers.count > 1, isServiceLBEnabled(installed) != isServiceLBEnabled(wanted) {
       changes.append(
         (
-          "whether \(SharedSetting.sharedComponent) is disabled",
+          "whether \(SharedSetting.clusterWideComponent) is disabled",
           K3sFlag.ChangeProcedure.outage.remedy
         ))
     }
@@ -98,7 +98,7 @@ struct ImmutableKeys {
   {
     guard let current = state.agentPasswordFingerprint else { return false }
     // `agent-token-file` takes precedence over `agent-token` (k3s pkg/cli/server/server.go).
-    if let tokenInFile { return tokenInFile == current }
+    if let agentTokenFileFingerprint { return agentTokenFileFingerprint == current }
     return try fingerprints.areSame([.hidden(current)], wanted["agent-token"]?.words ?? [])
   }
 

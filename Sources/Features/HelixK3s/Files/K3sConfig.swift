@@ -122,7 +122,7 @@ struct K3sConfig: CorrectableResource {
         from: effective.all.without(ignored), to: after.without(ignored), inputs.fingerprints)
       let current = try inputs.fingerprints.resolve(
         effective.replaceableSettings, against: inputs.desiredSettings)
-      let staged = try ComponentArguments(node).stagedChangeRefusal(
+      let staged = try ComponentArguments(node).unsafeRollingChangeError(
         from: current, inputs.fingerprints)
       if let refusal = immutable ?? staged { return refusal }
     }

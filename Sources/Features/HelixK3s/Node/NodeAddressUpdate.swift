@@ -4,7 +4,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// Replaces the addresses of a Node that its host no longer has, before k3s starts there.
+/// Updates a Node's outdated IP addresses before k3s starts on its host.
 ///
 /// Until k3s commit 11cf25006, the network policy controller reads the Node before the kubelet has updated it, and k3s
 /// exits if the address is on no interface (k3s issue 12844). Once it runs, k3s sets the addresses itself.

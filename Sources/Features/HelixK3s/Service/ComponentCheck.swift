@@ -131,7 +131,7 @@ struct ComponentCheck: K3sResource {
   /// Returns the component checks that must pass before an agent is upgraded.
   ///
   /// Servers need no such dependencies, because the rollout order already makes them wait.
-  static func checksRequired(
+  static func requiredChecks(
     by change: ResourceChange, of node: K3sNode, _ facts: inout FactReader
   ) throws(Diagnostic) -> [Dependency] {
     guard change.rollout?.group == "agents",
@@ -144,7 +144,7 @@ struct ComponentCheck: K3sResource {
   }
 }
 
-/// Detects a run that may fix a failed component check by changing how nodes get their images.
+/// Detects whether this run changes how nodes get their images, which may fix a failed component check.
 ///
 /// The failing pod may be on any node, and a node receives new files only with its upgrade. The check must therefore
 /// run after the whole rollout, or it would block the fix.

@@ -3,7 +3,7 @@ package import HelixPlan
 import HelixModel
 import HelixSpec
 
-// The parts of the k3s role that `node rejoin` uses. They plan the server like one that has lost its etcd data.
+// The resources of the k3s role that `node rejoin` reuses. They treat the server as having lost its etcd data.
 
 extension K3sNode {
   /// Returns whether an earlier change in the plan stops k3s on this server and moves its etcd data aside.
@@ -11,7 +11,7 @@ extension K3sNode {
     facts.changing(address(K3sResourceType.rejoin)) != nil
   }
 
-  /// Returns the state in which the steps of the k3s role will find the host.
+  /// Returns the host state expected when the steps of the k3s role start.
   func plannedState(_ facts: inout FactReader) throws(Diagnostic) -> K3sHostState {
     var state = try facts.read(K3sHostState.fact, on: host)
     guard isRejoining(facts) else { return state }
@@ -40,7 +40,7 @@ extension K3sNode {
 }
 
 extension K3sCluster {
-  /// The virtual IP of every server, whose keepalived lists the addresses of all servers.
+  /// The virtual IP resources of all servers, because each keepalived configuration lists its peers' addresses.
   package var virtualIPResources: [any Resource] {
     guard usesVirtualIP, let endpoint else { return [] }
     return servers.map {

@@ -22,7 +22,7 @@ extension K3sResource {
       let outcome = try self.decide(&facts)
       guard case .change(var change) = outcome else { return outcome }
       change.dependencies += K3sLabelsAndTaints.taintUpdateDependencies(before: self.node, &facts)
-      let checks = try ComponentCheck.checksRequired(by: change, of: self.node, &facts)
+      let checks = try ComponentCheck.requiredChecks(by: change, of: self.node, &facts)
       change.dependencies += checks
       return .change(change)
     }

@@ -10,7 +10,7 @@ import HelixSpec
 /// Scripts/restart-k3s.sh is the whole procedure. It runs on the host and completes if SSH disconnects.
 struct K3sRestart {
   let node: K3sNode
-  /// The name of the node's unit, without `.service`.
+  /// The name of the node's systemd unit, without `.service`.
   let service: String
   /// The k3s version that the node must report, or nil to accept any version.
   let expectedVersion: K3sVersion?

@@ -105,7 +105,7 @@ package struct K3sService: K3sResource {
   /// For an adopted node that is not migrated yet, these changes are left to the next plan. The tasks could otherwise
   /// change flags after the migration has read them.
   private func filesChangedByTasks(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
-    let files = try ServiceFiles.changingPaths(on: node.host, &facts)
+    let files = try ServiceFiles.pathsChangedByTasks(on: node.host, &facts)
     guard !files.isEmpty, try facts.read(InstalledUnit.fact(node.role), on: node.host).isAdopted
     else { return files }
     return try EffectiveSettings.read(node, &facts)?.isMigrated == true ? files : []
@@ -245,12 +245,12 @@ package struct K3sService: K3sResource {
 
   /// Returns whether the change is a restart caused by file changes in this run, not by a stopped or unhealthy k3s.
   package func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool {
-    // Only restarts have canary steps.
+    // Canary steps identify the change as a restart, because no other change has them.
     guard change.canarySteps != nil else { return false }
     var facts = facts
     let changes = parts.flatMap { facts.changing($0.address.kind, on: node.host) }
     return changes.contains { $0.change.needsRestart }
-      || (try? ServiceFiles.changingPaths(on: node.host, &facts))?.isEmpty == false
+      || (try? ServiceFiles.pathsChangedByTasks(on: node.host, &facts))?.isEmpty == false
   }
 }
 

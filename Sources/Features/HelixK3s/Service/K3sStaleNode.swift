@@ -45,7 +45,7 @@ struct K3sStaleNode: K3sResource {
       }
       if context.clusterState.canReuseNodeObject(of: self.node, context.state, machine) {
         return .change(
-          self.changeKeepingNode(apiServer, context, NodeAddressUpdate(self.node, stale, machine)))
+          self.rejoinChangeKeepingNode(apiServer, context, NodeAddressUpdate(self.node, stale, machine)))
       }
       return .change(self.deletionChange(stale, apiServer, context))
     }
@@ -111,7 +111,7 @@ struct K3sStaleNode: K3sResource {
   /// Returns a change that lets a server rejoin without deleting its Node object.
   ///
   /// The change removes any old etcd member. It also deletes the node password, which may come from a snapshot.
-  private func changeKeepingNode(
+  private func rejoinChangeKeepingNode(
     _ apiServer: K3sCluster.Member, _ context: NodeContext, _ addresses: NodeAddressUpdate?
   ) -> ResourceChange {
     let hasMember = context.clusterState.tracker.votes.members?.contains(node.name) == true

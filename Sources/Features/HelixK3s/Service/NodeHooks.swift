@@ -40,7 +40,7 @@ package struct NodeHooks: Sendable {
   ///
   /// Repairs of an unhealthy node are excluded, because they run without hooks.
   func change(_ facts: inout FactReader) throws(Diagnostic) -> ResourceChange? {
-    // Only disruptive changes have canary steps.
+    // Canary steps identify the change as disruptive, because no other change has them.
     guard case .change(let change) = try resource.compare(&facts), change.canarySteps != nil,
       change.rollout?.isHealthy == true
     else { return nil }

@@ -25,7 +25,7 @@ package enum ServiceFiles {
   }
 
   /// Returns the service files that earlier tasks in this run will write or delete.
-  static func changingPaths(on host: HostName, _ facts: inout FactReader) throws(Diagnostic)
+  static func pathsChangedByTasks(on host: HostName, _ facts: inout FactReader) throws(Diagnostic)
     -> [String]
   {
     let patterns = try facts.read(K3sHostState.fact, on: host).watchedFiles
@@ -45,7 +45,8 @@ package enum ServiceFiles {
 
   /// Returns whether the path matches a pattern with at most one `*`.
   ///
-  /// With more complex patterns, file changes are detected only by the next plan.
+  /// Patterns with several `*` are unsupported and do not match. A change to such a file is therefore missed in
+  /// this run, and detected by the next plan.
   private static func matches(_ path: String, _ pattern: String) -> Bool {
     let parts = pattern.split(separator: "*", omittingEmptySubsequences: false).map(String.init)
     guard parts.count == 2 else { return path == pattern }

@@ -54,7 +54,7 @@ extension VersionInstallChecks {
   /// Compares the k3s version of a node whose upgrades are handled by system-upgrade-controller.
   ///
   /// Returns nil if the k3s role manages the binary itself.
-  func controllerOutcome(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
+  func upgradeControllerOutcome(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
     let cluster = node.cluster
     guard let upgrade = cluster.upgrade, upgrade.strategy == .controller,
       let installed = try facts.read(InstalledBinary.fact, on: node.host)?.version
@@ -81,7 +81,7 @@ extension VersionInstallChecks {
   ///
   /// Writing the files early is unsafe, because a crash would activate them before the deferred restart.
   func upgradeDeferral(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
-    guard case .deferred(let diagnostic) = try controllerOutcome(&facts) else { return nil }
+    guard case .deferred(let diagnostic) = try upgradeControllerOutcome(&facts) else { return nil }
     return diagnostic
   }
 

@@ -3,7 +3,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The checks that the server can join again before its data is moved aside.
+/// Preflight checks that the server will be able to rejoin, run before its data is moved aside.
 extension EtcdDataDiscard {
   /// The fix for a node that has no etcd member.
   static let applyRemedy =
@@ -23,7 +23,7 @@ extension EtcdDataDiscard {
     let refusals = [
       clusterState.nameMismatch(node.name), datastoreRefusal(state),
       clusterState.changeRefusal(to: .server), upgradeJobs.first, quorumRefusal(clusterState),
-      nodeRefusal(clusterState, state, machine),
+      nodeDeletionRefusal(clusterState, state, machine),
     ]
     if let refusal = refusals.compactMap(\.self).first { return refusal }
     return try nodeIPRefusal(machine, &facts)
@@ -86,7 +86,7 @@ extension EtcdDataDiscard {
   }
 
   /// Returns an error if the join would delete the Node.
-  private func nodeRefusal(
+  private func nodeDeletionRefusal(
     _ clusterState: ClusterState, _ state: K3sHostState, _ machine: MachineFacts
   ) -> Diagnostic? {
     guard let live = clusterState.nodes[node.name],

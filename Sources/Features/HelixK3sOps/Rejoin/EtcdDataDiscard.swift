@@ -39,7 +39,7 @@ struct EtcdDataDiscard: NodeResource {
             "discard", "stop k3s and move the etcd data aside on \(node.host)", on: node.host,
             (state.etcdIsHealthy == true ? [.run(script: EtcdLeadership.transferScript)] : [])
               + [discard],
-            // Unlike `.voter`, this cost requires all other members to be healthy, as the join does.
+            // Use `.membership` instead of `.voter`, because the join requires all other members to be healthy.
             quorumCost: .membership, timeout: 300)
         ]))
   }

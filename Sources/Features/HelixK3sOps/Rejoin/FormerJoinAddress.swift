@@ -2,7 +2,7 @@ import HelixCluster
 import HelixModel
 import HelixPlan
 
-/// Points a node at another server if it joined through the former address of a rejoining server.
+/// Updates a node's join address if it is the previous address of a rejoining server.
 struct FormerJoinAddress: Resource {
   let node: K3sNode
   let server: K3sNode

@@ -26,7 +26,7 @@ struct RejoinPhase: Resource {
   var requiredFacts: [FactQuery] { resource.requiredFacts }
 
   func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
-    keepsRelease(&facts) ? [] : resource.artifacts(&facts)
+    keepsInstalledVersion(&facts) ? [] : resource.artifacts(&facts)
   }
 
   func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
@@ -37,22 +37,24 @@ struct RejoinPhase: Resource {
     guard server.isRejoining(facts) else {
       return .unchanged(reason: "\(server.host) does not rejoin")
     }
-    if server.releaseResources.contains(where: { $0.address == address }), keepsRelease(&facts) {
+    if server.releaseResources.contains(where: { $0.address == address }), keepsInstalledVersion(&facts) {
       return .unchanged(reason: "\(server.host) keeps its k3s version")
     }
     return try resource.compare(&facts)
   }
 
-  /// Skips the resource: `EtcdDataDiscard` refuses an unreachable server, and the next apply updates an agent.
+  /// Skips the resource if its host is unreachable.
+  ///
+  /// `EtcdDataDiscard` already refuses an unreachable server. An unreachable agent is updated by the next apply.
   func outcome(
     whenUnreachable reason: Diagnostic, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome { .unchanged(reason: "the host is unreachable") }
 
-  /// Returns whether the server rejoins with the k3s version that it has.
+  /// Returns whether the server rejoins with its installed k3s version.
   ///
-  /// It cannot if all other servers are newer. Without its member, etcd raises the cluster's version, and then
-  /// rejects older members (etcd server/etcdserver/cluster_util.go, `isCompatibleWithCluster`).
-  private func keepsRelease(_ facts: inout FactReader) -> Bool {
+  /// This is impossible if all other servers are newer. Once the old member is removed, etcd raises the cluster
+  /// version and rejects older members (etcd server/etcdserver/cluster_util.go, `isCompatibleWithCluster`).
+  private func keepsInstalledVersion(_ facts: inout FactReader) -> Bool {
     guard let versions = try? ClusterState.read(server.cluster, &facts).versions else {
       return true
     }

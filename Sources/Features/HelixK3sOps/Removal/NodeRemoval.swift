@@ -155,7 +155,7 @@ struct NodeRemoval: Resource {
     let mounts = try installed.flatMap { node throws(Diagnostic) in
       try BlockingMounts(on: node, &facts)
     }
-    // One of two servers cannot be stopped to free a mount, so it is removed first and uninstalled by the next run.
+    // With two servers, stopping one to free a mount would lose quorum. Remove it now; the next run uninstalls k3s.
     if let mounts, !(isNeededForQuorum && mounts.isUsedByK3s) { return .refused(mounts.refusal) }
     let uninstalled = mounts == nil ? installed : nil
     let volumes = VolumeImpact(

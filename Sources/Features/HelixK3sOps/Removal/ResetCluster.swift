@@ -36,7 +36,7 @@ package struct ResetCluster: ClusterOperation {
   }
 }
 
-/// The part of a reset that concerns autoscaled node pools.
+/// Checks and cleans up autoscaled node pools during a cluster reset.
 package protocol PoolCleanup: Sendable {
   /// Returns a resource that refuses the reset while pools have machines.
   func emptinessCheck(of cluster: K3sCluster) -> any Resource

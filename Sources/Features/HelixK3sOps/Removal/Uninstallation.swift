@@ -60,7 +60,9 @@ struct Uninstallation: Resource {
         ]))
   }
 
-  /// Returns the claims on this host; the first running server also lists those that no other host lists.
+  /// Returns the volumes affected by the uninstall on this host.
+  ///
+  /// The first running server also reports the volumes that no other host reports.
   private func volumeImpact(
     _ clusterState: ClusterState, _ facts: inout FactReader
   ) throws(Diagnostic) -> VolumeImpact {
@@ -70,14 +72,14 @@ struct Uninstallation: Resource {
       let installed = cluster.members.filter {
         facts.observation.value(of: K3sHostState.fact, on: $0.host)?.hasK3s == true
       }
-      losses += volumes.lossesOfReset(outside: installed.map(\.nodeName))
+      losses += volumes.lossesFromReset(outside: installed.map(\.nodeName))
     }
     return VolumeImpact(losses)
   }
 }
 
 extension VolumeLoss.Disk {
-  /// The disk of a host from which k3s is uninstalled; see uninstall-node.sh.
+  /// Returns the effect of uninstalling k3s on a host's disk; see uninstall-node.sh.
   static func uninstalled(_ data: K3sDataDirectory) -> Self {
     let standard = K3sDataDirectory.standard.path
     let own = data == .standard ? [standard] : ["\(data.path)/storage", "\(standard)/storage"]

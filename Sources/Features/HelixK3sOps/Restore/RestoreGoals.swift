@@ -65,7 +65,7 @@ extension NodeRemoval {
       ? nil
       : "Before the next apply, remove or replace \(declared.joined(separator: ", ")) in the inventory."
     guard !removals.isEmpty else {
-      // The recovery of quorum may have deleted the nodes already.
+      // The quorum recovery may already have deleted the nodes.
       guard case .unchanged = outcome else { return nil }
       return .alreadyReached(
         "The cluster no longer has \(allNodesToRemove.joined(separator: ", ")).", next: next)

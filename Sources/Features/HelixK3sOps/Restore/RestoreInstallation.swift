@@ -3,10 +3,10 @@ import HelixK3s
 import HelixModel
 import HelixPlan
 
-/// A resource that installs k3s for a restore, and is unchanged unless the restore is onto a bare host.
+/// Wraps a k3s installation resource so that it applies only when restoring onto a host without k3s.
 ///
-/// Resources are declared before the facts are known. A server that has run k3s keeps its files, because the rollback
-/// of an upgrade restores with a binary that the user has put back.
+/// Resources are declared before the facts are known. A server that has already run k3s keeps its files, because
+/// the user reinstalls the old binary before restoring a snapshot to roll back an upgrade.
 struct RestoreInstallation: Resource {
   private let resource: any Resource
   private let restore: SnapshotRestore
@@ -50,7 +50,7 @@ struct RestoreInstallation: Resource {
     .unchanged(reason: "the restore does not install k3s")
   }
 
-  /// Returns false if the restore is refused, which the restore reports itself.
+  /// Returns whether k3s must be installed; false if the restore is refused, which `SnapshotRestore` reports.
   private func isNeeded(_ facts: inout FactReader) -> Bool {
     (try? restore.source(&facts))?.installsK3s == true
   }

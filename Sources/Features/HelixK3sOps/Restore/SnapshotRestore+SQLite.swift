@@ -3,7 +3,7 @@ import HelixModel
 import HelixPlan
 import HelixRollout
 
-/// The restore of a single server with SQLite.
+/// Restores a snapshot on a single server that uses SQLite.
 extension SnapshotRestore {
   /// Whether the file name indicates a SQLite snapshot; the check on the host verifies the contents.
   var isSQLite: Bool { name.hasSuffix(SQLiteServer.snapshotSuffix) }

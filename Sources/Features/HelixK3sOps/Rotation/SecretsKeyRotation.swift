@@ -21,7 +21,7 @@ struct SecretsKeyRotation: Resource {
     let clusterState = try ClusterState.read(cluster, &facts)
     let stage = try SecretsKeyStage.read(cluster, &facts)
     let checks = RotationChecks(cluster: cluster, subject: "the Secrets encryption key")
-    if stage.stuckServers.isEmpty,
+    if stage.serversFailingToStart.isEmpty,
       let diagnostic = try checks.refusal(&facts) ?? checks.oldVersionRefusal(clusterState)
     {
       return .refused(diagnostic)
@@ -41,7 +41,7 @@ struct SecretsKeyRotation: Resource {
     // Run the stage on the first running server in rollout order. If no server is running, only do repairs.
     let server = clusterState.inRolloutOrder(clusterState.runningServers).first?.host
     let command = server == nil ? nil : stage.command(isNew: isNew)
-    guard command != nil || !stage.stuckServers.isEmpty else {
+    guard command != nil || !stage.serversFailingToStart.isEmpty else {
       return .unchanged(
         reason: stage.outdatedServers.isEmpty
           ? "all servers have the same keys" : "an earlier run already changed the keys")
@@ -54,7 +54,7 @@ struct SecretsKeyRotation: Resource {
   private func rotationChange(
     _ command: Command?, _ stage: SecretsKeyStage, on server: HostName
   ) -> ResourceChange {
-    var fields = stage.stuckServers.map {
+    var fields = stage.serversFailingToStart.map {
       FieldChange(
         "\(cluster.dataDirectory(of: $0, .server).secretsKey) on \($0)",
         before: "newer than in etcd",
@@ -231,7 +231,7 @@ extension SecretsKeyRotation {
     return [
       step(
         command.rawValue, "\(command.title) on \(server)", on: server,
-        (stage.stuckServers.isEmpty ? [] : [.wait(SecretsKeysMatch.matchingKeysWait)]) + [
+        (stage.serversFailingToStart.isEmpty ? [] : [.wait(SecretsKeysMatch.matchingKeysWait)]) + [
           .launch(script)
         ])
     ]

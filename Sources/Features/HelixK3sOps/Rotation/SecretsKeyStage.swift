@@ -13,7 +13,7 @@ struct SecretsKeyStage: Sendable {
     /// `WriteToDiskFromStorage`).
     var modifiedAt: Int?
     /// Whether k3s fails to start because the keys are newer than those in the datastore.
-    var isStuck: Bool
+    var failsToStart: Bool
   }
 
   private(set) var isEncrypted = false
@@ -22,7 +22,7 @@ struct SecretsKeyStage: Sendable {
   /// Servers that have not yet restarted with the latest keys.
   private(set) var outdatedServers: Set<HostName> = []
   /// Servers that cannot start.
-  private(set) var stuckServers: [HostName] = []
+  private(set) var serversFailingToStart: [HostName] = []
   /// A server that cannot start and may hold the only copy of a key.
   ///
   /// A server that is exactly one stage ahead of its peers does not count.
@@ -48,9 +48,9 @@ struct SecretsKeyStage: Sendable {
       guard lines.has("end") else {
         throw Diagnostic("cannot read the state of the Secrets encryption keys")
       }
-      return Keys(modifiedAt: lines.number("changed"), isStuck: lines.has("stuck"))
+      return Keys(modifiedAt: lines.number("changed"), failsToStart: lines.has("stuck"))
     },
-    summary: { "changed \($0.modifiedAt ?? 0)\($0.isStuck ? ", stuck" : "")" })
+    summary: { "changed \($0.modifiedAt ?? 0)\($0.failsToStart ? ", stuck" : "")" })
 
   static func read(
     _ cluster: K3sCluster, _ facts: inout FactReader
@@ -68,8 +68,8 @@ struct SecretsKeyStage: Sendable {
       guard let changed = keys.modifiedAt else { continue }
       isEncrypted = true
       // Ignore a stuck server's keys, because the repair replaces them with the keys from the datastore.
-      guard !keys.isStuck else {
-        stuckServers.append(server.host)
+      guard !keys.failsToStart else {
+        serversFailingToStart.append(server.host)
         continue
       }
       servers.append(
@@ -80,7 +80,7 @@ struct SecretsKeyStage: Sendable {
     }
     guard let latest = servers.max(by: { $0.changed < $1.changed }) else { return }
     name = Self.stage(latest.keys)
-    serverWithUnknownKey = stuckServers.first { host in
+    serverWithUnknownKey = serversFailingToStart.first { host in
       let hostKeys = clusterState.nodes[cluster.nodeName(of: host)]?.encryptionConfigHash ?? ""
       return hostKeys != latest.keys && Self.stage(hostKeys).hasPrefix("reencrypt")
         && name != "rotate"

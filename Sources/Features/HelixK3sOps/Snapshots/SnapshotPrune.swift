@@ -21,7 +21,7 @@ struct SnapshotPrune: Resource {
     let local = try facts.read(snapshotListFact, on: host).snapshots.filter { !$0.isRemote }
       .sorted { ($0.savedAt, $0.name) > ($1.savedAt, $1.name) }
     let byOrigin = cluster.servers.map { server in
-      local.filter { matchesName($0.name, savedOn: server.host) }
+      local.filter { matchesSnapshotName($0.name, savedOn: server.host) }
     }
     let all = byOrigin.flatMap(\.self)
     let old = byOrigin.flatMap { $0.dropFirst(retentionCount) }
@@ -45,7 +45,7 @@ struct SnapshotPrune: Resource {
   }
 
   /// Returns whether a file name has the k3s snapshot format `NAME-NODE-TIME` for this exact name and node.
-  private func matchesName(_ file: String, savedOn origin: HostName) -> Bool {
+  private func matchesSnapshotName(_ file: String, savedOn origin: HostName) -> Bool {
     let prefix = "\(name)-\(cluster.nodeName(of: origin))-"
     let time = file.dropFirst(prefix.count).prefix { $0 != "." }
     return file.hasPrefix(prefix) && !time.isEmpty && time.allSatisfy(\.isNumber)
