@@ -38,7 +38,8 @@ struct AgeFileTests {
     }
   }
 
-  @Test("encryption fails for recipient types that cannot be combined, and for an empty recipient list")
+  @Test(
+    "encryption fails for recipient types that cannot be combined, and for an empty recipient list")
   func rejectsIncompatibleRecipients() throws {
     let (classic, quantum) = (
       try makeKeyPair(.x25519).recipient, try makeKeyPair(.hybrid).recipient

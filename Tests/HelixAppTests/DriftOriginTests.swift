@@ -130,7 +130,8 @@ struct DriftOriginTests {
   }
 
   @Test(
-    "attributes drift in a resource without applied state to the host only if the helix-infra build is unchanged")
+    "attributes drift in a resource without applied state to the host only if the helix-infra build is unchanged"
+  )
   func noRecord() throws {
     let added = try filePlan("one", over: "", asDiff: true)
     let earlier: Records = [Self.host: ["sources": "files"]]

@@ -90,7 +90,8 @@ struct RecordingTests {
   }
 
   @Test(
-    "parses each recorded k3s, etcd or kubectl output into the expected result", arguments: Recording.all)
+    "parses each recorded k3s, etcd or kubectl output into the expected result",
+    arguments: Recording.all)
   func interpretsRecording(_ recording: Recording) throws {
     let printRecording = "cat <<'END'\n\(recording.text)END"
     let meaning: String

@@ -330,7 +330,9 @@ struct ReleaseArtifactStoreTests {
     #expect(try await makeStore(rebuilt).checksum(of: k3s) == sha256("rebuilt"))
   }
 
-  @Test("rejects artifact names that could point outside the cache directory", arguments: ["../x", "a/b", "", ".x"])
+  @Test(
+    "rejects artifact names that could point outside the cache directory",
+    arguments: ["../x", "a/b", "", ".x"])
   func unsafeNames(name: String) async throws {
     let server = try ScratchServer { .file(checksumListText(), for: $0) }
     for reference in [

@@ -7,7 +7,8 @@ import TestSupport
 import Testing
 
 @Suite(
-  "pausing workloads and replacing PersistentVolumeClaims on a real Kubernetes API server", RealAPI.required)
+  "pausing workloads and replacing PersistentVolumeClaims on a real Kubernetes API server",
+  RealAPI.required)
 struct ClaimReplacementTests {
   private let cluster: VolumeCluster
   private var restore = AWSSpec.Restore(.commands(restore: "restore", backup: "backup"))

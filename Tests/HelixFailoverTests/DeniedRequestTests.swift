@@ -76,7 +76,7 @@ struct DeniedRequestTests: AWSShell {
 
   private var group: MachineGroup {
     MachineGroup(
-      name: "helix-home-pilot-servers", region: Self.region, account: nil, purpose: .run(1),
+      name: "helix-home-pilot-servers", region: Self.region, account: nil, desiredState: .run(1),
       after: [], location: nil)
   }
 

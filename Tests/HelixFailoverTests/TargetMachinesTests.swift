@@ -46,9 +46,10 @@ struct TargetMachinesTests: AWSShell {
       cluster: "home", location: nil)
   }
 
-  private func machineGroup(_ purpose: MachineGroup.Purpose) -> MachineGroup {
+  private func machineGroup(_ desiredState: MachineGroup.Purpose) -> MachineGroup {
     MachineGroup(
-      name: template().groupName("servers"), region: Self.region, account: nil, purpose: purpose,
+      name: template().groupName("servers"), region: Self.region, account: nil,
+      desiredState: desiredState,
       after: [], location: nil)
   }
 
@@ -126,11 +127,11 @@ struct TargetMachinesTests: AWSShell {
   @Test("counts machines that are stopping or restarting")
   func countsMachinesInTransition() throws {
     _ = try startServers()
-    for purpose in [MachineGroup.Purpose.stop, .run(2)] {
-      try apply(machineGroup(purpose), waits: false)
+    for desiredState in [MachineGroup.Purpose.stop, .run(2)] {
+      try apply(machineGroup(desiredState), waits: false)
       for _ in 1...2 {
         let found = try machines()
-        #expect(found.all.count + found.stoppedCount == 2, "\(purpose)")
+        #expect(found.all.count + found.stoppedCount == 2, "\(desiredState)")
       }
     }
   }

@@ -158,7 +158,8 @@ struct VeleroRestoreTests {
   }
 
   @Test(
-    "creates the final backup from the Velero Schedule's template, and waits for it to finish", .long)
+    "creates the final backup from the Velero Schedule's template, and waits for it to finish",
+    .long)
   func finalBackup() throws {
     let change = try veleroPhases().backup(named: "final")
     #expect(try cluster.run(change).count == 2)

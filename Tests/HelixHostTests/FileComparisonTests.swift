@@ -60,7 +60,8 @@ struct FileComparisonTests {
   }
 
   @Test(
-    "file tasks give the same result as Ansible if arguments need conversion or path resolution", .long,
+    "file tasks give the same result as Ansible if arguments need conversion or path resolution",
+    .long,
     .enabled(
       if: ansiblePlaybook != nil && geteuid() == 0, "needs root, and Ansible in $HELIX_ORACLES"))
   func matchesAnsibleConversions() async throws {

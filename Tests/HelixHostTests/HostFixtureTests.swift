@@ -45,7 +45,9 @@ struct HostFixtureTests {
     }
   }
 
-  @Test("the scripts that gather facts and apply changes are valid POSIX shell", arguments: HostCase.all)
+  @Test(
+    "the scripts that gather facts and apply changes are valid POSIX shell", arguments: HostCase.all
+  )
   func scriptsAreShell(_ fixture: HostCase) throws {
     guard let resource = try? NativeModules.resource(for: fixture.call()) else { return }
     let plan = try planResource(resource, fixture.observation(of: resource))

@@ -44,7 +44,9 @@ struct HostScriptTests {
     #expect(plan.changes.flatMap(\.fields).map(\.after) == ["enabled"])
   }
 
-  @Test("a service task fails if an unmet systemd condition keeps the unit from starting", arguments: ["no", "yes"])
+  @Test(
+    "a service task fails if an unmet systemd condition keeps the unit from starting",
+    arguments: ["no", "yes"])
   func condition(result: String) throws {
     try host.stub(
       "systemctl",

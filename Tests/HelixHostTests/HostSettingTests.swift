@@ -55,7 +55,8 @@ struct HostSettingTests {
     #expect(try host.plan([("sysctl", arguments)]).warnings.count == 1)
   }
 
-  @Test("delegates a sysctl task to Ansible if its reload would also load values from earlier tasks")
+  @Test(
+    "delegates a sysctl task to Ansible if its reload would also load values from earlier tasks")
   func sharedReload() throws {
     var declared = TaskDeclarations()
     for (name, reload) in [("a", "false"), ("b", "true")] {

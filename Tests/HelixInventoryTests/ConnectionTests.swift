@@ -268,7 +268,9 @@ struct ConnectionTests {
     #expect(seconds == [300, 300, 5400, nil, nil, nil, nil, nil])
   }
 
-  @Test("cluster.yaml, linode.yaml and aws.yaml each have a strict JSON Schema", arguments: DocumentSchemas.files)
+  @Test(
+    "cluster.yaml, linode.yaml and aws.yaml each have a strict JSON Schema",
+    arguments: DocumentSchemas.files)
   func schemas(file: String) throws {
     let text = try #require(DocumentSchemas.schema(of: file))
     let schema = try #require(try YAMLReader.readOne(text, file: "schema.json"))

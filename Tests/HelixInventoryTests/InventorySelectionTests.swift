@@ -73,7 +73,9 @@ struct InventorySelectionTests {
     #expect(select(reader).warnings == [])
   }
 
-  @Test("reports a conflict if creating cluster.yaml would select another environment's hosts files too")
+  @Test(
+    "reports a conflict if creating cluster.yaml would select another environment's hosts files too"
+  )
   func clusterFileConflict() {
     var reader = ConfiguredReader(files: Self.environments)
     #expect(

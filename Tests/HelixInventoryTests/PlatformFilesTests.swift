@@ -47,7 +47,8 @@ struct PlatformFilesTests {
     try String(contentsOf: repository.appending(path: path), encoding: .utf8)
   }
 
-  @Test("the manifest phases in the platform guide install eleven Helm charts, starting with Cilium")
+  @Test(
+    "the manifest phases in the platform guide install eleven Helm charts, starting with Cilium")
   func components() {
     #expect(
       phases.map(\.name) == [
@@ -59,7 +60,8 @@ struct PlatformFilesTests {
     #expect(phases.dropFirst(2).dropLast().allSatisfy { !$0.checks.isEmpty })
   }
 
-  @Test("each Velero backup location has three schedules that include file system backups of volumes")
+  @Test(
+    "each Velero backup location has three schedules that include file system backups of volumes")
   func backupSchedules() throws {
     var retention: [String: String] = [:]
     for schedule in try #require(phases.last).objects {

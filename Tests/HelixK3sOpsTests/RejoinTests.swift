@@ -73,7 +73,8 @@ struct RejoinTests {
   }
 
   @Test(
-    "a rejoining server keeps its k3s version unless the other servers run a newer one", arguments: [true, false],
+    "a rejoining server keeps its k3s version unless the other servers run a newer one",
+    arguments: [true, false],
     ["ssh", "controller"])
   func version(areOthersNewer: Bool, strategy: String) throws {
     var scenario = try cluster(
@@ -148,7 +149,9 @@ struct RejoinTests {
     #expect(!network.graph.steps.contains { $0.id.name == "discard" })
   }
 
-  @Test("a rejoin moves only the etcd data aside, and only after k3s has stopped", arguments: [true, false])
+  @Test(
+    "a rejoin moves only the etcd data aside, and only after k3s has stopped",
+    arguments: [true, false])
   func movesDataAside(stops: Bool) throws {
     let host = try ShellHost()
     try host.program("systemctl", stops ? "true" : #"[ "$1" != stop ]"#)

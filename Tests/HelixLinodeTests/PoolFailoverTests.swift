@@ -94,7 +94,9 @@ struct PoolFailoverTests {
     #expect(plan.graph.steps.filter { $0.after.isEmpty }.map(\.id.name) == ["confirm"])
   }
 
-  @Test("does not delete a Ready node that has no Linode instance, unless the servers have just started")
+  @Test(
+    "does not delete a Ready node that has no Linode instance, unless the servers have just started"
+  )
   func runningNodes() throws {
     let plan = try PoolPlanCase(readyNode).makePlan(uptime: 3600)
     #expect(plan.graph.steps.isEmpty)

@@ -47,7 +47,9 @@ struct PoolVolumeTests {
         "linode/pool-with-volumes:burst#size", after: "linode/pool:burst#remove-burst-2"))
   }
 
-  @Test("--auto-approve defers replacing a machine that stores PVC data, and creates no new machine for it")
+  @Test(
+    "--auto-approve defers replacing a machine that stores PVC data, and creates no new machine for it"
+  )
   func unattendedReplacement() throws {
     let first = try plan(["old", "old"], "pool burst 1 5", isUnattended: true)
     #expect(machineSteps(first) == ["create burst-3", "remove burst-2"])

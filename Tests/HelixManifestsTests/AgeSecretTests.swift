@@ -50,7 +50,9 @@ struct AgeSecretTests {
     #expect(try apply(.replace, as: [bob], projectKey: absent) == refusal)
   }
 
-  @Test("apply warns about an installed age key that the project does not use, and bootstrap removes it")
+  @Test(
+    "apply warns about an installed age key that the project does not use, and bootstrap removes it"
+  )
   func unrelatedKey() throws {
     try installKeys(
       [alice, unrelatedKeyPair].map { "# public key: \($0.recipient)\n\(privateKeyText($0))\n" }

@@ -85,7 +85,9 @@ struct HandedOverObjectsTests {
     )
   }
 
-  @Test("does not prune an object handed over to another manager, even if its manifest and phase are removed")
+  @Test(
+    "does not prune an object handed over to another manager, even if its manifest and phase are removed"
+  )
   func doesNotPruneHandedOverObject() throws {
     let applied =
       "entry \(Self.chartEntryKey) helm.cattle.io/v1 HelmChart kube-system cilium\nstale \(Self.chartEntryKey) ours\n"

@@ -169,7 +169,8 @@ struct ManifestSecretTests {
     }
   }
 
-  @Test("overwrites another program's Secret value only if forced", arguments: ["data", "stringData"])
+  @Test(
+    "overwrites another program's Secret value only if forced", arguments: ["data", "stringData"])
   func conflict(field: String) throws {
     var cluster = try cluster()
     let secret = liveSecretOutput("operator", value: "other", fields: #""f:\#(field)":{"f:a":{}}"#)
@@ -190,7 +191,8 @@ struct ManifestSecretTests {
   }
 
   @Test(
-    "prunes a Secret and its namespace, unless the Secret moved to secrets.bootstrap or another manager")
+    "prunes a Secret and its namespace, unless the Secret moved to secrets.bootstrap or another manager"
+  )
   func pruning() throws {
     var cluster = try cluster()
     let secret = try #require(cluster.objects?.first?.secret)

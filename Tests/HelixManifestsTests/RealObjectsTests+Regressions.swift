@@ -26,7 +26,8 @@ extension RealObjectsTests {
       try api.kubectl("get configmap web -o jsonpath={.data}") == #"{"a":"2","precious":"1"}"#)
   }
 
-  @Test("removes kubectl as a field co-owner after an incomplete adoption", arguments: RealAPI.versions)
+  @Test(
+    "removes kubectl as a field co-owner after an incomplete adoption", arguments: RealAPI.versions)
   func interruptedAdoption(version: String) throws {
     let api = try RealAPI(version)
     let both = Self.workload("StatefulSet", "db", container: #""args":["a"],"#)

@@ -27,7 +27,8 @@ struct BundledPlaybooksTests {
     #expect(plays.map(\.hosts) == [inventory.hosts.map(\.name), inventory.hosts.map(\.name)])
   }
 
-  @Test("raspberry-pi.yaml disables swap natively, and delegates its boot parameter play to Ansible")
+  @Test(
+    "raspberry-pi.yaml disables swap natively, and delegates its boot parameter play to Ansible")
   func raspberryPi() throws {
     let plays = try PlaybookReader(
       inventory: Self.inventory(), catalogue: .sample, sources: FolderReader(root: repository)

@@ -11,13 +11,16 @@ import Testing
 struct PlaybookFixtureTests {
   private let reader = FolderReader(root: fixtures)
 
-  @Test("a valid playbook produces the expected module and role calls", arguments: try cases(in: "good"))
+  @Test(
+    "a valid playbook produces the expected module and role calls", arguments: try cases(in: "good")
+  )
   func validPlaybook(name: String) throws {
     try expectRecorded(
       dump(try read("good/\(name)")), at: fixtures.appending(path: "good/\(name)/expected.txt"))
   }
 
-  @Test("every playbook error is reported at its source location", arguments: try cases(in: "broken"))
+  @Test(
+    "every playbook error is reported at its source location", arguments: try cases(in: "broken"))
   func invalidPlaybook(name: String) throws {
     let error = try #require(throws: Diagnostics.self) {
       try read("broken/\(name)", engine: "native")
@@ -33,7 +36,8 @@ struct PlaybookFixtureTests {
   }
 
   @Test(
-    "rejects a play that neither helix-infra nor Ansible can run", arguments: ["beside-role", "typing-mistakes"])
+    "rejects a play that neither helix-infra nor Ansible can run",
+    arguments: ["beside-role", "typing-mistakes"])
   func unrunnablePlays(name: String) throws {
     let error = try #require(throws: Diagnostics.self) { try read("neither/\(name)") }
     try expectRecorded(

@@ -83,7 +83,9 @@ struct FirewallTests {
         "--zone=internal "))
   }
 
-  @Test("the suggested firewall rule allows a subnet instead of single addresses if there are many nodes")
+  @Test(
+    "the suggested firewall rule allows a subnet instead of single addresses if there are many nodes"
+  )
   func fixUsesSubnet() throws {
     let agents = (1...17).map { "agent worker-\($0) fresh" }.joined(separator: "\n")
     let remedy = try scenario("server master-1 fresh\n\(agents)", "ufw-default").plan()
@@ -137,7 +139,8 @@ struct FirewallTests {
   }
 
   @Test(
-    "only warns about blocked traffic from nodes behind a router, because NAT may change their addresses")
+    "only warns about blocked traffic from nodes behind a router, because NAT may change their addresses"
+  )
   func warnsAboutRoutedPeers() throws {
     var scenario = try scenario(Self.nodes, "nftables-set")
     try scenario.setMachine(of: "master-1", adding: "interface eth0 {address}/32")

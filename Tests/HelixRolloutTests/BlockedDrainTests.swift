@@ -80,7 +80,8 @@ struct BlockedDrainTests {
   }
 
   @Test(
-    "runs the `after` hooks even if a server's upgrade is deferred", arguments: [Self.upgrade, "os-update"])
+    "runs the `after` hooks even if a server's upgrade is deferred",
+    arguments: [Self.upgrade, "os-update"])
   func hooks(lines: String) throws {
     let hooks = "turns before-all: a | before: b | after: c | after-all: d"
     let blocked = try plan("\(lines)\n\(hooks)", blocking: "master-2")

@@ -93,7 +93,8 @@ struct PackagedComponentsTests {
     #expect(try runCheck(row).status == 1)
   }
 
-  @Test("waits until k3s has written and applied the component's manifest", arguments: [true, false])
+  @Test(
+    "waits until k3s has written and applied the component's manifest", arguments: [true, false])
   func waitsForManifest(isWritten: Bool) throws {
     try recordBaseline(Self.availableRow)
     let file = "\(Self.manifests)/coredns.yaml"

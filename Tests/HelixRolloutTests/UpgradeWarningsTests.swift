@@ -62,14 +62,17 @@ struct UpgradeWarningsTests {
     expect(upgrade, warnsAbout: "Gateway API", warns)
   }
 
-  @Test("warns that packaged images move to ghcr.io if only Docker Hub has a mirror", arguments: ["docker.io", "*"])
+  @Test(
+    "warns that packaged images move to ghcr.io if only Docker Hub has a mirror",
+    arguments: ["docker.io", "*"])
   func registry(mirrored: String) throws {
     let all = try warnings(
       39, 40, #"registries {"mirrors":{"\#(mirrored)":{}}}"#, usesSQLite: false)
     #expect(all.contains("ghcr.io") == (mirrored != "*"))
   }
 
-  @Test("warns about the VACUUM at startup only if the datastore is SQLite", arguments: [true, false])
+  @Test(
+    "warns about the VACUUM at startup only if the datastore is SQLite", arguments: [true, false])
   func vacuum(usesSQLite: Bool) throws {
     #expect(try warnings(35, 36, "", usesSQLite: usesSQLite).contains("VACUUM") == usesSQLite)
   }

@@ -11,7 +11,9 @@ struct SelectionTests {
     try ValueSelection(rule).selects(keys: keys, comments: comments.map { Array($0.utf8) })
   }
 
-  @Test("the default selection rule encrypts every value except those under keys ending in _unencrypted")
+  @Test(
+    "the default selection rule encrypts every value except those under keys ending in _unencrypted"
+  )
   func appliesDefaultRule() throws {
     #expect(try selects(.standard, ["a"]))
     #expect(try selects(.standard, []))

@@ -32,7 +32,8 @@ struct CompressionTests {
     #expect(Compression.level(bandwidth: 10e6, remaining: 200_000_000, []) == nil)
   }
 
-  @Test("gzip decompresses separately compressed chunks as one stream", arguments: Compression.levels)
+  @Test(
+    "gzip decompresses separately compressed chunks as one stream", arguments: Compression.levels)
   func concatenatedMembers(level: Int) throws {
     let folder = try ScratchFolder()
     let parts = [[], Array("hello\n".utf8), [UInt8](repeating: 7, count: 300_000)]

@@ -44,7 +44,8 @@ struct KnownHostsTests {
   }
 
   @Test(
-    "with a portless known_hosts entry, a matching key is trusted and any other key is reported as unknown")
+    "with a portless known_hosts entry, a matching key is trusted and any other key is reported as unknown"
+  )
   func entryWithoutPort() throws {
     let answer = knownHosts.lookUp(for: "[alpha.example.com]:22022", portless: "alpha.example.com")
     #expect(answer.keys.isEmpty)

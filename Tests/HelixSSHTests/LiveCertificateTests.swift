@@ -149,7 +149,9 @@ struct LiveCertificateTests {
         == .hostKey(.revoked(shown, at: .init(file: server.folder.file("known"), line: 2))))
   }
 
-  @Test("falls back to OpenSSH for host keys that libssh2 cannot verify, unless the transport is libssh2")
+  @Test(
+    "falls back to OpenSSH for host keys that libssh2 cannot verify, unless the transport is libssh2"
+  )
   func unverifiableHostKey() async throws {
     let server = try await runBlocking { try SSHServer(hostKeys: ["rsa"]) }
     let bench = LoginBench(server)

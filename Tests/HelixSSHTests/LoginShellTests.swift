@@ -15,7 +15,8 @@ struct LoginShellTests {
     + #"a\\b \' !! !$ $(id) ü€😀"# + "'\u{301}\\\n\r\n."
 
   @Test(
-    "commands, queries and uploads pass through each login shell unchanged", arguments: shells, TransportChoice.both)
+    "commands, queries and uploads pass through each login shell unchanged", arguments: shells,
+    TransportChoice.both)
   func dataArrivesUnchanged(loginShell: String, transport: TransportChoice) async throws {
     let sudo = try FakeSudo(password: "secret")
     let server = try SSHServer(

@@ -136,7 +136,8 @@ struct PersistentMasterTests {
     try await runs.connections().closeAll()
   }
 
-  @Test("opens a separate connection when the host key policy, ControlPersist time or route differs")
+  @Test(
+    "opens a separate connection when the host key policy, ControlPersist time or route differs")
   func separateMasters() async throws {
     let host = try server.host()
     #expect(try await runs.complete(runs.start(server), on: host) == 1)

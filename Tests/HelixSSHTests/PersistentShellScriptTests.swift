@@ -70,7 +70,8 @@ struct PersistentShellScriptTests {
     #expect(output == text.dropFirst(11).dropLast() + "\nm 0\ndone\nn 0\n")
   }
 
-  @Test("finds the end marker of a query's output regardless of chunk boundaries", arguments: 1...12)
+  @Test(
+    "finds the end marker of a query's output regardless of chunk boundaries", arguments: 1...12)
   func chunkedEndMarker(size: Int) {
     let stream = Array("\nhelix-\nhelix-x\n\n\nhelix-mark 17\n".utf8)
     var reader = QueryOutputReader(mark: "helix-mark", limit: 1000)

@@ -78,7 +78,9 @@ struct SSHOptionsTests {
     #expect(try self.settings("-la;-lb").user == "a")
   }
 
-  @Test("reads the user and home directory from passwd, and uses HOME only for paths in Ansible variables")
+  @Test(
+    "reads the user and home directory from passwd, and uses HOME only for paths in Ansible variables"
+  )
   func localUser() throws {
     let variables = ["USER": "alice", "LOGNAME": "alice", "HOME": "/github/home"]
     let user = LocalUser.of { variables[$0] }

@@ -46,7 +46,9 @@ struct CombinedSecretStoreTests {
     String(decoding: value.reveal(), as: UTF8.self)
   }
 
-  @Test("resolves a secret name to a top-level key or key path in an encrypted file, or to a plaintext file")
+  @Test(
+    "resolves a secret name to a top-level key or key path in an encrypted file, or to a plaintext file"
+  )
   func resolvesNames() throws {
     let file = try writeEncryptedFile(
       "k3s-token: abc\nstringData: { \"tls.crt\": pem }\n---\nstringData: { a: second }\n",

@@ -41,7 +41,9 @@ struct DoctorTests {
     .init(namespace: namespace, key: key, recipients: recipients, unknown: unknown)
   }
 
-  @Test("reports no problem if the sops-age Secret has an identity that decrypts the repository's files")
+  @Test(
+    "reports no problem if the sops-age Secret has an identity that decrypts the repository's files"
+  )
   func noProblems() {
     #expect(problems([entry("flux-system", "age.agekey", [pair.recipient])]).isEmpty)
     #expect(problems([entry("flux-system", "age.agekey", [], unknown: 1)]).isEmpty)

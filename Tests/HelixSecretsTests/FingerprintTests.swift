@@ -46,7 +46,9 @@ struct FingerprintTests {
       try fingerprinter.fingerprint(of: named) == fingerprinter.fingerprint(of: filled))
   }
 
-  @Test("fingerprints the part of a secret after a given prefix, or returns nil if the prefix does not match")
+  @Test(
+    "fingerprints the part of a secret after a given prefix, or returns nil if the prefix does not match"
+  )
   func fingerprintsAfterPrefix() throws {
     let token = SecretName("token")
     #expect(

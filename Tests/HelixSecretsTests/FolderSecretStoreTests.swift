@@ -133,7 +133,9 @@ struct FolderSecretStoreTests {
     #expect(try store.value(of: SecretName("alias")).reveal() == Array(canary.utf8))
   }
 
-  @Test("rejects a symlink into a sibling directory whose name starts with the secrets directory's name")
+  @Test(
+    "rejects a symlink into a sibling directory whose name starts with the secrets directory's name"
+  )
   func siblingFolder() throws {
     try scratch.folder("secrets-old")
     let old = try scratch.write(canary, to: "secrets-old/token")

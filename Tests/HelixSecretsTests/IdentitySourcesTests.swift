@@ -37,7 +37,9 @@ struct IdentitySourcesTests {
       run: run)
   }
 
-  @Test("loads the age identity set in cluster.yaml first, then the other sources in SOPS's search order")
+  @Test(
+    "loads the age identity set in cluster.yaml first, then the other sources in SOPS's search order"
+  )
   func loadsSourcesInOrder() throws {
     let keys = try (0..<6).map { _ in try makeKeyPair() }
     let printed = identityText(keys[4])

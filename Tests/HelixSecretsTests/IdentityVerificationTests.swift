@@ -46,7 +46,8 @@ struct IdentityVerificationTests {
       .verify()
   }
 
-  @Test("decrypts one file per creation rule and lists the files not encrypted for the cluster's key")
+  @Test(
+    "decrypts one file per creation rule and lists the files not encrypted for the cluster's key")
   func decryptsOneFilePerRule() throws {
     for name in ["a1.yaml", "a2.yaml", "b.yaml"] { try encrypt(name, for: clusterKey) }
     try encrypt("c.yaml", for: unrelatedKey)
@@ -70,7 +71,8 @@ struct IdentityVerificationTests {
     #expect(proof.problems.first?.summary.contains("is not encrypted for") == true)
   }
 
-  @Test("verification fails if no creation rule or no encrypted file lists the cluster's public key")
+  @Test(
+    "verification fails if no creation rule or no encrypted file lists the cluster's public key")
   func noMatchingRuleOrFile() throws {
     try encrypt("a.yaml", for: unrelatedKey)
     #expect(try verifyIdentities(["a.yaml"], rules: [("^a", unrelatedKey)]).problems.count == 1)

@@ -222,7 +222,8 @@ extension StatusFactsTests {
     #expect(messages.pods?.count == 5 && messages.conditions?.count == 2)
   }
 
-  @Test("omits a HelmChart from the status if its install Job could not be listed", arguments: [0, 1])
+  @Test(
+    "omits a HelmChart from the status if its install Job could not be listed", arguments: [0, 1])
   func chartWithoutJob(status: Int) throws {
     let cells = ["component", "HelmChart", "shop", "web", "1"] + Array(repeating: "", count: 12)
     let chart = (cells + ["helm.cattle.io/v1", "", "", ""]).joined(separator: "\t")

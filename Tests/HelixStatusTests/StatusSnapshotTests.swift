@@ -94,7 +94,9 @@ struct StatusSnapshotTests {
     return try host.ask(SnapshotSchedule.fact)
   }
 
-  @Test("reads snapshot times from file names, ignoring partial files, unrelated files and future times")
+  @Test(
+    "reads snapshot times from file names, ignoring partial files, unrelated files and future times"
+  )
   func defaults() throws {
     let names = [
       "etcd-snapshot-a-1700000001", "on-demand-a-1700000002.zip", "a-1700000003.part", "notes",

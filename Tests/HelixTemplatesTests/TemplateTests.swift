@@ -64,7 +64,9 @@ struct TemplateTests {
       formatted(problems), at: fixtures.appending(path: "broken/\(name).expected.txt"))
   }
 
-  @Test("the expected results in the fixtures match Jinja2's output", .enabled(if: Oracle.isUsable, Oracle.reason))
+  @Test(
+    "the expected results in the fixtures match Jinja2's output",
+    .enabled(if: Oracle.isUsable, Oracle.reason))
   func oracle() throws {
     let answers = try Oracle.answers()
     let recorded = try read("expressions.expected.txt").split(separator: "\n").map(String.init)

@@ -78,7 +78,8 @@ struct UpgradeChannelTests {
   ]
 
   @Test(
-    "pauses all server upgrades until the release channel is resolved to a version", arguments: unresolvedStatuses
+    "pauses all server upgrades until the release channel is resolved to a version",
+    arguments: unresolvedStatuses
   )
   func waitsForChannelResolution(_ row: String) throws {
     try host.program(

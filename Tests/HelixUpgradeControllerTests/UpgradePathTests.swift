@@ -117,7 +117,9 @@ struct UpgradePathTests {
     "v1.35.10+k3s1", "v1.36.6+k3s1",
   ]
 
-  @Test("suggests every intermediate version from v1.29 to the newest, and allows each of those upgrades")
+  @Test(
+    "suggests every intermediate version from v1.29 to the newest, and allows each of those upgrades"
+  )
   func fullPath() throws {
     let newest = "v1.37.2+k3s1"
     let first = try Self.nextUpgradeStep(servers: ["v1.29.15+k3s1"], wanted: newest)

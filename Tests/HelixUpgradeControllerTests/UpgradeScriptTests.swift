@@ -162,8 +162,8 @@ struct UpgradeScriptTests {
       ("[]|v1.29.1+k3s2", "worker-1|True|", "", false),
       ("[]|v1.29.1+k3s2", "worker-1||", "", false),
       (#"["worker-1"]|"#, "", "", false),
-      // Once the UpgradePlan has the new version, a deleted Job may have left the cordon. The cordon is then attributed
-      // to a user only if the node was on hold the whole time.
+      // Once the UpgradePlan has the new version, a Job that was since deleted may have cordoned the node. Assume that
+      // a user cordoned it only if its upgrades were disabled throughout.
       ("[]|v1.29.15+k3s1", "", "", false), ("[]|v1.29.15+k3s1", "", "disabled|agent-plan", true),
     ])
   func recordsAgentCordon(_ plan: String, _ jobs: String, _ hold: String, _ isRecorded: Bool) throws

@@ -72,7 +72,9 @@ struct HouseRulesTests {
     }
   }
 
-  @Test("side-effect-free modules use no async code, clock or randomness", arguments: pureModules.sorted())
+  @Test(
+    "side-effect-free modules use no async code, clock or randomness",
+    arguments: pureModules.sorted())
   func pureModulesAreSynchronous(module: String) throws {
     let ports = "/HelixModel/Protocols/"
     for file in try sources(of: module) where !file.path.contains(ports) {

@@ -5,7 +5,9 @@ import Testing
 extension EndToEndTests {
   @Suite("fault campaign", .long, .injectsFault)
   struct CampaignTests {
-    @Test("a cluster recovers from an injected fault without losing writes or stopping a server unsafely")
+    @Test(
+      "a cluster recovers from an injected fault without losing writes or stopping a server unsafely"
+    )
     func convergesAfterFault() throws {
       // Reserve a lab only to limit the load on the machine. The campaign creates a separate lab.
       let idle = try Lab.acquire()

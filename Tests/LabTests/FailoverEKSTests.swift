@@ -129,7 +129,9 @@ extension EndToEndTests {
       try backUpShop()
       let drill = try site.failover("drill", "--auto-approve", "warm")
       #expect(drill.errors.contains("out of standard support"), "\(drill.all)")
-      #expect(try site.consumeHealthCheckOutput() == "0 1: before\n", "the mailer must not run in a drill")
+      #expect(
+        try site.consumeHealthCheckOutput() == "0 1: before\n", "the mailer must not run in a drill"
+      )
       #expect(try namespaces() == "" && nodeGroupSize() == "0" && site.dnsRecord == "")
 
       try site.kubectl("master-4", "create namespace shop")

@@ -18,7 +18,9 @@ extension EndToEndTests {
       workingCopy = try WorkingCopy(lab)
     }
 
-    @Test("installs and resets a three-node cluster whose hosts combine all test host configurations", .long)
+    @Test(
+      "installs and resets a three-node cluster whose hosts combine all test host configurations",
+      .long)
     func combinedProfiles() throws {
       try prepareHosts([
         "master-1": ["sudo-rs", "behind-proxy"], "worker-1": ["hardened", "german", "tcsh"],

@@ -131,7 +131,8 @@ extension EndToEndTests {
       try workingCopy.expectEmptyPlan()
     }
 
-    @Test("the drift command distinguishes changes to the project files from changes on a host", .long)
+    @Test(
+      "the drift command distinguishes changes to the project files from changes on a host", .long)
     func drift() throws {
       try workingCopy.reuseOrCreateCluster()
       try workingCopy.apply()

@@ -44,7 +44,9 @@ extension EndToEndTests {
       try? lab.install([])
     }
 
-    @Test("the suggested command rejoins a server whose IP address changed, and preserves its database pod", .long)
+    @Test(
+      "the suggested command rejoins a server whose IP address changed, and preserves its database pod",
+      .long)
     func changedAddress() throws {
       try workingCopy.writeInventory(servers: 3, agents: 0)
       try workingCopy.editClusterFile { text in
@@ -95,7 +97,9 @@ extension EndToEndTests {
       #expect(try workingCopy.nodeIdentities() == nodes)
     }
 
-    @Test("rejoins a server of a two-server cluster after quorum is recovered on the other server", .long)
+    @Test(
+      "rejoins a server of a two-server cluster after quorum is recovered on the other server",
+      .long)
     func twoServers() throws {
       try workingCopy.writeInventory(servers: 2, agents: 0)
       try workingCopy.formCluster()

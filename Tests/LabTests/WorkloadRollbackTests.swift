@@ -28,7 +28,8 @@ extension EndToEndTests {
       try expectRollback(of: "worker-1", quoting: /DiskPressure|kubelet evicted/)
     }
 
-    @Test("rolls back a change to a server when its pods are evicted or a health check fails", .long)
+    @Test(
+      "rolls back a change to a server when its pods are evicted or a health check fails", .long)
     func rollsBackServer() throws {
       try workingCopy.writeInventory(servers: 3, agents: 1)
       try workingCopy.newCluster()

@@ -88,7 +88,11 @@ struct KnownMachines: Sendable {
   }
 
   mutating func setMarkedForDeletion(_ machine: LinodeMachine, _ isLeaving: Bool) {
-    if isLeaving { idsMarkedForDeletion.insert(machine.id) } else { idsMarkedForDeletion.remove(machine.id) }
+    if isLeaving {
+      idsMarkedForDeletion.insert(machine.id)
+    } else {
+      idsMarkedForDeletion.remove(machine.id)
+    }
   }
 }
 

@@ -61,7 +61,9 @@ struct LinodeHTTP: Sendable {
       do {
         (data, response) = try await sendOnce(request)
       } catch let refusal as LinodeAPIError {
-        guard request.isIdempotent, attempt < Self.maximumAttemptsWithoutResponse else { throw refusal }
+        guard request.isIdempotent, attempt < Self.maximumAttemptsWithoutResponse else {
+          throw refusal
+        }
         try await Task.sleep(for: .seconds(Self.backoff(attempt)))
         continue
       }

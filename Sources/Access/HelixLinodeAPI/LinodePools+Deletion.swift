@@ -38,7 +38,8 @@ extension LinodePools {
     var leaving: [Member] = []
     var cancelled: [String] = []
     for node in nodes {
-      if let machine = pending.first(where: { node.isUnregistered(Self.placeholderProviderID($0)) }) {
+      if let machine = pending.first(where: { node.isUnregistered(Self.placeholderProviderID($0)) })
+      {
         cancelled.append(machine)
       } else {
         leaving.append(try member(node, of: pool.template.pool, in: known, listed))

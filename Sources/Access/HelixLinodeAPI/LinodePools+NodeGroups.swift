@@ -24,7 +24,9 @@ extension LinodePools {
     let name =
       knownMachines?.pool(of: node.providerID)
       ?? configuration.pools.first { pool in
-        knownMachines?.pendingNames(pool).contains { Self.placeholderProviderID($0) == node.providerID }
+        knownMachines?.pendingNames(pool).contains {
+          Self.placeholderProviderID($0) == node.providerID
+        }
           ?? false
       }?.template.pool
     return configuration.pools.first { $0.template.pool == name }?.group

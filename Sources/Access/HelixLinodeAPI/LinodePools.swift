@@ -80,7 +80,8 @@ public actor LinodePools {
     cluster = PoolCluster(environment: environment)
     configuration = try PoolConfiguration.read(from: directory)
     caHash = String(
-      decoding: try PoolConfiguration.bytesWithoutWhitespace(in: "\(directory)/cluster"), as: UTF8.self)
+      decoding: try PoolConfiguration.bytesWithoutWhitespace(in: "\(directory)/cluster"),
+      as: UTF8.self)
     let token = SecretValue(try PoolConfiguration.bytesWithoutWhitespace(in: "\(directory)/token"))
     do throws(Diagnostic) {
       client = try LinodeClient(environment: environment, token: token)

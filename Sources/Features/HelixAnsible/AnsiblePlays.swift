@@ -105,7 +105,8 @@ package struct AnsiblePlays: Resource {
             + (usesSQLite
               ? "" : " and the other servers have recovered from any etcd leader change"),
           on: gate.host, after: steps.suffix(1).map(\.id),
-          [.wait(Self.pendingRebootWait)] + (usesSQLite ? [] : [.wait(EtcdLeadership.electionWait)]),
+          [.wait(Self.pendingRebootWait)]
+            + (usesSQLite ? [] : [.wait(EtcdLeadership.electionWait)]),
           timeout: Self.pendingRebootWait.timeout + 120))
     }
     return steps

@@ -132,7 +132,9 @@ package struct FileContentResource: TaskResource, FileTask {
     // An earlier change that may create the file before this task runs.
     var provider =
       observed.type == .nothing ? facts.earlierPackageInstallation(for: path, on: host) : nil
-    if let link = facts.earlierSymlinkChange(above: path, on: host) { (observed, provider) = (.nothing, link) }
+    if let link = facts.earlierSymlinkChange(above: path, on: host) {
+      (observed, provider) = (.nothing, link)
+    }
     guard !observed.resolvesToDirectory else { return .refused(fileTypeConflictError(observed)) }
     guard !keepsExisting || observed.type == .nothing else {
       return .unchanged(reason: "file already exists and force is false")

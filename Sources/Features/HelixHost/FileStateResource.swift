@@ -215,7 +215,9 @@ package struct FileStateResource: TaskResource, FileTask {
   // MARK: - Links, removal and permissions
 
   private func compareLink(_ observed: FileState, to target: String) -> ComparisonOutcome {
-    guard observed.type == .link || observed.type == .nothing else { return fileTypeConflictOutcome(observed) }
+    guard observed.type == .link || observed.type == .nothing else {
+      return fileTypeConflictOutcome(observed)
+    }
     guard observed.target != target else { return .unchanged(reason: "already links to \(target)") }
     let isNew = observed.type == .nothing
     return change(

@@ -22,7 +22,9 @@ struct PackageRefreshes {
   mutating func inherited(by call: TaskCall) -> TaskCall? {
     let maxAge = [maxAges[call.host], Self.maxAge(Arguments(call))].compactMap(\.self).min()
     maxAges[call.host] = maxAge
-    let hasCacheArguments = ["update_cache", "cache_valid_time"].contains { call.arguments[$0] != nil }
+    let hasCacheArguments = ["update_cache", "cache_valid_time"].contains {
+      call.arguments[$0] != nil
+    }
     if call.arguments["name"] == nil, hasCacheArguments { return nil }
     guard let maxAge else { return call }
     var call = call

@@ -152,7 +152,8 @@ package struct SysctlResource: TaskResource {
     }
     let fields = [
       mustSet ? FieldChange("running", before: observed.runningValue, after: value) : nil,
-      needsFileEntry ? FieldChange("in \(file)", before: observed.persistedValue, after: value) : nil,
+      needsFileEntry
+        ? FieldChange("in \(file)", before: observed.persistedValue, after: value) : nil,
     ]
     // Set the running value first. If the kernel rejects the value, it is not persisted for the next boot.
     let script = [mustSet ? setCommand(value) : nil, needsFileEntry ? editScript(to: value) : nil]

@@ -46,7 +46,8 @@ extension TaskUser {
     let isOwned = account.owns(entry)
     switch operation {
     case .setAttributes: return isOwned || attributes.isEmpty ? nil : foreign
-    case .setAttributesRecursively: return isOwned && !access.hasUnmodifiableContents ? nil : foreign
+    case .setAttributesRecursively:
+      return isOwned && !access.hasUnmodifiableContents ? nil : foreign
     case .write where !access.isLink:
       let inheritsGroup = parent.mode & Self.setGroupIDBit != 0 && parent.group == entry.group
       let keepsGroup = attributes.group != nil || account.isMember(of: entry.group) || inheritsGroup

@@ -18,7 +18,9 @@ struct ApplyFailure {
   var outcome: ComparisonOutcome {
     if message.contains("failed calling webhook") { return .deferred(unreachableWebhookDiagnostic) }
     if isTransient { return .deferred(dryRunFailureDiagnostic) }
-    if message.contains("because it is being terminated") { return .deferred(terminatingNamespaceDiagnostic) }
+    if message.contains("because it is being terminated") {
+      return .deferred(terminatingNamespaceDiagnostic)
+    }
     if let conflictDiagnostic { return .refused(conflictDiagnostic) }
     if message.contains("does not support dry run") { return .refused(dryRunUnsupportedDiagnostic) }
     if Self.immutableMessages.contains(where: { message.contains($0) }) {

@@ -110,7 +110,9 @@ package struct ClusterObject: Resource {
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    if let diagnostic = HelmChartSpec.invalidTimeoutError(in: manifest) { return .refused(diagnostic) }
+    if let diagnostic = HelmChartSpec.invalidTimeoutError(in: manifest) {
+      return .refused(diagnostic)
+    }
     switch try api.availability(&facts) {
     case .unavailable(let diagnostic): return .deferred(diagnostic)
     case .starting(let host): return .change(creationChange(.cluster, on: host))
@@ -246,7 +248,9 @@ package struct ClusterObject: Resource {
     // Also treat the object as managed if an apply would not make helix-infra a field manager. Some objects have no
     // fields that can be owned.
     let isOurs = LiveObject.isManaged(live) || !LiveObject.isManaged(after)
-    if let obstacle = ObjectAdoption.blockedFieldRemovalError(in: manifest, live: live, after: after) {
+    if let obstacle = ObjectAdoption.blockedFieldRemovalError(
+      in: manifest, live: live, after: after)
+    {
       return .deferred(obstacle)
     }
     let isAdopted = isOurs && ObjectAdoption.sharedFields(of: live).isEmpty
@@ -354,7 +358,8 @@ extension ClusterObject {
     if differs {
       instructions.append(
         applyInstruction(
-          first, skippedIfHandedOver: checksHandoverAtApply, preparation(for: live, isUnknown: isUnknown),
+          first, skippedIfHandedOver: checksHandoverAtApply,
+          preparation(for: live, isUnknown: isUnknown),
           strategyPatch: strategy?.patch))
     }
     if strategy != nil || live.map(LiveObject.hasManualFields) == true {

@@ -62,7 +62,9 @@ struct ManifestSecret: PhaseMember {
     guard let live = try facts.read(secret.fact, on: host) else {
       return try secret.compare(&facts)
     }
-    if let diagnostic = try ownershipConflictError(with: live, &facts) { return .refused(diagnostic) }
+    if let diagnostic = try ownershipConflictError(with: live, &facts) {
+      return .refused(diagnostic)
+    }
     let outcome = try secret.comparison(
       with: live, adoption: adoptionChange(of: live), on: host, &facts)
     guard case .change(var change) = outcome, LiveObject.hasManualFields(live.ownership) else {

@@ -131,7 +131,9 @@ extension K3sPreflight {
     return nil
   }
 
-  private func duplicateMachineIDError(_ machine: MachineFacts, _ peers: ClusterPeers) -> Diagnostic? {
+  private func duplicateMachineIDError(_ machine: MachineFacts, _ peers: ClusterPeers)
+    -> Diagnostic?
+  {
     let duplicates = (peers.hostsByMachineID[machine.machineID] ?? []).filter { $0 != node.host }
     guard !duplicates.isEmpty else { return nil }
     let all = ([node.host] + duplicates).sorted().map(\.rawValue).joined(separator: ", ")

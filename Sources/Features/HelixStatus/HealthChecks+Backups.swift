@@ -20,7 +20,8 @@ extension HealthChecks {
       ]
     }
     return messages.backupSchedules.compactMap { (schedule: BackupSchedule) -> Diagnostic? in
-      invalidScheduleWarning(schedule) ?? failedBackupWarning(of: schedule) ?? overdueBackupWarning(of: schedule)
+      invalidScheduleWarning(schedule) ?? failedBackupWarning(of: schedule)
+        ?? overdueBackupWarning(of: schedule)
     }
   }
 

@@ -19,7 +19,8 @@ extension HealthChecks {
       return [node.role == .agent && isReady ? failure.asWarning : failure]
     }
     // A changed address also crashes k3s or isolates its etcd member, so those symptoms are omitted.
-    let own = changedAddressProblem(node).map { [$0] } ?? [nodeIPProblem(node), membershipProblem(node)]
+    let own =
+      changedAddressProblem(node).map { [$0] } ?? [nodeIPProblem(node), membershipProblem(node)]
     return (own + machineProblems(node)).compactMap(\.self).map { problem in
       var placed = problem
       placed.place = problem.place ?? place(node)

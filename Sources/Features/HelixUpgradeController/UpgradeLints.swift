@@ -25,7 +25,9 @@ struct UpgradeLints {
 
   /// Returns the problems that make it unsafe to upgrade the nodes of a role.
   func errors(_ role: K3sNodeRole) -> [Diagnostic] {
-    let others = (nameConflicts(role) + overlappingPlanDiagnostics(role)).filter { $0.severity == .error }
+    let others = (nameConflicts(role) + overlappingPlanDiagnostics(role)).filter {
+      $0.severity == .error
+    }
     return taintErrors(role) + concurrencyErrors(role) + others + hostnameLabelErrors(role)
       + processErrors(role)
       + buildDateErrors(role)

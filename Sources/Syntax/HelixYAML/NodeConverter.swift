@@ -76,7 +76,8 @@ struct NodeConverter {
     let tag = tree.extras[index]?.expandedTag ?? ""
     switch kind {
     case .alias: return tree.extras[index]?.target.map { convert($0) } ?? YAMLNode(.null, at: place)
-    case .scalar: return isManifest ? convertManifestScalar(index) : convert(scalar: index, tag, at: place)
+    case .scalar:
+      return isManifest ? convertManifestScalar(index) : convert(scalar: index, tag, at: place)
     case .list:
       if !["", "!", "tag:yaml.org,2002:seq"].contains(tag) { reportUnknown(tag, at: place) }
       return YAMLNode(.list(children(of: index).map { convert($0) }), at: place)

@@ -16,7 +16,8 @@ extension YAMLParser {
     scanner.skip()
     let next = try scanner.peek().kind
     guard ends.contains(next) else {
-      return try parseNode(then: state, isBlock: isBlock, allowsIndentlessList: allowsIndentlessList)
+      return try parseNode(
+        then: state, isBlock: isBlock, allowsIndentlessList: allowsIndentlessList)
     }
     self.state = state
     addEmptyScalar(at: mark.end)
@@ -87,7 +88,8 @@ extension YAMLParser {
   }
 
   mutating func parseFlowListItem(isFirst: Bool) throws(ParseError) {
-    let token = try advanceToFlowEntry(isFirst: isFirst, end: .flowListEnd, missingComma: .missingCommaInList)
+    let token = try advanceToFlowEntry(
+      isFirst: isFirst, end: .flowListEnd, missingComma: .missingCommaInList)
     switch token.kind {
     case .flowListEnd:
       close(at: token.end)
@@ -122,7 +124,8 @@ extension YAMLParser {
   }
 
   mutating func parseFlowMapKey(isFirst: Bool) throws(ParseError) {
-    let token = try advanceToFlowEntry(isFirst: isFirst, end: .flowMapEnd, missingComma: .missingComma)
+    let token = try advanceToFlowEntry(
+      isFirst: isFirst, end: .flowMapEnd, missingComma: .missingComma)
     switch token.kind {
     case .flowMapEnd:
       close(at: token.end)

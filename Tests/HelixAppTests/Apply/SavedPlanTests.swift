@@ -48,7 +48,8 @@ struct SavedPlanTests {
   }
 
   @Test(
-    "reports a saved change that differs from the current plan or is already applied", arguments: ["bye", nil])
+    "reports a saved change that differs from the current plan or is already applied",
+    arguments: ["bye", nil])
   func differingChange(_ text: String?) throws {
     let now = try plan(writing: text)
     #expect(savedPlan(try plan(writing: "hello")).differingChanges(now: now) == [Self.address])

@@ -52,7 +52,8 @@ struct DriftTextTests {
   }
 
   @Test(
-    "warns if another run holds the cluster lock, and names the holder", arguments: ["live", "expired", "free"])
+    "warns if another run holds the cluster lock, and names the holder",
+    arguments: ["live", "expired", "free"])
   func lockHolder(state: String) {
     let lock =
       "helix-lock seen \(state)\nuser alice\nhost laptop\npid 7\ncommand apply\nstarted noon\n"

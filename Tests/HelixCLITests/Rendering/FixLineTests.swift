@@ -23,7 +23,8 @@ struct FixLineTests {
   }
 
   @Test(
-    "prints the suggested fix for a refused change only once", arguments: [PlanText.Detail.summary, .changes, .steps])
+    "prints the suggested fix for a refused change only once",
+    arguments: [PlanText.Detail.summary, .changes, .steps])
   func refusalOnce(detail: PlanText.Detail) {
     let why = Diagnostic("cannot connect", remedy: "check the cable")
     let changes = ["a", "b"].map {

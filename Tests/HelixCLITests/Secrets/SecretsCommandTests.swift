@@ -166,7 +166,8 @@ struct SecretsCommandTests {
   }
 
   @Test(
-    "rotate revokes a removed recipient's access, and lists the values that the recipient could read")
+    "rotate revokes a removed recipient's access, and lists the values that the recipient could read"
+  )
   func rotate() throws {
     let fixture = try SecretsFixture()
     let first = try fixture.prepare()

@@ -188,7 +188,9 @@ struct EtcdAPITests {
     #expect(try server.host.read("etcd/maintenance-alarm") == "{}\n")
   }
 
-  @Test("defragmentation fails if the NOSPACE alarm remains or alarms cannot be listed", arguments: [true, false])
+  @Test(
+    "defragmentation fails if the NOSPACE alarm remains or alarms cannot be listed",
+    arguments: [true, false])
   func remainingAlarm(isReadable: Bool) throws {
     let server = try Server()
     if !isReadable { try server.host.remove("etcd/maintenance-alarm") }
@@ -218,7 +220,9 @@ struct EtcdAPITests {
     #expect(try server.host.apply(try #require(steps.last).instructions).status == 1)
   }
 
-  @Test("reads the cluster token's hash from the name of the bootstrap key in etcd", arguments: Variant.allCases)
+  @Test(
+    "reads the cluster token's hash from the name of the bootstrap key in etcd",
+    arguments: Variant.allCases)
   func tokenKey(_ variant: Variant) throws {
     let result = try Server(variant).run(
       "\(ScriptLibrary.etcdAPI)\n\(ScriptLibrary.tokenKey)\nhelix_token_in_etcd")

@@ -47,7 +47,8 @@ struct UnsupportedLayoutTests {
       origin: "50-disk.YML"),
     unitSource("data-dir", execStartProperty("-d /srv/k3s")),
     unitSource("data-dir", execStartProperty("--data-dir=/srv/k3s")),
-    unitSource("disable-etcd", execStartProperty("--disable-etcd --server https://192.0.2.11:6443")),
+    unitSource(
+      "disable-etcd", execStartProperty("--disable-etcd --server https://192.0.2.11:6443")),
     unitSource("datastore-endpoint", execStartProperty("--datastore-endpoint \(database)")),
     unitSource("config", execStartProperty("--config /srv/k3s.yaml")),
     unitSource("datastore-endpoint", "Environment=A=b K3S_DATASTORE_ENDPOINT=\(database)\n"),

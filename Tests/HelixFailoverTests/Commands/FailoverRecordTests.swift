@@ -54,7 +54,8 @@ struct FailoverRecordTests {
       drilled.status == 4 && drilled.errors.contains("is at site frankfurt"), "\(drilled.all)")
   }
 
-  @Test("while a volume restore is pending, plan is refused and failover back names the backup")
+  @Test(
+    "while a volume restore is pending, 'plan' fails and 'failover back' prints the backup name")
   func pendingRestore() throws {
     let name = try project.uploadSnapshot("home", hoursAgo: 1)
     try project.write {

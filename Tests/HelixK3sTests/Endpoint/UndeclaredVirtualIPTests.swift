@@ -108,7 +108,8 @@ struct UndeclaredVirtualIPTests {
   }
 
   @Test(
-    "reports and removes a keepalived configuration only if helix-infra wrote it", arguments: [true, false])
+    "reports and removes a keepalived configuration only if helix-infra wrote it",
+    arguments: [true, false])
   func removesOnlyManagedConfig(isOurs: Bool) throws {
     let host = try ShellHost.withSystemd()
     let config =

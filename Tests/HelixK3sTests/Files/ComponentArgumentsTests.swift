@@ -74,8 +74,9 @@ struct ComponentArgumentsTests {
     let encrypted = try componentArguments(
       "server-config kube-apiserver-arg [encryption-provider-config=/etc/keys.yaml]")
     #expect(
-      try encrypted.unsafeRollingChangeError(from: K3sSettings(), PlainFingerprints())?.remedy?.contains(
-        "encrypt-data") == true)
+      try encrypted.unsafeRollingChangeError(from: K3sSettings(), PlainFingerprints())?.remedy?
+        .contains(
+          "encrypt-data") == true)
     let pinned = try componentArguments("config kubelet-arg [cpu-manager-policy=static]", .agent)
     #expect(try pinned.unsafeRollingChangeError(from: K3sSettings(), PlainFingerprints()) == nil)
     #expect(

@@ -260,7 +260,9 @@ struct K3sRestartTests {
     #expect(try host.read(Self.binary) == old)
   }
 
-  @Test("keeps the previous binary as k3s.prev if no automatic rollback is possible", arguments: ["good\n", "bad\n"])
+  @Test(
+    "keeps the previous binary as k3s.prev if no automatic rollback is possible",
+    arguments: ["good\n", "bad\n"])
   func previousBinary(config: String) throws {
     let old = try host.read(Self.binary)
     let restart = try restart(with: [Self.binary: "new", Self.config: config], canRollBack: false)

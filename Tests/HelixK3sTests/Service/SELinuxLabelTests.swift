@@ -38,7 +38,9 @@ struct SELinuxLabelTests {
     #expect(try result.status == 0 && host.read(name) == "new\n", "\(result.all)")
   }
 
-  @Test("a replaced file keeps its SELinux label", .needsRootOrUserNamespace, arguments: Writer.allCases)
+  @Test(
+    "a replaced file keeps its SELinux label", .needsRootOrUserNamespace, arguments: Writer.allCases
+  )
   func existingFile(_ writer: Writer) throws {
     let selinux = try FakeSELinux()
     try host.write("old\n", to: "shadow")

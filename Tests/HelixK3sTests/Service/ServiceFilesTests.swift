@@ -79,7 +79,8 @@ struct ServiceFilesTests {
   }
 
   @Test(
-    "ignores a service file change if k3s was restarted afterwards", arguments: ["2001-01-01", "2101-01-03"])
+    "ignores a service file change if k3s was restarted afterwards",
+    arguments: ["2001-01-01", "2101-01-03"])
   func externalRestart(day: String) throws {
     try recordFiles()
     try host.write("A=1\n", to: Self.file)

@@ -107,7 +107,8 @@ struct EarlierLaunchTests {
     #expect(machine.text(of: "state/events") == Self.endedLog + "new\n")
   }
 
-  @Test("if waiting for an earlier version's script times out, the next attempt runs the new script")
+  @Test(
+    "if waiting for an earlier version's script times out, the next attempt runs the new script")
   func timeout() async throws {
     let scratch = try ScratchFolder()
     let machine = try await startEarlierVersionStep(in: scratch)

@@ -92,7 +92,9 @@ struct ExecutorTests {
     #expect(gauge.peak > (limit == 1 ? 0 : 1))
   }
 
-  @Test("runs steps that affect etcd quorum one at a time, in randomly generated plans", arguments: 1...20)
+  @Test(
+    "runs steps that affect etcd quorum one at a time, in randomly generated plans",
+    arguments: 1...20)
   func quorum(seed: UInt64) async throws {
     var generator = SeededGenerator(seed: seed)
     let gauge = ConcurrencyCounter()
@@ -162,7 +164,7 @@ struct ExecutorTests {
   }
 
   @Test("a second Ctrl-C interrupts running steps")
-  func stopAtOnce() async throws {
+  func forcedStop() async throws {
     let clock = ManualClock()
     let stop = StopRequest()
     let run = slowRun(clock)

@@ -20,7 +20,8 @@ struct GraphWalkTests {
   }
 
   @Test(
-    "respects dependencies and the parallelism limit in random plans with random failures", arguments: 1...200)
+    "respects dependencies and the parallelism limit in random plans with random failures",
+    arguments: 1...200)
   func invariants(seed: UInt64) throws {
     var generator = SeededGenerator(seed: seed)
     let graph = try StepGraph(Self.randomSteps(&generator))

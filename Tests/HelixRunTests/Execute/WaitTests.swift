@@ -61,7 +61,8 @@ struct WaitTests {
     #expect(clock.now == .seconds(4))
   }
 
-  @Test("a wait with backoff polls more often at first, but does not run its diagnosis script earlier")
+  @Test(
+    "a wait with backoff polls more often at first, but does not run its diagnosis script earlier")
   func backsOff() async throws {
     var wait = Wait("ready", script: "is-ready;", timeout: 600, interval: 2, diagnosis: "joining")
     wait.backsOff = true

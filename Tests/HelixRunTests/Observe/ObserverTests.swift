@@ -36,7 +36,8 @@ struct ObserverTests {
     #expect(shell.commands.map(\.effect) == [.query])
   }
 
-  @Test("gathers the local machine's facts through the local shell, as the user who runs helix-infra")
+  @Test(
+    "gathers the local machine's facts through the local shell, as the user who runs helix-infra")
   func controller() async throws {
     let local = SpyShell(.controller)
     let observation = try await observe([.controller], shells: [], local: local)

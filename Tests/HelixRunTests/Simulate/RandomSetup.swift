@@ -23,7 +23,9 @@ enum RandomSetup {
       downHosts.insert(servers[voting - 1])
     }
     for server in servers.dropFirst(voting) { addJoinSteps(server, &steps, &additions) }
-    if random.once(in: 2) { markRandomMembersDown(servers.prefix(voting), &downHosts, &steps, &random) }
+    if random.once(in: 2) {
+      markRandomMembersDown(servers.prefix(voting), &downHosts, &steps, &random)
+    }
     for _ in 0..<random.number(0...min(6, voting * 2)) {
       let server = servers[random.number(0...max(0, voting - 1))]
       addStep(.voter(server), on: server, to: &steps, &random)

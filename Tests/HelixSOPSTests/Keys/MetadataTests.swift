@@ -109,7 +109,8 @@ struct MetadataTests {
     #expect(metadata.fields["lastmodified"] == .text("1970-01-01T00:00:00Z"))
   }
 
-  @Test("stores master keys in key_groups if there are several groups, and at the top level otherwise")
+  @Test(
+    "stores master keys in key_groups if there are several groups, and at the top level otherwise")
   func convertsKeyGroups() throws {
     var metadata = try SOPSMetadata(.block([]))
     let one = metadata.groups[0]

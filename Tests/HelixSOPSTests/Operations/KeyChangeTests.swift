@@ -67,7 +67,9 @@ struct KeyChangeTests {
     }
   }
 
-  @Test("data key rotation replaces every ciphertext and lists the secrets that the old key could decrypt")
+  @Test(
+    "data key rotation replaces every ciphertext and lists the secrets that the old key could decrypt"
+  )
   func rotation() throws {
     let keys = try (1..<3).map { try TestKey(seed: $0) }
     let document = try keys[0].open(try keys[0].encrypt(text, .yaml), .yaml)

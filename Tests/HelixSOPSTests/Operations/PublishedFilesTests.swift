@@ -105,7 +105,8 @@ struct PublishedFilesTests {
     }
   }
 
-  @Test("each published file decrypts to its published plaintext", arguments: PublishedFile.validFiles)
+  @Test(
+    "each published file decrypts to its published plaintext", arguments: PublishedFile.validFiles)
   func matchesPublishedPlaintext(file: PublishedFile) throws {
     guard let plain = file.plain, file.plain_drift == nil, file.expectedStatus == 0 else { return }
     let expected = try SOPSText.parse(

@@ -53,7 +53,9 @@ struct VersionsTests {
     }
   }
 
-  @Test("parsing a file's decrypted output yields the same values as decrypting the file", arguments: fixtureNames)
+  @Test(
+    "parsing a file's decrypted output yields the same values as decrypting the file",
+    arguments: fixtureNames)
   func decryptedTextRoundTrips(name: String) throws {
     let document = try openFixture(name)
     let plain = try SOPSText.parse(

@@ -140,7 +140,9 @@ extension SOPSConfigReader {
     for (name, kind) in Self.ungroupedKeyFields {
       for field in flat where field.key == name {
         let isList = name == "hckms"
-        ruleKeys += parseKeyIdentifiers(field, onlyList: isList).compactMap { parseMasterKey($0, kind: kind) }
+        ruleKeys += parseKeyIdentifiers(field, onlyList: isList).compactMap {
+          parseMasterKey($0, kind: kind)
+        }
       }
     }
     keys.add(ruleKeys)
@@ -167,7 +169,9 @@ extension SOPSConfigReader {
     for field in fields where !Self.keyGroupFieldNames.contains(field.key) {
       warn(
         "\"\(field.key)\" has no effect", reason: "SOPS ignores unknown keys in a key group",
-        remedy: nearestName(to: field.key, among: Self.keyGroupFieldNames).map { "did you mean \"\($0)\"?" }
+        remedy: nearestName(to: field.key, among: Self.keyGroupFieldNames).map {
+          "did you mean \"\($0)\"?"
+        }
           ?? "remove it", at: field.place)
     }
     // Use the order in which SOPS writes the keys to the file.
@@ -196,7 +200,8 @@ extension SOPSConfigReader {
     case "hckms": parseRemoteKeys(field, kind: "hckms", parts: ["key_id"])
     case "azure_keyvault":
       parseRemoteKeys(field, kind: "azure_kv", parts: ["vaultUrl", "key", "version"])
-    default: parseKeyIdentifiers(field, onlyList: true).compactMap { parseMasterKey($0, kind: field.key) }
+    default:
+      parseKeyIdentifiers(field, onlyList: true).compactMap { parseMasterKey($0, kind: field.key) }
     }
   }
 

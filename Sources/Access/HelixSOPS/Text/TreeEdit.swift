@@ -96,7 +96,9 @@ struct TreeEdit {
     case .node(let node):
       let value = replacement.newValue
       if source.format != .yaml { return try replaceJSON(node, value, item: index) }
-      if case .comment(let text) = value { return try replaceListItemWithComment(node, text, item: index) }
+      if case .comment(let text) = value {
+        return try replaceListItemWithComment(node, text, item: index)
+      }
       let style = self.style(of: node, for: replacement, item: index)
       try replace(node: node, with: value, style: style)
     }

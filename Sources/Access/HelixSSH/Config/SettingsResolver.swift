@@ -203,7 +203,8 @@ extension SettingsResolver {
     guard isItself || visited.count > 16 else { return }
     throw Diagnostic(
       "the jump hosts of \(visited[0]) form a loop",
-      reason: Self.routeThroughFirstRepeat(visited + [next.host]).joined(separator: " is reached through "),
+      reason: Self.routeThroughFirstRepeat(visited + [next.host]).joined(
+        separator: " is reached through "),
       remedy: "set ProxyJump none for the directly reachable host, above the ProxyJump line that"
         + " applies to all hosts",
       at: route.location)

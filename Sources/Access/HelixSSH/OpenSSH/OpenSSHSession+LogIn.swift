@@ -123,7 +123,9 @@ extension OpenSSHSession {
   }
 
   private func readMasterLog() {
-    guard login != nil, !hasReportedTouchNeeded, let key = sshLog.hardwareKeyAwaitingTouch else { return }
+    guard login != nil, !hasReportedTouchNeeded, let key = sshLog.hardwareKeyAwaitingTouch else {
+      return
+    }
     hasReportedTouchNeeded = true
     onTouchNeeded(key)
   }

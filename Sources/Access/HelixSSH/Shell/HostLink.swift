@@ -192,7 +192,9 @@ extension HostLink {
   /// Returns a `ProxyCommand` failure if a proxied connection closed before the SSH banner.
   ///
   /// Other errors are returned unchanged.
-  private func proxyFailureOrOriginalError(_ error: any Error, on proxy: ChildProcess?) async -> any Error {
+  private func proxyFailureOrOriginalError(_ error: any Error, on proxy: ChildProcess?) async
+    -> any Error
+  {
     guard let proxy, let error = error as? SSHError, error.isMaxStartupsRejection else {
       return error
     }

@@ -52,7 +52,9 @@ extension SSHShellProvider {
     of targets: [SSHSettings]
   ) async -> [(target: SSHSettings, key: UnknownHostKey)] {
     var unlisted: [SSHSettings] = []
-    for target in targets where await keyStore.lacksKnownHostsEntry(for: target) { unlisted.append(target) }
+    for target in targets where await keyStore.lacksKnownHostsEntry(for: target) {
+      unlisted.append(target)
+    }
     let rejections = await inParallel(unlisted) { await self.probeHostKey(of: $0) }
     let fetched = await inParallel(rejections.values.filter { $0.key == nil }.map(\.owner)) {
       await self.fetchKey(of: $0)

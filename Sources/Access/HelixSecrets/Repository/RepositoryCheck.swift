@@ -130,7 +130,9 @@ package enum RepositoryCheck {
       at: SourceLocation(file: path, line: 1, column: 1))
   }
 
-  private static func selectionMismatchDiagnostic(_ path: String, _ rule: CreationRule) -> Diagnostic {
+  private static func selectionMismatchDiagnostic(_ path: String, _ rule: CreationRule)
+    -> Diagnostic
+  {
     Diagnostic(
       "the file and its SOPS creation rule select different values to encrypt",
       reason: "rule \(rule.number) changed after the file was encrypted, and a file keeps its"

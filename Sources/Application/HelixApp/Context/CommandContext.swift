@@ -122,7 +122,7 @@ package struct CommandContext {
     return Redactor(values: values)
   }
 
-  /// Runs the catalogue's preflight checks, and returns their warnings.
+  /// Runs the registered preflight checks, and returns their warnings.
   @discardableResult
   func runPreflights(_ observation: Observation? = nil) async throws -> [Diagnostic] {
     guard project.involvesCluster else { return [] }

@@ -86,7 +86,7 @@ struct PlayCompiler {
         let delegated = plays[number].delegated(because: reason)
       else { continue }
       plays[number] = delegated
-      // Compile all plays again, because delegating this play may also resolve other conflicts.
+      // Compile all plays again, because running this play with Ansible may also resolve other conflicts.
       return try desiredState(of: plays)
     }
     problems += conflicts

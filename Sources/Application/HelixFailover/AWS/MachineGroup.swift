@@ -15,7 +15,7 @@ struct MachineGroup: Resource {
   let name: String
   let region: String
   let account: Located<String>?
-  let purpose: Purpose
+  let desiredState: Purpose
   /// The resources that must be applied first, such as the stack that contains the group.
   let after: [ResourceAddress]
   let location: SourceLocation?
@@ -88,7 +88,7 @@ struct MachineGroup: Resource {
     }
     let now = try facts.read(groupStateFact, on: .aws)
     let running = now?.runningCount ?? 0
-    switch purpose {
+    switch desiredState {
     case .run(let size):
       guard now?.desiredCapacity != size || running != size else {
         return .unchanged(reason: "running instances: \(size)")
@@ -126,7 +126,7 @@ struct MachineGroup: Resource {
     ResourceChange(
       .update, fields: [FieldChange("machines", before: "\(before)", after: "\(after)")],
       reason: reason,
-      disruption: purpose == .terminate
+      disruption: desiredState == .terminate
         ? "terminates the instances of \(name) and deletes the volumes on their disks" : nil,
       steps: [
         step(

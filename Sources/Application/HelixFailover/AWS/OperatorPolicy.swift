@@ -171,7 +171,9 @@ extension OperatorPolicy {
     case .serviceRoles:
       // Also allow the EKS role's ARN without a path. EKS looks up the role with the caller's permissions, and the ARN
       // has no path until the role exists (terraform-aws-modules/terraform-aws-eks#823).
-      return servicesWithLinkedRoles.map { arn("iam", "role/aws-service-role/\($0).amazonaws.com/*") }
+      return servicesWithLinkedRoles.map {
+        arn("iam", "role/aws-service-role/\($0).amazonaws.com/*")
+      }
         + (uses(.eks) ? [arn("iam", "role/AWSServiceRoleForAmazonEKS*")] : [])
     case .eks:
       return ["cluster", "nodegroup", "addon", "podidentityassociation", "access-entry"].map {

@@ -111,11 +111,11 @@ struct ResetTraffic: TargetOperation {
 extension FailoverTarget {
   fileprivate func machineGroups(
     after: [ResourceAddress] = [],
-    _ purpose: (Int) -> MachineGroup.Purpose
+    _ desiredState: (Int) -> MachineGroup.Purpose
   ) -> [any Resource] {
     let sizes = [("servers", target.servers), ("agents", target.agents)]
     return sizes.filter { $0.1 > 0 && target.platform == .ec2 }.map { role, size in
-      machineGroup(role, purpose(size), after: after)
+      machineGroup(role, desiredState(size), after: after)
     }
   }
 
@@ -128,11 +128,11 @@ extension FailoverTarget {
   }
 
   private func machineGroup(
-    _ role: String, _ purpose: MachineGroup.Purpose, after: [ResourceAddress]
+    _ role: String, _ desiredState: MachineGroup.Purpose, after: [ResourceAddress]
   ) -> MachineGroup {
     MachineGroup(
       name: template.groupName(role), region: target.region.value, account: template.spec.account,
-      purpose: purpose, after: after, location: target.name.location,
+      desiredState: desiredState, after: after, location: target.name.location,
       isServerGroup: role == "servers")
   }
 }

@@ -37,7 +37,8 @@ extension TargetTemplate {
     let fixed = nodeGroup(
       "Nodes", "[\(subnetList.first ?? "")]", maximum: fixedNodeCount,
       nameAndAMIProperties(Self.fixedNodeGroupPrefix))
-    return base + [fixed] + ingressResources + ebsDriverRole + veleroRole + elasticNodeGroupResources
+    return base + [fixed] + ingressResources + ebsDriverRole + veleroRole
+      + elasticNodeGroupResources
   }
 
   /// Returns a node group name that includes a hash of the settings that require node replacement.

@@ -56,7 +56,8 @@ extension FailoverTarget {
   var ecsState: Fact<ECSState> { ECSState.fact(template) }
 
   /// Returns a diagnostic if a drill has started the services and has not stopped them.
-  func unfinishedDrillDiagnostic(_ state: ECSState, _ severity: Diagnostic.Severity) -> Diagnostic? {
+  func unfinishedDrillDiagnostic(_ state: ECSState, _ severity: Diagnostic.Severity) -> Diagnostic?
+  {
     guard state.usage != nil, !state.mayServe else { return nil }
     return Diagnostic(
       "a drill at \(target.name.value) is running or was interrupted",

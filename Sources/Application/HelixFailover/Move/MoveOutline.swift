@@ -86,7 +86,9 @@ extension Failover {
   }
 
   func requireManifests() throws {
-    guard target.missingManifestErrors.isEmpty else { throw Failure(.refused, target.missingManifestErrors) }
+    guard target.missingManifestErrors.isEmpty else {
+      throw Failure(.refused, target.missingManifestErrors)
+    }
   }
 
   var unusedBackupOptionError: Diagnostic {

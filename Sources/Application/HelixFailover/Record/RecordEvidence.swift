@@ -17,7 +17,8 @@ package struct RecordEvidence: Hashable, Sendable {
     _ stored: ClusterRecord?, initial: ClusterRecord?
   ) -> Result<ClusterRecord, RecordFault> {
     guard let stored else {
-      guard generation == nil, let initial, targetsWithUnexpectedMachines(by: initial).isEmpty else {
+      guard generation == nil, let initial, targetsWithUnexpectedMachines(by: initial).isEmpty
+      else {
         return .failure(.missing)
       }
       return .success(initial)

@@ -69,7 +69,8 @@ package struct TargetStatus {
     (machines, lastECSDrillTime) = (services.totalTaskCount, services.lastDrill)
     addresses = services.addresses
     problems +=
-      target.portConflictWarnings + [target.unfinishedDrillDiagnostic(services, .warning)].compactMap(\.self)
+      target.portConflictWarnings
+      + [target.unfinishedDrillDiagnostic(services, .warning)].compactMap(\.self)
   }
 
   private mutating func checkSnapshot(_ home: Site, _ record: ClusterRecord?, now: Int) throws {

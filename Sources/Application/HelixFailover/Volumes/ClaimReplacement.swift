@@ -12,7 +12,9 @@ extension ClusterObjects {
     // Set the reclaim policy to Retain. Otherwise, local-path deletes the directory of a released volume
     // (rancher/local-path-provisioner provisioner.go, `Delete`).
     let retained = replaced.flatMap { volume in
-      let annotations: ManifestValue = [NodeVolume.claimAnnotation: .text(volume.emptyClaimManifest)]
+      let annotations: ManifestValue = [
+        NodeVolume.claimAnnotation: .text(volume.emptyClaimManifest)
+      ]
       return volume.volumes.map {
         ObjectPatch(
           $0,

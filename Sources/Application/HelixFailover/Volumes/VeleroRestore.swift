@@ -49,7 +49,8 @@ struct VeleroRestore: ModifierRules {
     let wanted = volumes.compactMap { velero.volumeBackup(of: $0.claim, in: backup) }
       .filter(\.hasFiles)
     let pods = Dictionary(grouping: wanted, by: \.pod).sorted { $0.key < $1.key }
-    let rules = namespaces.flatMap(rulesToSkipClaimsAndPods) + pods.map { restorePodRule(for: $0, $1) }
+    let rules =
+      namespaces.flatMap(rulesToSkipClaimsAndPods) + pods.map { restorePodRule(for: $0, $1) }
     return configMap(ObjectName(namespace: backup.namespace, name: name), rules)
   }
 

@@ -27,7 +27,9 @@ struct WorkloadPause {
       reason: "the volumes are not restored yet",
       instructions: objects.api.patchInstructions(
         paused.compactMap(\.pause), titled: "pause workloads and backups")
-        + objects.velero.cleanupInstructionsAfterEtcdRestore(objects.api) + [RestoreMark.updateInstruction(.paused)])
+        + objects.velero.cleanupInstructionsAfterEtcdRestore(objects.api) + [
+          RestoreMark.updateInstruction(.paused)
+        ])
   }
 
   /// The instructions that pause Velero's schedules, and make its locations read-only.

@@ -33,7 +33,8 @@ package struct EffectiveSettings: Sendable {
     guard let file = config.settings else { return nil }
     self.init(unit, role)
     self.file = file.withLongFlagNames
-    dropIns = config.dropIns.compactMap { file in file.entries.map { (file.name, $0.withLongFlagNames) }
+    dropIns = config.dropIns.compactMap { file in
+      file.entries.map { (file.name, $0.withLongFlagNames) }
     }
     guard dropIns.count == config.dropIns.count || !unit.isAdopted || usesTokenFile else {
       return nil

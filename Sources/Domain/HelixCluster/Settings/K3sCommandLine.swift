@@ -50,8 +50,9 @@ package struct K3sCommandLine: Sendable {
     }
   }
 
-  private mutating func parseNextFlag(_ rest: inout ArraySlice<String>) -> (key: String, value: String?)?
-  {
+  private mutating func parseNextFlag(_ rest: inout ArraySlice<String>) -> (
+    key: String, value: String?
+  )? {
     while let word = rest.popFirst() {
       guard word.hasPrefix("-") else {
         if role == nil, positionalArguments.isEmpty, let found = K3sNodeRole(rawValue: word) {

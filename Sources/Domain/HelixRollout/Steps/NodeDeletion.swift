@@ -16,7 +16,8 @@ package struct NodeDeletion {
   package func instructions(machineID: String) -> [Instruction] {
     [
       .run(script: deleteScript(machineID)),
-      .wait(Wait("node \(name) is deleted", script: nodeIsDeletedScript, timeout: 120, interval: 2)),
+      .wait(
+        Wait("node \(name) is deleted", script: nodeIsDeletedScript, timeout: 120, interval: 2)),
     ]
   }
 

@@ -115,7 +115,8 @@ extension ClaimCheck {
       )
     }
     if isAlone,
-      votes.unhealthyVoters.allSatisfy({ $0 == subjectNode }) || canRestartUnhealthyMember(host, subjectNode)
+      votes.unhealthyVoters.allSatisfy({ $0 == subjectNode })
+        || canRestartUnhealthyMember(host, subjectNode)
     {
       return .granted
     }

@@ -180,7 +180,8 @@ struct WaitPolicy {
 
   /// Returns the current finding if it is urgent and its cause has not been reported as urgent yet.
   mutating func takeUrgentFinding() -> TimeoutDiagnosis.Finding? {
-    guard let finding, finding.isUrgent, reportedUrgentCauses.insert(finding.knownError.cause).inserted
+    guard let finding, finding.isUrgent,
+      reportedUrgentCauses.insert(finding.knownError.cause).inserted
     else {
       return nil
     }

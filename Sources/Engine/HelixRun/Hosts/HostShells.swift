@@ -92,7 +92,9 @@ package struct HostShells: Sendable {
   }
 
   /// Whether a host's commands run on the machine that helix-infra runs on.
-  func runsLocally(_ name: HostName) -> Bool { hosts[name]?.isLocal ?? isLocalExecutionTarget(name) }
+  func runsLocally(_ name: HostName) -> Bool {
+    hosts[name]?.isLocal ?? isLocalExecutionTarget(name)
+  }
 
   /// Returns whether the name is reserved for commands that run on this machine.
   ///

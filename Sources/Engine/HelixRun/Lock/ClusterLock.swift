@@ -131,7 +131,8 @@ extension ClusterLock {
       switch answer {
       case .success(let lock) where lock.verdict == .granted:
         acquisition.grantRequestTimes[server] = requested
-      case .success(let lock) where lock.verdict == .outnumbered: acquisition.hasStaleRunNumber = true
+      case .success(let lock) where lock.verdict == .outnumbered:
+        acquisition.hasStaleRunNumber = true
       case .success(let lock): acquisition.holder = acquisition.holder ?? lock.holder
       case .failure(let error):
         acquisition.errors.append(service.shells.connectionError(of: server, error))
@@ -148,7 +149,9 @@ extension ClusterLock {
   {
     await release(acquisition)
     if let holder = acquisition.holder { throw service.lockHeldError(by: holder, lockState) }
-    guard acquisition.hasStaleRunNumber else { throw service.lockRequestsFailedError(acquisition.errors) }
+    guard acquisition.hasStaleRunNumber else {
+      throw service.lockRequestsFailedError(acquisition.errors)
+    }
     return nil
   }
 

@@ -86,7 +86,9 @@ extension UndeclaredVirtualIP {
   /// Returns a reason to keep the virtual IP if the endpoint may point to it.
   ///
   /// All servers are checked, because a DNS name may resolve differently on each server.
-  private func reasonToKeepForEndpoint(of value: String, _ observation: Observation) -> ReasonToKeep? {
+  private func reasonToKeepForEndpoint(of value: String, _ observation: Observation)
+    -> ReasonToKeep?
+  {
     guard let endpoint = cluster.endpoint else { return nil }
     let results: [(host: HostName, isEndpoint: Bool?)] = cluster.servers.compactMap { server in
       let use = observation.value(of: fact(server.host, .server), on: server.host)
@@ -114,7 +116,9 @@ extension UndeclaredVirtualIP {
       }
     }
     let nodes = try ClusterState.read(cluster, &facts).nodes
-    guard !nodes.isEmpty else { return reasonToKeepIfUnsure("no server lists the nodes of the cluster") }
+    guard !nodes.isEmpty else {
+      return reasonToKeepIfUnsure("no server lists the nodes of the cluster")
+    }
     return Set(nodes.keys).subtracting(cluster.members.map(\.nodeName)).min().map {
       reasonToKeepIfUnsure("\($0) is not in the inventory, and may use the address")
     }

@@ -25,7 +25,9 @@ struct K3sArtifact: ServicePart {
   }
 
   func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
-    if let outcome = try versionChecks.upgradeControllerOutcome(&facts) { return PartOutcome(outcome) }
+    if let outcome = try versionChecks.upgradeControllerOutcome(&facts) {
+      return PartOutcome(outcome)
+    }
     guard let artifact = artifacts(&facts).first else {
       // `K3sPreflight` reports the unsupported architecture.
       return PartOutcome(.deferred(Diagnostic("the architecture of \(node.host) is not supported")))

@@ -3,7 +3,7 @@ package import HelixModel
 package import HelixPlan
 import HelixRollout
 
-/// A k3s file whose `Corrections` can be postponed until the node restarts for another reason.
+/// A k3s file whose non-urgent changes can be deferred until the node restarts for another reason.
 package protocol CorrectableResource: ServicePart {
   func outcome(
     _ corrections: Corrections, _ facts: inout FactReader

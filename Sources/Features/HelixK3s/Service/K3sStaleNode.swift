@@ -45,7 +45,8 @@ struct K3sStaleNode: K3sResource {
       }
       if context.clusterState.canReuseNodeObject(of: self.node, context.state, machine) {
         return .change(
-          self.rejoinChangeKeepingNode(apiServer, context, NodeAddressUpdate(self.node, stale, machine)))
+          self.rejoinChangeKeepingNode(
+            apiServer, context, NodeAddressUpdate(self.node, stale, machine)))
       }
       return .change(self.deletionChange(stale, apiServer, context))
     }

@@ -54,7 +54,8 @@ extension VersionInstallChecks {
   /// Compares the k3s version of a node whose upgrades are handled by system-upgrade-controller.
   ///
   /// Returns nil if the k3s role manages the binary itself.
-  func upgradeControllerOutcome(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
+  func upgradeControllerOutcome(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome?
+  {
     let cluster = node.cluster
     guard let upgrade = cluster.upgrade, upgrade.strategy == .controller,
       let installed = try facts.read(InstalledBinary.fact, on: node.host)?.version

@@ -37,7 +37,9 @@ struct RejoinPhase: Resource {
     guard server.isRejoining(facts) else {
       return .unchanged(reason: "\(server.host) does not rejoin")
     }
-    if server.releaseResources.contains(where: { $0.address == address }), keepsInstalledVersion(&facts) {
+    if server.releaseResources.contains(where: { $0.address == address }),
+      keepsInstalledVersion(&facts)
+    {
       return .unchanged(reason: "\(server.host) keeps its k3s version")
     }
     return try resource.compare(&facts)

@@ -94,7 +94,7 @@ extension SecretsKeyRotation {
     {
       let first = StepID(address, command.rawValue)
       return Goal(
-        reached: "Stage \(command.number) of 3 of the key rotation is complete.",
+        reached: "Stage \(command.stageNumber) of 3 of the key rotation is complete.",
         incomplete: incomplete,
         notStarted: command == .prepare ? .init(notRotated) { $0 == first } : nil)
     }

@@ -86,7 +86,8 @@ extension SecretsKeyRotation {
   /// If `command` is nil, the steps only repair servers that cannot start.
   func steps(_ command: Command?, _ stage: SecretsKeyStage, on server: HostName) -> [Step] {
     inOrder([
-      repairServers(stage.serversFailingToStart) + (command == .prepare ? saveSnapshot(on: server) : []),
+      repairServers(stage.serversFailingToStart)
+        + (command == .prepare ? saveSnapshot(on: server) : []),
       runStage(command, stage, on: server),
     ])
   }

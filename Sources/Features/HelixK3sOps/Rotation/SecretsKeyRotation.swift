@@ -65,7 +65,7 @@ struct SecretsKeyRotation: Resource {
     }
     return ResourceChange(
       .replace, fields: fields,
-      reason: command.map { "stage \($0.number) of 3" }
+      reason: command.map { "stage \($0.stageNumber) of 3" }
         ?? "k3s cannot start with its current encryption keys",
       warnings: command == nil || command == .reencrypt ? [] : [restartWarning],
       steps: steps(command, stage, on: server))
@@ -164,7 +164,7 @@ extension SecretsKeyRotation {
   enum Command: String, CaseIterable {
     case prepare, rotate, reencrypt
 
-    var number: Int { (Self.allCases.firstIndex(of: self) ?? 0) + 1 }
+    var stageNumber: Int { (Self.allCases.firstIndex(of: self) ?? 0) + 1 }
 
     /// The stage that k3s reports after this subcommand completes.
     var resultingStage: String { self == .reencrypt ? "reencrypt_finished" : rawValue }

@@ -79,7 +79,9 @@ struct VariableFiles {
     for (owner, candidates) in unused.prefix(Self.maxWarnings) {
       warnAboutUnmatchedFiles("\(root)/\(candidates[0])", owner: owner, kind: kind, known: known)
     }
-    if unused.count > Self.maxWarnings { warnAboutUnmatchedFiles(unused.count, in: root, kind: kind) }
+    if unused.count > Self.maxWarnings {
+      warnAboutUnmatchedFiles(unused.count, in: root, kind: kind)
+    }
     return found
   }
 

@@ -156,7 +156,8 @@ struct CallParser {
     let sourceFile = module.parameters.first { parameter in
       if case .sourceFile = parameter.type { true } else { false }
     }
-    guard let sourceFile, module.parameters.contains(where: { $0.name == Self.contentArgumentName }) else {
+    guard let sourceFile, module.parameters.contains(where: { $0.name == Self.contentArgumentName })
+    else {
       return isValid
     }
     return checkContent(taken, orFile: sourceFile.name) && isValid

@@ -30,7 +30,8 @@ enum TemplateLimit {
   }
 
   /// Subtracts a value's size from the remaining budget; returns false as soon as the budget is exhausted.
-  private static func deductFromBudget(_ value: Value, _ left: inout (bytes: Int, elements: Int)) -> Bool
+  private static func deductFromBudget(_ value: Value, _ left: inout (bytes: Int, elements: Int))
+    -> Bool
   {
     left.elements -= 1
     guard left.elements >= 0, left.bytes >= 0 else { return false }
@@ -40,7 +41,9 @@ enum TemplateLimit {
     case .list(let nodes):
       for node in nodes where !deductFromBudget(node.value, &left) { return false }
     case .mapping(let mapping):
-      for entry in mapping.entries where !deductFromBudget(entry.value.value, &left) { return false }
+      for entry in mapping.entries where !deductFromBudget(entry.value.value, &left) {
+        return false
+      }
     default: break
     }
     return left.bytes >= 0
