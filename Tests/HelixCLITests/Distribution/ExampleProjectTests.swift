@@ -65,7 +65,7 @@ struct ExampleProjectTests {
     }.joined()
     #expect(names.contains("failover:back"))
     for name in names {
-      #expect(tests.contains("task(\"\(name)\""), "no test runs \(name)")
+      #expect(tests.contains("runTask(\"\(name)\""), "no test runs \(name)")
       #expect(listed.contains("* \(name): "), "\(name) has no description")
     }
   }
