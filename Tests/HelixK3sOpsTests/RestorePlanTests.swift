@@ -64,6 +64,47 @@ struct RestorePlanTests {
     #expect(try plan.runs("cluster/restore#stop-master-2", after: "cluster/restore#check"))
   }
 
+  /// Returns two servers after the stop step of `etcd restore a-1`, with a restore marker on the first.
+  private func interrupted(marker: String?, _ command: String = "") throws -> K3sScenario {
+    let lines = [servers("stopped-server", "stopped-server"), Self.s3].joined(separator: "\n")
+    let stop = try K3sScenario(lines, "restore a-1").plan()
+      .requireStep("cluster/restore#stop-master-2")
+    let etcd = "var/lib/rancher/k3s/server/db/etcd"
+    var scenario = try K3sScenario(lines, command)
+    for server in ["master-1", "master-2"] { try scenario.setConfig(of: server) }
+    if let marker {
+      try scenario.setHostFiles(of: "master-1", ["\(etcd)/helix-restored": "\(marker) \n"])
+    }
+    scenario.answers["master-2/k3s-state"] = try K3sScenario.profile("stopped-server", "k3s-state")
+      .replacing("inactive enabled", with: "inactive disabled")
+    try scenario.setHostFiles(of: "master-2", ["\(etcd)/member/db": "old"]) { host in
+      try #require(try host.apply(stop.instructions).status == 0)
+      #expect(try host.calls.contains("disable --quiet k3s.service"))
+    }
+    return scenario
+  }
+
+  @Test("after an interruption that follows the reset, only the restore continues")
+  func interruptedAfterReset() throws {
+    let apply = try interrupted(marker: "a-1").plan()
+    #expect(apply.refusals.first?.remedy?.hasSuffix("helix-infra etcd restore a-1") == true)
+    #expect(apply.graph.steps.isEmpty)
+    let rerun = try interrupted(marker: "a-1", "restore a-1").plan()
+    #expect(rerun.refusals.isEmpty && stepNames(rerun).contains("move-master-2"))
+    let stop = try rerun.requireStep("cluster/restore#stop-master-1").instructions
+    #expect(stop.allSatisfy { $0.script?.contains("helix-restored") == false })
+  }
+
+  @Test(
+    "after a failed reset, apply enables the servers, also with the marker of an earlier restore",
+    arguments: [nil, "earlier-1"])
+  func failedReset(marker: String?) throws {
+    let plan = try interrupted(marker: marker).plan()
+    #expect(plan.refusals.isEmpty)
+    let scripts = plan.graph.steps.filter { $0.host == "master-2" }.flatMap(\.instructions)
+    #expect(scripts.contains { $0.script?.contains("systemctl enable") == true })
+  }
+
   // MARK: - Bare hosts
 
   @Test("installs k3s on the first bare server, restores, and fetches the kubeconfig")
@@ -133,16 +174,16 @@ struct RestorePlanTests {
     #expect(try scenario.plan().changedAddresses == ["cluster/restore"])
   }
 
-  @Test("refuses a file if the server lacks a setting that the data depends on")
+  @Test("warns about a file if the server lacks a setting that the data depends on")
   func missingSettings() throws {
     var scenario = try K3sScenario(
       servers("server"), "server-config secrets-encryption true",
       "server-config disable [traefik]", Self.file)
     try scenario.setConfig(of: "master-1")
+    #expect(try scenario.plan().refusals.isEmpty)
     #expect(
-      try scenario.plan().refusals.map(\.summary) == [
-        "k3s on master-1 differs from cluster.yaml in disable, secrets-encryption"
-      ])
+      try scenario.plan().warnings.map(\.summary)
+        .contains("k3s on master-1 differs from cluster.yaml in disable, secrets-encryption"))
     try scenario.setConfig(of: "master-1", adding: "secrets-encryption: true")
     let plan = try scenario.plan()
     #expect(plan.refusals.isEmpty && plan.warnings.contains { $0.summary.hasSuffix("in disable") })

@@ -143,13 +143,22 @@ struct SnapshotCheckTests {
       """
       [ "$1" != --version ] || { echo 'k3s version v1.29.1+k3s2 (0)'; exit; }
       shift 3; echo "$*" >"$ROOT/reset"
+      for word; do :; done
+      case ${word#*=} in
+      /*) [ -f "${word#*=}" ] || exit 1 ;;
+      *) touch "$ROOT/\(Self.snapshots)/${word#*=}" ;;
+      esac
       mkdir -p "$ROOT/var/lib/rancher/k3s/server/db/etcd"; echo 'restart without --cluster-reset'
       """)
     let plan = try scenario.plan()
     let checked = try host.apply(plan.requireStep("cluster/restore#check").instructions)
     guard checked.status == 0 else { return checked }
+    // A rerun would take a file among the server's snapshots for a local snapshot.
+    let downloads = "find \"$ROOT/var/lib\" -name \(name)"
+    #expect(try !host.output(of: downloads).contains(Self.snapshots))
     let reset = try host.apply(plan.requireStep("cluster/restore#reset").instructions)
     try #require(reset.status == 0, "\(reset.all)")
+    #expect(try host.output(of: downloads).isEmpty)
     return checked
   }
 
@@ -158,7 +167,7 @@ struct SnapshotCheckTests {
     try fillBucket(password: "k3s-token-value")
     let result = try restore("plain")
     #expect(result.status == 0 && result.output.isEmpty, "\(result.all)")
-    let path = host.path("\(Self.snapshots)/plain")
+    let path = host.path("var/lib/helix-infra/snapshot-check/plain")
     #expect(
       try host.read("reset").hasSuffix("--etcd-s3=false --cluster-reset-restore-path=\(path)\n"))
   }
@@ -184,6 +193,28 @@ struct SnapshotCheckTests {
     let result = try restore("plain", isListed: isListed)
     #expect(result.output.hasPrefix("helix-note warning: cannot download"), "\(result.all)")
     #expect(try host.read("reset") == "--cluster-reset --cluster-reset-restore-path=plain\n")
+  }
+
+  @Test(
+    "refuses encrypted Secrets only on a server without encryption",
+    arguments: [
+      ("secrets", "debug: true", true), ("secrets", "secrets-encryption: false", true),
+      ("secrets", "secrets-encryption: true", false), ("configmaps", "debug: true", false),
+      ("secrets", "kube-apiserver-arg: [encryption-provider-config=/a]", false),
+    ])
+  func encryptedSecrets(resource: String, config: String, isRefused: Bool) throws {
+    try fillBucket(password: "k3s-token-value")
+    try host.output(
+      of: #"printf '/registry/\#(resource)/a/b\020\002*\177k8s:enc:aescbc:v1:aescbckey:'"#
+        + #" >>"$ROOT/bucket/plain""#)
+    try host.write("\(config)\n", to: "etc/rancher/k3s/config.yaml")
+    try host.program("systemctl", "true")
+    let script = SnapshotCheckScript(
+      token: SecretName("k3s-token"), path: host.path("bucket/plain"), newerVersion: .allow,
+      checksEncryption: true)
+    let result = try host.apply([script.instruction(titled: "check")])
+    #expect(result.status == (isRefused ? 1 : 0), "\(result.all)")
+    #expect(result.errors.contains("encrypted Secrets") == isRefused)
   }
 
   @Test("data from a newer k3s version causes a warning in a restore, and none in a failover")

@@ -83,12 +83,23 @@ package struct K3sHostState: Sendable, Hashable {
   ///
   /// The bound is the latest of the boot, the first k3s start, and the last container restart by a restore.
   package var earliestContainerStartTime: Int?
+  /// The snapshot that the etcd data comes from, until the restore has completed; see restore-reset.sh.
+  var restoredSnapshot: String?
+  /// The snapshots whose restore on another server has stopped this one, and left its etcd data in place.
+  var stoppedForSnapshots: [String] = []
 
   /// Whether etcd's local listener reports a healthy status; nil on a host without etcd.
   package var etcdIsHealthy: Bool? { datastore == .etcd ? etcdStatus.etcd == .healthy : nil }
   package var etcdIsLearner: Bool { etcdStatus.isLearner }
   /// The nodes on which a system-upgrade-controller job is running, according to this server.
   var upgradingNodes: [String] { etcdStatus.upgradingNodes.sorted() }
+
+  /// Returns whether this server still has the etcd data that the restore on another server has replaced.
+  ///
+  /// Both servers must name the snapshot, because either marker alone can be left over in a healthy cluster.
+  package func hasDataReplaced(by other: K3sHostState) -> Bool {
+    other.restoredSnapshot.map(stoppedForSnapshots.contains) ?? false
+  }
 
   package func unit(_ role: K3sNodeRole) -> Unit {
     units[role] ?? Unit(name: role.service, activeState: "inactive", isEnabled: false)
@@ -158,7 +169,8 @@ extension K3sHostState {
       watchedFiles: lines.all("watches"), unitWithStaleChecksums: lines["unrecorded"],
       environmentFiles: lines.all("environment-file"),
       wasMigratedFromSQLite: lines.has("had-sqlite"),
-      restoreTime: lines.number("restored"), earliestContainerStartTime: containerTimes.max())
+      restoreTime: lines.number("restored"), earliestContainerStartTime: containerTimes.max(),
+      restoredSnapshot: lines["restored-from"], stoppedForSnapshots: lines.all("stopped-for"))
   }
 
   private var summary: String {

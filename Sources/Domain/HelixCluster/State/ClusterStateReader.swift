@@ -119,6 +119,7 @@ extension ClusterStateReader {
     if let moved = cluster.servers.first(where: { states[$0.host]?.failoverSite != nil }) {
       return .inconsistent(failedOverError(moved))
     }
+    if let unfinishedRestoreError { return .inconsistent(unfinishedRestoreError) }
     let claims = sourcesByCA
     if claims.count > 1 { return .inconsistent(multipleClustersError(claims)) }
     guard let ca = claims.keys.first else { return statusWithoutCA(serversWithData) }
@@ -253,6 +254,25 @@ extension ClusterStateReader {
         + " while other servers are running",
       remedy: "choose the etcd cluster to keep; on the servers of the other, stop k3s and move"
         + " \(serverPaths { $0.database }) aside, then run apply again to rejoin them")
+  }
+
+  /// The error if one server has restored a snapshot, and others still have the data that it replaces.
+  private var unfinishedRestoreError: Diagnostic? {
+    for server in cluster.servers {
+      guard let state = states[server.host], let snapshot = state.restoredSnapshot else { continue }
+      let stale = cluster.servers.map(\.host).filter {
+        $0 != server.host && states[$0]?.hasDataReplaced(by: state) == true
+      }
+      guard !stale.isEmpty else { continue }
+      let name = snapshot.trimmingWhitespace
+      return Diagnostic(
+        "the restore of \(name) is incomplete",
+        reason: "\(server.host) has the restored data, but the previous data is still on"
+          + " \(shortList(stale.map(\.rawValue))); starting them would create two clusters",
+        remedy: "complete the restore: helix-infra etcd restore \(shellQuoted(name))",
+        at: server.place)
+    }
+    return nil
   }
 
   /// Returns an error if one server uses SQLite while other servers use etcd.

@@ -30,11 +30,13 @@ struct SnapshotCheckScript {
   enum NewerVersion: String { case refuse, warn, allow }
 
   let token: SecretName
-  /// The path of the snapshot on the server; only its last component is used if the download is not kept.
+  /// The path of the snapshot on the server, or its name if it is downloaded.
   let path: String
   var download: Download?
   var keepsDownload = false
   let newerVersion: NewerVersion
+  /// Whether to refuse encrypted Secrets on a server without encryption; for data from another installation.
+  var checksEncryption = false
 
   func instruction(titled title: String) -> Instruction {
     let script = renderScript(
@@ -43,6 +45,7 @@ struct SnapshotCheckScript {
         "snapshot": path, "url": download?.url ?? "", "keeps_download": keepsDownload,
         "download_fails": (download?.fails ?? .always).rawValue,
         "newer_version": newerVersion.rawValue, "secret_name": token.rawValue,
+        "checks_encryption": checksEncryption,
         "is_sqlite": path.hasSuffix(SQLiteServer.snapshotSuffix), "note_prefix": Command.notePrefix,
       ], using: [.tokenKey, .hostSettings, .k3sEnvironment])
     let request: TemplateText = download?.request ?? ""

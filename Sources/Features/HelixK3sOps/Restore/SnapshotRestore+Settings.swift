@@ -10,10 +10,11 @@ extension SnapshotRestore {
     .rebuild, .networkMigration, .reencryption,
   ]
 
-  /// Returns an error or a warning if a local file is restored onto a server that lacks declared settings.
+  /// Returns a warning if a local file is restored onto a server that lacks declared settings.
   ///
   /// Such a file may come from another installation. k3s then cannot read its Secrets without `secrets-encryption`
   /// (pkg/daemons/control/server.go), and installs every packaged component that the server does not disable.
+  /// The file may as well come from this server, so only `SnapshotCheckScript`, which reads the data, refuses it.
   func settingsMismatch(_ source: Source, _ facts: inout FactReader) throws(Diagnostic)
     -> Diagnostic?
   {
@@ -33,9 +34,10 @@ extension SnapshotRestore {
         + (isFixed
           ? "apply cannot change them afterwards"
           : "k3s installs every packaged component that they do not disable"),
-      remedy: "before the restore, set the values of the snapshot's cluster both in cluster.yaml"
-        + " and in \(K3sPaths.config) on \(source.server.host); or restore onto a host without k3s",
-      at: source.server.place, severity: isFixed ? .error : .warning)
+      remedy: "if the snapshot's cluster had other values than this server, first set them in"
+        + " cluster.yaml and in \(K3sPaths.config) on \(source.server.host),"
+        + " or restore onto a host without k3s",
+      at: source.server.place, severity: .warning)
   }
 
   private func isFixedByData(_ key: String) -> Bool {

@@ -18,6 +18,8 @@ extension SnapshotRestore {
     var hasOldKeys = false
     /// Whether the server is a bare host, on which this run installs k3s.
     var installsK3s = false
+    /// Whether one server has restored data, while others still have the data that it replaces.
+    var continuesRestore = false
   }
 
   /// The marker file that lets an interrupted restore resume.
@@ -56,6 +58,10 @@ extension SnapshotRestore {
     }
     var source = try findSnapshot(for: server, clusterState, &facts)
     source.installsK3s = source.server == bare
+    let states = clusterState.states.values
+    source.continuesRestore = states.contains { restored in
+      states.contains { $0.hasDataReplaced(by: restored) }
+    }
     guard source.installsK3s || clusterState.versions[source.server.host] != nil else {
       throw notInstalledError(source.server, clusterState)
     }
@@ -154,8 +160,8 @@ extension SnapshotRestore {
     return source
   }
 
-  /// Returns the path of an uploaded or downloaded snapshot on a server.
-  func path(on server: K3sCluster.Member) -> String {
+  /// Returns the path of an uploaded snapshot on a server.
+  private func path(on server: K3sCluster.Member) -> String {
     "\(SnapshotList.directory(of: cluster, on: server.host))/\(fileName)"
   }
 

@@ -11,9 +11,10 @@ extension SnapshotRestore {
   func checkSnapshot(_ source: Source) -> [Step] {
     guard let path = source.path, !source.isRemote || source.download != nil else { return [] }
     let script = SnapshotCheckScript(
-      token: cluster.token, path: source.isRemote ? self.path(on: source.server) : path,
-      download: source.download, keepsDownload: source.isRemote,
-      newerVersion: allowsNewerVersion ? .allow : source.isRemote ? .warn : .refuse)
+      token: cluster.token, path: path, download: source.download,
+      keepsDownload: source.isRemote,
+      newerVersion: allowsNewerVersion ? .allow : source.isRemote ? .warn : .refuse,
+      checksEncryption: sha256 != nil || source.installsK3s)
     let host = source.server.host
     let check = source.isRemote ? "download the snapshot and check its" : "check the snapshot's"
     return [
@@ -30,16 +31,20 @@ extension SnapshotRestore {
   /// A snapshot in S3 may still be unchecked when k3s downloads it, so the data then stays until the reset succeeds.
   func replaceEtcd(with source: Source, _ peers: Peers) -> [[Step]] {
     let servers = cluster.servers.map(\.host).filter { !peers.bareServers.contains($0) }
-    let movesDataLast = source.isRemote && part == .whole
+    let stop = source.continuesRestore ? stopKeepingMarker : stopK3s
     let stops = servers.map { host in
-      let keepsData = movesDataLast || host == source.server.host
-      return step(
-        "stop-\(host)",
-        keepsData ? "stop k3s on \(host)" : "stop k3s and move the etcd data aside on \(host)",
-        on: host, keepsData ? [stopK3s] : [stopK3s, moveDataAside], timeout: 300)
+      let (action, instructions) =
+        if host == source.server.host {
+          ("stop k3s", [stop])
+        } else if movesDataLast(source) {
+          ("stop and disable k3s", [holdData, stop])
+        } else {
+          ("stop k3s and move the etcd data aside", [stop, moveDataAside])
+        }
+      return step("stop-\(host)", "\(action) on \(host)", on: host, instructions, timeout: 300)
     }
-    // Stop k3s again, because a server may have rebooted during the reset.
-    let moves = servers.filter { movesDataLast && $0 != source.server.host }.map { host in
+    // Stop k3s again, in case it was started during the reset.
+    let moves = servers.filter { movesDataLast(source) && $0 != source.server.host }.map { host in
       step(
         "move-\(host)", "move the etcd data aside on \(host)", on: host, [stopK3s, moveDataAside],
         timeout: 300)
@@ -47,16 +52,42 @@ extension SnapshotRestore {
     return [stops, resetEtcd(to: source), moves]
   }
 
-  /// Stops k3s; if it is running, a restore marker can only be left over from a completed restore.
+  private func movesDataLast(_ source: Source) -> Bool { source.isRemote && part == .whole }
+
+  /// The line that identifies the snapshot in the marker files.
+  private var marker: String { "\(name) \(sha256 ?? "")" }
+
+  /// Keeps a server from starting with its data after a reboot, or during an apply once the reset has succeeded.
+  ///
+  /// The reset completes in the background even if the run is interrupted. `ClusterState` then finds both markers.
+  private var holdData: Instruction {
+    .run(
+      script: """
+        # disable k3s and mark the etcd data
+        \(ScriptLibrary.dataDir)
+        ! systemctl cat k3s.service >/dev/null 2>&1 || systemctl disable --quiet k3s.service || exit
+        etcd=\(K3sDataDirectory.shellVariable.etcd)
+        [ ! -d "$etcd" ] || printf '%s\\n' \(shellQuoted(marker)) >>"$etcd/helix-stopped-for" || exit
+        sync "$etcd/helix-stopped-for" "$etcd" /etc/systemd/system/*.wants 2>/dev/null || :
+        """)
+  }
+
+  /// Stops k3s; if it is running, a restore marker is left over from a completed restore.
   private var stopK3s: Instruction {
     .run(
       script: """
         # stop k3s
         \(ScriptLibrary.dataDir)
         if systemctl is-active --quiet k3s.service; then rm -f \(Self.markerFile); fi
-        ! systemctl cat k3s.service >/dev/null 2>&1 || systemctl stop k3s.service
+        \(Self.stopCommand)
         """)
   }
+
+  /// Stops k3s and keeps the marker of an unfinished restore, whose server may be running after a reboot.
+  private var stopKeepingMarker: Instruction { .run(titled: "stop k3s", Self.stopCommand) }
+
+  private static let stopCommand =
+    "! systemctl cat k3s.service >/dev/null 2>&1 || systemctl stop k3s.service"
 
   /// Moves the etcd data aside, and disables k3s on an adopted server without a join address.
   ///
@@ -83,9 +114,9 @@ extension SnapshotRestore {
     let script = renderScript(
       PackageResources.restore_reset_sh,
       [
-        "marker": "\(name) \(sha256 ?? "")", "snapshot": source.path ?? "",
+        "marker": marker, "snapshot": source.path ?? "",
         "is_remote": source.isRemote, "prefers_download": source.download != nil,
-        "uses_own_data": source.path == nil,
+        "deletes_download": movesDataLast(source), "uses_own_data": source.path == nil,
         "directory": SnapshotList.directory(of: cluster, on: host), "s3_flag": s3Flag(source),
       ], using: [.dataDir, .k3sEnvironment, .redact, .restoreRecord])
     return [

@@ -119,7 +119,6 @@ package struct SnapshotRestore: Resource {
   {
     let source = try source(&facts)
     let mismatch = try settingsMismatch(source, &facts)
-    if let mismatch, mismatch.severity == .error { return .refused(mismatch) }
     var peers = try peers(of: source.server.host, &facts)
     peers.bareServers = Set(cluster.servers.map(\.host))
       .subtracting(clusterState.versions.keys)

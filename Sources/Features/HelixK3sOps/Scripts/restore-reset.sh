@@ -9,6 +9,8 @@ snapshot=${snapshot?}
 is_remote=${is_remote?}
 # Whether to restore the file that snapshot-check.sh has downloaded instead, if that download succeeded.
 prefers_download=${prefers_download?}
+# Whether to delete the download, so that the next run does not take it for a snapshot of this server.
+deletes_download=${deletes_download?}
 # Whether the snapshot is created from this server's own database instead.
 uses_own_data=${uses_own_data?}
 # The server's snapshot directory, into which k3s downloads.
@@ -21,8 +23,17 @@ s3_flag=${s3_flag?}
 . redact.sh
 . restore-record.sh
 
+download=
+if $prefers_download && [ -f "/var/lib/helix-infra/snapshot-check/$snapshot" ]; then
+  download=/var/lib/helix-infra/snapshot-check/$snapshot
+  snapshot=$download is_remote=false s3_flag=--etcd-s3=false
+elif $deletes_download && [ ! -e "$directory/$snapshot" ]; then
+  download=$directory/$snapshot
+fi
+
 if [ "$(cat "$helix_data/server/db/etcd/helix-restored" 2>/dev/null)" = "$marker" ]
 then
+  rm -f ${download:+"$download"}
   # Earlier versions of helix-infra wrote no record.
   helix_record_restore || exit 1
   echo 'an earlier run already restored the data'
@@ -34,7 +45,7 @@ umask 077
 config=/run/helix-restore.yaml
 # This file is next to the data, because /run may be too small.
 unpacked=$helix_data/server/db/helix-snapshot
-trap 'rm -rf "$config" "$config.d" "$unpacked"' EXIT
+trap 'rm -rf "$config" "$config.d" "$unpacked" ${download:+"$download"}' EXIT
 rm -rf "$config" "$config.d" "$unpacked"
 
 # Copy the config, because k3s refuses a reset while the config names a server. An adopted server may have none, but
@@ -66,10 +77,6 @@ $(helix_unit_records k3s | awk -F '\t' '
   $3 !~ /[= ]$/ { print $3; next }
   { sub(/ $/, $5 == "" ? "=" : "\n", $3); print $3 $5 }')
 END
-
-if $prefers_download && [ -f "$directory/$snapshot" ]; then
-  snapshot=$directory/$snapshot is_remote=false s3_flag=--etcd-s3=false
-fi
 
 # k3s downloads only into a directory that exists.
 # shellcheck disable=SC2174  # The umask gives the parents the same mode.

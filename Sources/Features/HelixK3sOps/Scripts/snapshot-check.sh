@@ -3,15 +3,18 @@
 #
 # The first line of stdin is the token. The rest is curl's config, with the URL and the keys for S3.
 
-# The path of the snapshot on this host. A download is moved there after it has passed the check.
+# The path of the snapshot on this host, or its name if it is downloaded.
 snapshot=${snapshot?}
 # The s3:// URL of the snapshot, for messages; empty if the snapshot is on this host.
 url=${url?}
+# Whether a download that passes the check is left for restore-reset.sh.
 keeps_download=${keeps_download?}
 # When a failed download fails the check: `always`, `if-missing` or `never`.
 download_fails=${download_fails?}
 # How to treat data from a newer k3s version: `refuse`, `warn` or `allow`.
 newer_version=${newer_version?}
+# Whether to refuse encrypted Secrets if k3s has no encryption on this host.
+checks_encryption=${checks_encryption?}
 # The name of the token's secret, for messages.
 secret_name=${secret_name?}
 # Whether the name of the snapshot is that of a SQLite snapshot.
@@ -104,12 +107,25 @@ check_version() {
   fi
 }
 
-# k3s downloads to the same place. The directory may be on another file system, where `mv` is not atomic.
-keep_download() {
-  mkdir -p -- "${snapshot%/*}"
-  mv "$file" "$snapshot.part" || { rm -f "$snapshot.part"; exit 1; }
-  sync "$snapshot.part" 2>/dev/null || :
-  mv "$snapshot.part" "$snapshot"
+# Succeeds unless the settings show that k3s starts without an encryption config (k3s pkg/daemons/control/server.go).
+may_encrypt() {
+  records=$(helix_records k3s) || return 0
+  printf '%s\n' "$records" | awk -F '\t' '
+    $1 != "item" { key = $2 }
+    $1 == "invalid" || /encryption-provider-config/ { found = 1 }
+    $1 != "key" && key == "secrets-encryption" && $4 != "false" { found = 1 }
+    END { exit !found }'
+}
+
+# Both datastores store a value shortly after its key. An encrypted value starts with its provider and key name
+# (kubernetes.io/docs/tasks/administer-cluster/encrypt-data).
+check_encryption() {
+  ! may_encrypt || return 0
+  content | LC_ALL=C grep -acE '/registry/secrets/[-./a-z0-9]+.{1,40}k8s:enc:(aescbc|secretbox):v1:' >/dev/null ||
+    return 0
+  echo 'the snapshot contains encrypted Secrets, which k3s cannot read on this host without secrets-encryption' >&2
+  echo 'set secrets-encryption: true in cluster.yaml and, if this host has run k3s, in /etc/rancher/k3s/config.yaml' >&2
+  exit 1
 }
 
 storage_key=$(helix_snapshot_key)
@@ -118,4 +134,5 @@ file=$snapshot
 check_datastore
 check_token
 [ "$newer_version" = allow ] || check_version
-! $keeps_download || keep_download
+! $checks_encryption || check_encryption
+! $keeps_download || trap - EXIT
