@@ -1,3 +1,4 @@
+@testable import HelixCluster
 import HelixK3s
 import HelixModel
 import HelixPlan
@@ -81,6 +82,17 @@ struct RemovalAndRestoreTests {
     #expect(try host.run(reset).status == 1)
     #expect(try host.read("\(data)/etcd/member/db") == "old")
     #expect(try host.read("var/lib/helix-infra/k3s-restore") == "0\n")
+  }
+
+  @Test("a server reports the snapshot while its reset is running, but not after a failure")
+  func runningReset() throws {
+    let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)
+    try host.program(
+      "k3s", "[ \"$1\" != server ] || cp -R \(host.path("run")) \(host.path("run-during-reset"))")
+    #expect(try host.run(reset).status == 1)
+    #expect(try host.ask(K3sHostState.fact).restoredSnapshot == nil)
+    try host.write(host.read("run-during-reset/helix-restoring"), to: "run/helix-restoring")
+    #expect(try host.ask(K3sHostState.fact).restoredSnapshot != nil)
   }
 
   @Test(

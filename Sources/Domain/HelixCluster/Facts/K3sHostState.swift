@@ -83,7 +83,7 @@ package struct K3sHostState: Sendable, Hashable {
   ///
   /// The bound is the latest of the boot, the first k3s start, and the last container restart by a restore.
   package var earliestContainerStartTime: Int?
-  /// The snapshot that the etcd data comes from, until the restore has completed; see restore-reset.sh.
+  /// The snapshot that is being restored on this server, until the whole restore has completed; see restore-reset.sh.
   var restoredSnapshot: String?
   /// The snapshots whose restore on another server has stopped this one, and left its etcd data in place.
   var stoppedForSnapshots: [String] = []

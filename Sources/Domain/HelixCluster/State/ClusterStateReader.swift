@@ -267,7 +267,7 @@ extension ClusterStateReader {
       let name = snapshot.trimmingWhitespace
       return Diagnostic(
         "the restore of \(name) is incomplete",
-        reason: "\(server.host) has the restored data, but the previous data is still on"
+        reason: "\(server.host) has or is restoring the snapshot, but the previous data is still on"
           + " \(shortList(stale.map(\.rawValue))); starting them would create two clusters",
         remedy: "complete the restore: helix-infra etcd restore \(shellQuoted(name))",
         at: server.place)

@@ -45,8 +45,10 @@ umask 077
 config=/run/helix-restore.yaml
 # This file is next to the data, because /run may be too small.
 unpacked=$helix_data/server/db/helix-snapshot
-trap 'rm -rf "$config" "$config.d" "$unpacked" ${download:+"$download"}' EXIT
+trap 'rm -rf "$config" "$config.d" "$unpacked" /run/helix-restoring ${download:+"$download"}' EXIT
 rm -rf "$config" "$config.d" "$unpacked"
+# Until the data has its marker, this one keeps an apply from starting the other servers; see host-state-fact.sh.
+printf '%s\n' "$marker" >/run/helix-restoring || exit 1
 
 # Copy the config, because k3s refuses a reset while the config names a server. An adopted server may have none, but
 # the file that `--config` names must exist (k3s pkg/configfilearg/parser.go, `readConfigFile`).
