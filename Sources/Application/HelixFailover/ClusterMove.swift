@@ -61,7 +61,9 @@ package protocol ClusterSites {
   func drill(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws
 }
 
-/// Runs or resumes a move: a failover or failback of the cluster. `run(to:from:)` lists the phases in order.
+/// Runs or resumes a move: a failover or failback of the cluster.
+///
+/// `run(to:from:)` lists the phases in order.
 package struct ClusterMove<Sites: ClusterSites> {
   private let sites: Sites
   private let heldRecord: HeldRecord

@@ -3,7 +3,9 @@ package import HelixModel
 import HelixPlan
 
 extension HostName {
-  /// A placeholder host name for Linode's API. Facts for this name are read from the API instead of a machine.
+  /// A placeholder host name for Linode's API.
+  ///
+  /// Facts for this name are read from the API instead of a machine.
   package static let linode = HostName("linode")
 }
 

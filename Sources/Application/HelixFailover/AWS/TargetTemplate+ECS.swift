@@ -3,7 +3,9 @@ import HelixSpec
 
 /// The services of an ECS target, behind one Network Load Balancer.
 extension TargetTemplate {
-  /// The service that each load balancer port forwards to. If several services use a port, the first is selected.
+  /// The service that each load balancer port forwards to.
+  ///
+  /// If several services use a port, the first is selected.
   var listeners: [Int: String] {
     Dictionary(
       target.services.compactMap { service in

@@ -4,7 +4,9 @@ package import HelixPlan
 
 /// The etcd snapshot of an upgrade, with a second copy that survives the loss of the server that saved it.
 package struct EtcdUpgradeSnapshot {
-  /// The timeout for copying the snapshot, in seconds. After a timeout, the upgrade continues without the copy.
+  /// The timeout for copying the snapshot, in seconds.
+  ///
+  /// After a timeout, the upgrade continues without the copy.
   private static let copyTimeout = 900
 
   private let cluster: K3sCluster

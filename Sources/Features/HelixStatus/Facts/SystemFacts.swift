@@ -15,7 +15,9 @@ package struct SystemFacts: Sendable, Hashable {
   /// The value is `none` on bare metal, and nil if it is unknown.
   var virtualisation: String?
   var cpus: Int?
-  /// The available memory. This value and the swap and root file system sizes are in KiB.
+  /// The available memory.
+  ///
+  /// This value and the swap and root file system sizes are in KiB.
   var availableMemory: Int?
   var totalSwap: Int?
   var freeSwap: Int?
