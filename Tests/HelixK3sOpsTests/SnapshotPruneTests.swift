@@ -22,4 +22,18 @@ struct SnapshotPruneTests {
     let scripts = try scenario.plan().graph.steps.flatMap(\.instructions).compactMap(\.script)
     #expect(scripts == ["rm -f -- /snapshots/before-master-1-2"])
   }
+
+  @Test("keeps the newest snapshot if an older one was uploaded later")
+  func uploadedSnapshot() throws {
+    var scenario = try K3sScenario("server master-1 server")
+    scenario.cluster.operation = PruneSnapshots(name: "kept", keep: 1)
+    scenario.answers["master-1/k3s-snapshots"] = """
+      snapshot unknown 7 1766200009 /snapshots/kept-master-1-1766200001.zip
+      snapshot matches 7 1766200002 /snapshots/kept-master-1-1766200002
+      asked
+
+      """
+    let scripts = try scenario.plan().graph.steps.flatMap(\.instructions).compactMap(\.script)
+    #expect(scripts == ["rm -f -- /snapshots/kept-master-1-1766200001.zip"])
+  }
 }

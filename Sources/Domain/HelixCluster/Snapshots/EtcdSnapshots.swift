@@ -34,6 +34,21 @@ package struct EtcdSnapshot: Sendable, Hashable {
   }
 
   package var isRemote: Bool { location.hasPrefix("s3:") }
+
+  /// The snapshot with the time in its name, because a copy or an upload has a later modification time.
+  package var datedByName: EtcdSnapshot {
+    var snapshot = self
+    snapshot.savedAt = Self.time(inName: name) ?? savedAt
+    return snapshot
+  }
+
+  /// Returns the time that k3s appends to a name (pkg/etcd/snapshot.go, `listLocalSnapshots`); nil for a renamed file.
+  package static func time(inName name: String) -> Int? {
+    guard let digits = name.split(separator: "-").last?.split(separator: ".").first,
+      digits.count == 10
+    else { return nil }
+    return Int(digits)
+  }
 }
 
 /// The snapshots that a server reports.
@@ -116,7 +131,7 @@ package struct SnapshotList: Sendable, Hashable {
       guard cells.count == 4, let size = Int(cells[1]), let saved = Int(cells[2]),
         let token = EtcdSnapshot.Token(rawValue: cells[0])
       else { return nil }
-      return EtcdSnapshot(location: cells[3], size: size, saved: saved, token: token)
+      return EtcdSnapshot(location: cells[3], size: size, saved: saved, token: token).datedByName
     }
     return SnapshotList(
       snapshots: snapshots, includesS3: lines.has("s3"), keysChangedAt: lines.number("keys"))

@@ -43,7 +43,7 @@ struct EtcdListCommand: AsyncParsableCommand {
       var (snapshots, includesS3) = try EtcdSnapshot.read(observation, spec, inventory)
       if !includesS3, let bucket = try SnapshotBucket(spec, inventory) {
         do {
-          snapshots += try bucket.list(secrets)
+          snapshots += try bucket.list(secrets).map(\.datedByName)
         } catch let warning as Diagnostic {
           console.report([warning])
         }
