@@ -201,6 +201,23 @@ struct SnapshotShellTests {
     #expect(list.includesS3 == usesS3 && list.snapshots == (usesS3 ? [remote] : []))
   }
 
+  @Test(
+    "distinguishes an unreadable snapshot directory from a missing one", arguments: [true, false])
+  func unreadableDirectory(isUnreadable: Bool) throws {
+    if isUnreadable { try host.write("not a directory", to: Self.directory) }
+    var declared = try K3sCaseCluster("server master-1 server\n\(Self.customDirectory)")
+    declared.operation = PruneSnapshots(name: "kept", keep: 1)
+    let spec = try #require(declared.inventory.cluster)
+    let cluster = try K3sCluster(spec, inventory: declared.inventory, managed: [])
+    let output = try host.askRaw(SnapshotList.fact(of: cluster, on: "master-1")).1
+    for (answer, fails) in [(output, isUnreadable), ("", true)] {
+      let observation = try declared.observation { _, fact in fact == "k3s-snapshots" ? answer : nil
+      }
+      let failures = try EtcdSnapshot.read(observation, spec, declared.inventory).failures
+      #expect(failures.isEmpty != fails)
+    }
+  }
+
   @Test("snapshot commands run with the variables from k3s.environment")
   func environment() throws {
     try host.write("HTTPS_PROXY='a b'\n", to: "etc/rancher/k3s/helix-infra.env")

@@ -118,4 +118,11 @@ struct StatusSnapshotTests {
     let disabled = try readSchedule(config: "etcd-disable-snapshots: true\n", files: [])
     #expect(disabled.expression == nil && disabled.savedAt == nil)
   }
+
+  @Test("does not report an unreadable snapshot directory as empty")
+  func unreadableDirectory() {
+    #expect(throws: Diagnostic.self) {
+      try readSchedule(config: "", files: ["var/lib/rancher/k3s/server/db/snapshots"])
+    }
+  }
 }

@@ -58,6 +58,8 @@ package struct SnapshotList: Sendable, Hashable {
   package var includesS3: Bool
   /// The time of the last change to the server's CA or the Secrets encryption key, in seconds since 1970.
   package var keysChangedAt: Int?
+  /// The error from reading the snapshot directory, which must not prevent a restore from another server.
+  var directoryError: String?
 
   package static func fact(of cluster: K3sCluster, on host: HostName) -> Fact<SnapshotList> {
     Fact<SnapshotList>(
@@ -134,7 +136,8 @@ package struct SnapshotList: Sendable, Hashable {
       return EtcdSnapshot(location: cells[3], size: size, saved: saved, token: token).datedByName
     }
     return SnapshotList(
-      snapshots: snapshots, includesS3: lines.has("s3"), keysChangedAt: lines.number("keys"))
+      snapshots: snapshots, includesS3: lines.has("s3"), keysChangedAt: lines.number("keys"),
+      directoryError: lines["unreadable"])
   }
 }
 
@@ -149,22 +152,36 @@ extension EtcdSnapshot {
       uniquingKeysWith: { first, _ in first })
   }
 
-  /// Returns the snapshots from all servers without duplicates, and whether the list covers S3.
+  /// Returns the snapshots from all servers without duplicates, whether the list covers S3, and the failed listings.
   package static func read(
     _ observation: Observation, _ spec: ClusterSpec, _ inventory: Inventory
-  ) throws(Diagnostics) -> (snapshots: [EtcdSnapshot], includesS3: Bool) {
+  ) throws(Diagnostics) -> (snapshots: [EtcdSnapshot], includesS3: Bool, failures: [Diagnostic]) {
     let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
     var all: [EtcdSnapshot] = []
     var includesS3 = false
+    var failures: [Diagnostic] = []
     for server in cluster.servers {
       let fact = SnapshotList.fact(of: cluster, on: server.host)
       let list = observation.value(of: fact, on: server.host)
+      if list == nil || list?.directoryError != nil {
+        let cause: Diagnostic? =
+          observation.unreachableReason(of: server.host)
+          ?? observation.answer(fact.request.id, on: server.host)?.failure
+        let reason: String? = list?.directoryError ?? cause?.summary
+        failures.append(
+          Diagnostic(
+            "cannot list the snapshots on \(server.host)",
+            reason: reason ?? "the host's output is incomplete",
+            remedy: cause?.remedy
+              ?? "check the host and the disk or mount of its snapshot directory",
+            at: server.place, severity: .warning))
+      }
       for var snapshot in list?.snapshots ?? [] {
         if !snapshot.isRemote { snapshot.server = server.host }
         if !all.contains(snapshot) { all.append(snapshot) }
       }
       includesS3 = includesS3 || list?.includesS3 ?? false
     }
-    return (all, includesS3)
+    return (all, includesS3, failures)
   }
 }

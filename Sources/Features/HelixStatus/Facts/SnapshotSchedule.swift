@@ -28,7 +28,7 @@ struct SnapshotSchedule: Sendable, Hashable {
     guard lines.has("asked") else {
       throw Diagnostic(
         "cannot list the snapshots on the server",
-        reason: "the snapshot directory did not respond, or the host's output is incomplete",
+        reason: "the snapshot directory cannot be read, or the host's output is incomplete",
         remedy: "check the disk or mount of etcd-snapshot-dir")
     }
     return SnapshotSchedule(

@@ -16,9 +16,8 @@ stat -c 'member-since %Y' "$helix_data/server/db/etcd/name" 2>/dev/null
 # in the future, from a wrong clock, would hide every later snapshot. The directory may be on a hung network mount.
 helix_directory=$(helix_value etcd-snapshot-dir)
 helix_directory=${helix_directory:-$helix_data/server/db/snapshots}
-helix_status=0
-helix_names=$(timeout 10 ls "$helix_directory/" 2>/dev/null) || helix_status=$?
-[ "$helix_status" -lt 124 ] || exit 0
+helix_names=$(LC_ALL=C timeout 10 ls "$helix_directory/" 2>&1) ||
+  case $helix_names in *'No such file or directory'*) ;; *) exit 0 ;; esac
 printf '%s\n' "$helix_names" | sed -nE 's/.*-([0-9]{10})(\.zip|\.sqlite\.tar)?$/\1/p' | sort -rn |
   awk -v now="$(date +%s)" '$1 <= now + 60 && !found++ { print "saved", $1 }'
 echo asked

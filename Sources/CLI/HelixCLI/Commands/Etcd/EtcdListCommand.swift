@@ -40,19 +40,28 @@ struct EtcdListCommand: AsyncParsableCommand {
       let observation = try await HostConnections(
         inventory.hosts.filter { requests[$0.name] != nil }, connection.settings(), secrets: secrets
       ).observe(requests, Progress(console))
-      var (snapshots, includesS3) = try EtcdSnapshot.read(observation, spec, inventory)
+      var (snapshots, includesS3, failures) = try EtcdSnapshot.read(observation, spec, inventory)
       if !includesS3, let bucket = try SnapshotBucket(spec, inventory) {
         do {
           snapshots += try bucket.list(secrets).map(\.datedByName)
         } catch let warning as Diagnostic {
-          console.report([warning])
+          failures.append(warning)
         }
       }
+      if !failures.isEmpty { console.report(failures) }
       let unreachable = requests.keys.sorted().filter {
         observation.unreachableReason(of: $0) != nil
       }
       guard !snapshots.isEmpty || unreachable.isEmpty else {
         throw Diagnostics(unreachable.compactMap(observation.unreachableReason))
+      }
+      guard !snapshots.isEmpty || failures.isEmpty else {
+        throw Failure(
+          .failed,
+          Diagnostic(
+            "cannot determine whether any snapshots exist",
+            reason: "not every location could be listed",
+            remedy: "fix the problems above, then run the command again"))
       }
       snapshots.sort { ($0.savedAt, $0.name) > ($1.savedAt, $1.name) }
       if json {

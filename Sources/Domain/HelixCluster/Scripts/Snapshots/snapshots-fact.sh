@@ -1,5 +1,6 @@
 # Prints `snapshot TOKEN SIZE TIME LOCATION` for each snapshot of etcd, `s3` if those in S3 are included, `keys TIME`
 # for the last change of the CA or the encryption key, and `asked`. `EtcdSnapshot.Token` explains TOKEN.
+# If the directory exists but cannot be read, it also prints `unreadable ERROR`.
 
 # The directory of the local snapshots.
 helix_directory=${helix_directory?}
@@ -11,6 +12,8 @@ helix_lists_s3=${helix_lists_s3?}
 . etcd-snapshot.sh
 
 helix_key=$(helix_snapshot_key <"$helix_data/server/token" 2>/dev/null)
+helix_error=$(LC_ALL=C ls "$helix_directory/" 2>&1 >/dev/null) ||
+  case $helix_error in *'No such file or directory'*) ;; *) printf 'unreadable %s\n' "$helix_error" ;; esac
 for helix_file in "$helix_directory"/*; do
   [ -f "$helix_file" ] || continue
   case $helix_file in
