@@ -64,6 +64,16 @@ struct RestorePlanTests {
     #expect(try plan.runs("cluster/restore#stop-master-2", after: "cluster/restore#check"))
   }
 
+  @Test("downloads a snapshot from the directory in which k3s has listed it")
+  func subdirectory() throws {
+    var scenario = try K3sScenario(servers("server"), Self.s3, Self.keys, "restore a-1")
+    scenario.answers["master-1/k3s-snapshots"] =
+      "snapshot matches 7 1 s3://backups/old/a-1\ns3\nasked\n"
+    let scripts = try scenario.plan().graph.steps.flatMap(\.instructions).compactMap(\.script)
+    #expect(scripts.contains { $0.contains("s3://backups/old/a-1") })
+    #expect(scripts.contains { $0.contains("--etcd-s3-folder=old") })
+  }
+
   /// Returns two servers after the stop step of `etcd restore a-1`, with a restore marker on the first.
   private func interrupted(marker: String?, _ command: String = "") throws -> K3sScenario {
     let lines = [servers("stopped-server", "stopped-server"), Self.s3].joined(separator: "\n")

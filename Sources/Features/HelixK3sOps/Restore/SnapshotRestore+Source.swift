@@ -12,6 +12,8 @@ extension SnapshotRestore {
     var path: String?
     /// Whether the snapshot is in S3.
     var isRemote = false
+    /// The key prefix under which k3s has listed the snapshot, if it is not `etcd-s3-folder`.
+    var folder: String?
     /// The download that checks a snapshot in S3; nil if only k3s can download it.
     var download: SnapshotCheckScript.Download?
     /// Whether the servers' keys are newer than the snapshot.
@@ -122,7 +124,12 @@ extension SnapshotRestore {
     {
       var source = Source(server: holder, path: snapshot.location)
       // k3s has listed the snapshot, so a failed download shows only that curl cannot reach it.
-      if snapshot.isRemote { source = sourceInS3(on: holder, fails: .never) }
+      if snapshot.isRemote {
+        // k3s also lists subdirectories, but downloads only from `etcd-s3-folder` (pkg/etcd/s3/s3.go, `ListSnapshots`).
+        let parts: [Substring] = snapshot.location.split(separator: "/")
+        let folder: String = parts.dropFirst(2).dropLast().joined(separator: "/")
+        source = sourceInS3(on: holder, folder: folder, fails: .never)
+      }
       source.hasOldKeys = snapshot.savedAt <= changed
       return source
     }
@@ -149,13 +156,14 @@ extension SnapshotRestore {
   }
 
   private func sourceInS3(
-    on server: K3sCluster.Member, fails: SnapshotCheckScript.Download.Failure
+    on server: K3sCluster.Member, folder: String? = nil, fails: SnapshotCheckScript.Download.Failure
   ) -> Source {
     var source = Source(server: server, path: name, isRemote: true)
     let settings = cluster.settings(of: server.host, .server)
+    if folder != SnapshotBucket(settings)?.folder { source.folder = folder }
     if let bucket = SnapshotBucket(settings), bucket.hasKeys {
       source.download = SnapshotCheckScript.Download(
-        name, in: bucket.folder, of: bucket, fails: fails)
+        name, in: folder ?? bucket.folder, of: bucket, fails: fails)
     }
     return source
   }

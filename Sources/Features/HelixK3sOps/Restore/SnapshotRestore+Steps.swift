@@ -243,7 +243,8 @@ extension SnapshotRestore {
   /// Returns the flag that selects where k3s looks for the snapshot, overriding config.yaml.
   private func s3Flag(_ source: Source) -> String {
     guard source.isRemote else { return "--etcd-s3=false" }
-    guard case .data(let folder) = part else { return "" }
+    if case .data(let folder) = part { return "--etcd-s3-folder=\(folder)" }
+    guard let folder = source.folder, !folder.isEmpty else { return "" }
     return "--etcd-s3-folder=\(folder)"
   }
 }
