@@ -103,6 +103,31 @@ struct K3sPlaysTests {
     #expect(plan.warnings.contains { $0.summary.hasSuffix("do not run during a restore") })
   }
 
+  @Test("a failover installs the config on a server that is still running")
+  func restoreOntoRunningServer() throws {
+    var scenario = try K3sScenario("server master-1 server")
+    scenario.cluster.operation = RestoreSiteData(
+      snapshot: ClusterRecord.Snapshot(name: "a-1", folder: "home", saved: 0, from: "home"),
+      disablesScheduler: true)
+    let path = "/etc/rancher/k3s/config.yaml"
+    let write = try #require(try scenario.plannedWrite(to: path, on: "master-1"))
+    #expect(write.path == path && write.content.displayText.contains("disable-scheduler"))
+  }
+
+  @Test("a canceled failover moves aside the data that an interrupted restore has replaced")
+  func startAfterInterruptedRestore() throws {
+    var scenario = try K3sScenario(
+      "server master-1 stopped-server", "server master-2 stopped-server")
+    scenario.cluster.operation = StartRestoredServer()
+    let state = try K3sScenario.profile("stopped-server", "k3s-state")
+    scenario.answers = [
+      "master-1/k3s-state": "\(state)\nrestored-from a-1\n", "master-1/k3s-restored": "yes\n",
+      "master-2/k3s-state": "\(state)\nstopped-for a-1\n", "master-2/k3s-restored": "",
+    ]
+    let plan = try scenario.plan()
+    #expect(try plan.runs("cluster/restore#start", after: "cluster/restore#move-master-2"))
+  }
+
   private func plan(
     _ cluster: K3sCaseCluster, _ plays: [[HostName]], targets: [String] = []
   ) throws -> Plan {

@@ -30,7 +30,10 @@ extension ServicePart {
     change: (StartupFile.Placement) -> ResourceChange
   ) -> PartOutcome {
     let unit = context.state.unit(node.role)
-    guard unit.isActive || unit.isStarting else { return PartOutcome(.change(change(.inPlace))) }
+    // A restore stops and starts k3s without `K3sService`, so nothing would activate staged files.
+    guard unit.isActive || unit.isStarting, !node.cluster.startsFromSnapshot else {
+      return PartOutcome(.change(change(.inPlace)))
+    }
     var change = change(.staged)
     change.dependencies += Dependency.on([ClusterState.service(node.host)], .planned)
     change.wait(for: context.clusterState.rolloutDependencies(of: node))

@@ -43,13 +43,17 @@ extension SnapshotRestore {
         }
       return step("stop-\(host)", "\(action) on \(host)", on: host, instructions, timeout: 300)
     }
-    // Stop k3s again, in case it was started during the reset.
-    let moves = servers.filter { movesDataLast(source) && $0 != source.server.host }.map { host in
+    let held = servers.filter { movesDataLast(source) && $0 != source.server.host }
+    return [stops, resetEtcd(to: source), moveData(on: held)]
+  }
+
+  /// Moves the replaced data aside, after stopping k3s again in case it was started during the reset.
+  func moveData(on hosts: [HostName]) -> [Step] {
+    hosts.map { host in
       step(
         "move-\(host)", "move the etcd data aside on \(host)", on: host, [stopK3s, moveDataAside],
         timeout: 300)
     }
-    return [stops, resetEtcd(to: source), moves]
   }
 
   private func movesDataLast(_ source: Source) -> Bool { source.isRemote && part == .whole }

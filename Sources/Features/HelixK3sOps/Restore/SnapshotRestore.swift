@@ -50,6 +50,8 @@ package struct SnapshotRestore: Resource {
     var machines: [(name: String, id: String)] = []
     /// The servers that have neither k3s nor its data, and so need no steps.
     var bareServers: Set<HostName> = []
+    /// The servers that an interrupted `etcd restore` has left with the replaced data.
+    var staleServers: [HostName] = []
   }
 
   /// Whether the restore itself restarts the containers.
@@ -74,7 +76,7 @@ package struct SnapshotRestore: Resource {
     switch part {
     case .whole: return inOrder(restoreData + startCluster + restartPods)
     case .data: return inOrder(restoreData)
-    case .start: return inOrder(startCluster)
+    case .start: return inOrder([moveData(on: peers.staleServers)] + startCluster)
     }
   }
 
@@ -111,7 +113,15 @@ package struct SnapshotRestore: Resource {
       }
       source = Source(server: server)
     }
-    return .change(change(from: source, try peers(of: source.server.host, &facts)))
+    let host = source.server.host
+    var others = try peers(of: host, &facts)
+    // The start deletes the marker that keeps those servers from forming a second cluster.
+    if let restored = clusterState.states[host] {
+      others.staleServers = cluster.servers.map(\.host).filter {
+        $0 != host && clusterState.states[$0]?.hasDataReplaced(by: restored) == true
+      }
+    }
+    return .change(change(from: source, others))
   }
 
   private func compareWhole(_ clusterState: ClusterState, _ facts: inout FactReader)
