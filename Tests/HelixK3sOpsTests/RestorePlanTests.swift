@@ -115,6 +115,45 @@ struct RestorePlanTests {
     #expect(scripts.contains { $0.script?.contains("systemctl enable") == true })
   }
 
+  // MARK: - Volumes
+
+  private func volumeNotes(_ scenario: K3sScenario) throws -> [String] {
+    try scenario.plan().pendingChanges.flatMap(\.fields).compactMap { field in
+      field.note.map { "\(field.name): \($0)" }
+    }
+  }
+
+  @Test("names the claims that are on a lost node, or not known to be older than the snapshot")
+  func strandedClaims() throws {
+    var scenario = try K3sScenario(
+      servers("server", "silent", "server"), "lost master-2", "node master-2 voter",
+      "restore backups/a-1766200000 0123")
+    scenario.answers["master-1/k3s-volumes"] = ListedVolume.answer([
+      ListedVolume("shop/lost", on: "master-2"), ListedVolume("shop/old", on: "master-1"),
+      ListedVolume("shop/new", on: "master-1", backupAge: 18_000),
+      ListedVolume("shop/undated", on: nil),
+    ])
+    scenario.answers["master-1/k3s-volume-times"] = """
+      created pv-lost 2025-01-01T00:00:00Z
+      created pv-old 2025-01-01T00:00:00Z
+      created pv-new 2026-01-01T00:00:00Z
+      """
+    let storage = "/var/lib/rancher/k3s/storage"
+    let expected: [String] = [
+      "claim shop/lost: its data is stranded in master-2:\(storage)/lost; no known backup",
+      "claim shop/undated: its data may be on master-2 (unknown volume type); no known backup",
+      "claim shop/new: it is newer than the snapshot, so its data is stranded in master-1:\(storage)/new; newest backup 5 h ago",
+      "claim shop/undated: if it is newer than the snapshot, its data is stranded in pv-undated; no known backup",
+    ]
+    #expect(try volumeNotes(scenario) == expected)
+  }
+
+  @Test("reports the volumes of a stopped cluster as unknown")
+  func unknownVolumes() throws {
+    let notes = try volumeNotes(K3sScenario(servers("stopped-server"), Self.file))
+    #expect(notes == ["volumes: unknown, because the Kubernetes API did not list them"])
+  }
+
   // MARK: - Bare hosts
 
   @Test("installs k3s on the first bare server, restores, and fetches the kubeconfig")

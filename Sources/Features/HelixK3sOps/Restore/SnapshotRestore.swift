@@ -88,8 +88,11 @@ package struct SnapshotRestore: Resource {
     let markers =
       part == .start ? cluster.servers.map { FactQuery(Self.restoreMarkerFact, on: $0.host) } : []
     let settings = sha256 == nil ? [] : cluster.servers.flatMap { node($0).settingsQueries }
-    return cluster.facts.clusterState + lists + machines + cluster.lostServerQueries + markers
-      + settings
+    let queries: [[FactQuery]] = [
+      cluster.facts.clusterState, lists, machines, cluster.lostServerQueries, markers, settings,
+      volumeQueries,
+    ]
+    return queries.flatMap(\.self)
   }
 
   /// The resources that install k3s, if this run creates the cluster from a snapshot.
@@ -137,6 +140,7 @@ package struct SnapshotRestore: Resource {
         return state.serverCA == nil && state.datastore == nil && !state.unit(.server).isRunning
       }
     var restore = change(from: source, peers)
+    try addVolumes(to: &restore, peers, clusterState, &facts)
     restore.warnings += [mismatch, clusterState.manualContainerRestartWarning].compactMap(\.self)
     if source.installsK3s {
       restore.dependencies = Dependency.on(
