@@ -154,4 +154,27 @@ struct OutcomeTextTests {
     let json = try JSONEncoder().encode(try run([.done], goal: rotation).plan)
     #expect(!String(decoding: json, as: UTF8.self).contains("notes"))
   }
+
+  @Test("the remedy of a failed step refers to the running command")
+  func remedyOfFailedStep() throws {
+    let failure = Diagnostic("failed", remedy: "fix it, then run apply again")
+    let outcome = try run([.failed(failure)], goal: rotation)
+    #expect(outcome.failures(of: "apply").first?.remedy == failure.remedy)
+    #expect(
+      outcome.failures(of: "etcd restore").first?.remedy
+        == "fix it, then run the same command again")
+  }
+
+  @Test("does not advise repeating a restore after the cluster has been restored")
+  func failureAfterRestore() throws {
+    let failure = Diagnostic("failed", remedy: "fix it, then run apply again")
+    let goal = Goal(
+      reached: "Restored.", incomplete: "Run apply.",
+      notStarted: Goal.NotStartedMessage("Not restored.") { $0.name == "1" })
+    let late = try run([.done, .failed(failure)], goal: goal)
+    #expect(text(late, "etcd restore") == "Run apply.\n")
+    #expect(late.failures(of: "etcd restore").first?.remedy == failure.remedy)
+    let early = try run([.failed(failure)], goal: goal)
+    #expect(text(early, "etcd restore").hasSuffix("the same command again.\n"))
+  }
 }

@@ -254,7 +254,7 @@ package struct ApplyRun: Sendable {
     ui.show(summary, recordPath: record.path)
     // Print the failures near the end of the output, where users look first.
     if !summary.failures.isEmpty { ui.note("\n") }
-    ui.report(summary.failures.map(\.diagnostic))
+    ui.report(RunOutcome(plan: plan, summary: summary).failures(of: command))
     return summary
   }
 

@@ -1,3 +1,4 @@
+import HelixApp
 import HelixModel
 import HelixPlan
 import HelixRun
@@ -40,6 +41,11 @@ struct OutcomeText {
     let again = command == "apply" ? "apply again" : "the same command again"
     let rest = command == "apply" ? ": it makes only the remaining changes." : "."
     if let summary = outcome.summary {
+      let isUnfinished = summary.verdict == .interrupted || !summary.failures.isEmpty
+      if isUnfinished, outcome.hasRestoredCluster(in: command) {
+        // The message of the incomplete goal already has this advice.
+        return goals.allSatisfy(outcome.isReached) ? "To continue, run: helix-infra apply" : nil
+      }
       if summary.verdict == .interrupted { return "Run \(again)\(rest)" }
       if summary.verdict == .failed {
         return "No step succeeded. Fix the errors, then run \(again)."
