@@ -8,13 +8,15 @@ import Testing
 @Suite("cluster failover and failback")
 struct ClusterMoveTests {
   @Test(
-    "keeps exactly one site serving after random commands, crashes and outages",
+    "keeps one site serving, and the only copy of each volume, after random commands, crashes and outages",
     arguments: 0..<tries(2000))
   func randomSequence(_ seed: Int) async throws {
     let simulation = MoveSimulation(
       seed: UInt64(seed), enforcesConditions: seed % 4 != 0, restoresVolumes: seed % 3 != 0,
-      eks: seed % 3 == 2 ? "b" : nil)
-    for _ in 0..<6 { await simulation.runRandomCommand() }
+      eks: seed % 3 == 2 ? "b" : nil,
+      claims: seed % 7 < 4 ? [.local, .replicated] : [.local, .replicated, .excluded],
+      deniesDiskSnapshots: seed % 5 < 3)
+    for _ in 0..<10 { await simulation.runRandomCommand() }
     // Once the faults stop, a move to any site must succeed from any state.
     await simulation.disableFaults()
     try await simulation.repairIfFaulty()
@@ -109,12 +111,12 @@ struct ClusterMoveTests {
   func leftoverDrill() async throws {
     let simulation = MoveSimulation(seed: 1, restoresVolumes: true)
     for step in [
-      "terminate all but home", "switch traffic to a", "restore volumes at home", "prepare b",
+      "terminate b", "switch traffic to a", "restore volumes at home", "prepare b",
     ] {
       await simulation.disableFaults(failing: step)
       await #expect(throws: MoveSimulation.Refusal.self) {
         switch step {
-        case "terminate all but home":
+        case "terminate b":
           await simulation.save(at: .home)
           try await simulation.drill(at: "b")
         case "prepare b": try await simulation.move(to: "b", backup: "b1")
@@ -123,7 +125,8 @@ struct ClusterMoveTests {
         }
       }
     }
-    #expect(await simulation.trace.contains { $0.hasSuffix(" terminate b") })
+    #expect(await simulation.record?.drill == nil)
+    #expect(await simulation.trace.count { $0.hasSuffix(" terminate b") } == 3)
     #expect(await simulation.sites["a"]?.volumes.data != nil)
     #expect(await simulation.record?.restore == ClusterRecord.Restore(backup: "b1", source: "a"))
     #expect(await simulation.problems == [])

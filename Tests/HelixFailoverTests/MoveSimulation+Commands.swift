@@ -13,7 +13,11 @@ extension MoveSimulation {
     if chance(percent: 50) { try? await repairIfFaulty() }
     let sites = [SiteName.home, "a", "b"]
     let site = sites[Int.random(in: 0..<3, using: &random)]
-    try? await chance(percent: 25) && site != .home ? drill(at: site) : move(to: site)
+    if site != .home, chance(percent: 25) {
+      try? await drill(at: site)
+    } else {
+      try? await move(to: site, discardsTarget: chance(percent: 25))
+    }
   }
 
   func state(of name: SiteName) -> ClusterRecord.SiteState {
@@ -67,7 +71,10 @@ extension MoveSimulation {
     }
   }
 
-  func move(to destination: SiteName, backup: String? = nil) async throws {
+  func move(
+    to destination: SiteName, backup: String? = nil, discardsTarget: Bool = false,
+    snapshot: ClusterRecord.Snapshot? = nil
+  ) async throws {
     guard let seen = trustedRecord else { return }
     if isRecordDamaged { recordViolation("a move trusts a damaged record") }
     let current = seen.record
@@ -79,7 +86,11 @@ extension MoveSimulation {
     // Mirrors `Failover.originAfterEKS`.
     let away = Set([current.place, current.restore?.source, destination]).subtracting([home, nil])
     if let eks, away.count > 1, away.contains(eks) { return }
-    if current.place == eks, destination == home, !current.isRestorePending {
+    if let snapshot {
+      origin = .snapshot(snapshot)
+    } else if destination == home, current.discardsTarget(isRequested: discardsTarget) {
+      origin = .beforeFailover
+    } else if current.place == eks, destination == home, !current.isRestorePending {
       guard active == .running || current.stage == .moving else { return }
       origin = current.originAfterEKS(active, homeHasData: sites[home]?.data != nil)
     }
@@ -96,12 +107,12 @@ extension MoveSimulation {
     guard let seen = trustedRecord else { return }
     if isRecordDamaged { recordViolation("a drill trusts a damaged record") }
     let current = seen.record
-    guard current.allowsDrill,
+    guard current.allowsDrill, !current.keptTargets.contains(target),
       let newest = snapshots.filter({ $0.from == current.place.rawValue }).max(by: {
         $0.saved < $1.saved
       })
     else { return }
-    let held = try await acquire(seen) { $0.drill = target }
+    let held = try await acquire(seen) { $0.beginDrill(at: target) }
     log("run \(runs) starts a drill at \(target)")
     try await runAndRelease(held) {
       try await ClusterMove(Phases(simulation: self, held: held), held).drill(newest, at: target)

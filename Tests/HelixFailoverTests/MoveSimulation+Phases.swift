@@ -7,6 +7,7 @@ extension MoveSimulation {
     let held: HeldRecord
 
     var restoresVolumes: Bool { simulation.restoresVolumes }
+    var siteTargets: [SiteName] { ["a", "b"] }
 
     func install(at site: SiteName) async throws {
       try await simulation.step(held, "install at \(site)") { try $0.install(at: site) }
@@ -43,7 +44,8 @@ extension MoveSimulation {
       if restoresVolumes {
         try await simulation.step(held, "mark \(site)") {
           try $0.prepare(site)
-          $0.sites[site]?.volumes.mark = .unpaused
+          let isIntact = $0.sites[site]?.data != nil && !$0.awaitsRestore(at: site)
+          $0.sites[site]?.volumes.mark = isIntact ? .intended : .unpaused
         }
       }
       try await simulation.step(held, "restore \(snapshot.name) at \(site)") {
@@ -103,6 +105,7 @@ extension MoveSimulation {
           simulation.recordViolation(
             "pool machines change while they may have or get the only copy of a volume")
         }
+        simulation.requireApprovedLoss(at: site, before: "pool machines are deleted")
       }
     }
 
@@ -116,22 +119,47 @@ extension MoveSimulation {
       try await simulation.step(held, "switch traffic to \(site)") { try $0.check(site) }
     }
 
-    func terminateMachines(except site: SiteName) async throws {
-      try await simulation.step(held, "terminate all but \(site)") {
-        $0.terminateMachines(except: site)
+    func isEveryClaimBackedUp(at site: SiteName, by backup: String?) async -> Bool {
+      await simulation.sites[site]?.disks.inFinalBackup == simulation.claims
+    }
+
+    func protectDataLeftBehind(at target: SiteName) async throws {
+      try await simulation.step(held, "protect at \(target)") {
+        $0.sites[target]?.disks.retainsFormerVolumes = true
       }
+    }
+
+    func approveDataLoss(at site: SiteName) async throws {
+      try await simulation.step(held, "approve the loss at \(site)") {
+        guard !$0.chance(percent: 5) else { throw Refusal() }
+        $0.sites[site]?.disks.isLossApproved = true
+      }
+    }
+
+    func hasDisks(_ target: SiteName) async throws -> Bool {
+      await simulation.sites[target]?.hasMachines == true
+    }
+
+    func snapshotDisks(of target: SiteName) async throws -> Bool {
+      try await simulation.step(held, "snapshot the disks of \(target)") {
+        $0.snapshotDisks(of: target)
+      }
+      return !simulation.deniesDiskSnapshots
+    }
+
+    func keepDisks(of target: SiteName) async throws {
+      try await simulation.step(held, "keep the disks of \(target)") { $0.keepDisks(of: target) }
     }
 
     func terminateMachines(of target: SiteName) async throws {
       let active = await held.record.place
       try await simulation.step(held, "terminate \(target)") {
-        $0.terminate([target], activeSite: active)
+        $0.terminate(target, activeSite: active)
       }
     }
 
     func drill(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws {
       try await simulation.step(held, "copy \(snapshot.name) to \(site)") {
-        $0.terminateMachines(except: .home)
         try $0.prepare(site)
         try $0.restore(snapshot, at: site, isCopy: true)
       }

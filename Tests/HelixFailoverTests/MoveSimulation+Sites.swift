@@ -5,6 +5,7 @@ import HelixModel
 /// The effects of the phases on the sites.
 extension MoveSimulation {
   func prepare(_ name: SiteName) throws {
+    sites[name]?.disks.inFinalBackup = []
     guard name != eks else { return try startEKS(name) }
     guard name != .home else {
       guard let home = sites[name], home.isPoweredOn, home.isReachable else { throw Refusal() }
@@ -77,10 +78,12 @@ extension MoveSimulation {
     sites[name]?.isRunning = isCopy
     sites[name]?.hasPassedChecks = false
     sites[name]?.volumes.replaceEtcd(isCopy: isCopy)
+    sites[name]?.disks.replaceEtcd()
   }
 
   func start(_ name: SiteName, generation: Int) throws {
     try prepare(name)
+    if sites[name]?.volumes.mark == .intended { sites[name]?.volumes.mark = nil }
     // The random failure simulates a setting that prevents k3s from starting.
     guard sites[name]?.data != nil, !chance(percent: 10) else { throw Refusal() }
     if sites[name]?.isDrillCopy == true { recordViolation("a drill's copy is serving") }
@@ -95,23 +98,22 @@ extension MoveSimulation {
     if restoresVolumes, sites[name]?.volumes.isServing != true {
       recordViolation("traffic goes to \(name), whose workloads do not run with their data")
     }
-    sites[name]?.hasPassedChecks = true
-  }
-
-  func terminateMachines(except name: SiteName) {
-    terminate(["a", "b"].filter { $0 != name }, activeSite: name)
-  }
-
-  func terminate(_ targets: [SiteName], activeSite name: SiteName) {
-    for other in targets {
-      if sites[other]?.hasServed == true, sites[name]?.hasPassedChecks != true {
-        recordViolation(
-          "the machines of \(other) are terminated, and \(name) has not passed its checks")
-      }
-      if restoresVolumes, sites[other]?.volumes.data != nil, sites[name]?.volumes.data == nil {
-        recordViolation("the disks of \(other) are deleted, and \(name) does not have the volumes")
-      }
-      sites[other] = SimulatedSite()
+    if name != .home, sites[name]?.disks.retainsFormerVolumes != true {
+      recordViolation("deleting an excluded claim at \(name) would delete its only copy")
     }
+    sites[name]?.hasPassedChecks = true
+    sites[name]?.disks.inFinalBackup = []
+  }
+
+  func terminate(_ other: SiteName, activeSite name: SiteName) {
+    if sites[other]?.hasServed == true, sites[name]?.hasPassedChecks != true {
+      recordViolation(
+        "the machines of \(other) are terminated, and \(name) has not passed its checks")
+    }
+    if restoresVolumes, sites[other]?.volumes.data != nil, sites[name]?.volumes.data == nil {
+      recordViolation("the disks of \(other) are deleted, and \(name) does not have the volumes")
+    }
+    checkDeletion(ofDisksAt: other)
+    sites[other] = SimulatedSite()
   }
 }

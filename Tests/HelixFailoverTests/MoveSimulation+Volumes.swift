@@ -13,7 +13,8 @@ extension MoveSimulation {
     var isServing: Bool { areWorkloadsRunning && data != nil }
 
     mutating func replaceEtcd(isCopy: Bool) {
-      self = Volumes(isSchedulerDisabled: true, mark: isCopy ? nil : mark)
+      self = Volumes(
+        isSchedulerDisabled: true, mark: isCopy ? nil : mark == .intended ? .unpaused : mark)
     }
   }
 
@@ -39,7 +40,8 @@ extension MoveSimulation {
 
   /// Returns whether a restore is pending; false for an unreachable site, as in the real check.
   func awaitsRestore(at name: SiteName) -> Bool {
-    sites[name].map { $0.isPoweredOn && $0.isReachable && $0.volumes.mark != nil } ?? false
+    sites[name].map { $0.isPoweredOn && $0.isReachable && $0.volumes.mark?.isPending == true }
+      ?? false
   }
 
   func backUp(at name: SiteName) throws -> String {
@@ -47,6 +49,7 @@ extension MoveSimulation {
     guard !chance(percent: 10), volumes.areWorkloadsRunning else { throw Refusal() }
     if volumes.data == nil { recordViolation("the final backup at \(name) is empty") }
     backups.append(Backup(name: "final\(time)", data: volumes.data ?? 0))
+    backUpClaims(at: name)
     return "final\(time)"
   }
 
@@ -78,6 +81,7 @@ extension MoveSimulation {
     if volumes.isServing {
       recordViolation("the claims at \(name) are replaced while workloads write")
     }
+    requireApprovedLoss(at: name, before: "the claims are replaced")
     sites[name]?.volumes.mark = volumes.mark ?? .paused
     sites[name]?.volumes.data = nil
   }

@@ -36,6 +36,7 @@ actor MoveSimulation: ClusterRecordStore {
     var hasK3s = false
     var verifiedSnapshots: Set<String> = []
     var volumes = Volumes()
+    var disks = Disks()
   }
 
   /// The run was killed, and could not release the cluster record.
@@ -61,6 +62,10 @@ actor MoveSimulation: ClusterRecordStore {
   let restoresVolumes: Bool
   /// The target that is an EKS cluster, if any.
   let eks: SiteName?
+  let claims: Set<Claim>
+  let deniesDiskSnapshots: Bool
+  /// The targets whose disks were snapshotted, in order.
+  var diskSnapshots: [SiteName] = []
   private(set) var time = 1
   var random: SeededGenerator
   var nestingDepth = 0
@@ -83,8 +88,10 @@ actor MoveSimulation: ClusterRecordStore {
 
   init(
     seed: UInt64, enforcesConditions: Bool = true, restoresVolumes: Bool = false,
-    eks: SiteName? = nil
+    eks: SiteName? = nil, claims: Set<Claim> = [.local], deniesDiskSnapshots: Bool = false
   ) {
+    self.claims = claims
+    self.deniesDiskSnapshots = deniesDiskSnapshots
     self.eks = eks
     self.restoresVolumes = restoresVolumes
     self.enforcesConditions = enforcesConditions
@@ -187,15 +194,12 @@ actor MoveSimulation: ClusterRecordStore {
       // Simulates the scheduled snapshots of k3s.
       if !site.isDrillCopy, site.canReadRecord, name != eks, time % 5 == 0 { save(at: name) }
       if restoresVolumes { runWorkloads(at: name) }
+      writeToDisks(at: name)
     }
     let all = servingSites.filter {
       $0 != home || sites[home]?.canReadRecord == true && !isRecordDamaged
     }
-    // Allow two serving sites while a failback from EKS is being aborted, because the EKS nodes start before the
-    // primary site is stopped.
-    let isFailingBackFromEKS =
-      eks != nil && history.last?.restore?.source == eks && history.last?.place == home
-    if all.count > 1, !isFailingBackFromEKS { recordViolation("several sites are serving: \(all)") }
+    if all.count > 1 { recordViolation("several sites are serving: \(all)") }
   }
 
   var servingSites: [SiteName] {

@@ -37,7 +37,8 @@ struct VeleroRestoreTests {
     try cluster.create(
       Self.manifest(
         "Backup", "name: \(name), labels: { velero.io/schedule-name: daily }",
-        "spec: {}, status: { phase: \(phase), startTimestamp: '2026-01-0\(day)T02:00:00Z' }"))
+        "spec: {}, status: { phase: \(phase), startTimestamp: '2026-01-0\(day)T02:00:00Z', expiration: '2026-01-10T02:00:00Z' }"
+      ))
     let owner = try ownerReferences("Backup", name)
     let objects = volumes.map { volume in
       let words = volume.split(separator: " ")
@@ -74,13 +75,13 @@ struct VeleroRestoreTests {
   @Test("requires a completed PodVolumeBackup for each claim that is not excluded")
   func coverage() throws {
     func coverage(_ restore: AWSSpec.Restore?, _ backup: String? = nil) throws -> VolumeCoverage {
-      VolumeCoverage(try cluster.objects(), cluster.target(restore), backup: backup)
+      VolumeCoverage(try cluster.objects(), VolumeCluster.target(restore), backup: backup)
     }
     #expect(
       try coverage(restore).restoreProblem?.summary.hasSuffix("has no completed backup") == true)
     try createBackup("monday", day: 1, Self.completedVolumeBackups)
     try createBackup("tuesday", day: 2, ["files uploads Failed -", "spool empty Completed -"])
-    try createBackup("wednesday", day: 3, phase: "PartiallyFailed", Self.completedVolumeBackups)
+    try createBackup("wednesday", day: 3, phase: "Failed", Self.completedVolumeBackups)
 
     let newest = try coverage(restore)
     #expect(newest.backup?.name == "tuesday" && newest.entries[0].status == .covered)
@@ -89,7 +90,7 @@ struct VeleroRestoreTests {
     #expect(newest.restoreProblem?.remedy?.contains("--backup monday") == true)
     #expect(try coverage(restore, "monday").restoreProblem == nil)
     #expect(
-      try coverage(restore, "wednesday").restoreProblem?.summary.contains("PartiallyFailed") == true
+      try coverage(restore, "wednesday").restoreProblem?.summary.contains("\"Failed\"") == true
     )
 
     try cluster.create(
@@ -116,7 +117,7 @@ struct VeleroRestoreTests {
   func claimsAtEKS() throws {
     var restore = restore
     restore.namespaces = [cluster.namespace]
-    var target = cluster.target(restore)
+    var target = VolumeCluster.target(restore)
     func restoreProblemSummary(_ objects: ClusterObjects) -> String? {
       objects.namespaceRestoreProblem(of: target, in: "monday")?.summary
     }
@@ -138,7 +139,7 @@ struct VeleroRestoreTests {
 
   @Test("warns if Velero's node agent would not run on autoscaled nodes", .long)
   func nodeAgent() throws {
-    var target = cluster.target(restore)
+    var target = VolumeCluster.target(restore)
     target.autoscale = 0...1
     for (toleration, warnings) in [("effect: NoExecute", 1), ("key: helix.infra/elastic", 0)] {
       try cluster.api.kubectl(
@@ -170,6 +171,50 @@ struct VeleroRestoreTests {
     #expect(try cluster.run(change) == ["Velero has finished Backup final"])
     try setPhase("Failed", of: "backups.velero.io final")
     #expect(try cluster.run(change) == [])
+  }
+
+  @Test(
+    "retains the volumes of the former site, and postpones the expiry of the restored backup", .long
+  )
+  func dataLeftBehind() throws {
+    try createBackup("monday", day: 1, Self.completedVolumeBackups)
+    func phase() throws -> PhaseChange? {
+      let objects = try cluster.objects()
+      return objects.protectionPhase(
+        extending: objects.lastBackups(for: VolumeCluster.target(nil), restored: "monday"))
+    }
+    try cluster.run(phase())
+    #expect(
+      try cluster.get("pv \(cluster.namespace)-uploads", "{.spec.persistentVolumeReclaimPolicy}")
+        == "Retain")
+    #expect(
+      try cluster.get("backups.velero.io monday", "{.status.expiration}") == "2026-04-01T02:00:00Z")
+    #expect(try phase() == nil)
+    #expect(
+      try cluster.run(veleroPhases().runningPodsPhase) == ["a running pod mounts every claim"])
+  }
+
+  @Test(
+    "gives the restore pod of a DaemonSet the node affinity of its template", .long,
+    arguments: ["", "ssd"])
+  func daemonSetPod(label: String) throws {
+    func affinity(_ term: String) -> String {
+      "affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ \(term) }] } } },"
+    }
+    try cluster.create(
+      "{ apiVersion: v1, kind: ServiceAccount, metadata: { name: app } }",
+      """
+      { apiVersion: apps/v1, kind: DaemonSet, metadata: { name: shop }, spec: { selector: { matchLabels: { a: b } },
+        template: { metadata: { labels: { a: b } }, spec: {
+          \(label.isEmpty ? "" : affinity("matchExpressions: [{ key: \(label), operator: Exists }]"))
+          containers: [{ name: a, image: b }], volumes: [{ name: a, persistentVolumeClaim: { claimName: uploads } }] } } } }
+      """)
+    try createBackup("monday", day: 1, Self.completedVolumeBackups)
+    try cluster.run(veleroPhases().restore("monday"))
+    try restorePod(
+      "shop.1", with: cluster.get("restores.velero.io", "{.items[*].metadata.name}"),
+      spec: affinity("matchFields: [{ key: metadata.name, operator: In, values: [lost] }]"))
+    #expect(try cluster.get("pod shop.1", "{.spec.affinity..key}") == label)
   }
 
   private func setPhase(_ phase: String, of object: String) throws {
@@ -256,12 +301,12 @@ struct VeleroRestoreTests {
   /// Simulates how Velero restores a pod.
   ///
   /// The pod gets Velero's init container, and the resource modifiers are applied (internal/resourcemodifiers).
-  private func restorePod(_ name: String, with restore: String) throws {
+  private func restorePod(_ name: String, with restore: String, spec: String = "") throws {
     var pod = """
       # YAML
       { apiVersion: v1, kind: Pod,
         metadata: { name: \(name), labels: { app: shop }, finalizers: [batch.kubernetes.io/job-tracking] },
-        spec: { serviceAccountName: app, automountServiceAccountToken: false,
+        spec: { serviceAccountName: app, automountServiceAccountToken: false, \(spec)
           initContainers: [
             { name: restore-wait, image: velero, resources: {},
               volumeMounts: [{ name: files, mountPath: /restores/files }, { name: media, mountPath: /restores/media }] },

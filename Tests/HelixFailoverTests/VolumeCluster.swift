@@ -65,7 +65,7 @@ struct VolumeCluster {
     return open
   }
 
-  func target(_ restore: AWSSpec.Restore?) -> AWSSpec.Target {
+  static func target(_ restore: AWSSpec.Restore?) -> AWSSpec.Target {
     let location = SourceLocation(file: "aws.yaml", line: 1, column: 1)
     var target = AWSSpec.Target(
       name: Located("pilot", at: location), region: Located("eu-central-1", at: location),

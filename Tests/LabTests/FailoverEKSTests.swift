@@ -158,11 +158,12 @@ extension EndToEndTests {
     }
 
     @Test(
-      "fails over from a lost site and retries a failed restore"
+      "fails over from a lost site, retries a failed restore, and discards the target"
     )
     func lostSite() throws {
       defer { for server in veleroProcesses { server.signal(SIGTERM) } }
       try backUpShop()
+      try site.addOrder("after the backup", on: "master-1")
       for host in workingCopy.hosts { try site.lab.control("kill", host) }
 
       let files = ["snapshots", "hidden"].map { workingCopy.folder.appending(path: "bucket/\($0)") }
@@ -171,6 +172,7 @@ extension EndToEndTests {
       #expect(
         try failed.errors.contains("did not restore backup nightly") && site.dnsRecord == "",
         "\(failed.all)")
+      #expect(failed.output.contains(/data loss the restored data is \d+ \w+ old/), "\(failed.all)")
       try FileManager.default.moveItem(at: files[1], to: files[0])
       try site.failover("apply", "--auto-approve", "warm")
       #expect(try site.consumeHealthCheckOutput() == "1 1: before\n")
@@ -191,6 +193,11 @@ extension EndToEndTests {
       #expect(
         try site.consumeHealthCheckOutput() == "1 1: before\nduring\n",
         "a repeated failover must not restore again")
+
+      for host in workingCopy.hosts { try site.lab.control("start", host) }
+      let back = try site.failover("back", "--discard-target", "--auto-approve", "warm")
+      #expect(back.output.contains("its changes are discarded; newest backup"), "\(back.all)")
+      #expect(try site.consumeHealthCheckOutput() == "1 1: before\nafter the backup\n")
       site.expectNoDeniedRequest()
     }
   }

@@ -62,6 +62,8 @@ extension EndToEndTests {
       #expect(try site.consumeHealthCheckOutput() == "before\n")
       #expect(moved.output.contains(":/var/lib/rancher/k3s/storage/pvc-"), "\(moved.all)")
       #expect(try pausedState(on: "worker-3") == "1 false")
+      #expect(moved.output.contains("take backup helix-after-"), "\(moved.all)")
+      #expect(!moved.errors.contains("no backup was taken"), "\(moved.all)")
       try site.addOrder("during", on: "worker-3")
 
       for host in workingCopy.hosts { try site.lab.control("start", host) }
@@ -91,7 +93,7 @@ extension EndToEndTests {
     @Test("restores volumes in a drill, and fails back without data loss after a failed restore")
     func failedRestore() throws {
       let drill = try site.failover("drill", "--auto-approve", "pilot-light")
-      #expect(drill.output.contains("volumes   1 bound to nodes"), "\(drill.all)")
+      #expect(drill.output.contains("volumes   1 bound claim"), "\(drill.all)")
       #expect(try site.consumeHealthCheckOutput() == "before\n")
       let status = try site.failover("status")
       #expect(status.output.contains("shop/uploads"), "\(status.all)")

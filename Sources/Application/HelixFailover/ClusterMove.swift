@@ -1,72 +1,19 @@
 import HelixModel
 
-/// The phases that a move (a failover or failback) runs at individual sites.
-///
-/// Every phase is idempotent, even after an interruption.
-package protocol ClusterSites {
-  /// Whether the data of node-bound volumes moves with the cluster.
-  var restoresVolumes: Bool { get }
-
-  /// Returns whether the site is restored from an etcd snapshot.
-  ///
-  /// An EKS target restores namespaces from a backup instead.
-  func hasEtcd(_ site: SiteName) -> Bool
-  /// Starts the site's machines if necessary, and logs in to its servers.
-  func prepare(_ site: SiteName) async throws
-  /// Installs k3s on the server that will restore the snapshot, but does not start k3s.
-  ///
-  /// On EKS, this phase installs Velero instead.
-  func install(at site: SiteName) async throws
-  /// Throws unless the current token can decrypt the snapshot.
-  func verify(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws
-  func saveLastSnapshot(at site: SiteName) async throws -> ClusterRecord.Snapshot
-  /// Copies a snapshot to a directory that k3s does not prune.
-  func preserveSnapshot(_ snapshot: ClusterRecord.Snapshot) async throws -> ClusterRecord.Snapshot
-  /// Stops the cluster on the site's reachable hosts, and keeps its data.
-  func stop(_ site: SiteName, movedTo destination: SiteName) async throws
-  /// Replaces the site's data with a snapshot, without starting k3s.
-  ///
-  /// If the move includes volumes, this phase first marks the site as awaiting a volume restore. It also disables the
-  /// scheduler until `join`.
-  func restore(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws
-  /// Starts the cluster on one server.
-  func start(_ site: SiteName) async throws
-  /// Joins the other nodes.
-  func join(_ site: SiteName) async throws
-  /// Returns whether the site is marked as awaiting the restore of its volumes.
-  func awaitsRestore(at site: SiteName) async throws -> Bool
-  /// Marks a site as awaiting a volume restore, without replacing its etcd data.
-  func markVolumeRestorePending(at site: SiteName) async throws
-  /// Backs up all volumes included in the move, and returns the backup's name.
-  func backUpVolumes(at site: SiteName) async throws -> String
-  /// Pauses everything that could use, recreate or back up an empty volume.
-  func pauseWorkloads(at site: SiteName) async throws
-  /// Returns the name of the backup to restore.
-  ///
-  /// Throws if the backup is missing a required volume.
-  func selectBackup(at site: SiteName, recorded: String?) async throws -> String
-  /// Replaces the claims, restores and verifies their data, and removes the site's restore mark.
-  func restoreVolumes(from backup: String, at site: SiteName) async throws
-  func resumeWorkloads(at site: SiteName) async throws
-  /// Starts the site's elastic group or Linode pools.
-  ///
-  /// Pool machines that cannot join the site are deleted.
-  func moveAutoscaling(to site: SiteName) async throws
-  /// Waits until the site passes its checks, and switches traffic to it.
-  func switchTraffic(to site: SiteName) async throws
-  func terminateMachines(of target: SiteName) async throws
-  /// Terminates the machines of all failover targets except `site`.
-  func terminateMachines(except site: SiteName) async throws
-  /// Starts an isolated copy of the cluster for a drill.
-  func drill(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws
-}
-
 /// Runs or resumes a move: a failover or failback of the cluster.
 ///
 /// `run(to:from:)` lists the phases in order.
 package struct ClusterMove<Sites: ClusterSites> {
-  private let sites: Sites
-  private let heldRecord: HeldRecord
+  let sites: Sites
+  let heldRecord: HeldRecord
+
+  /// The backup that a move restores.
+  private struct VolumeBackup {
+    /// The name; nil for the newest backup, or if the move restores no volumes.
+    var name: String?
+    /// Whether it has every claim of the active target; nil unless it is a final backup at a target.
+    var coversEveryClaim: Bool?
+  }
 
   package init(_ sites: Sites, _ held: HeldRecord) {
     self.sites = sites
@@ -80,8 +27,9 @@ package struct ClusterMove<Sites: ClusterSites> {
   /// 3. Transfer the data: verify the snapshot, record the move, stop the active site, restore, and
   ///    record the new active site. A destination that still has its own data restores nothing.
   /// 4. Start one server, pause workloads if volumes are to be restored, and join the other nodes.
-  /// 5. Restore the volumes, resume the workloads, and move autoscaling to the destination.
-  /// 6. Switch traffic, terminate the machines of other targets, and release the record.
+  /// 5. Select the backup, protect the data that does not move, and have its loss approved.
+  /// 6. Restore the volumes, resume the workloads, and move autoscaling to the destination.
+  /// 7. Switch traffic, snapshot and delete the disks of other targets, and release the record.
   ///
   /// `backup` names an existing volume backup approved by the operator. If it is nil, the move uses the backup in the
   /// cluster record, or else the newest backup.
@@ -92,21 +40,25 @@ package struct ClusterMove<Sites: ClusterSites> {
       try await heldRecord.change { $0.restore?.backup = backup }
     }
     let record = await heldRecord.record
-    // Terminate machines left over from a drill. They cannot be reused, because their data has diverged from the
-    // snapshot.
-    if let copy = record.drill, copy == destination {
-      try await sites.terminateMachines(of: copy)
-      try await heldRecord.change { $0.drill = nil }
-    }
+    if destination != .home { try await prepareDisks(of: destination) }
+    let existing = VolumeBackup(name: backup ?? record.restore?.backup)
     switch origin {
     case .neverLeft:
       // The cluster has not been stopped yet, so aborting the move changes no hosts and works even if a server is down.
       try await requireRestoredVolumes(after: record)
+      if destination != .home { try await sites.protectDataLeftBehind(at: destination) }
       try await sites.resumeWorkloads(at: destination)
       return try await finishMove(at: destination)
+    case .ownData where !sites.hasEtcd(destination):
+      // EKS runs its pods as soon as it has nodes, so the active site must stop first.
+      try await activateWithExistingData(at: destination)
+      try await sites.prepare(destination)
     case .ownData:
       try await sites.prepare(destination)
       try await activateWithExistingData(at: destination)
+    case .beforeFailover:
+      try await sites.prepare(destination)
+      try await discardActiveTarget()
     case .lastSnapshot:
       try await requireRestoredVolumes(after: record)
       try await sites.prepare(destination)
@@ -117,16 +69,18 @@ package struct ClusterMove<Sites: ClusterSites> {
     case .snapshot(let snapshot):
       try await sites.prepare(destination)
       try await sites.install(at: destination)
-      try await transferData(to: destination, snapshot, backup ?? record.restore?.backup)
+      try await transferData(to: destination, snapshot, existing)
     case .volumes(let isFinal, let snapshot):
       if isFinal { try await requireRestoredVolumes(after: record) }
       try await sites.prepare(destination)
       if snapshot != nil { try await sites.install(at: destination) }
-      let chosen =
-        isFinal ? try await finalBackup(at: record.place) : backup ?? record.restore?.backup
+      let chosen = isFinal ? try await finalBackup(at: record.place) : existing
       try await transferData(to: destination, snapshot, chosen)
     }
     if sites.hasEtcd(destination) { try await startCluster(at: destination) }
+    try await selectPendingBackup(at: destination)
+    if destination != .home { try await sites.protectDataLeftBehind(at: destination) }
+    try await sites.approveDataLoss(at: destination)
     try await restorePendingVolumes(at: destination)
     try await sites.resumeWorkloads(at: destination)
     // Move autoscaling only after the restore. Until then, a pool machine may hold the only copy of a volume. Restored
@@ -151,6 +105,20 @@ package struct ClusterMove<Sites: ClusterSites> {
     try await requireRestoredVolumes(after: record)
   }
 
+  /// Stops the active target, and makes the primary site active with the data that it had before the failover.
+  private func discardActiveTarget() async throws {
+    let record = await heldRecord.record
+    try await heldRecord.change {
+      $0.stage = .moving
+      $0.primaryData = .selected
+    }
+    try await sites.stop(record.place, movedTo: .home)
+    try await recordActiveSite(.home, from: record.isRestorePending ? nil : record.place) {
+      $0 = nil
+    }
+    try await requireRestoredVolumes(after: record)
+  }
+
   /// Checks whether the active site has a pending volume restore that is missing from the cluster record.
   ///
   /// This can happen after a cluster record repair. In that case, the function adds the restore to the record and
@@ -167,11 +135,17 @@ package struct ClusterMove<Sites: ClusterSites> {
       remedy: "run the command again, and review its steps")
   }
 
-  private func finalBackup(at site: SiteName) async throws -> String? {
-    guard sites.restoresVolumes else { return nil }
-    // Resume the workloads first, in case an earlier run was interrupted right after its restore.
-    try await sites.resumeWorkloads(at: site)
-    return try await sites.backUpVolumes(at: site)
+  private func finalBackup(at site: SiteName) async throws -> VolumeBackup {
+    var backup = VolumeBackup()
+    if sites.restoresVolumes {
+      // Resume the workloads first, in case an earlier run was interrupted right after its restore.
+      try await sites.resumeWorkloads(at: site)
+      backup.name = try await sites.backUpVolumes(at: site)
+    }
+    if site != .home {
+      backup.coversEveryClaim = await sites.isEveryClaimBackedUp(at: site, by: backup.name)
+    }
+    return backup
   }
 
   private func startCluster(at destination: SiteName) async throws {
@@ -181,22 +155,29 @@ package struct ClusterMove<Sites: ClusterSites> {
     try await sites.join(destination)
   }
 
-  private func restorePendingVolumes(at destination: SiteName) async throws {
+  private func selectPendingBackup(at destination: SiteName) async throws {
     guard let restore = await heldRecord.record.restore else { return }
     let backup = try await sites.selectBackup(at: destination, recorded: restore.backup)
     if backup != restore.backup { try await heldRecord.change { $0.restore?.backup = backup } }
+  }
+
+  private func restorePendingVolumes(at destination: SiteName) async throws {
+    guard let backup = await heldRecord.record.restore?.backup else { return }
     try await sites.restoreVolumes(from: backup, at: destination)
     // Clear the pending restore before any workload resumes. Otherwise, the next run could replace volumes that contain
     // new data.
     try await heldRecord.change {
       $0.restore = nil
       $0.former = nil
+      $0.markActiveDisksAsUsed()
     }
   }
 
   private func finishMove(at destination: SiteName) async throws {
     try await sites.switchTraffic(to: destination)
-    try await sites.terminateMachines(except: destination)
+    for target in sites.siteTargets where target != destination {
+      try await releaseDisks(of: target)
+    }
     try await heldRecord.change {
       $0.destination = nil
       $0.target = nil
@@ -219,7 +200,9 @@ package struct ClusterMove<Sites: ClusterSites> {
       $0.place = destination
       $0.stage = .serving
       $0.former = former
+      $0.primaryData = destination == .home || $0.primaryData == nil ? nil : .intact
       edit(&$0.restore)
+      if !$0.isRestorePending { $0.markActiveDisksAsUsed() }
     }
   }
 
@@ -227,7 +210,7 @@ package struct ClusterMove<Sites: ClusterSites> {
   ///
   /// If `snapshot` is nil, the destination keeps its existing etcd data.
   private func transferData(
-    to destination: SiteName, _ snapshot: ClusterRecord.Snapshot?, _ backup: String?
+    to destination: SiteName, _ snapshot: ClusterRecord.Snapshot?, _ volumes: VolumeBackup
   ) async throws {
     let record = await heldRecord.record
     let former = record.place
@@ -235,20 +218,32 @@ package struct ClusterMove<Sites: ClusterSites> {
     if let snapshot { kept = try await sites.preserveSnapshot(snapshot) }
     // Verify the backup or snapshot while the move can still be aborted. Servers stop k3s as soon as they read the next
     // record update.
-    var backup = backup
+    var backup = volumes.name
     if !sites.hasEtcd(destination) {
       backup = try await sites.selectBackup(at: destination, recorded: backup)
+      try await sites.approveDataLoss(at: destination)
     } else if let kept {
       try await sites.verify(kept, at: destination)
     }
     let source = record.isRestorePending ? record.restore?.source : former
     let restore =
       sites.restoresVolumes ? ClusterRecord.Restore(backup: backup, source: source) : nil
+    let isBackedUp = volumes.coversEveryClaim
     try await heldRecord.change { [kept] in
       $0.stage = .moving
       // EKS does not restore the snapshot. It is recorded for the failback, in case the primary site loses its data.
       $0.snapshot = kept ?? $0.snapshot
       $0.restore = restore
+      if let isBackedUp, $0[disksOf: former] != .stranded {
+        $0[disksOf: former] = isBackedUp ? .backedUp : nil
+      }
+      if destination == .home {
+        $0.primaryData = nil
+      } else {
+        if former == .home, !record.isRestorePending { $0.primaryData = .intact }
+        // A restore onto disks that have served leaves their old data outside the cluster.
+        if $0[disksOf: destination] == nil { $0[disksOf: destination] = .stranded }
+      }
     }
     if former != destination { try await sites.stop(former, movedTo: destination) }
     if sites.hasEtcd(destination) {
@@ -292,15 +287,16 @@ package struct ClusterMove<Sites: ClusterSites> {
   ///
   /// The drill's machines are terminated even if the drill fails.
   package func drill(_ snapshot: ClusterRecord.Snapshot, at target: SiteName) async throws {
-    let active = await heldRecord.record.place
     do {
+      // Clean up after an earlier drill.
+      try await deleteDrillMachines()
       try await sites.drill(snapshot, at: target)
     } catch {
-      try await sites.terminateMachines(except: active)
+      try await deleteDrillMachines()
       try await heldRecord.change { $0.drill = nil }
       throw error
     }
-    try await sites.terminateMachines(except: active)
+    try await deleteDrillMachines()
     let started = heldRecord.acquisitionTime
     try await heldRecord.change {
       $0.passedDrills = ($0.passedDrills ?? [:]).merging([target: started]) { $1 }

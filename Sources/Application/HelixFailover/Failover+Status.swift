@@ -43,6 +43,10 @@ extension Failover {
           volumes?.restoreProblem
           ?? objects?.namespaceRestoreProblem(of: target.target, in: volumes?.backup?.name)
         status.problems += shared + [restoreProblem].compactMap(\.self) + (volumes?.warnings ?? [])
+        status.problems += volumes?.backupWarnings ?? []
+        if let warning = volumes?.ageWarning(for: target.target, now: now) {
+          status.problems.append(warning)
+        }
       }
       let lastDrill = record?.passedDrills?[target.name] ?? status.lastECSDrillTime
       ui.show(.targetStatus(status, volumes: volumes, lastDrill: lastDrill))

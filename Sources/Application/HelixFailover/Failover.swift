@@ -77,7 +77,7 @@ package struct Failover: TargetFailover {
     let plan = try await home.machinesPlan(of: target, ui)
     ui.show(.machinesPlan(plan))
     ui.show(.moveOutline(outline))
-    ui.report(outline.coverage?.warnings ?? [])
+    ui.report(outline.warnings)
     guard plan.refusals.isEmpty else { throw Failure(.refused) }
   }
 
@@ -100,7 +100,7 @@ package struct Failover: TargetFailover {
     if isRepaired, isSettled, destination == .home { return }
     let outline = try await outline(to: destination, situation, isPlanned: isPlanned)
     ui.show(.moveOutline(outline))
-    ui.report(outline.coverage?.warnings ?? [])
+    ui.report(outline.warnings)
     let name = self.name
     let direction =
       destination == .home ? "from \(name) back to the primary site" : "to \(name)"
@@ -111,10 +111,13 @@ package struct Failover: TargetFailover {
       $0.target = name
       $0.isPlanned = isPlanned ? true : nil
     } _: { move, sites in
+      sites.outline = outline
       try await move.fence(situation.unexpectedlyRunningSites(except: destination))
       try await move.run(to: destination, from: outline.origin, backup: outline.backup)
       if destination == .home, outline.origin != .neverLeft {
         try await sites.completeFailback()
+      } else if outline.takesFirstBackup {
+        try await sites.backUpAfterMove(at: destination)
       }
     }
     ui.show(
@@ -132,6 +135,11 @@ package struct Failover: TargetFailover {
     let situation = try await repairAndReadSituation(recorder).situation
     guard situation.record.allowsDrill else {
       throw Failure(.refused, drillNotAllowedError(situation.record))
+    }
+    if situation.record.keptTargets.contains(target.name),
+      try situation.survey.machines(of: target.name).hasMachines
+    {
+      throw Failure(.refused, keptInstancesError)
     }
     let named = try choices.snapshot.map { try snapshots.findSnapshot($0, of: [.home]) }
     guard let snapshot = named ?? situation.newest else {
@@ -154,15 +162,17 @@ package struct Failover: TargetFailover {
     ui.show(.volumes(coverage))
     ui.report(coverage?.warnings ?? [])
     let name = self.name
+    var restored: VolumeCoverage?
     let phases = try await withHeldRecord(
       situation.stored, recorder,
       "Start a temporary copy of cluster \(cluster) at \(name), and delete it after the drill?"
     ) {
-      $0.drill = name
-    } _: { move, _ in
+      $0.beginDrill(at: name)
+    } _: { move, sites in
       try await move.drill(snapshot, at: name)
+      restored = sites.selectedCoverage
     }
-    ui.show(.drilled(target: name, snapshot, phases))
+    ui.show(.drilled(target: name, RecoveryPoint(snapshot, restored, target.target), phases))
   }
 
   /// Repairs the cluster record if `--place` requires it, and then reads the state of all sites.
@@ -244,7 +254,7 @@ package struct Failover: TargetFailover {
       // Report the phase's errors now, so that the last line of output summarizes the whole command.
       ui.report(failure.diagnostics)
       if let command = await held.record.resumeCommand {
-        ui.show(.moveStopped(resume: command))
+        ui.show(.moveStopped(resume: command + (choices.discardsTarget ? " --discard-target" : "")))
       } else if isDrill {
         ui.show(
           .drillStopped(target: name, failure.status, isCleanedUp: await held.record.drill == nil))

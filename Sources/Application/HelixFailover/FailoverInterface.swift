@@ -37,8 +37,9 @@ package enum FailoverNotice {
   /// The plan that starts the target's machines.
   case machinesPlan(Plan)
   case moveOutline(MoveOutline)
-  /// The backup coverage of the node-bound volumes; nil if the volumes cannot be listed.
+  /// The backup coverage of the volumes; nil if the volumes cannot be listed.
   case volumes(VolumeCoverage?)
+  case dataLoss(RecoveryPoint)
   /// The location of each replaced claim's old data.
   case keptVolumes([(claim: String, place: String)])
   /// Another run holds the cluster record.
@@ -47,7 +48,7 @@ package enum FailoverNotice {
   case failedBack(cluster: String, Phases)
   case moveStopped(resume: String)
   case drillSnapshot(ClusterRecord.Snapshot)
-  case drilled(target: SiteName, ClusterRecord.Snapshot, Phases)
+  case drilled(target: SiteName, RecoveryPoint, Phases)
   case drillStopped(target: SiteName, ExitStatus, isCleanedUp: Bool)
   /// The local machine is now set up to manage the active site.
   ///
@@ -67,6 +68,8 @@ package struct FailoverChoices: Sendable {
   let activeSite: SiteName?
   /// Whether an unattended run may take over the cluster record's lock, even if the holder may still be running.
   let takeOver: Bool
+  /// Whether a failback resumes the primary site with the data that it had before the failover.
+  package var discardsTarget = false
 
   package init(snapshot: String?, backup: String?, activeSite: SiteName?, takeOver: Bool) {
     self.snapshot = snapshot

@@ -81,6 +81,7 @@ spec:
               properties:
                 phase: { type: string }
                 startTimestamp: { type: string }
+                expiration: { type: string, format: date-time }
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition

@@ -41,6 +41,31 @@ struct FailoverRecordTests {
     #expect(planned.output.contains("where no host is reachable"), "\(planned.all)")
   }
 
+  @Test("failover status shows the snapshot that a failover restores after a token change", .long)
+  func changedToken() throws {
+    let usable = try project.uploadSnapshot("home", hoursAgo: 5)
+    let foreign = try project.uploadSnapshot("home", hoursAgo: 1, tokenHash: "0123456789ab")
+    let status = try project.helix("failover", "status", "dublin")
+    #expect(status.output.contains("\(usable), 5 h old"), "\(status.all)")
+    #expect(status.errors.contains("cannot decrypt snapshot \(foreign)"), "\(status.all)")
+    let planned = try project.helix("failover", "plan", "dublin")
+    #expect(planned.output.contains("the restored data is 5 h old"), "\(planned.all)")
+  }
+
+  @Test("accepts --discard-target only if the primary site's data is known to be intact", .long)
+  func discardTarget() throws {
+    let back = ["failover", "back", "frankfurt", "--discard-target"]
+    try project.write { $0.place = "frankfurt" }
+    let refused = try project.helix(back)
+    #expect(
+      refused.status == 4 && refused.errors.contains("omit --discard-target"), "\(refused.all)")
+    try project.write { ($0.place, $0.primaryData) = ("frankfurt", .intact) }
+    let outlined = try project.helix(back)
+    #expect(
+      outlined.output.contains("everything written at frankfurt is discarded"), "\(outlined.all)")
+    #expect(try project.helix(back + ["--backup", "old"]).status == 64)
+  }
+
   @Test("refuses drills and primary-site plans while a target is active")
   func inactivePrimarySite() throws {
     _ = try project.uploadSnapshot("home", hoursAgo: 1)

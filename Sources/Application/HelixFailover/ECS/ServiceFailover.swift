@@ -19,10 +19,12 @@ struct ServiceFailover: TargetFailover {
     self.home = home
     self.target = target
     self.ui = ui
-    guard choices.snapshot == nil, choices.backup == nil, choices.activeSite == nil else {
+    guard choices.snapshot == nil, choices.backup == nil, choices.activeSite == nil,
+      !choices.discardsTarget
+    else {
       throw Diagnostics(
         Diagnostic(
-          "--snapshot, --backup and --place do not apply to target \(name)",
+          "--discard-target, --snapshot, --backup and --place do not apply to target \(name)",
           reason: "an ecs target restores no data, and does not change the active site",
           remedy: "omit them"))
     }

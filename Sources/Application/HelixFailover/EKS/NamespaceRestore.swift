@@ -52,7 +52,8 @@ struct NamespaceRestore: ModifierRules {
       ],
     ]
     let api = objects.api
-    let rules = [internalLoadBalancerRule] + (isDrill ? drillRules : [])
+    let daemonPods = settings.namespaces.map { daemonPodRule(in: $0) }
+    let rules = [internalLoadBalancerRule] + daemonPods + (isDrill ? drillRules : [])
     let creations = [
       api.apply(configMap(name, rules), titled: "create ConfigMap \(name)"),
       api.apply(manifest, titled: "create Restore \(name)"),

@@ -1,3 +1,4 @@
+import Foundation
 import HelixModel
 import HelixSpec
 
@@ -6,7 +7,7 @@ extension K3sSite {
   func awaitsRestore() async throws -> Bool {
     let site = try hosts()
     do {
-      return try await site.restoreMark() != nil
+      return try await site.restoreMark()?.isPending == true
     } catch is Diagnostic {
       // If the first server is down, ask the other servers whether workloads are paused. One failed server must not
       // block a failover or failback.
@@ -62,8 +63,12 @@ extension K3sSite {
       try await move.runner.apply(RestoreMark.change(to: .paused, on: server), at: site)
     }
     try await move.runner.apply(objects.claimReplacement(for: restore), at: site)
+    let reused = ReusedDirectories(objects, restore, now: Int(Date().timeIntervalSince1970))
+    for phase in site.inventory.clusterMembers.compactMap(reused.renamePhase) {
+      try await move.runner.apply(phase, at: site, skipsUnreachableHosts: true)
+    }
     let kept = objects.volumes(for: restore).flatMap { volume in
-      volume.volumes.map { (claim: "\(volume.claim)", place: $0.dataLocation) }
+      volume.volumes.map { (claim: "\(volume.claim)", place: reused.location(of: $0)) }
     }
     move.ui.show(.keptVolumes(kept))
     return try await site.objects()

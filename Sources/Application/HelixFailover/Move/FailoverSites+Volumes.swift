@@ -1,6 +1,7 @@
 import Foundation
 import HelixApp
 import HelixK3s
+import HelixKubernetes
 import HelixModel
 import HelixPlan
 import HelixRun
@@ -13,7 +14,7 @@ extension FailoverSites {
 
   var restoresVolumes: Bool { target.target.restore != nil }
 
-  private func objects(at name: SiteName) async throws -> ClusterObjects {
+  func objects(at name: SiteName) async throws -> ClusterObjects {
     try await home.platform(of: name).objects()
   }
 
@@ -34,31 +35,78 @@ extension FailoverSites {
   /// If the failover or failback does not include volumes, any earlier mark is removed instead.
   func markRestore(at site: Site) async throws {
     guard let server = site.firstServer else { return }
-    if try await site.restoreMark() != nil || restoresVolumes {
-      try await runner.apply(
-        RestoreMark.change(to: restoresVolumes ? .unpaused : nil, on: server), at: site)
+    let earlier = try await site.restoreMark()
+    guard earlier != nil || restoresVolumes else { return }
+    let mark: RestoreMark = earlier?.isPending == true ? .unpaused : .intended
+    try await runner.apply(
+      RestoreMark.change(to: restoresVolumes ? mark : nil, on: server), at: site)
+  }
+
+  /// Removes the mark of a restore that was interrupted before it replaced the etcd data.
+  func removeUnusedRestoreMark(at site: Site) async throws {
+    guard let server = site.firstServer, (try? await site.restoreMark()) == .intended else {
+      return
     }
+    try await runner.apply(RestoreMark.change(to: nil, on: server), at: site)
   }
 
   func backUpVolumes(at name: SiteName) async throws -> String {
-    let (site, restore) = (try home.platform(of: name).hosts(), try requiredRestore())
     let backup = "helix-final-\(Int(Date().timeIntervalSince1970))"
-    let objects = try await objects(at: name)
-    guard !objects.volumes(for: restore).isEmpty || !restore.namespaces.isEmpty else {
+    let (objects, restore) = (try await objects(at: name), try requiredRestore())
+    guard objects.volumes(for: restore).isEmpty, restore.namespaces.isEmpty else {
+      try await takeBackup(backup, of: objects, at: name)
       return backup
     }
+    // The move restores nothing from this backup, so a failure must not block it.
+    try await runner.runBestEffort(
+      "no final backup was taken at \(name)", remedy: "check the backup settings in aws.yaml"
+    ) { try await takeBackup(backup, of: objects, at: name) }
+    return backup
+  }
+
+  /// Takes the first backup at the new active site, so that the next move does not restore another site's data.
+  func backUpAfterMove(at name: SiteName) async throws {
+    guard restoresVolumes else { return }
+    ui.note("\nTraffic now goes to site \(name). Taking a backup there.\n")
+    try await runner.runBestEffort(
+      "no backup was taken at \(name) after the move", remedy: "take one with your backup tool"
+    ) {
+      let objects = try await objects(at: name)
+      // Velero skips the volumes of pods that are not running yet, and such a backup would become the newest.
+      if let wait = try? veleroPhases(objects).runningPodsPhase {
+        try await runner.apply(wait, at: home.platform(of: name).hosts())
+      }
+      try await takeBackup(
+        "helix-after-\(Int(Date().timeIntervalSince1970))", of: objects, at: name)
+    }
+  }
+
+  private func takeBackup(_ backup: String, of objects: ClusterObjects, at name: SiteName)
+    async throws
+  {
+    let restore = try requiredRestore()
     switch restore.method {
     case .velero:
-      try await runner.apply(veleroPhases(objects).backup(named: backup), at: site)
+      let phase = try veleroPhases(objects).backup(named: backup)
+      try await runner.apply(phase, at: home.platform(of: name).hosts())
       let saved = try await self.objects(at: name)
-      try requireCoverage(saved, by: backup)
-      if let restoreProblem = saved.namespaceRestoreProblem(of: target.target, in: backup) {
-        throw restoreProblem
+      let coverage = VolumeCoverage(saved, target.target, backup: backup)
+      if let problem = coverage.restoreProblem ?? coverage.backupProblem
+        ?? saved.namespaceRestoreProblem(of: target.target, in: backup)
+      {
+        throw problem
       }
+      ui.report(coverage.backupWarnings)
     case .commands(_, let command):
+      guard !objects.volumes(for: restore).isEmpty || !objects.optionalClaims(for: restore).isEmpty
+      else { return }
       try await run(command, "take backup \(backup)", backup, objects, at: name)
     }
-    return backup
+  }
+
+  func isEveryClaimBackedUp(at name: SiteName, by backup: String?) async -> Bool {
+    guard let objects = try? await objects(at: name) else { return false }
+    return VolumeCoverage(objects, target.target, backup: backup).coversEveryClaim
   }
 
   func pauseWorkloads(at name: SiteName) async throws {
@@ -84,8 +132,12 @@ extension FailoverSites {
     // For Velero, treat "latest" as the newest backup. An earlier run may have recorded that name if it had no volumes
     // to restore.
     let isNewest = restore.veleroSchedule != nil && wanted == Self.latestBackupAlias
-    let coverage = try requireCoverage(objects, by: isNewest ? nil : wanted)
+    let coverage = VolumeCoverage(
+      objects, target.target, backup: isNewest ? nil : wanted, isFailback: name == .home)
+    if let restoreProblem = coverage.restoreProblem { throw restoreProblem }
     ui.show(.volumes(coverage))
+    ui.report(coverage.backupWarnings)
+    selectedCoverage = coverage
     return coverage.backup?.name ?? wanted ?? Self.latestBackupAlias
   }
 
@@ -119,24 +171,17 @@ extension FailoverSites {
     try await runner.apply(
       "fetch a kubeconfig for site \(name)", AdminKubeconfig(mergingInto: kubeconfig), at: site)
     let claims = objects.volumes(for: try requiredRestore()).map { "\($0.claim)" }
+    let optional = objects.optionalClaims(for: try requiredRestore()).map(\.description)
     let variables = [
       ("KUBECONFIG", kubeconfig), ("HELIX_SITE", name.rawValue), ("HELIX_BACKUP", backup),
       ("HELIX_CLAIMS", claims.joined(separator: " ")),
+      ("HELIX_OPTIONAL_CLAIMS", optional.joined(separator: " ")),
     ].map { "export \($0)=\(shellQuoted($1))\n" }
     let change = PhaseChange(
       type: "volumes", title: title, host: .aws, fields: [FieldChange("command", after: command)],
       reason: "the command is configured in aws.yaml",
       instructions: [.run(titled: command, variables.joined() + command)], timeout: 86_400)
     try await runner.apply(change, at: site)
-  }
-
-  @discardableResult
-  private func requireCoverage(_ objects: ClusterObjects, by backup: String?) throws
-    -> VolumeCoverage
-  {
-    let coverage = VolumeCoverage(objects, target.target, backup: backup)
-    if let restoreProblem = coverage.restoreProblem { throw restoreProblem }
-    return coverage
   }
 
   func veleroPhases(_ objects: ClusterObjects) throws -> VeleroPhases {

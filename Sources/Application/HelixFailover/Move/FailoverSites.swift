@@ -18,6 +18,12 @@ final class FailoverSites: ClusterSites {
   private let snapshots: SiteSnapshots
   let heldRecord: HeldRecord
   let runner: PhaseRunner
+  /// The outline that the operator has approved; nil in a drill or a repair.
+  var outline: MoveOutline?
+  /// The coverage of the backup that the destination has selected.
+  var selectedCoverage: VolumeCoverage?
+  /// Whether the data loss has been approved again during this run.
+  var isDataLossApproved = false
 
   init(
     _ failover: Failover, _ held: HeldRecord, _ recorder: CommandRecorder,
@@ -40,7 +46,6 @@ final class FailoverSites: ClusterSites {
     try FailoverTarget(name, in: home.inventory)
   }
 
-  /// The names of the targets that can be the active site.
   var siteTargets: [SiteName] { home.inventory.siteTargets.map(\.site) }
 
   func hasEtcd(_ site: SiteName) -> Bool { home.platform(of: site).hasEtcd }
@@ -101,6 +106,7 @@ final class FailoverSites: ClusterSites {
   }
 
   func start(_ site: SiteName) async throws {
+    try await removeUnusedRestoreMark(at: loadSite(site))
     try await runner.apply(
       "allow k3s to start at site \(site)",
       FenceSite(movedTo: nil, generation: heldRecord.record.number),
@@ -114,8 +120,28 @@ final class FailoverSites: ClusterSites {
       "join the remaining nodes", nil, at: loadSite(site), skipsUnreachableHosts: true)
   }
 
-  func terminateMachines(except site: SiteName) async throws {
-    for name in siteTargets where name != site { try await terminateMachines(of: name) }
+  func hasDisks(_ name: SiteName) async throws -> Bool {
+    try await home.platform(of: name).cloudState().machines.hasMachines
+  }
+
+  func snapshotDisks(of name: SiteName) async throws -> Bool {
+    if try await home.platform(of: name).snapshotDisks(in: self) { return true }
+    let isBackedUp = await heldRecord.record[disksOf: name] == .backedUp
+    ui.report([
+      Diagnostic(
+        "AWS denied the snapshots of the disks of \(name), which are "
+          + (isBackedUp ? "deleted without them" : "kept and still billed"),
+        reason: isBackedUp
+          ? "every claim is in the final backup" : "they may have data that is in no backup",
+        remedy: "update your IAM policy with the output of: helix-infra failover policy"
+          + (isBackedUp ? "" : "; to list the disks, run: helix-infra failover status"),
+        severity: .warning)
+    ])
+    return false
+  }
+
+  func keepDisks(of name: SiteName) async throws {
+    try await home.platform(of: name).keepDisks(in: self)
   }
 
   func terminateMachines(of name: SiteName) async throws {
@@ -124,11 +150,9 @@ final class FailoverSites: ClusterSites {
 
   /// Saves a snapshot after a failback, so that the next failover does not restore outdated data.
   func completeFailback() async throws {
-    // After a failback from EKS, take a new backup. The backup taken on EKS contains only some namespaces.
-    if !hasEtcd(target.name) {
-      try await runner.runBestEffort(
-        "no backup was taken after the failback", remedy: "take one from the schedule with velero"
-      ) { _ = try await backUpVolumes(at: .home) }
+    // The newest backup is from the target. It has only some namespaces after EKS, and the wrong data after a discard.
+    if !hasEtcd(target.name) || outline?.origin == .beforeFailover || choices.discardsTarget {
+      try await backUpAfterMove(at: .home)
     }
     try await runner.runBestEffort(
       "no snapshot was saved after the failback", remedy: "save one: helix-infra etcd save"
@@ -144,8 +168,6 @@ final class FailoverSites: ClusterSites {
   }
 
   func drill(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws {
-    // Clean up after an earlier drill.
-    try await terminateMachines(except: .home)
     runner.restartTiming()
     let platform = home.platform(of: site)
     try await platform.startDrill(snapshot, in: self)

@@ -85,6 +85,7 @@ extension Failover {
       }
       let away = isHome ? record.target ?? record.destination ?? name : record.place
       guard name == away else { throw Failure(.refused, wrongFailbackTargetError(away)) }
+      if try discardsTarget(situation) { return .beforeFailover }
     } else if isHome, !record.isRestorePending {
       if situation.state == .running, !isPlanned {
         throw Failure(.refused, clusterStillRunningError(record))
@@ -101,7 +102,8 @@ extension Failover {
         return .snapshot(try snapshots.findSnapshot(name, of: [.home] + file.targets))
       }
       // Keep the destination's data if an earlier run has already restored this snapshot there.
-      return destination == record.place && situation.state != .gone ? .ownData : .snapshot(chosen)
+      let isRestored = destination == record.place && record.stage == .serving
+      return isRestored && situation.state != .gone ? .ownData : .snapshot(chosen)
     }
     // Refuse if the fallback site has unreachable servers. They could be the original machines with the site's data, or
     // new and empty machines.
@@ -131,6 +133,29 @@ extension Failover {
       throw Failure(.refused, unreachableSiteError(record.place, situation, snapshot))
     }
     return origin
+  }
+
+  /// Returns whether a failback discards the active target's data.
+  ///
+  /// - Throws: a `Failure` if that is requested, but the primary site may not have its former data.
+  private func discardsTarget(_ situation: FailoverSituation) throws -> Bool {
+    let record = situation.record
+    let hasData = situation.survey.home.siteState != .gone
+    if hasData, choices.snapshot == nil, record.discardsTarget(isRequested: choices.discardsTarget)
+    {
+      return true
+    }
+    // The flag is also accepted if the primary site is already active with its own data.
+    guard choices.discardsTarget, !hasData || record.place != .home || record.isRestorePending
+    else { return false }
+    throw Failure(
+      .refused,
+      Diagnostic(
+        "cannot resume the primary site with the data that it had before the failover",
+        reason: hasData
+          ? "a failback has begun to replace that data, or the cluster record does not show that it is intact"
+          : "its servers have no cluster data",
+        remedy: "omit --discard-target"))
   }
 
   /// Returns the data source for a failback from a fully restored EKS target, or nil for any other failover or
@@ -222,9 +247,9 @@ extension Failover {
         : "k3s is not responding in cluster \(cluster) at active site \(site)",
       reason: "a final snapshot cannot be saved",
       remedy: remedy
-        + "; or, to discard all changes of the last"
-        + " \(DurationText(seconds: max(0, Int(Date().timeIntervalSince1970) - newest.saved)).oneUnit()), add"
-        + " --snapshot \(newest.name)")
+        + "; or add --snapshot \(newest.name), which discards the changes to Kubernetes objects of the last"
+        + " \(DurationText(seconds: max(0, Int(Date().timeIntervalSince1970) - newest.saved)).oneUnit()),"
+        + " and possibly everything that was written to volumes at \(site)")
   }
 
   func lockHeldError(by run: RunIdentity) -> Diagnostic {
@@ -241,6 +266,14 @@ extension Failover {
       reason: "a drill would terminate instances that the cluster may need",
       remedy: record.resumeCommand.map { "finish the move first: \($0)" }
         ?? "fail back first: helix-infra failover back \(record.place)")
+  }
+
+  var keptInstancesError: Diagnostic {
+    Diagnostic(
+      "cannot run a drill: \(name) still has the instances of an earlier failover",
+      reason: "the drill would delete their disks, which may have data that is in no backup",
+      remedy: "save what you need, as described in docs/guides/disk-snapshots.md; then delete the"
+        + " instances and their data: \(target.deleteInstancesCommand)")
   }
 
   func noSnapshotError(_ site: SiteName) -> Diagnostic {

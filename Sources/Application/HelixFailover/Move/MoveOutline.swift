@@ -5,15 +5,19 @@ import HelixSpec
 /// The description of a failover or failback that the operator approves.
 package struct MoveOutline {
   /// The handling of the data in node-bound volumes.
-  package enum Volumes {
+  package enum Volumes: Equatable {
     /// The destination keeps its existing volume data.
     case kept
+    /// The primary site keeps its existing volume data, and the target's is discarded.
+    case discarded
     /// The data is left behind, because the target has no `restore` setting.
     case leftBehind
     /// The volumes are restored from a backup that the failover or failback takes.
     case finalBackup
     /// The volumes are restored from the named backup, or from the newest backup if the name is nil.
     case backup(String?)
+
+    package var keepsDestinationData: Bool { self == .kept || self == .discarded }
   }
 
   package let target: FailoverTarget
@@ -34,6 +38,41 @@ package struct MoveOutline {
     return name ?? coverage?.backup?.name
   }
 
+  /// Returns the time after which changes are lost; nil if the move saves the current data, or restores none.
+  package func recoveryPoint(_ coverage: VolumeCoverage?) -> RecoveryPoint? {
+    switch (origin, volumes) {
+    case (.snapshot(let snapshot), _): RecoveryPoint(snapshot, coverage, target.target)
+    case (_, .backup): RecoveryPoint(situation.record.snapshot, coverage, target.target)
+    default: nil
+    }
+  }
+
+  /// Whether the move completes a failover, and then backs up the volumes at the target.
+  package var takesFirstBackup: Bool {
+    destination != .home && target.target.restore != nil
+      && (volumes != .kept || situation.record.destination == destination)
+  }
+
+  var warnings: [Diagnostic] {
+    guard !volumes.keepsDestinationData else { return [] }
+    let backupWarnings = backup == nil ? [] : coverage?.backupWarnings ?? []
+    return (coverage?.warnings ?? []) + backupWarnings
+      + [unfinishedFailoverWarning].compactMap(\.self)
+  }
+
+  private var unfinishedFailoverWarning: Diagnostic? {
+    let record = situation.record
+    guard destination == .home, record.destination == record.place,
+      record.discardsTarget(isRequested: true)
+    else { return nil }
+    return Diagnostic(
+      "the failover to \(record.place) is incomplete, so the primary site may have newer data",
+      reason: "this failback replaces the primary site's data with that of \(record.place)",
+      remedy:
+        "to keep the primary site's data, and lose anything written at \(record.place), add --discard-target",
+      severity: .warning)
+  }
+
   /// The number of failover and drill snapshots kept in each directory after a failback.
   package static let snapshotRetention = SiteSnapshots.retainedSnapshotCount
 }
@@ -48,7 +87,7 @@ extension Failover {
     let origin = try origin(for: destination, situation, isPlanned: isPlanned)
     switch origin {
     case .snapshot(let snapshot), .volumes(_, let snapshot?): try snapshots.requireUsable(snapshot)
-    case .neverLeft, .ownData, .lastSnapshot, .volumes: break
+    case .neverLeft, .ownData, .beforeFailover, .lastSnapshot, .volumes: break
     }
     if destination != .home, origin != .ownData { try requireManifests() }
     let volumes = try volumes(at: destination, situation.record, origin)
@@ -65,10 +104,14 @@ extension Failover {
     at destination: SiteName, _ record: ClusterRecord, _ origin: ClusterRecord.Origin
   ) throws -> MoveOutline.Volumes {
     let continuesRestore = record.restore.map { $0.source != destination } ?? false
+    let resumesFailover =
+      destination != .home && record.place == destination && record.destination != nil
     let volumes: MoveOutline.Volumes =
       switch origin {
       case .neverLeft: .kept
-      case .ownData where !continuesRestore: .kept
+      case .beforeFailover: .discarded
+      case .ownData where !continuesRestore:
+        resumesFailover && target.target.restore == nil ? .leftBehind : .kept
       case .lastSnapshot where target.target.restore != nil: .finalBackup
       case .lastSnapshot: .leftBehind
       case .volumes(isFinal: true, _): .finalBackup

@@ -41,6 +41,24 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     package var source: SiteName?
   }
 
+  /// What is known about the data on a target's disks.
+  package enum Disks: String, Hashable, Sendable, Codable {
+    /// The target has not served since its disks were created.
+    case unused
+    /// The final backup at the target covers every claim.
+    case backedUp
+    /// The disks have data that no later backup can cover, because the cluster no longer uses it.
+    case stranded
+  }
+
+  /// The state of the data that a failover has left at the primary site.
+  package enum PrimaryData: String, Hashable, Sendable, Codable {
+    /// No failback has begun to overwrite it.
+    case intact
+    /// The operator has chosen to resume with it, and the active target is being stopped.
+    case selected
+  }
+
   /// The format version of this record.
   ///
   /// It is 2 only during a volume restore, so that older versions of helix-infra reject the record instead of skipping
@@ -67,6 +85,12 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   package var restore: Restore? {
     didSet { version = restore == nil ? 1 : Self.currentVersion }
   }
+  /// The state of each target's disks.
+  ///
+  /// Disks without an entry count as the only copy of their data, because a repair or an older version of helix-infra
+  /// drops the entries.
+  private var disks: [SiteName: Disks]?
+  package var primaryData: PrimaryData?
   /// The target that is running a drill, if any.
   package var drill: SiteName?
   /// The start time of each target's last successful drill, in seconds since 1970.
@@ -85,6 +109,26 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
 
   /// The inactive site where the cluster can resume without a restore, provided that the site still has its data.
   package var fallbackSite: SiteName? { isRestorePending ? restore?.source : former }
+
+  package subscript(disksOf target: SiteName) -> Disks? {
+    get { disks?[target] }
+    set {
+      var all = disks ?? [:]
+      all[target] = newValue
+      disks = all.isEmpty ? nil : all
+    }
+  }
+
+  /// Returns whether a target's disks may have data that was written by production workloads.
+  package func mayHaveServed(_ target: SiteName) -> Bool {
+    target != drill && self[disksOf: target] != .unused
+  }
+
+  /// The inactive targets whose machines a completed move has kept, because it could not snapshot their disks.
+  package var keptTargets: [SiteName] {
+    guard destination == nil else { return [] }
+    return (disks ?? [:]).filter { $0.value == .stranded && $0.key != place }.keys.sorted()
+  }
 
   /// Whether a drill is allowed.
   ///
@@ -114,6 +158,8 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     case neverLeft
     /// The data that the destination already has.
     case ownData
+    /// The data that the primary site had before the failover; all changes at the target are discarded.
+    case beforeFailover
     /// A final snapshot, which the run saves at the active site.
     case lastSnapshot
     case snapshot(Snapshot)
@@ -129,6 +175,11 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     case down
     /// The site has no cluster data: its machines were deleted, or are new.
     case gone
+  }
+
+  /// Returns whether a failback resumes the primary site with the data that it had before the failover.
+  package func discardsTarget(isRequested: Bool) -> Bool {
+    place != .home && (primaryData == .selected || isRequested && primaryData == .intact)
   }
 
   /// Returns the data source for a failback from a fully restored EKS target.
@@ -161,6 +212,11 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     let hasServed = newest.map { $0.saved > snapshot?.saved ?? 0 } ?? false
     if canFallBack, !hasServed { return .ownData }
     if stage == .moving, let snapshot { return .snapshot(snapshot) }
-    return [newest, snapshot].compactMap(\.self).max { $0.saved < $1.saved }.map(Origin.snapshot)
+    return (newerSnapshot(than: newest) ?? newest).map(Origin.snapshot)
+  }
+
+  /// Returns the snapshot that was last selected for a restore, if it is newer than `other`.
+  func newerSnapshot(than other: Snapshot?) -> Snapshot? {
+    snapshot.flatMap { $0.saved > other?.saved ?? .min ? $0 : nil }
   }
 }

@@ -32,10 +32,12 @@ package struct RecordEvidence: Hashable, Sendable {
 
   /// Returns the targets that have machines although the cluster record lists no move, drill or active cluster there.
   ///
-  /// A completed failover or failback deletes the machines of all inactive targets.
+  /// A completed failover or failback deletes the machines of all inactive targets, or records that it kept them.
   private func targetsWithUnexpectedMachines(by record: ClusterRecord) -> [SiteName] {
     guard record.destination == nil else { return [] }
-    return targetsWithMachines.filter { $0 != record.place && $0 != record.drill }
+    return targetsWithMachines.filter {
+      $0 != record.place && $0 != record.drill && !record.keptTargets.contains($0)
+    }
   }
 
   /// Returns the replacement for a faulty record, with `site` as the active site.

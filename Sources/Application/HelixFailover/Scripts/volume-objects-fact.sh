@@ -1,4 +1,4 @@
-# Prints rows of volumes, claims, workloads, pods, nodes, namespaces and Velero's objects; or `failed` and kubectl's error.
+# Prints rows of the objects that `ClusterObjects` parses; or `failed` and kubectl's error.
 
 # The JSONPath template that prints the rows.
 template=${template?}
@@ -11,7 +11,7 @@ list() {
 }
 
 types=nodes,namespaces,persistentvolumes,persistentvolumeclaims,deployments.apps,statefulsets.apps,daemonsets.apps
-types=$types,cronjobs.batch,jobs.batch,pods
+types=$types,cronjobs.batch,jobs.batch,pods,services
 velero=$(list get crd schedules.velero.io --ignore-not-found -o name) || { printf '%s\n' "$velero"; exit 1; }
 if [ -n "$velero" ]; then
   for type in schedules backupstoragelocations backups podvolumebackups restores podvolumerestores; do

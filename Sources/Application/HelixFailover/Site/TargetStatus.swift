@@ -76,7 +76,15 @@ package struct TargetStatus {
   private mutating func checkSnapshot(_ home: Site, _ record: ClusterRecord?, now: Int) throws {
     let snapshots = try SiteSnapshots(home)
     let site = record?.place ?? .home
-    guard let newest = try snapshots.newestPerSite([site]).first ?? record?.snapshot else {
+    let latest = try snapshots.newestPerSite([site]).first
+    let usable = try snapshots.newest(of: site)
+    // A failover skips the snapshots of another token, and so loses more data than their age suggests.
+    if let latest, latest.saved > usable?.saved ?? 0,
+      let problem = snapshots.restoreProblem(for: latest, .other)
+    {
+      problems.append(problem)
+    }
+    guard let newest = record?.newerSnapshot(than: usable) ?? usable ?? latest else {
       throw Diagnostic(
         "no snapshot is available for a failover", remedy: "save a snapshot: helix-infra etcd save",
         at: location)

@@ -1,6 +1,7 @@
 import HelixKubernetes
 import HelixModel
 import HelixPlan
+import HelixSpec
 
 /// The Kubernetes objects needed for a volume restore, read from one API server.
 struct ClusterObjects: Sendable {
@@ -13,9 +14,12 @@ struct ClusterObjects: Sendable {
   ///
   /// On k3s, these are the node-bound claims. On EKS, all claims are included.
   let volumes: [NodeVolume]
+  /// The type of storage of every bound claim.
+  let storage: ClusterVolumes
   /// All claims, except claims for ephemeral volumes.
   let claims: [ObjectName: Claim]
   let namespaces: [String]
+  let nodes: Set<String>
   let pausableObjects: [PausableObject]
   /// The nodes that have `failoverTaint`.
   let taintedNodes: [String]
@@ -71,7 +75,7 @@ struct ClusterObjects: Sendable {
 
   static func fact(through api: KubernetesAPI) -> Fact<ClusterObjects> {
     let template =
-      ObjectRow<PersistentVolume.Column>.template + ObjectRow<NodeVolume.ClaimColumn>.template
+      ClusterVolumes.template + ObjectRow<NodeVolume.ClaimColumn>.template
       + ObjectRow<PausableObject.Column>.template + ObjectRow<ClusterScopedObjectColumn>.template
       + ObjectRow<PodColumn>.template + VeleroObjects.template
     return Fact<ClusterObjects>(
@@ -93,6 +97,7 @@ struct ClusterObjects: Sendable {
           : "check the cluster: helix-infra status", at: .host(api.host, address: nil))
     }
     self.api = api
+    storage = try ClusterVolumes(output)
     let persistent = try ObjectRow<PersistentVolume.Column>.all(in: output).map(
       PersistentVolume.init)
     volumes = try NodeVolume.all(persistent.filter { $0.isNodeBound || api.isEKS }, in: output)
@@ -105,6 +110,7 @@ struct ClusterObjects: Sendable {
       PausableObject.init)
     let rows = try ObjectRow<ClusterScopedObjectColumn>.all(in: output)
     namespaces = rows.filter { $0.kind == "Namespace" }.map(\.name.name)
+    nodes = Set(rows.filter { $0.kind == "Node" }.map(\.name.name))
     taintedNodes = rows.filter { $0.words(.taints).contains(Self.failoverTaint) }.map(\.name.name)
     velero = try VeleroObjects(output)
     mounts = try ObjectRow<PodColumn>.all(in: output).filter { pod in
@@ -117,5 +123,18 @@ struct ClusterObjects: Sendable {
         )
       }
     }
+  }
+}
+
+extension ClusterObjects {
+  /// The bound claims that are not in `volumes`.
+  var otherVolumes: [ClusterVolumes.Entry] {
+    let listed = Set(volumes.map(\.claim))
+    return storage.entries.filter { !$0.volume.isReleased && !listed.contains($0.volume.claim) }
+  }
+
+  /// Returns the replicated and unknown claims, which a move backs up if possible, but never replaces.
+  func optionalClaims(for restore: AWSSpec.Restore) -> [ObjectName] {
+    otherVolumes.filter { $0.storage != .external }.map(\.volume.claim).filter(restore.includes)
   }
 }

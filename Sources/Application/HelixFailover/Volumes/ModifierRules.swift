@@ -35,6 +35,34 @@ extension ModifierRules {
     ]
   }
 
+  /// Returns the rule that replaces the required node affinity of the DaemonSet pods with a matching name.
+  ///
+  /// The controller pins each pod to its node, which belongs to the former site, and sets the label that is selected
+  /// here (kubernetes pkg/controller/daemon/util, `ReplaceDaemonSetPodNodeNameNodeAffinity` and `CreatePodTemplate`).
+  func daemonPodRule(
+    in namespace: String, matching pattern: String = ".", affinity: YAMLNode? = nil
+  )
+    -> ManifestValue
+  {
+    let required = affinity.map(ManifestValue.node) ?? .null
+    let patch: ManifestValue = [
+      "spec": [
+        "affinity": ["nodeAffinity": ["requiredDuringSchedulingIgnoredDuringExecution": required]]
+      ]
+    ]
+    let selector: ManifestValue = [
+      "matchExpressions": [["key": "pod-template-generation", "operator": "Exists"]]
+    ]
+    return [
+      "conditions": [
+        "groupResource": "pods", "namespaces": [.text(namespace)],
+        "resourceNameRegex": .text(pattern),
+        "labelSelector": selector,
+      ],
+      "mergePatches": [["patchData": .text(patch.json)]],
+    ]
+  }
+
   /// Escapes an object's name for a regular expression.
   func regexEscaped(_ name: String) -> String { name.replacing(".", with: "[.]") }
 

@@ -40,6 +40,8 @@ struct PausableObject: Sendable {
     case accessMode = ".spec.accessMode"
     case images = ".spec.template.spec.containers[*].image"
     case tolerations = ".spec.template.spec.tolerations"
+    case nodeAffinity =
+      ".spec.template.spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution"
     case claims = ".spec.template.spec.volumes[*].persistentVolumeClaim.claimName"
     case claimTemplates = ".spec.volumeClaimTemplates[*].metadata.name"
     case conditions = #".status.conditions[?(@.status=="True")].type"#
@@ -56,6 +58,8 @@ struct PausableObject: Sendable {
   let isFinished: Bool
   /// The keys of the NoSchedule taints that the pods tolerate; an empty key matches all.
   let toleratedKeys: [String]
+  /// The required node affinity of the pod template.
+  let nodeAffinity: YAMLNode?
   private let claims: [String]
   private let claimTemplates: [String]
   /// The changes to `spec` that pause and resume the object; nil if it is already paused or scaled to zero.
@@ -72,6 +76,7 @@ struct PausableObject: Sendable {
       kind == .job && row.words(.conditions).contains(where: ["Complete", "Failed"].contains)
     toleratedKeys = ((try? row.json(.tolerations))?.list ?? []).compactMap(\.mapping)
       .filter { $0["effect"]?.text ?? "NoSchedule" == "NoSchedule" }.map { $0["key"]?.text ?? "" }
+    nodeAffinity = try? row.json(.nodeAffinity)
     claims = row.words(.claims)
     claimTemplates = row.words(.claimTemplates)
     specs = Self.pauseAndResumeSpecs(kind, row)

@@ -1,3 +1,4 @@
+import HelixCluster
 import HelixModel
 import HelixPlan
 
@@ -6,6 +7,8 @@ import HelixPlan
 /// The file exists from the etcd restore until the volumes are restored. The cluster record also tracks the pending
 /// restore, but a record repair discards that information.
 enum RestoreMark: String, Sendable {
+  /// The etcd data is about to be replaced. Until then the volumes are intact, and afterwards the mark is `unpaused`.
+  case intended
   /// The workloads are not paused yet. The scheduler is disabled, and no other node has joined.
   case unpaused
   /// The workloads are not paused yet. The site has kept its etcd data on all servers, and the scheduler is enabled.
@@ -15,9 +18,17 @@ enum RestoreMark: String, Sendable {
 
   private static let path = "/var/lib/helix-infra/restore-pending"
 
+  /// Whether the volumes must be restored before workloads run.
+  var isPending: Bool { self != .intended }
+
+  private static func script(_ action: String) -> String {
+    renderScript(
+      PackageResources.restore_mark_sh, ["action": action, "file": path], using: [.dataDir])
+  }
+
   /// The fact that reads the mark; nil if there is none.
   static let fact = Fact<RestoreMark?>(
-    "failover-restore-mark", command: "[ ! -e \(path) ] || echo \"mark $(cat \(path))\"",
+    "failover-restore-mark", command: script("read"),
     parse: { (answer) throws(Diagnostic) in
       let lines = FactLines(answer.output)
       return lines.has("mark") ? lines["mark"].flatMap(RestoreMark.init) ?? .unpaused : nil
@@ -25,7 +36,8 @@ enum RestoreMark: String, Sendable {
 
   /// Returns the instruction that writes the marker file, or removes the file if `mark` is nil.
   static func updateInstruction(_ mark: RestoreMark?) -> Instruction {
-    mark.map { .write(FileWrite(path: path, content: TemplateText("\($0.rawValue)\n"))) }
+    guard mark != .intended else { return .run(titled: "mark the etcd data", script("intend")) }
+    return mark.map { .write(FileWrite(path: path, content: TemplateText("\($0.rawValue)\n"))) }
       ?? .run(script: "rm -f \(path)")
   }
 

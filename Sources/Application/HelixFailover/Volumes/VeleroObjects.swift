@@ -24,6 +24,14 @@ struct VeleroObjects: Sendable {
     let phase: String
     /// The start time in seconds since 1970; nil if it has not started.
     let started: Int?
+    /// The time at which Velero deletes the backup, in seconds since 1970.
+    let expiration: Int?
+
+    /// Whether Velero can restore the backup.
+    ///
+    /// Any logged error, even for an unrelated object, causes PartiallyFailed (pkg/controller/backup_controller.go).
+    var isRestorable: Bool { phase == "Completed" || isPartial }
+    var isPartial: Bool { phase == "PartiallyFailed" }
   }
 
   /// A PodVolumeBackup.
@@ -34,6 +42,7 @@ struct VeleroObjects: Sendable {
     let volume: String
     /// The volume's claim; nil if the volume is not backed by a PersistentVolumeClaim.
     let claim: ObjectName?
+    let claimUID: String
     let isCompleted: Bool
     /// Whether the volume contained any files.
     ///
@@ -64,7 +73,7 @@ struct VeleroObjects: Sendable {
   /// The Restores that helix-infra has created for the current failover, failback or drill.
   let restores: [Restore]
 
-  private enum Column: String, ObjectColumn {
+  enum Column: String, ObjectColumn {
     static let table = "velero"
     static let kinds = [
       "Schedule", "BackupStorageLocation", "Backup", "PodVolumeBackup", "Restore",
@@ -77,6 +86,7 @@ struct VeleroObjects: Sendable {
     case syncPeriod = ".spec.backupSyncPeriod"
     case schedule = #".metadata.labels.velero\.io/schedule-name"#
     case started = ".status.startTimestamp"
+    case expiration = ".status.expiration"
     case owner = ".metadata.ownerReferences[*].name"
     case podNamespace = ".spec.pod.namespace"
     case podName = ".spec.pod.name"
@@ -106,7 +116,8 @@ struct VeleroObjects: Sendable {
     backups = rows["Backup", default: []].map {
       Backup(
         name: $0.name, schedule: $0[.schedule], location: $0[.location], phase: $0[.phase],
-        started: UTCTimestamp.seconds($0[.started]))
+        started: UTCTimestamp.seconds($0[.started]),
+        expiration: UTCTimestamp.seconds($0[.expiration]))
     }
     // Read the backup name from the owner reference, because the label may be truncated (pkg/podvolume/backupper.go,
     // `newPodVolumeBackup`).
@@ -116,7 +127,8 @@ struct VeleroObjects: Sendable {
         pod: ObjectName(namespace: row[.podNamespace], name: row[.podName]), volume: row[.volume],
         claim: row[.claimName].isEmpty
           ? nil : ObjectName(namespace: row[.podNamespace], name: row[.claimName]),
-        isCompleted: row[.phase] == "Completed", hasFiles: !row[.snapshot].isEmpty,
+        claimUID: row[.claimUID], isCompleted: row[.phase] == "Completed",
+        hasFiles: !row[.snapshot].isEmpty,
         bytes: Int(row[.bytes]) ?? 0)
     }
     let completed = rows["PodVolumeRestore", default: []].filter { $0[.phase] == "Completed" }
@@ -166,16 +178,31 @@ struct VeleroObjects: Sendable {
     }
   }
 
-  /// Returns the completed backups of a schedule, the newest first.
-  func completedBackups(of schedule: ObjectName) -> [Backup] {
+  /// Returns the restorable backups of a schedule, the newest first.
+  func restorableBackups(of schedule: ObjectName) -> [Backup] {
     backups.filter {
       $0.name.namespace == schedule.namespace && $0.schedule == schedule.name
-        && $0.phase == "Completed"
+        && $0.isRestorable
     }.sorted { ($0.started ?? 0, $0.name) > ($1.started ?? 0, $1.name) }
   }
 
   /// Returns the completed PodVolumeBackup of a claim.
   func volumeBackup(of claim: ObjectName, in backup: ObjectName) -> VolumeBackup? {
     volumeBackups.first { $0.backup == backup && $0.claim == claim && $0.isCompleted }
+  }
+
+  /// The newest restorable backup with the files of each claim, from any schedule.
+  var newestBackupsByClaimUID: [String: Backup] {
+    let restorable = Dictionary(backups.filter(\.isRestorable).map { ($0.name, $0) }) { first, _ in
+      first
+    }
+    var newest: [String: Backup] = [:]
+    for saved in volumeBackups where saved.isCompleted && !saved.claimUID.isEmpty {
+      guard let backup = restorable[saved.backup] else { continue }
+      if backup.started ?? 0 >= newest[saved.claimUID]?.started ?? 0 {
+        newest[saved.claimUID] = backup
+      }
+    }
+    return newest
   }
 }

@@ -43,6 +43,21 @@ struct VeleroPhases {
         + waitInstructions(for: "Backup", name))
   }
 
+  /// The phase that waits until a running pod mounts each claim; nil if there are no claims.
+  var runningPodsPhase: PhaseChange? {
+    guard !volumes.isEmpty else { return nil }
+    let script = renderScript(
+      PackageResources.claims_mounted_sh,
+      ["claims": volumes.map { "\($0.claim)" }.joined(separator: " ")], using: [objects.api.kubectl]
+    )
+    return PhaseChange(
+      type: "backup", title: "wait for the pods of the volumes", host: objects.api.host,
+      reason: "Velero backs up only the volumes of running pods",
+      instructions: [
+        .wait(Wait("a running pod mounts every claim", script: script, timeout: 600, interval: 3))
+      ])
+  }
+
   /// Returns the phase that waits until Velero has imported the backups and can restore files.
   func readinessPhase(for backup: String?) throws(Diagnostic) -> PhaseChange {
     let known = objects.velero.backups.first {
@@ -110,7 +125,7 @@ struct VeleroPhases {
     }
     let restore = VeleroRestore(
       name: name, backup: ObjectName(namespace: namespace, name: backup), volumes: volumes,
-      velero: objects.velero)
+      velero: objects.velero, daemonSets: objects.pausableObjects.filter { $0.kind == .daemonSet })
     let creations =
       existingRestore(of: backup) == nil
       ? [

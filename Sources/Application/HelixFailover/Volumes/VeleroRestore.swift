@@ -22,6 +22,7 @@ struct VeleroRestore: ModifierRules {
   let backup: ObjectName
   let volumes: [NodeVolume]
   let velero: VeleroObjects
+  let daemonSets: [PausableObject]
 
   private var namespaces: [String] { volumes.map(\.claim.namespace).uniqued() }
 
@@ -49,9 +50,17 @@ struct VeleroRestore: ModifierRules {
     let wanted = volumes.compactMap { velero.volumeBackup(of: $0.claim, in: backup) }
       .filter(\.hasFiles)
     let pods = Dictionary(grouping: wanted, by: \.pod).sorted { $0.key < $1.key }
+    let affinities = pods.compactMap { pod, saved -> ManifestValue? in
+      let claims = saved.compactMap(\.claim)
+      guard let owner = daemonSets.first(where: { claims.contains(where: $0.mounts) }) else {
+        return nil
+      }
+      return daemonPodRule(
+        in: pod.namespace, matching: "^\(regexEscaped(pod.name))$", affinity: owner.nodeAffinity)
+    }
     let rules =
       namespaces.flatMap(rulesToSkipClaimsAndPods) + pods.map { restorePodRule(for: $0, $1) }
-    return configMap(ObjectName(namespace: backup.namespace, name: name), rules)
+    return configMap(ObjectName(namespace: backup.namespace, name: name), rules + affinities)
   }
 
   /// Returns the rules that keep Velero from creating claims and from running pods in a namespace.

@@ -2,7 +2,7 @@ import HelixKubernetes
 import HelixModel
 import HelixSpec
 
-/// The backup status of each node-bound volume in a cluster.
+/// The backup status of each bound claim in a cluster.
 package struct VolumeCoverage: Sendable {
   package enum Status: Sendable, Hashable {
     /// The selected Velero backup has the volume's files.
@@ -14,135 +14,98 @@ package struct VolumeCoverage: Sendable {
     case unconfigured
     /// The volume cannot be restored for this reason, so a restore is refused.
     case uncovered(String)
+    /// The volume is not bound to one node, so it is never replaced, although its data may be on the nodes' disks.
+    case notRestored
+    /// The data is outside the cluster, and the claim keeps referring to it.
+    case external
+
+    /// Whether the destination gets the claim without its data, or does not get the claim.
+    package var isLeftBehind: Bool { [.excluded, .unconfigured, .notRestored].contains(self) }
   }
 
   package struct Entry: Sendable {
     /// The claim, as `namespace/name`.
     package let claim: String
-    package let node: String?
+    /// The node that has the data, or else the type of storage.
+    package let location: String
     package let status: Status
+    /// The start time of the claim's newest Velero backup, in seconds since 1970.
+    package let newestBackup: Int?
   }
 
   package let entries: [Entry]
   /// The selected Velero backup, and its start time in seconds since 1970.
   package let backup: (name: String, started: Int?)?
+  /// Whether anything is restored from the backup.
+  let restoresBackup: Bool
+  /// Whether the backup has every claim whose data is deleted with the site's disks.
+  let coversEveryClaim: Bool
+  /// The reason why Velero cannot restore the backup, even if no volume needs it.
+  let backupProblem: Diagnostic?
   /// The reason why the volumes cannot be restored; nil if they can.
   let restoreProblem: Diagnostic?
+  /// The warnings about the selected backup.
+  let backupWarnings: [Diagnostic]
+  /// The warnings about the cluster and aws.yaml.
   let warnings: [Diagnostic]
 
-  /// Checks the volumes against the named backup, or against the newest completed backup if `wanted` is nil.
-  init(_ objects: ClusterObjects, _ target: AWSSpec.Target, backup wanted: String?) {
-    let check = CoverageCheck(objects: objects, target: target)
+  /// Checks the volumes against the named backup, or against the newest usable backup if `wanted` is nil.
+  ///
+  /// `isFailback` is true if the objects are those of the primary site, and it is the destination.
+  init(
+    _ objects: ClusterObjects, _ target: AWSSpec.Target, backup wanted: String?,
+    isFailback: Bool = false
+  ) {
+    let check = CoverageCheck(objects: objects, target: target, isFailback: isFailback)
     let selected = check.backup(named: wanted)
-    entries = objects.volumes.map {
-      Entry(
-        claim: "\($0.claim)", node: $0.volumes.first?.node,
-        status: check.status(of: $0, in: selected))
-    }
+    entries = check.entries(in: selected)
     backup = selected.map { ($0.name.name, $0.started) }
+    restoresBackup = target.platform == .eks || target.restore.map(objects.needsBackup) == true
+    coversEveryClaim = check.isEveryClaim(in: selected)
+    backupProblem = check.backupProblem(selected, wanted: wanted)
     restoreProblem = check.restoreProblem(selected, wanted: wanted)
+    backupWarnings = selected.map { check.warnings(about: $0, isNewest: wanted == nil) } ?? []
     // Check the node agent only for EC2 targets, because an EKS target has a separate Velero installation.
     var agent = target.platform == .ec2 ? objects.nodeAgentProblem(for: target) : nil
     agent?.severity = .warning
-    warnings = check.unknownWorkloadWarnings + [agent].compactMap(\.self)
-  }
-}
-
-/// The checks used to compute a `VolumeCoverage`.
-private struct CoverageCheck {
-  let objects: ClusterObjects
-  let target: AWSSpec.Target
-
-  private var schedule: ObjectName? { target.restore?.veleroSchedule }
-
-  func backup(named name: String?) -> VeleroObjects.Backup? {
-    guard let schedule else { return nil }
-    guard let name else { return objects.velero.completedBackups(of: schedule).first }
-    let wanted = ObjectName(namespace: schedule.namespace, name: name)
-    return objects.velero.backups.first { $0.name == wanted }
+    let unrestored = Self.notRestoredWarning(entries, target)
+    warnings = check.unknownWorkloadWarnings + [agent, unrestored].compactMap(\.self)
   }
 
-  func status(of volume: NodeVolume, in backup: VeleroObjects.Backup?) -> VolumeCoverage.Status {
-    guard let restore = target.restore else { return .unconfigured }
-    guard restore.includes(volume.claim) else { return .excluded }
-    guard volume.volumes.contains(where: \.isProvisioned) else {
-      return .uncovered("its volume was created manually, so a new claim would get none")
-    }
-    guard schedule != nil else { return .handledByCommand }
-    if let backup, objects.velero.volumeBackup(of: volume.claim, in: backup.name) != nil {
-      return .covered
-    }
-    // Velero skips hostPath volumes and volumes without a running pod. It logs a warning, but still completes the
-    // backup (pkg/podvolume/backupper.go, `BackupPodVolumes`).
-    if volume.volumes.contains(where: \.isHostPath) {
-      return .uncovered("Velero does not back up hostPath volumes")
-    }
-    return .uncovered(
-      backup == nil
-        ? "there is no backup" : "no completed PodVolumeBackup; Velero needs a running pod")
+  /// Returns whether a move loses data that an earlier list did not show; `approved` is nil if there was no list.
+  func hasLosses(missingFrom approved: VolumeCoverage?) -> Bool {
+    approved == nil && restoresBackup
+      || !claimsLeftBehind.isSubset(of: approved?.claimsLeftBehind ?? [])
   }
 
-  private func claimsNotCovered(by backup: VeleroObjects.Backup?) -> [String] {
-    objects.volumes.compactMap { volume in
-      guard case .uncovered(let reason) = status(of: volume, in: backup) else { return nil }
-      return "\(volume.claim) (\(reason))"
-    }
+  private var claimsLeftBehind: Set<String> {
+    Set(entries.filter(\.status.isLeftBehind).map(\.claim))
   }
 
-  func restoreProblem(_ backup: VeleroObjects.Backup?, wanted: String?) -> Diagnostic? {
-    guard let restore = target.restore, objects.needsBackup(for: restore)
+  /// Returns a warning if the backup is older than the target's `rpo`, which only the snapshot must meet.
+  func ageWarning(for target: AWSSpec.Target, now: Int) -> Diagnostic? {
+    guard restoresBackup, let started = backup?.started, let limit = target.recoveryPointObjective,
+      now - started > limit
     else { return nil }
-    if let schedule {
-      if let problem = objects.veleroProblem(in: schedule.namespace, for: .restore) {
-        return problem
-      }
-      guard backup?.phase == "Completed" else {
-        return unusableBackupError(backup, wanted, schedule)
-      }
-    }
-    let claims = claimsNotCovered(by: backup)
+    return Diagnostic(
+      "the backup of the volumes for \(target.name.value) is \(DurationText(seconds: now - started).oneUnit()) old",
+      reason:
+        "a failover would lose more than the rpo of \(DurationText(seconds: limit).oneUnit())",
+      remedy: "check the Velero schedule, or run it more often", at: target.name.location,
+      severity: .warning)
+  }
+
+  private static func notRestoredWarning(_ entries: [Entry], _ target: AWSSpec.Target)
+    -> Diagnostic?
+  {
+    let claims = entries.filter { $0.status == .notRestored }.map(\.claim)
     guard !claims.isEmpty else { return nil }
-    let complete = schedule.flatMap {
-      objects.velero.completedBackups(of: $0).first { claimsNotCovered(by: $0).isEmpty }
-    }
     return Diagnostic(
-      "not all volumes can be restored"
-        + (backup.map { " from backup \($0.name.name)" } ?? ""),
-      reason: claims.joined(separator: "; "),
-      remedy: "fix the cause; see docs/guides/volumes.md"
-        + (complete.map { "; or select the newest complete backup with --backup \($0.name.name)" }
-          ?? "")
-        + "; or, to continue without their data, list the claims under restore.exclude",
-      at: target.name.location)
-  }
-
-  private func unusableBackupError(
-    _ backup: VeleroObjects.Backup?, _ wanted: String?, _ schedule: ObjectName
-  ) -> Diagnostic {
-    let summary =
-      switch (backup, wanted) {
-      case (let backup?, _):
-        "Velero backup \(backup.name.name) has the phase \"\(backup.phase)\", not Completed"
-      case (nil, let wanted?): "Velero backup \"\(wanted)\" does not exist"
-      case (nil, nil): "Velero schedule \(schedule) has no completed backup"
-      }
-    return Diagnostic(
-      summary, reason: "the volumes are restored from a completed backup",
-      remedy: "check the backups: velero backup get --namespace \(shellQuoted(schedule.namespace))",
-      at: target.name.location)
-  }
-
-  var unknownWorkloadWarnings: [Diagnostic] {
-    let known = objects.pausableObjects.filter {
-      [.deployment, .statefulSet, .daemonSet].contains($0.kind)
-    }
-    .map { "\($0.name)" }
-    return (target.restore?.pausedWorkloads ?? []).filter { !known.contains($0) }.map {
-      Diagnostic(
-        "the workload \"\($0)\" under restore.pause does not exist",
-        remedy: suggestion(for: $0, among: known) ?? "remove it from aws.yaml",
-        at: target.name.location, severity: .warning)
-    }
+      "the data of \(claims.joined(separator: ", ")) does not move to or from \(target.name.value)",
+      reason:
+        "it may be on the nodes' disks, and only volumes that are bound to one node are restored",
+      remedy: "restore it yourself after each move, or list the claims under restore.exclude;"
+        + " see docs/guides/volumes.md", at: target.name.location, severity: .warning)
   }
 }
 

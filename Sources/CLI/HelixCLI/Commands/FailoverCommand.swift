@@ -29,7 +29,7 @@ struct FailoverStatusCommand: AsyncParsableCommand {
     discussion: """
       Checks the cluster record, the AWS credentials, the CloudFormation stack, the secrets of \
       the cluster, the token of the newest snapshot, the SSH key in authorized-keys, the k3s \
-      download source, and the backup of each node-bound volume. Starts no instances, and lists \
+      download source, and the backup of each volume. Starts no instances, and lists \
       what only a drill can verify. Exits with 1 if a target is not ready.
 
       Examples:
@@ -203,8 +203,8 @@ struct FailoverBackCommand: AsyncParsableCommand {
     commandName: "back", abstract: "Fail back from a target to the primary site.",
     discussion: """
       Saves a final backup and snapshot on the target, stops its instances, restores both on the \
-      hosts in the inventory, switches traffic to the primary site, and deletes the target's \
-      instances. If the cluster has not started at the target, or its volumes are not restored \
+      hosts in the inventory, switches traffic to the primary site, snapshots the target's disks, \
+      and deletes its instances. If the cluster has not started at the target, or its volumes are not restored \
       yet, the primary site resumes with its own data instead.
 
       From an eks target, only the volumes return; the primary site resumes with its own etcd. \
@@ -222,14 +222,28 @@ struct FailoverBackCommand: AsyncParsableCommand {
   @Argument(help: "Name of the target in aws.yaml where the cluster is running.")
   var name: String
 
+  @Flag(
+    help: """
+      Resume the primary site with the data that it had before the failover. Everything written at \
+      the target is discarded.
+      """)
+  var discardTarget = false
+
   @OptionGroup var failover: FailoverOptions
   @OptionGroup var options: ApplyOptions
 
-  func validate() throws { try options.rejectFilters("failover back") }
+  func validate() throws {
+    try options.rejectFilters("failover back")
+    guard !discardTarget || failover.snapshot == nil && failover.backup == nil else {
+      throw ValidationError("--discard-target restores nothing, so omit --snapshot and --backup")
+    }
+  }
 
   func run() async throws {
     try await options.withInterface { ui in
-      try await Failover.of(SiteName(name), failover.choices, options.settings(), ui).move(
+      var choices = failover.choices
+      choices.discardsTarget = discardTarget
+      try await Failover.of(SiteName(name), choices, options.settings(), ui).move(
         to: .home, isPlanned: false)
     }
   }

@@ -14,17 +14,26 @@ extension FailoverText {
     guard move.origin != .neverLeft else {
       let siteName = situation.record.place
       return numberedList(
-        strays + ["keep \(siteName) as the active site, and delete the instances at other sites"])
+        strays + ["keep \(siteName) as the active site"] + deletionSteps(move))
     }
     let steps = numberedList(strays + dataSteps(move) + finalSteps(move))
     if case .kept = move.volumes { return steps }
-    return steps + (situation.record.isRestorePending ? "" : volumes(move.coverage))
+    let list = move.volumes == .discarded ? discardedVolumes(move.coverage) : volumes(move.coverage)
+    let loss = move.recoveryPoint(move.coverage).map(dataLoss) ?? ""
+    return steps + (situation.record.isRestorePending ? "" : list) + loss
   }
 
   /// Returns the steps that start the cluster and restore its data at the destination.
   private func dataSteps(_ move: MoveOutline) -> [String?] {
     let (spec, destination, situation) = (move.target.target, move.destination, move.situation)
     let siteName = situation.record.place
+    guard move.origin != .beforeFailover else {
+      return [
+        stopStep(move),
+        "resume the primary site with the data that it had before the failover; everything written at"
+          + " \(siteName) is discarded",
+      ]
+    }
     var steps: [String?] = []
     if spec.platform == .eks { return eksSteps(move) + [exclusionStep(move)] }
     if destination != .home {
@@ -38,7 +47,7 @@ extension FailoverText {
       )
     }
     switch move.origin {
-    case .neverLeft, .ownData, .volumes:
+    case .neverLeft, .ownData, .beforeFailover, .volumes:
       steps.append("resume the cluster at \(destination) with that site's existing data")
     case .lastSnapshot:
       steps.append("save a final snapshot at \(siteName); data written after it will be lost")
@@ -48,10 +57,10 @@ extension FailoverText {
       )
     }
     if move.origin != .ownData {
-      if siteName != destination { steps.append(stopStep(situation)) }
+      if siteName != destination { steps.append(stopStep(move)) }
       steps.append("restore the snapshot at \(destination)")
     }
-    return steps + [volumeStep(move), exclusionStep(move)]
+    return steps + [secondApprovalStep(move), volumeStep(move), exclusionStep(move)]
   }
 
   /// Returns the steps that move workloads and their data to or from an EKS target.
@@ -66,9 +75,9 @@ extension FailoverText {
     ]
     let backup: String
     switch move.volumes {
-    case .kept, .leftBehind:
+    case .kept, .discarded, .leftBehind:
       return steps + [
-        situation.record.place == move.destination ? nil : stopStep(situation),
+        situation.record.place == move.destination ? nil : stopStep(move),
         "resume the cluster at \(move.destination) with that site's existing data",
       ]
     case .finalBackup:
@@ -81,7 +90,8 @@ extension FailoverText {
         (chosen.map { "backup \(printable($0))" } ?? "the newest backup")
         + "; data written after it will be lost"
     }
-    if situation.record.place != move.destination { steps.append(stopStep(situation)) }
+    steps.append(secondApprovalStep(move))
+    if situation.record.place != move.destination { steps.append(stopStep(move)) }
     guard isHome else {
       return steps + [
         autoscalingStep(spec),
@@ -93,7 +103,7 @@ extension FailoverText {
     case .snapshot(let snapshot), .volumes(_, let snapshot?):
       etcd =
         "restore snapshot \(snapshot.name) at the primary site, without the volumes of other namespaces"
-    case .neverLeft, .ownData, .lastSnapshot, .volumes: break
+    case .neverLeft, .ownData, .beforeFailover, .lastSnapshot, .volumes: break
     }
     return steps + [
       "\(etcd); objects that were created or changed at \(name) do not return",
@@ -130,14 +140,19 @@ extension FailoverText {
     spec.checks.isEmpty ? nil : "wait for \(counted(spec.checks.count, "health check")) to pass"
   }
 
+  private func secondApprovalStep(_ move: MoveOutline) -> String? {
+    guard move.coverage == nil, !move.volumes.keepsDestinationData else { return nil }
+    return "list the volumes and backups at \(move.destination), and ask again if data is lost"
+  }
+
   private func volumeStep(_ move: MoveOutline) -> String? {
     let restore = "pause workloads, replace the node-bound volumes at \(move.destination) with"
     return switch move.volumes {
-    case .kept: nil
+    case .kept, .discarded: nil
     case .leftBehind:
-      move.coverage?.entries.isEmpty == true
+      move.coverage?.entries.contains(where: \.status.isLeftBehind) == false
         ? nil
-        : "leave the data of node-bound volumes behind: aws.yaml does not set restore for"
+        : "leave the data of the volumes behind: aws.yaml does not set restore for"
           + " \(move.target.target.name.value)"
     case .finalBackup: "\(restore) the final backup"
     case .backup(let name):
@@ -156,7 +171,7 @@ extension FailoverText {
   }
 
   private func finalSteps(_ move: MoveOutline) -> [String?] {
-    let (spec, survey) = (move.target.target, move.situation.survey)
+    let spec = move.target.target
     let isHome = move.destination == .home
     var steps: [String?] = []
     if !move.pools.isEmpty {
@@ -172,20 +187,34 @@ extension FailoverText {
     steps += move.targetsNeedingDNSReset.map { "point the DNS record of \($0) at the primary site" }
     if spec.platform == .ec2, !isHome { steps.append(autoscalingStep(spec)) }
     steps += [healthCheckStep(of: spec), trafficStep(of: spec, at: move.destination)]
-    for other in survey.evidence.targetsWithMachines where other != move.destination {
-      steps.append(
-        survey.isEKS(other)
-          ? "delete the restored namespaces at \(other) with their volumes, and its nodes"
-          : "delete the instances of \(other), including the volumes on their disks")
+    steps += deletionSteps(move)
+    guard isHome else {
+      return steps + [move.takesFirstBackup ? "take a backup at \(move.destination)" : nil]
     }
-    for other in survey.machineListingFailures where other.name != move.destination {
-      steps.append("delete any instances of \(other.name) (they could not be listed)")
-    }
-    guard isHome else { return steps }
     return steps + [
       "save a snapshot, and keep only the newest \(MoveOutline.snapshotRetention) snapshots of"
         + " each target, of drills and of moves"
     ]
+  }
+
+  /// Returns the steps that delete the machines and disks of the other targets.
+  private func deletionSteps(_ move: MoveOutline) -> [String?] {
+    let (survey, record) = (move.situation.survey, move.situation.record)
+    let unlisted = survey.machineListingFailures.map(\.name)
+    return (survey.evidence.targetsWithMachines + unlisted).filter { $0 != move.destination }.map {
+      other in
+      let deletion =
+        if unlisted.contains(other) {
+          "delete any instances of \(other) (they could not be listed)"
+        } else if survey.isEKS(other) {
+          "delete the restored namespaces at \(other) with their volumes, and its nodes"
+        } else {
+          "delete the instances of \(other), including the volumes on their disks"
+        }
+      guard record.mayHaveServed(other) else { return deletion }
+      return "snapshot the disks, then \(deletion); if AWS denies the snapshots, keep the disks"
+        + " unless the final backup has every claim"
+    }
   }
 
   private func originAndAge(
@@ -200,9 +229,13 @@ extension FailoverText {
       "saved at \(snapshot.from) \(DurationText(seconds: age(of: snapshot)).oneUnit()) ago\(others.joined())"
   }
 
-  private func stopStep(_ situation: FailoverSituation) -> String {
+  private func stopStep(_ move: MoveOutline) -> String {
+    let situation = move.situation
     guard situation.record.place == .home else {
-      return "stop the instances of \(situation.record.place)"
+      let place = situation.record.place
+      let mayBeElastic = place != move.target.target.site || move.target.target.autoscale != nil
+      return "stop the instances of \(place)"
+        + (mayBeElastic ? ", and delete any elastic nodes with their disks" : "")
     }
     let unreachable = situation.survey.home.nodes.filter { $0.unreachable != nil }.map(\.name)
     guard unreachable.count < situation.survey.home.nodes.count else {

@@ -2,22 +2,53 @@ import HelixApp
 import HelixFailover
 import HelixModel
 
-/// The lists of node-bound volumes.
+/// The lists of volumes, and the age of their data.
 extension FailoverText {
-  /// Returns a summary, followed by one line per volume.
+  /// Returns a summary, followed by one line per claim.
   func volumeLines(_ coverage: VolumeCoverage?) -> [String] {
-    guard let coverage else { return ["cannot be listed, because the cluster is not responding"] }
-    guard !coverage.entries.isEmpty else { return ["none is bound to a node"] }
+    guard let coverage else { return ["unknown, because the cluster is not responding"] }
     let backup = coverage.backup.map { name, started in
-      "; backup \(name)"
-        + (started.map { ", \(DurationText(seconds: max(0, now - $0)).oneUnit()) old" } ?? "")
+      "; backup \(name)" + (started.map { ", \(duration(since: $0)) old" } ?? "")
     }
-    let rows = coverage.entries.map { [$0.claim, $0.node ?? "-", describe($0.status)] }
-    return ["\(coverage.entries.count) bound to nodes\(backup ?? "")"] + tableLines(rows)
+    let rows = coverage.entries.map {
+      [
+        $0.claim, $0.location,
+        describe($0.status) + ($0.status.isLeftBehind ? newestBackup(of: $0) : ""),
+      ]
+    }
+    return [counted(rows.count, "bound claim") + (backup ?? "")] + tableLines(rows)
   }
 
   func volumes(_ coverage: VolumeCoverage?) -> String {
     labelled(section("volumes", volumeLines(coverage)))
+  }
+
+  /// Lists the claims of a target whose changes are discarded.
+  func discardedVolumes(_ coverage: VolumeCoverage?) -> String {
+    guard let coverage else { return volumes(nil) }
+    let rows = coverage.entries.filter { $0.status != .external }.map {
+      [$0.claim, $0.location, "its changes are discarded" + newestBackup(of: $0)]
+    }
+    return labelled(section("volumes", tableLines(rows)))
+  }
+
+  func dataLoss(_ point: RecoveryPoint) -> String {
+    labelled([("data loss", "the restored data is \(age(of: point))")])
+  }
+
+  func age(of point: RecoveryPoint) -> String {
+    guard let time = point.time else { return "as old as the backup, whose age is unknown" }
+    return point.isBackupAgeUnknown
+      ? "at least \(duration(since: time)) old; the age of the volumes' backup is unknown"
+      : "\(duration(since: time)) old"
+  }
+
+  private func duration(since time: Int) -> String {
+    DurationText(seconds: max(0, now - time)).oneUnit()
+  }
+
+  private func newestBackup(of entry: VolumeCoverage.Entry) -> String {
+    entry.newestBackup.map { "; newest backup \(duration(since: $0)) ago" } ?? "; no known backup"
   }
 
   private func describe(_ status: VolumeCoverage.Status) -> String {
@@ -27,6 +58,8 @@ extension FailoverText {
     case .excluded: "excluded; its data will not move"
     case .unconfigured: "no restore is configured; its data will not move"
     case .uncovered(let reason): "not in the backup: \(reason)"
+    case .notRestored: "not restored; its data will not move"
+    case .external: "outside the cluster; the destination must be able to reach it"
     }
   }
 

@@ -49,10 +49,10 @@ struct FailoverText {
   }
 
   func drill(
-    of target: SiteName, _ phases: [(title: String, seconds: Int)], dataAge: Int
+    of target: SiteName, _ phases: [(title: String, seconds: Int)], _ point: RecoveryPoint
   ) -> String {
     summary(
-      "A failover to \(target) would have taken this long, with data \(DurationText(seconds: dataAge).oneUnit()) old.",
+      "A failover to \(target) would have taken this long, with data \(age(of: point)).",
       phases)
   }
 
@@ -173,6 +173,7 @@ extension FailoverText {
       PlanText(style: style, detail: .changes).render(plan, hostCount: 0) + "\n"
     case .moveOutline(let move): outline(move)
     case .volumes(let coverage): volumes(coverage)
+    case .dataLoss(let point): dataLoss(point)
     case .keptVolumes(let volumes): keptVolumes(volumes)
     case .recordHeld(let run): lockHolderLine(run)
     case .serviceOutline(let target, let command, let site):
@@ -198,7 +199,7 @@ extension FailoverText {
     case .moveStopped(let command): "The move is incomplete. To resume it, run: \(command)\n"
     case .drillSnapshot(let restored): snapshot(restored)
     case .drilled(let target, let restored, let phases):
-      drill(of: target, phases, dataAge: age(of: restored))
+      drill(of: target, phases, restored)
     case .drillStopped(let target, let status, let isCleanedUp):
       drillStoppedMessage(at: target, status, isCleanedUp: isCleanedUp)
     case .connected(let cluster, let site, let hostsFile, let kubeconfig):

@@ -12,7 +12,7 @@ package struct ClusterVolumes: Sendable, Hashable {
     let backupAge: Int?
 
     /// The node that is known to have the only copy of the data.
-    var node: String? { if case .nodeLocal(let node) = storage { node } else { nil } }
+    package var node: String? { if case .nodeLocal(let node) = storage { node } else { nil } }
 
     /// The claim, or the retained volume if the claim has been deleted.
     package var title: String {
@@ -41,7 +41,8 @@ package struct ClusterVolumes: Sendable, Hashable {
       FactLines(answer.output).has("answered") ? try? ClusterVolumes(answer.output) : nil
     }, summary: { $0?.summary ?? "unknown" })
 
-  static var template: String {
+  /// The JSONPath template for a list of volumes, claims, nodes and Services.
+  package static var template: String {
     ObjectRow<PersistentVolume.Column>.template + ObjectRow<ClaimOwners.Column>.template
       + ObjectRow<ClusterEndpoints.Column>.template
   }

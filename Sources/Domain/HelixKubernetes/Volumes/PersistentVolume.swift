@@ -5,7 +5,7 @@ package struct PersistentVolume: Sendable, Hashable {
   package let name: String
   /// The claim that the volume is or was bound to.
   package let claim: ObjectName
-  let claimUID: String
+  package let claimUID: String
   /// Whether the claim has been deleted.
   package let isReleased: Bool
   package let reclaimPolicy: String
@@ -17,10 +17,12 @@ package struct PersistentVolume: Sendable, Hashable {
   package let path: String?
   package let isNodeBound: Bool
   package let isHostPath: Bool
+  /// The provisioner that created the volume; empty for a manually created volume.
+  package let provisioner: String
   /// Whether the volume was dynamically provisioned.
   ///
   /// If so, a replacement claim gets a new volume automatically.
-  package let isProvisioned: Bool
+  package var isProvisioned: Bool { !provisioner.isEmpty }
   /// The manifest of the claim that a failover has replaced, from the annotation `helix.infra/claim`.
   package let replacedClaim: String?
   /// The CSI driver; nil for a volume type that is built into Kubernetes.
@@ -64,7 +66,7 @@ package struct PersistentVolume: Sendable, Hashable {
     // (rancher/local-path-provisioner provisioner.go).
     isNodeBound = node != nil || !row[.localPath].isEmpty
     isHostPath = !row[.hostPath].isEmpty
-    isProvisioned = !row[.provisioner].isEmpty
+    provisioner = row[.provisioner]
     replacedClaim = firstValue(.replacedClaim)
     driver = firstValue(.driver)
     nfsServer = firstValue(row[.driver] == "nfs.csi.k8s.io" ? .driverServer : .nfsServer)

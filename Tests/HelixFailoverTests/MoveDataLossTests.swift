@@ -1,0 +1,109 @@
+@testable import HelixFailover
+import Testing
+
+@Suite("the data that a move leaves on disks")
+struct MoveDataLossTests {
+  private func newSimulation(
+    _ claims: Set<MoveSimulation.Claim> = [.local], isDenied: Bool = false, eks: SiteName? = nil
+  ) async -> MoveSimulation {
+    let simulation = MoveSimulation(
+      seed: 1, restoresVolumes: true, eks: eks, claims: claims, deniesDiskSnapshots: isDenied)
+    await simulation.disableFaults()
+    return simulation
+  }
+
+  private func interrupt(
+    _ simulation: MoveSimulation, at step: String, _ command: () async throws -> Void
+  ) async {
+    await simulation.disableFaults(failing: step)
+    await #expect(throws: MoveSimulation.Refusal.self) { try await command() }
+    await simulation.disableFaults()
+  }
+
+  @Test("snapshots disks that have served, but not those of a drill or a failed restore")
+  func snapshotsServedDisks() async throws {
+    let simulation = await newSimulation([.local, .excluded])
+    await simulation.save(at: .home)
+    try await simulation.drill(at: "b")
+    await interrupt(simulation, at: "restore volumes at b") { try await simulation.move(to: "b") }
+    for site in [SiteName.home, "a", .home] { try await simulation.move(to: site) }
+    #expect(await simulation.diskSnapshots == ["a"])
+    #expect(await simulation.evidence.targetsWithMachines == [])
+    #expect(await simulation.problems == [])
+  }
+
+  @Test(
+    "if snapshots are denied, deletes the disks only if the final backup has every claim",
+    arguments: [MoveSimulation.Claim.replicated, .excluded])
+  func deniedSnapshots(claim: MoveSimulation.Claim) async throws {
+    let simulation = await newSimulation([.local, claim], isDenied: true)
+    let kept: [SiteName] = claim == .excluded ? ["a"] : []
+    for site in ["a", SiteName.home] { try await simulation.move(to: site) }
+    #expect(await simulation.record?.keptTargets == kept)
+    // Kept disks survive a drill elsewhere, and do not block the next failover.
+    try await simulation.drill(at: "b")
+    #expect(await simulation.record?.passedDrills?["b"] != nil)
+    #expect(await simulation.evidence.targetsWithMachines == kept)
+    try await simulation.move(to: "a")
+    #expect(await simulation.servingSites == ["a"])
+    #expect(await simulation.problems == [])
+  }
+
+  @Test("the simulation detects the deletion of a volume's only copy")
+  func detectsLoss() async throws {
+    let simulation = await newSimulation([.local, .excluded], isDenied: true)
+    for site in ["a", SiteName.home] { try await simulation.move(to: site) }
+    await simulation.terminate("a", activeSite: .home)
+    #expect(
+      await simulation.problems == ["the only copy of a volume is deleted with the disks of a"])
+  }
+
+  @Test(
+    "--discard-target keeps the primary site's volumes, also if it is resumed without the flag",
+    arguments: [nil, "a"] as [SiteName?])
+  func discardTarget(eks: SiteName?) async throws {
+    let simulation = await newSimulation(eks: eks)
+    await interrupt(simulation, at: "switch traffic to a") { try await simulation.move(to: "a") }
+    await interrupt(simulation, at: "stop a") {
+      try await simulation.move(to: .home, discardsTarget: true)
+    }
+    try await simulation.move(to: .home)
+    #expect(await simulation.trace.allSatisfy { !$0.contains("replace claims at home") })
+    #expect(await simulation.servingSites == [SiteName.home])
+    #expect(await simulation.diskSnapshots == ["a"])
+    #expect(await simulation.problems == [])
+  }
+
+  @Test("forgets --discard-target if the target keeps serving, and refuses it after an overwrite")
+  func discardIsNotRemembered() async throws {
+    let simulation = await newSimulation()
+    try await simulation.move(to: "a")
+    await interrupt(simulation, at: "prepare home") {
+      try await simulation.move(to: .home, discardsTarget: true)
+    }
+    #expect(await simulation.record?.discardsTarget(isRequested: false) == false)
+    await interrupt(simulation, at: "pause home") { try await simulation.move(to: .home) }
+    try await simulation.move(to: "a")
+    #expect(await simulation.record?.discardsTarget(isRequested: true) == false)
+  }
+
+  @Test("keeps the volumes if --snapshot at the active site is interrupted before etcd is replaced")
+  func interruptedSnapshot() async throws {
+    let simulation = await newSimulation()
+    try await simulation.move(to: "a")
+    let snapshot = await simulation.save(at: "a")
+    await interrupt(simulation, at: "restore \(snapshot.name) at a") {
+      try await simulation.move(to: "a", snapshot: snapshot)
+    }
+    try await simulation.move(to: "a")
+    #expect(await simulation.trace.count { $0.contains("replace claims at a") } == 1)
+    #expect(await simulation.problems == [])
+  }
+
+  @Test("keeps the primary site running if the backup for EKS is not approved")
+  func declinedBackup() async {
+    let simulation = await newSimulation(eks: "a")
+    await interrupt(simulation, at: "approve the loss at a") { try await simulation.move(to: "a") }
+    #expect(await simulation.servingSites == [SiteName.home])
+  }
+}

@@ -1,0 +1,177 @@
+@testable import HelixFailover
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("the claims that a move restores or leaves behind")
+struct VolumeCoverageTests {
+  private static let day = 86_400
+
+  private func row<Column: ObjectColumn>(_ kind: String, _ name: String, _ cells: [Column: String])
+    -> String
+  {
+    (["\(Column.table):\(kind)", name.replacing("/", with: "\t")]
+      + Column.allCases.map { cells[$0] ?? "" })
+      .joined(separator: "\t")
+  }
+
+  private func claim(
+    _ name: String, on node: String? = nil, _ fields: [PersistentVolume.Column: String] = [:]
+  ) -> String {
+    let all = fields.merging([.provisioner: "rancher.io/local-path"]) { given, _ in given }
+    let cells: [NodeVolume.ClaimColumn: String] = [.volume: "pv-\(name)"]
+    return ListedVolume("shop/\(name)", on: node, all).lines + "\n"
+      + row("PersistentVolumeClaim", "shop/\(name)", cells)
+  }
+
+  /// Returns the rows of a backup named `dayN`, which started N days after the epoch.
+  private func backup(day: Int, _ phase: String = "Completed", _ claims: [String]) -> String {
+    let cells: [VeleroObjects.Column: String] = [
+      .phase: phase, .schedule: "daily", .started: "1970-01-0\(day + 1)T00:00:00Z",
+      .expiration: "1970-01-20T00:00:00Z",
+    ]
+    let volumes = claims.map { name in
+      let cells: [VeleroObjects.Column: String] = [
+        .phase: "Completed", .owner: "day\(day)", .podNamespace: "shop", .claimName: name,
+        .claimUID: "shop/\(name)",
+      ]
+      return row("PodVolumeBackup", "velero/\(name)", cells)
+    }
+    return ([row("Backup", "velero/day\(day)", cells)] + volumes).joined(separator: "\n")
+  }
+
+  private func list(_ rows: [String], atEKS: Bool = false) throws -> ClusterObjects {
+    let api = atEKS ? KubernetesAPI(kubeconfig: "eks") : KubernetesAPI(server: "master-1")
+    let output = (rows + ["cluster:Node\t\tworker-1\t"]).joined(separator: "\n")
+    return try ClusterObjects.fact(through: api).parse(FactAnswer(status: 0, output: output))
+  }
+
+  private let restore = AWSSpec.Restore(.velero(schedule: "daily", namespace: "velero"))
+  private var ec2: AWSSpec.Target { VolumeCluster.target(restore) }
+
+  private var eks: AWSSpec.Target {
+    var target = ec2
+    target.platform = .eks
+    target.restore?.namespaces = ["shop"]
+    return target
+  }
+
+  private var mixedClaims: [String] {
+    [
+      claim("db", on: "worker-1"), claim("longhorn", [.driver: "driver.longhorn.io"]),
+      claim("nas", [.nfsServer: "192.0.2.1"]), claim("other", [.driver: "example.org"]),
+    ]
+  }
+
+  @Test("lists replicated and unknown claims, but neither replaces them nor refuses the move")
+  func replicatedClaims() throws {
+    let objects = try list(
+      mixedClaims + [backup(day: 1, ["db", "longhorn"]), backup(day: 2, ["db"])])
+    let coverage = VolumeCoverage(objects, ec2, backup: nil)
+    #expect(coverage.entries.map(\.status) == [.covered, .notRestored, .external, .notRestored])
+    #expect(coverage.entries.map(\.newestBackup) == [172_800, 86_400, nil, nil])
+    #expect(coverage.restoreProblem == nil)
+    #expect(
+      coverage.warnings.first?.summary.contains("shop/longhorn, shop/other does not move") == true)
+    #expect(objects.claimReplacement(for: restore).fields.map(\.name) == ["shop/db"])
+    #expect(objects.optionalClaims(for: restore).map(\.name) == ["longhorn", "other"])
+  }
+
+  @Test("a backup covers a site only if it has every claim that may have data on the site's disks")
+  func everyClaim() throws {
+    let all = ["db", "longhorn", "other"]
+    let backups = [
+      backup(day: 1, all), backup(day: 2, ["db", "longhorn"]), backup(day: 3, "Failed", all),
+    ]
+    let objects = try list(mixedClaims + backups + [claim("left", on: "former-node")])
+    let covers = ["day1", "day2", "day3"].map {
+      VolumeCoverage(objects, ec2, backup: $0).coversEveryClaim
+    }
+    #expect(covers == [true, false, false])
+    #expect(!VolumeCoverage(objects, VolumeCluster.target(nil), backup: nil).coversEveryClaim)
+    let ebs = try list(
+      [claim("db", [.driver: "ebs.csi.aws.com"]), backup(day: 1, [])], atEKS: true)
+    #expect(!VolumeCoverage(ebs, eks, backup: "day1").coversEveryClaim)
+  }
+
+  @Test(
+    "selects a partially failed backup only if it has every claim, and warns",
+    arguments: [false, true])
+  func partialBackup(atEKS: Bool) throws {
+    let backups = [
+      backup(day: 1, ["db"]), backup(day: 2, "PartiallyFailed", ["db"]),
+      backup(day: 3, "PartiallyFailed", []),
+    ]
+    let objects = try list(backups + (atEKS ? [] : mixedClaims), atEKS: atEKS)
+    let coverage = VolumeCoverage(objects, atEKS ? eks : ec2, backup: nil)
+    #expect(coverage.backup?.name == "day2" && coverage.restoreProblem == nil)
+    #expect(
+      coverage.backupWarnings.map(\.summary) == [
+        "Velero backup day3 is partially failed, so the older day2 is used",
+        "Velero backup day2 is partially failed",
+      ])
+  }
+
+  @Test("states the older of the snapshot and the backup, and warns if the backup exceeds rpo")
+  func recoveryPoint() throws {
+    let coverage = try VolumeCoverage(
+      list(mixedClaims + [backup(day: 2, ["db"])]), ec2, backup: nil)
+    for (saved, expected) in [(1, 1), (3, 2)] {
+      let snapshot = ClusterRecord.Snapshot(
+        name: "s", folder: "", saved: saved * Self.day, from: "home")
+      let point = RecoveryPoint(snapshot, coverage, ec2)
+      #expect(point.time == expected * Self.day && !point.isBackupAgeUnknown)
+      #expect(RecoveryPoint(snapshot, nil, ec2).isBackupAgeUnknown)
+    }
+    var target = ec2
+    target.recoveryPointObjective = Self.day
+    #expect(coverage.ageWarning(for: target, now: 3 * Self.day) == nil)
+    #expect(coverage.ageWarning(for: target, now: 4 * Self.day)?.severity == .warning)
+  }
+
+  @Test("needs a second approval for a backup or a claim that the first did not name")
+  func secondApproval() throws {
+    let objects = try list(mixedClaims + [backup(day: 1, ["db", "longhorn", "nas", "other"])])
+    let outbound = VolumeCoverage(objects, eks, backup: nil)
+    #expect(outbound.entries.allSatisfy { $0.status == .covered })
+    #expect(outbound.hasLosses(missingFrom: nil) && !outbound.hasLosses(missingFrom: outbound))
+    // Only node-bound claims return from EKS.
+    #expect(
+      VolumeCoverage(objects, eks, backup: nil, isFailback: true).hasLosses(missingFrom: outbound))
+    #expect(try !VolumeCoverage(list([]), ec2, backup: nil).hasLosses(missingFrom: nil))
+  }
+
+  @Test("keeps the restored backup, and the newest backup of each claim that does not move")
+  func lastBackups() throws {
+    let backups = [
+      backup(day: 1, ["longhorn"]), backup(day: 2, ["longhorn"]), backup(day: 3, ["db"]),
+      backup(day: 4, ["db"]),
+    ]
+    let objects = try list(mixedClaims + backups)
+    #expect(objects.lastBackups(for: ec2, restored: "day3").map(\.name.name) == ["day2", "day3"])
+    #expect(
+      objects.protectionPhase(extending: []) == nil, "the site's own volumes keep their policy")
+  }
+
+  @Test("renames a directory that local-path would use for the new volume too")
+  func reusedDirectory() throws {
+    let folder = try ScratchFolder()
+    try folder.write("rows", to: "it's/db/data")
+    let objects = try list([
+      claim("db", on: "former-node", [.localPath: folder.file("it's/db")]),
+      claim("unique", on: "worker-1", [.localPath: "/storage/pv-unique_shop_unique"]),
+      claim(
+        "disk", on: "worker-1", [.localPath: "/mnt/disk", .provisioner: "local-volume-provisioner"]),
+    ])
+    let reused = ReusedDirectories(objects, restore, now: 7)
+    try #require(reused.paths == [folder.file("it's/db")])
+    let script = try #require(reused.renamePhase(on: "worker-1")?.instructions.first?.script)
+    for _ in 0..<2 { #expect(try run(script: script).status == 0) }
+    #expect(try run(script: "ls \(shellQuoted(folder.file("it's")))").output == "db.helix-7\n")
+    #expect(folder.text(of: "it's/db.helix-7/data") == "rows")
+  }
+}
