@@ -19,7 +19,7 @@ struct RestoreMarkTests {
     #expect(try host.ask(RestoreMark.fact) == nil)
     let mark = try #require(RestoreMark.updateInstruction(.intended).script)
     for script in ["mkdir -p \(Self.etcd)", before, mark, after] {
-      try #require(try host.perform(script).status == 0)
+      try host.output(of: script)
     }
     #expect(try host.ask(RestoreMark.fact) == expected)
   }

@@ -129,15 +129,12 @@ struct RestorePlanTests {
       servers("server", "silent", "server"), "lost master-2", "node master-2 voter",
       "restore backups/a-1766200000 0123")
     scenario.answers["master-1/k3s-volumes"] = ListedVolume.answer([
-      ListedVolume("shop/lost", on: "master-2"), ListedVolume("shop/old", on: "master-1"),
-      ListedVolume("shop/new", on: "master-1", backupAge: 18_000),
+      ListedVolume("shop/lost", on: "master-2", [.created: "2025-01-01T00:00:00Z"]),
+      ListedVolume("shop/old", on: "master-1", [.created: "2025-01-01T00:00:00Z"]),
+      ListedVolume(
+        "shop/new", on: "master-1", [.created: "2026-01-01T00:00:00Z"], backupAge: 18_000),
       ListedVolume("shop/undated", on: nil),
     ])
-    scenario.answers["master-1/k3s-volume-times"] = """
-      created pv-lost 2025-01-01T00:00:00Z
-      created pv-old 2025-01-01T00:00:00Z
-      created pv-new 2026-01-01T00:00:00Z
-      """
     let storage = "/var/lib/rancher/k3s/storage"
     let expected: [String] = [
       "claim shop/lost: its data is stranded in master-2:\(storage)/lost; no known backup",

@@ -44,6 +44,8 @@ struct FailoverRecordTests {
   @Test("failover status shows the snapshot that a failover restores after a token change", .long)
   func changedToken() throws {
     let usable = try project.uploadSnapshot("home", hoursAgo: 5)
+    // An old snapshot that is uploaded later is not the newest.
+    _ = try project.uploadSnapshot("home", hoursAgo: 90)
     let foreign = try project.uploadSnapshot("home", hoursAgo: 1, tokenHash: "0123456789ab")
     let status = try project.helix("failover", "status", "dublin")
     #expect(status.output.contains("\(usable), 5 h old"), "\(status.all)")

@@ -11,7 +11,7 @@ extension SnapshotBucket {
     // Older versions of the CLI print nothing for an empty prefix.
     guard text.contains("{") else { return [] }
     let contents = try JSONReader.read(text).mapping?["Contents"]?.list ?? []
-    return contents.compactMap(\.mapping).compactMap(snapshot)
+    return contents.compactMap(\.mapping).compactMap(snapshot).map(\.datedByName)
   }
 
   /// Returns the newest snapshot, skipping snapshots known to require a different token.

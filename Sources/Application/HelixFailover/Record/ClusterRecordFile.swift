@@ -134,7 +134,8 @@ struct ClusterRecordFile: ClusterRecordStore {
       if key.hasPrefix(generationPrefix) { return Int(key.dropFirst(generationPrefix.count)) }
       // Count a snapshot in the cluster record's directory as generation 0. The snapshot proves that a record existed,
       // even if an older helix-infra wrote no markers.
-      return snapshotTime(in: key) == nil || key.dropFirst(directory.count).contains("/") ? nil : 0
+      return EtcdSnapshot.time(inName: key) == nil || key.dropFirst(directory.count).contains("/")
+        ? nil : 0
     }.max()
   }
 

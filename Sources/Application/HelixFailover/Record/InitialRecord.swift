@@ -1,3 +1,5 @@
+import HelixCluster
+
 extension ClusterRecord {
   /// Creates the first record from the legacy target tags and the state of the primary site.
   ///
@@ -16,7 +18,8 @@ extension ClusterRecord {
         destination = former == target ? .home : target
         self.target = target
         snapshot = Snapshot(
-          name: name, folder: folder, saved: snapshotTime(in: name) ?? 0, from: former.rawValue)
+          name: name, folder: folder, saved: EtcdSnapshot.time(inName: name) ?? 0,
+          from: former.rawValue)
       case .drill: drill = target
       case .starting:
         destination = target

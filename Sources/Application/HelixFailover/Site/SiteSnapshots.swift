@@ -36,7 +36,7 @@ struct SiteSnapshots {
 
   private func snapshot(_ snapshot: EtcdSnapshot, of site: SiteName) -> ClusterRecord.Snapshot {
     ClusterRecord.Snapshot(
-      name: snapshot.name, folder: bucket(of: site).folder, saved: snapshot.timestampFromName,
+      name: snapshot.name, folder: bucket(of: site).folder, saved: snapshot.savedAt,
       from: site.rawValue)
   }
 
@@ -93,14 +93,14 @@ struct SiteSnapshots {
     kept.folder = ClusterRecordPath.directory(cluster.name.value)
     return try kept.list(secrets).filter { $0.name != "record.json" }.map {
       ClusterRecord.Snapshot(
-        name: $0.name, folder: kept.folder, saved: $0.timestampFromName, from: "an earlier move")
+        name: $0.name, folder: kept.folder, saved: $0.savedAt, from: "an earlier move")
     }
   }
 
   /// Returns the newest snapshot of each site, regardless of its token.
   func newestPerSite(_ sites: [SiteName]) throws -> [ClusterRecord.Snapshot] {
     try sites.compactMap { site in
-      try bucket(of: site).list(secrets).max { $0.timestampFromName < $1.timestampFromName }.map {
+      try bucket(of: site).list(secrets).max { $0.savedAt < $1.savedAt }.map {
         snapshot($0, of: site)
       }
     }
@@ -151,8 +151,8 @@ struct SiteSnapshots {
     for directory in directories where directory != bucket.folder {
       var own = bucket
       own.folder = directory
-      let old = try own.list(secrets).filter { snapshotTime(in: $0.name) != nil }
-        .sorted { $0.timestampFromName > $1.timestampFromName }.dropFirst(
+      let old = try own.list(secrets).filter { EtcdSnapshot.time(inName: $0.name) != nil }
+        .sorted { $0.savedAt > $1.savedAt }.dropFirst(
           Self.retainedSnapshotCount)
       // Also delete the metadata object that k3s stores for each snapshot (pkg/etcd/s3/s3.go).
       for key in old.flatMap({ ["\(directory)/.metadata/\($0.name)", "\(directory)/\($0.name)"] }) {
@@ -163,17 +163,4 @@ struct SiteSnapshots {
       }
     }
   }
-}
-
-extension EtcdSnapshot {
-  /// The creation time, parsed from the snapshot's name.
-  ///
-  /// k3s appends this timestamp (pkg/etcd/snapshot.go). It stays the same when the snapshot is copied.
-  fileprivate var timestampFromName: Int { snapshotTime(in: name) ?? savedAt }
-}
-
-/// Parses the timestamp at the end of a snapshot's name.
-func snapshotTime(in name: String) -> Int? {
-  let time = name.split(separator: "-").last?.prefix { $0 != "." } ?? ""
-  return time.count == 10 ? Int(time) : nil
 }

@@ -38,7 +38,8 @@ package struct EtcdSnapshot: Sendable, Hashable {
   /// The snapshot with the time in its name, because a copy or an upload has a later modification time.
   package var datedByName: EtcdSnapshot {
     var snapshot = self
-    snapshot.savedAt = Self.time(inName: name) ?? savedAt
+    // A later time in the name comes from a wrong clock, and would hide newer snapshots.
+    snapshot.savedAt = min(Self.time(inName: name) ?? savedAt, savedAt)
     return snapshot
   }
 

@@ -3,6 +3,8 @@ package import HelixModel
 /// A Kubernetes PersistentVolume.
 package struct PersistentVolume: Sendable, Hashable {
   package let name: String
+  /// The creation time, in seconds since 1970.
+  package let createdAt: Int?
   /// The claim that the volume is or was bound to.
   package let claim: ObjectName
   package let claimUID: String
@@ -34,6 +36,7 @@ package struct PersistentVolume: Sendable, Hashable {
     package static let table = "volume"
     package static let kinds = ["PersistentVolume"]
 
+    case created = ".metadata.creationTimestamp"
     case claimNamespace = ".spec.claimRef.namespace"
     case claimName = ".spec.claimRef.name"
     case claimUID = ".spec.claimRef.uid"
@@ -55,6 +58,7 @@ package struct PersistentVolume: Sendable, Hashable {
     }
     name = row.name.name
     claim = ObjectName(namespace: row[.claimNamespace], name: row[.claimName])
+    createdAt = UTCTimestamp.seconds(row[.created])
     claimUID = row[.claimUID]
     isReleased = row[.phase] == "Released"
     reclaimPolicy = row[.reclaimPolicy]

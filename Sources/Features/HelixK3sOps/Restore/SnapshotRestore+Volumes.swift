@@ -7,29 +7,6 @@ import HelixSpec
 
 /// Names the claims whose data the restored cluster can no longer use.
 extension SnapshotRestore {
-  /// The creation time of each PersistentVolume, by name; empty if the API does not return them.
-  private static let volumeTimesFact = Fact<[String: Int]>(
-    "k3s-volume-times",
-    command: """
-      \(ScriptLibrary.kubectl)
-      helix_row='created {.metadata.name} {.metadata.creationTimestamp}{"\\n"}'
-      ! helix_served || helix_kubectl_within 20 get persistentvolumes -o jsonpath="{range .items[*]}$helix_row{end}" || :
-      """,
-    parse: { (answer) throws(Diagnostic) in
-      var times: [String: Int] = [:]
-      for cells in FactLines(answer.output).all("created").map({ words(of: $0) })
-      where cells.count == 2 {
-        times[cells[0]] = UTCTimestamp.seconds(cells[1])
-      }
-      return times
-    }, summary: { _ in "creation times of volumes" })
-
-  var volumeQueries: [FactQuery] {
-    guard part == .whole else { return [] }
-    return cluster.volumeQueries
-      + cluster.servers.map { FactQuery(Self.volumeTimesFact, on: $0.host) }
-  }
-
   /// Adds the claims that are on a dropped node or newer than the snapshot.
   func addVolumes(
     to change: inout ResourceChange, _ peers: Peers, _ clusterState: ClusterState,
@@ -43,11 +20,7 @@ extension SnapshotRestore {
       change.disruption = impact.disruption(after: change.disruption)
     }
     guard let volumes else { return }
-    var times: [String: Int] = [:]
-    for server in clusterState.runningServers where times.isEmpty {
-      times = (try? facts.read(Self.volumeTimesFact, on: server.host)) ?? [:]
-    }
-    let newer = volumes.entries.compactMap { fieldIfNewer($0, createdAt: times[$0.volume.name]) }
+    let newer = volumes.entries.compactMap(fieldIfNewer)
     guard !newer.isEmpty else { return }
     change.fields += newer
     let claims = shortList(newer.map(\.name))
@@ -68,9 +41,9 @@ extension SnapshotRestore {
   }
 
   /// Returns nil only if the volume is known to be older than the snapshot.
-  private func fieldIfNewer(_ entry: ClusterVolumes.Entry, createdAt: Int?) -> FieldChange? {
+  private func fieldIfNewer(_ entry: ClusterVolumes.Entry) -> FieldChange? {
     var cause = "if it is newer than the snapshot,"
-    if let createdAt, let savedAt = EtcdSnapshot.time(inName: name) {
+    if let createdAt = entry.volume.createdAt, let savedAt = EtcdSnapshot.time(inName: name) {
       guard createdAt >= savedAt else { return nil }
       cause = "it is newer than the snapshot, so"
     }

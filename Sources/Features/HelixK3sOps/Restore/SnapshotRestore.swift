@@ -90,7 +90,7 @@ package struct SnapshotRestore: Resource {
     let settings = sha256 == nil ? [] : cluster.servers.flatMap { node($0).settingsQueries }
     let queries: [[FactQuery]] = [
       cluster.facts.clusterState, lists, machines, cluster.lostServerQueries, markers, settings,
-      volumeQueries,
+      part == .whole ? cluster.volumeQueries : [],
     ]
     return queries.flatMap(\.self)
   }

@@ -43,7 +43,7 @@ struct EtcdListCommand: AsyncParsableCommand {
       var (snapshots, includesS3, failures) = try EtcdSnapshot.read(observation, spec, inventory)
       if !includesS3, let bucket = try SnapshotBucket(spec, inventory) {
         do {
-          snapshots += try bucket.list(secrets).map(\.datedByName)
+          snapshots += try bucket.list(secrets)
         } catch let warning as Diagnostic {
           failures.append(warning)
         }
@@ -55,18 +55,10 @@ struct EtcdListCommand: AsyncParsableCommand {
       guard !snapshots.isEmpty || unreachable.isEmpty else {
         throw Diagnostics(unreachable.compactMap(observation.unreachableReason))
       }
-      guard !snapshots.isEmpty || failures.isEmpty else {
-        throw Failure(
-          .failed,
-          Diagnostic(
-            "cannot determine whether any snapshots exist",
-            reason: "not every location could be listed",
-            remedy: "fix the problems above, then run the command again"))
-      }
       snapshots.sort { ($0.savedAt, $0.name) > ($1.savedAt, $1.name) }
       if json {
         console.writeOutput(try SnapshotsDocument(snapshots).jsonDocument())
-      } else {
+      } else if !snapshots.isEmpty || failures.isEmpty {
         console.writeOutput(SnapshotsText.render(snapshots, now: Int(Date().timeIntervalSince1970)))
       }
     }
