@@ -64,10 +64,11 @@ struct PlatformFilesTests {
     "each Velero backup location has three schedules that include file system backups of volumes")
   func backupSchedules() throws {
     var retention: [String: String] = [:]
-    for schedule in try #require(phases.last).objects {
+    for schedule in try #require(phases.last).objects where schedule.kind == "Schedule" {
       let template = try #require(schedule.body["spec"]?.mapping?["template"]?.mapping)
       #expect(template["defaultVolumesToFsBackup"]?.value == .bool(true))
       #expect(template["includeClusterResources"]?.value == .bool(true))
+      #expect(template["resourcePolicy"]?.mapping?["name"]?.text == "volume-policy")
       let location = template["storageLocation"]?.text ?? "default"
       retention["\(location)/\(schedule.name)"] = template["ttl"]?.text
     }
@@ -77,6 +78,23 @@ struct PlatformFilesTests {
         "default/weekly": "720h0m0s", "on-premises/on-premises-weekly": "720h0m0s",
         "default/monthly": "8760h0m0s", "on-premises/on-premises-monthly": "8760h0m0s",
       ])
+  }
+
+  @Test("the volume policy skips only emptyDir volumes and Pending claims")
+  func volumePolicy() throws {
+    let found = phases.last?.objects.first { $0.name == "volume-policy" }
+    let data = try #require(found?.body["data"]?.mapping)
+    #expect(data.entries.count == 1)
+    let text = try #require(data["policy.yaml"]?.text)
+    let policy = try #require(try YAMLReader.readOne(text, file: "policy.yaml")?.mapping)
+    var skipped: [String: [String]] = [:]
+    for rule in try #require(policy["volumePolicies"]?.list) {
+      #expect(rule.mapping?["action"]?.mapping?["type"]?.text == "skip")
+      for entry in try #require(rule.mapping?["conditions"]?.mapping).entries {
+        skipped[entry.key] = entry.value.list?.compactMap(\.text)
+      }
+    }
+    #expect(skipped == ["volumeTypes": ["emptyDir"], "pvcPhase": ["Pending"]])
   }
 
   @Test("each chart sets only values that its pinned version supports")

@@ -2,6 +2,22 @@
 # Saving the files in volumes requires Velero's node agent.
 # Without includeClusterResources, excluding a namespace also excludes cluster-scoped objects
 # (vmware-tanzu/velero site/content/docs/main/resource-filtering.md).
+#
+# The volume policy skips emptyDir volumes, because an error in any of them makes a backup PartiallyFailed. It also
+# skips Pending claims, which are errors as soon as a backup has a policy (internal/volumehelper/volume_policy_helper.go).
+# That rule requires Velero 1.18.
+apiVersion: v1
+kind: ConfigMap
+metadata: { name: volume-policy, namespace: velero }
+data:
+  policy.yaml: |
+    version: v1
+    volumePolicies:
+      - conditions: { volumeTypes: [emptyDir] }
+        action: { type: skip }
+      - conditions: { pvcPhase: [Pending] }
+        action: { type: skip }
+---
 apiVersion: velero.io/v1
 kind: Schedule
 metadata: { name: daily, namespace: velero }
@@ -10,6 +26,7 @@ spec:
   template:
     ttl: 168h0m0s
     defaultVolumesToFsBackup: true
+    resourcePolicy: { kind: configmap, name: volume-policy }
     excludedNamespaces: [velero]
     includeClusterResources: true
 ---
@@ -21,6 +38,7 @@ spec:
   template:
     ttl: 720h0m0s
     defaultVolumesToFsBackup: true
+    resourcePolicy: { kind: configmap, name: volume-policy }
     excludedNamespaces: [velero]
     includeClusterResources: true
 ---
@@ -32,5 +50,6 @@ spec:
   template:
     ttl: 8760h0m0s
     defaultVolumesToFsBackup: true
+    resourcePolicy: { kind: configmap, name: volume-policy }
     excludedNamespaces: [velero]
     includeClusterResources: true

@@ -21,7 +21,23 @@ kind: BackupStorageLocation
 metadata: { name: s3, namespace: velero }
 spec: { provider: aws, objectStorage: { bucket: velero }, default: true }
 ---
+apiVersion: v1
+kind: ConfigMap
+metadata: { name: volume-policy, namespace: velero }
+data:
+  policy.yaml: |
+    version: v1
+    volumePolicies:
+      - conditions: { volumeTypes: [emptyDir] }
+        action: { type: skip }
+      - conditions: { pvcPhase: [Pending] }
+        action: { type: skip }
+---
 apiVersion: velero.io/v1
 kind: Schedule
 metadata: { name: daily, namespace: velero }
-spec: { schedule: "0 3 * * *", template: { defaultVolumesToFsBackup: true } }
+spec:
+  schedule: "0 3 * * *"
+  template:
+    defaultVolumesToFsBackup: true
+    resourcePolicy: { kind: configmap, name: volume-policy }

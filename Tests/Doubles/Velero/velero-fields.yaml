@@ -21,7 +21,11 @@ spec:
                 schedule: { type: string }
                 paused: { type: boolean }
                 skipImmediately: { type: boolean }
-                template: { type: object, properties: { defaultVolumesToFsBackup: { type: boolean } } }
+                template:
+                  type: object
+                  properties:
+                    defaultVolumesToFsBackup: { type: boolean }
+                    resourcePolicy: { type: object, properties: { kind: { type: string }, name: { type: string } } }
             status:
               type: object
               properties:
@@ -76,6 +80,7 @@ spec:
                 includedNamespaces: { type: array, items: { type: string } }
                 excludedNamespaces: { type: array, items: { type: string } }
                 storageLocation: { type: string }
+                resourcePolicy: { type: object, properties: { kind: { type: string }, name: { type: string } } }
             status:
               type: object
               properties:

@@ -1,5 +1,5 @@
 # Backups to the on-premises location, kept for 7 days, 30 days and a year.
-# The schedules for the default location, S3, are in playbooks/manifests/velero-schedules.yaml.
+# The volume policy and the schedules for the default location, S3, are in playbooks/manifests/velero-schedules.yaml.
 apiVersion: velero.io/v1
 kind: Schedule
 metadata: { name: on-premises-daily, namespace: velero }
@@ -9,6 +9,7 @@ spec:
     ttl: 168h0m0s
     storageLocation: on-premises
     defaultVolumesToFsBackup: true
+    resourcePolicy: { kind: configmap, name: volume-policy }
     excludedNamespaces: [velero]
     includeClusterResources: true
 ---
@@ -21,6 +22,7 @@ spec:
     ttl: 720h0m0s
     storageLocation: on-premises
     defaultVolumesToFsBackup: true
+    resourcePolicy: { kind: configmap, name: volume-policy }
     excludedNamespaces: [velero]
     includeClusterResources: true
 ---
@@ -33,5 +35,6 @@ spec:
     ttl: 8760h0m0s
     storageLocation: on-premises
     defaultVolumesToFsBackup: true
+    resourcePolicy: { kind: configmap, name: volume-policy }
     excludedNamespaces: [velero]
     includeClusterResources: true

@@ -13,7 +13,9 @@ spec:
   valuesContent: |
     initContainers:
       - name: velero-plugin-for-aws
-        image: docker.io/velero/velero-plugin-for-aws:v1.14.1
+        # v1.14.1 and v1.14.2 send an empty tagging header, which R2, B2 and other S3-compatible servers reject
+        # (velero-io/velero-plugin-for-aws#299).
+        image: docker.io/velero/velero-plugin-for-aws:v1.14.0
         volumeMounts: [{ name: plugins, mountPath: /target }]
     credentials: { existingSecret: velero-credentials }
     # local-path has no volume snapshots, so the node agent copies the files.
