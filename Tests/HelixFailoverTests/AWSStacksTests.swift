@@ -193,6 +193,28 @@ struct AWSStacksTests {
     #expect(FileManager.default.fileExists(atPath: folder.appending(path: "deleted").path))
   }
 
+  @Test("defers a change of platform only while the stack has instances", arguments: [0, 1])
+  func changedPlatform(instances: Int) throws {
+    try writeTargets("  pilot-light: { platform: eks, version: \"1.35\" }")
+    let result = try plan(
+      """
+      *get-caller-identity*) echo '"123456789012"' ;;
+      *describe-stacks*--query*Tags*) echo '[{"name": "helix-home-pilot-light", "tags": []}]' ;;
+      *describe-auto-scaling-groups*) echo '[{"name": "helix-home-pilot-light-servers", "size": \(instances)}]' ;;
+      *describe-stacks*buckets*) echo 'does not exist' >&2; exit 254 ;;
+      *describe-stacks*) echo '"UPDATE_COMPLETE"' ;;
+      eks*) echo ResourceNotFoundException >&2; exit 254 ;;
+      *get-template*) echo another ;;
+      *create-change-set*) echo '{"Id": "a"}' ;;
+      *describe-change-set*--query*Status*) echo '"CREATE_COMPLETE"' ;;
+      *describe-change-set*) echo '[{"Action": "Remove", "LogicalResourceId": "Servers",
+        "ResourceType": "AWS::AutoScaling::AutoScalingGroup"}]' ;;
+      """)
+    let isInUse = instances > 0
+    #expect(result.all.contains("while it has instances") == isInUse, "\(result.all)")
+    #expect(result.all.contains("template has changed") != isInUse, "\(result.all)")
+  }
+
   @Test("refuses to update a stack during another update or after a failed rollback")
   func refusesUnavailableStack() throws {
     for status in ["UPDATE_IN_PROGRESS", "UPDATE_ROLLBACK_FAILED"] {

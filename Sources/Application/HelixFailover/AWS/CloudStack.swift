@@ -4,6 +4,9 @@ import HelixPlan
 /// A CloudFormation stack that is kept in sync with its template.
 struct CloudStack: Resource {
   static let kind = "stack"
+  private static let instancesInUseRemedy =
+    "revert the change in aws.yaml, or run apply again when the cluster is back at its primary site;"
+    + " to list instances that a failback has kept, run: helix-infra failover status"
 
   let template: StackTemplate
   /// The template of the EC2 target that owns the stack, or nil for any other stack.
@@ -21,8 +24,12 @@ struct CloudStack: Resource {
   }
   private var state: Fact<StackState> { StackState.fact(template, region: region) }
   private var accountFact: Fact<String> { AWSAccount.fact(region: region) }
+  private var usage: Fact<[StackUsage]> { StackUsage.fact(cluster: cluster, region: region) }
   var requiredFacts: [FactQuery] {
-    [FactQuery(accountFact, on: .aws), FactQuery(state, on: .aws)]
+    let common = [
+      FactQuery(accountFact, on: .aws), FactQuery(state, on: .aws), FactQuery(usage, on: .aws),
+    ]
+    return common
       + (ec2Template.map { [FactQuery(TargetMachines.fact($0), on: .aws)] } ?? [])
       + (isScaledUp.map { [FactQuery($0, on: .aws)] } ?? [])
   }
@@ -41,7 +48,7 @@ struct CloudStack: Resource {
           Diagnostic(
             "cannot update stack \(template.name): it has more instances than aws.yaml specifies",
             reason: "shrinking its Auto Scaling groups would terminate instances",
-            remedy: "run apply again when the cluster is back at its primary site"))
+            remedy: Self.instancesInUseRemedy))
       }
       if !sizes.isEmpty,
         changes.contains(where: { $0.resource == "ServerProfile" && $0.action != "Modify" })
@@ -72,6 +79,7 @@ struct CloudStack: Resource {
               "CloudFormation would scale \(resized.map(\.resource).joined(separator: ", ")) to 0",
             remedy: "run apply again after the failback"))
       }
+      if let why = try terminationError(changes, &facts) { return .deferred(why) }
       let replaced = changes.filter(\.isReplaced).map(\.resource)
       var update = change(.update, "template has changed", changes.map(fieldChange))
       update.disruption =
@@ -91,6 +99,23 @@ struct CloudStack: Resource {
             ? "wait for the CloudFormation operation to finish, then run the command again"
             : "check the stack's events in the CloudFormation console"))
     }
+  }
+
+  /// Returns an error if the update would delete instances or tasks, for example after a change of `platform`.
+  private func terminationError(
+    _ changes: [StackState.PlannedChange], _ facts: inout FactReader
+  ) throws(Diagnostic) -> Diagnostic? {
+    let deleted: [String] = changes.filter(\.deletesMachines).map(\.resource)
+    guard !deleted.isEmpty else { return nil }
+    let stacks = try facts.read(usage, on: .aws)
+    guard stacks.contains(where: { $0.name == template.name && $0.machines > 0 }) else {
+      return nil
+    }
+    return Diagnostic(
+      "cannot update stack \(template.name) while it has instances or ECS tasks",
+      reason:
+        "CloudFormation would terminate them when it deletes \(deleted.joined(separator: ", "))",
+      remedy: Self.instancesInUseRemedy)
   }
 
   private func fieldChange(_ change: StackState.PlannedChange) -> FieldChange {
@@ -146,51 +171,22 @@ struct RemovedTargetStacks: Resource {
   private var accountFact: Fact<String> { AWSAccount.fact(region: region) }
   var requiredFacts: [FactQuery] { [FactQuery(accountFact, on: .aws), FactQuery(fact, on: .aws)] }
 
-  private struct RemovedStack: Sendable, Hashable {
-    var name: String
-    /// The total desired capacity of the stack's Auto Scaling groups, plus the number of running ECS tasks.
-    var machines: Int
-  }
-
-  private var fact: Fact<[RemovedStack]> {
-    Fact<[RemovedStack]>(
-      "aws-stacks:\(region)",
-      command: renderScript(
-        PackageResources.aws_stacks_fact_sh, ["prefix": StackTemplate.name(cluster, "")],
-        using: [.awsCLI(region: region)]),
-      parse: { (answer) throws(Diagnostic) in
-        let answers = try AWSCommand.parseResponses(answer, count: 3).map { $0.list ?? [] }
-        let stacks = answers[0].filter { AWSTags($0)["helix-cluster"] == self.cluster }
-          .compactMap { $0.mapping?["name"]?.text }
-        return stacks.filter { !self.declared.contains($0) }.map { stack in
-          // EKS node groups are identified by the `eks:cluster-name` tag. An ECS cluster is named after its stack.
-          let parts =
-            answers[1].filter { group in
-              ["servers", "agents", ElasticGroup.name].contains {
-                "\(stack)-\($0)" == group.mapping?["name"]?.text
-              }
-                || AWSTags(group)["eks:cluster-name"] == stack
-            } + answers[2].filter { $0.mapping?["name"]?.text == stack }
-          let sizes = parts.compactMap { $0.mapping?["size"]?.scalarText.flatMap { Int($0) } }
-          return RemovedStack(name: stack, machines: sizes.reduce(0, +))
-        }
-      }, summary: { $0.map(\.name).joined(separator: " ") })
-  }
+  private var fact: Fact<[StackUsage]> { StackUsage.fact(cluster: cluster, region: region) }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     if let why = AWSAccount.mismatchError(try facts.read(accountFact, on: .aws), wanted: account) {
       return .refused(why)
     }
-    let former = try facts.read(fact, on: .aws)
+    let former = try facts.read(fact, on: .aws).filter { $0.isOwned && !declared.contains($0.name) }
     if let busy = former.first(where: { $0.machines > 0 }) {
       return .refused(
         Diagnostic(
           "cannot delete stack \(busy.name): its target was removed from aws.yaml, but"
             + " it still has instances or ECS tasks",
-          reason: "they may be serving traffic",
+          reason: "they may be serving traffic, or have disks that a failback has kept",
           remedy:
             "add the target to aws.yaml again, then fail back from it or scale its services"
-            + " to 0"))
+            + " to 0; to list kept instances, then run: helix-infra failover status"))
     }
     guard !former.isEmpty else { return .unchanged(reason: "no stacks to delete") }
     return .change(

@@ -74,7 +74,13 @@ package struct TargetMachines: Sendable, Hashable {
       command: renderScript(
         PackageResources.aws_machines_fact_sh, using: [scriptLibrary(template)]),
       parse: { (answer) throws(Diagnostic) in try parse(answer, of: template) },
-      summary: { "\($0.all.map(\.id).joined(separator: " "))" })
+      summary: { $0.summary })
+  }
+
+  /// The summary includes stopped machines, so that a plan that was saved before they existed is refused.
+  private var summary: String {
+    let stopped: [String] = stoppedCount == 0 ? [] : ["(\(stoppedCount) stopped)"]
+    return (all.map(\.id) + stopped).joined(separator: " ")
   }
 
   /// Returns a script that succeeds when every new machine has printed its host keys.
@@ -92,7 +98,7 @@ package struct TargetMachines: Sendable, Hashable {
     """
   }
 
-  private static let nodeTag = "helix-node"
+  static let nodeTag = "helix-node"
   fileprivate static let keyTag = "helix-host-key"
 
   private static func scriptLibrary(_ template: TargetTemplate) -> ScriptLibrary {
