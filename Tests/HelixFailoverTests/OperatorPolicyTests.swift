@@ -53,18 +53,26 @@ struct OperatorPolicyTests {
     let small = OperatorPolicy(
       spec: AWSSpec(targets: [existing]), cluster: "home", snapshotBucket: nil)
     let expected = [
-      "AnyResource", "ViaCloudFormation", "Stacks", "Groups", "Instances", "Images", "Roles",
+      "AnyResource", "ViaCloudFormation", "Stacks", "Instances", "DiskTags", "KeptDisks", "Roles",
       "ServiceRoles",
     ]
     #expect(try statements(small) == expected)
     #expect(!small.text.contains("ec2:CreateVpc") && !small.text.contains("eks"))
+    for unused in ["arn:aws:ecs:", "arn:aws:logs:", "secretsmanager", "ec2:DeleteVolume"] {
+      #expect(!small.text.contains(unused))
+    }
     #expect(small.text.contains("\"arn:aws:cloudformation:*:*:stack/helix-home-*\""))
   }
 
   @Test("fits the managed policy size limit with all platforms, and warns about a larger policy")
   func respectsSizeLimit() throws {
     let full = policy(AWSSpec.Platform.allCases)
-    #expect(try statements(full).count == OperatorPolicy.Scope.allCases.count)
+    let ids: [String] = OperatorPolicy.Scope.allCases.map(\.statementID).uniqued()
+    #expect(try statements(full) == ids)
+    for service in ["cloudformation", "autoscaling", "ssm", "eks", "ecs", "logs", "secretsmanager"]
+    {
+      #expect(full.text.contains("\"arn:aws:\(service):"))
+    }
     #expect(full.warnings.isEmpty)
     #expect(policy([.ec2], buckets: 100).warnings.count == 1)
   }

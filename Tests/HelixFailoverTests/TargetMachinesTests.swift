@@ -124,6 +124,31 @@ struct TargetMachinesTests: AWSShell {
     #expect(try !machines().hasMachines)
   }
 
+  private func value<Value>(of fact: Fact<Value>) throws -> Value {
+    try fact.parse(try answer(fact.request))
+  }
+
+  @Test("snapshots the disks of stopped servers, and prints commands that delete the snapshots")
+  func diskSnapshots() throws {
+    _ = try startServers()
+    try apply(machineGroup(.stop))
+    let disks = try value(of: Disk.instanceDisksFact(template()))
+    let owners: [String] = disks.map { $0.owner.description }.sorted()
+    try #require(owners == ["node pilot-server-1", "node pilot-server-2"])
+    let batch = DiskSnapshotBatch(id: "one", disks: disks, template: template())
+    _ = try value(of: batch.dryRunFact(of: disks[0]))
+    try apply(batch.phase)
+    try apply(machineGroup(.terminate), waits: false)
+    #expect(try value(of: Disk.instanceDisksFact(template())).isEmpty)
+    let snapshots = try value(of: DiskSnapshot.fact(template()))
+    #expect(snapshots.count == 2)
+    #expect(batch.failure(among: snapshots) == nil)
+    for snapshot in snapshots {
+      try runSuccessfully(Leftover(snapshot, region: Self.region).deleteCommand)
+    }
+    #expect(try value(of: DiskSnapshot.fact(template())).isEmpty)
+  }
+
   @Test("counts machines that are stopping or restarting")
   func countsMachinesInTransition() throws {
     _ = try startServers()

@@ -123,6 +123,30 @@ extension EndToEndTests {
       try #require(try workingCopy.helix("etcd", "save", "--auto-approve").status == 0)
     }
 
+    /// Creates a retained EBS volume, which the lab cannot provision, and checks that the status lists it.
+    private func expectRetainedVolumeInStatus() throws {
+      let id = try site.aws(
+        "ec2", "create-volume", "--size", "1", "--availability-zone", "eu-central-1a",
+        "--tag-specifications", "ResourceType=volume,Tags=[{Key=CSIVolumeName,Value=kept}]",
+        "--query", "VolumeId", "--output", "text")
+      let volume = """
+        apiVersion: v1
+        kind: PersistentVolume
+        metadata: { name: kept }
+        spec:
+          capacity: { storage: 1Gi }
+          accessModes: [ReadWriteOnce]
+          persistentVolumeReclaimPolicy: Retain
+          claimRef: { namespace: shop, name: uploads, uid: deleted }
+          csi: { driver: ebs.csi.aws.com, volumeHandle: \(id) }
+        """
+      try site.apply([volume], on: "master-4")
+      try site.kubectl(
+        "master-4", "wait '--for=jsonpath={.status.phase}=Released' pv/kept --timeout=600s")
+      let status = try site.start(helixInfra, ["failover", "status"]).finish()
+      #expect(status.output.contains("--region eu-central-1 --volume-id \(id)"), "\(status.all)")
+    }
+
     @Test("moves a namespace and its data during a drill, a failover and a failback")
     func failoverAndFailback() throws {
       defer { for server in veleroProcesses { server.signal(SIGTERM) } }
@@ -154,6 +178,7 @@ extension EndToEndTests {
       #expect(back.output.contains("changed at warm do not return"), "\(back.all)")
       #expect(try site.consumeHealthCheckOutput() == "1 1: before\nlate\nduring\n")
       #expect(try namespaces() == "" && nodeGroupSize() == "0" && site.dnsRecord == "203.0.113.7")
+      try expectRetainedVolumeInStatus()
       site.expectNoDeniedRequest()
     }
 

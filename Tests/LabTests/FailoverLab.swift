@@ -83,6 +83,16 @@ struct FailoverLab {
     try workingCopy.write(try failover("policy").output, to: policyFile.lastPathComponent)
   }
 
+  /// The number of EBS snapshots that helix-infra has taken.
+  var diskSnapshotCount: Int? {
+    get throws {
+      Int(
+        try aws(
+          "ec2", "describe-snapshots", "--filters", "Name=tag:helix-cluster,Values=helix",
+          "--query", "length(Snapshots)"))
+    }
+  }
+
   /// The addresses in the DNS record.
   var dnsRecord: String {
     get throws {

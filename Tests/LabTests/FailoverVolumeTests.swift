@@ -87,6 +87,10 @@ extension EndToEndTests {
       #expect(try site.consumeHealthCheckOutput() == "before\nduring\n")
       #expect(try instanceStates() == "" && site.dnsRecord == "203.0.113.7")
       #expect(try pausedState(on: "master-1") == "1 false")
+      #expect(try site.diskSnapshotCount == 2)
+      let status = try site.start(helixInfra, ["failover", "status"]).finish()
+      #expect(
+        status.output.contains("disk snapshot of node pilot-light-agent-1, "), "\(status.all)")
       site.expectNoDeniedRequest()
     }
 
@@ -95,6 +99,7 @@ extension EndToEndTests {
       let drill = try site.failover("drill", "--auto-approve", "pilot-light")
       #expect(drill.output.contains("volumes   1 bound claim"), "\(drill.all)")
       #expect(try site.consumeHealthCheckOutput() == "before\n")
+      #expect(try site.diskSnapshotCount == 0)
       let status = try site.failover("status")
       #expect(status.output.contains("shop/uploads"), "\(status.all)")
 

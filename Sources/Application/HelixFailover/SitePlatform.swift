@@ -41,6 +41,14 @@ protocol SitePlatform {
 
   func startAutoscaling(_ group: ElasticGroup, in move: FailoverSites) async throws
   func terminateMachines(in move: FailoverSites) async throws
+  /// Snapshots the EBS disks that `terminateMachines` would delete, and waits until the snapshots are complete.
+  ///
+  /// - Returns: false if AWS denies a request.
+  func snapshotDisks(in move: FailoverSites) async throws -> Bool
+  /// Shuts the target down instead of `terminateMachines`, without deleting its disks.
+  func keepDisks(in move: FailoverSites) async throws
+  /// Lists what `keepDisks` has left.
+  func keptDisks(by record: ClusterRecord?) async throws -> [Leftover]
   /// Starts an isolated copy of the cluster, and restores its data.
   func startDrill(_ snapshot: ClusterRecord.Snapshot, in move: FailoverSites) async throws
 }

@@ -56,6 +56,7 @@ def matches(text: str, patterns: str | list[str]) -> bool:
 def is_met(comparison: str, found: list[str], wanted: list[str]) -> bool:
     """Evaluate a condition for the values of its key; an unknown operator is an error."""
     return {
+        "StringEquals": any(one in wanted for one in found),
         "StringLike": any(matches(one, wanted) for one in found),
         "ArnLike": any(matches(one, wanted) for one in found),
         "ForAnyValue:StringEquals": any(one in wanted for one in found),
@@ -135,6 +136,21 @@ def eks_accesses(arn: str, operation: str, request: dict) -> list[Access]:
     return found + [("iam:PassRole", role, {}) for role in roles]
 
 
+def ebs_accesses(client: object, operation: str, request: dict, send: Callable) -> list[Access]:
+    """Return the accesses of a request for an EBS volume or snapshot, whose ARN has no account."""
+    action, arn = f"ec2:{operation}", f"arn:aws:ec2:{client.meta.region_name}:"
+    kind, account = ("Volume", ACCOUNT) if "VolumeId" in request else ("Snapshot", "")
+    name = request[f"{kind}Id"]
+    (resource,) = send(client, f"Describe{kind}s", {f"{kind}Ids": [name]})[f"{kind}s"]
+    keys = {f"ec2:ResourceTag/{tag['Key']}": [tag["Value"]] for tag in resource.get("Tags", [])}
+    found = [(action, f"{arn}{account}:{kind.lower()}/{name}", keys)]
+    if operation == "CreateSnapshot":
+        found.append((action, f"{arn}:snapshot/*", {}))
+    if "TagSpecifications" in request:
+        found.append(("ec2:CreateTags", f"{arn}:snapshot/*", {"ec2:CreateAction": [operation]}))
+    return found
+
+
 def accesses(client: object, operation: str, request: dict, send: Callable) -> list[Access]:
     """Return everything that IAM checks for a request; `send` makes an unchecked one."""
     service = client.meta.service_model.service_name
@@ -151,6 +167,8 @@ def accesses(client: object, operation: str, request: dict, send: Callable) -> l
         return [(action, resource, {}) for resource in ecs_resources(arn, request)]
     if service == "eks":
         return eks_accesses(arn, operation, request)
+    if action in ("ec2:CreateSnapshot", "ec2:DeleteSnapshot", "ec2:DeleteVolume"):
+        return ebs_accesses(client, operation, request, send)
     if name := request.get("SecretId"):
         # The ARN of a secret ends in six random characters.
         return [(action, name if name.startswith("arn:") else f"{arn}secret:{name}-AbCdEf", {})]

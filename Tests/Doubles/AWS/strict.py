@@ -54,6 +54,8 @@ class Call:
         self.replaceable = state.setdefault("replaceable", {})
         # The state in which each instance of a node group was last found.
         self.nodes = state.setdefault("nodes", {})
+        # The time of the last snapshot of each volume.
+        self.snapshotted = state.setdefault("snapshotted", {})
         self.addons = state.setdefault("addons", {})
         # The number of tasks in each target group.
         self.targets = state.setdefault("targets", {})
@@ -202,6 +204,35 @@ class Call:
             self.launched(name)
         for name in before - after:
             self.transition(name, views("shutting-down"))
+
+    # --- EBS -------------------------------------------------------------------------------
+
+    def CreateSnapshot(self) -> dict:
+        """Create a snapshot that is first unlisted, and then pending."""
+        volume = self.request["VolumeId"]
+        # botocore, Tag.Value.
+        for specification in self.request.get("TagSpecifications", []):
+            if any(len(tag["Value"]) > 256 for tag in specification["Tags"]):
+                raise self.error("InvalidParameterValue", "A tag value exceeds 256 characters")
+        # repost.aws/knowledge-center/ebs-snapshot-stuck
+        if not self.request.get("DryRun") and time.time() < self.snapshotted.get(volume, 0) + 15:
+            raise self.error(
+                "SnapshotCreationPerVolumeRateExceeded",
+                "The maximum per volume CreateSnapshot request rate has been exceeded.",
+            )
+        response = self.moto()
+        self.snapshotted[volume] = time.time()
+        self.delay(response["SnapshotId"], [None, {"State": "pending"}, {"State": "pending"}])
+        return response | {"State": "pending"}
+
+    def DescribeSnapshots(self) -> dict:
+        """List delayed views, in two pages."""
+        request = dict(self.request)
+        if "SnapshotIds" not in request and request.pop("NextToken", None) is None:
+            return {"Snapshots": [], "NextToken": "second-page"}
+        found = self.moto(self.operation, **request)["Snapshots"]
+        listed = [(one, self.next_view(one["SnapshotId"])) for one in found]
+        return {"Snapshots": [one | view for one, view in listed if view is not None]}
 
     # --- Auto Scaling ----------------------------------------------------------------------
 

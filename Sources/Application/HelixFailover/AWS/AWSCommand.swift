@@ -41,6 +41,9 @@ enum AWSCommand {
     "set AWS_PROFILE to another profile, or grant the permissions that this command prints:"
     + " helix-infra failover policy"
 
+  /// Returns whether an error of `parseResponses` reports a missing IAM permission.
+  static func isDenial(_ problem: Diagnostic) -> Bool { problem.remedy == denialRemedy }
+
   /// Converts an aws CLI error message to a diagnostic.
   ///
   /// The patterns come from botocore's exceptions.py and AWS's list of common errors.

@@ -27,6 +27,17 @@ extension OperatorPolicy {
     ],
   ]
 
+  /// The permissions to snapshot disks, and for the command in `failover status` that deletes a snapshot.
+  ///
+  /// CreateSnapshot cannot be limited to the cluster, because the disks of its instances have no tags.
+  static let diskSnapshotPermissions: Permissions = [
+    .anyResource: ["ec2:CreateSnapshot"], .diskTags: ["ec2:CreateTags"],
+    .keptDisks: ["ec2:DeleteSnapshot"],
+  ]
+
+  /// The permission for the command in `failover status` that deletes a retained volume of an EKS target.
+  static let volumePermissions: Permissions = [.keptDisks: ["ec2:DeleteVolume"]]
+
   static let bucketPermissions: Permissions = [
     .snapshots: ["s3:GetObject", "s3:ListBucket"],
     .clusterRecord: ["s3:DeleteObject", "s3:PutObject"],

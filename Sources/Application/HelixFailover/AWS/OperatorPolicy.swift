@@ -7,9 +7,7 @@ package import HelixSpec
 /// Each action's resource types and condition keys come from AWS's Service Authorization Reference, as shipped with
 /// cfn-lint (AdditionalSpecs/Policies.json).
 package struct OperatorPolicy: Sendable {
-  /// The scope of one policy statement, which determines its resources and condition.
-  ///
-  /// The raw value is the statement's `Sid`.
+  /// The scope of a permission, which determines its resources and condition.
   enum Scope: String, CaseIterable, Sendable {
     /// The scope of actions that IAM cannot limit to named resources.
     case anyResource = "AnyResource"
@@ -19,6 +17,8 @@ package struct OperatorPolicy: Sendable {
     case stacks = "Stacks"
     case groups = "Groups"
     case instances = "Instances"
+    case diskTags = "DiskTags"
+    case keptDisks = "KeptDisks"
     case images = "Images"
     case roles = "Roles"
     case serviceRoles = "ServiceRoles"
@@ -31,6 +31,15 @@ package struct OperatorPolicy: Sendable {
     case snapshots = "Snapshots"
     case clusterRecord = "ClusterRecord"
     case dns = "DNS"
+
+    /// The `Sid` of the statement that contains the scope.
+    ///
+    /// Some scopes share a statement to fit the size limit. That grants nothing more, because they have no condition
+    /// and each belongs to a different service.
+    var statementID: String {
+      let shared: [Scope] = [.stacks, .groups, .images, .eks, .ecs, .logs, .joinScripts]
+      return shared.contains(self) ? Scope.stacks.rawValue : rawValue
+    }
   }
 
   typealias Permissions = [Scope: [String]]
@@ -47,9 +56,10 @@ package struct OperatorPolicy: Sendable {
   package var text: String {
     let needed: [Permissions] =
       commandPermissions + resourceTypes.compactMap { Self.permissionsByResourceType[$0] }
-    let statements = Scope.allCases.compactMap { (scope: Scope) -> String? in
-      let actions: [String] = needed.flatMap { $0[scope] ?? [] }
-      return actions.isEmpty ? nil : statement(scope, actions.uniqued().sorted())
+    let used: [Scope] = Scope.allCases.filter { scope in needed.contains { $0[scope] != nil } }
+    let ids: [String] = used.map(\.statementID).uniqued()
+    let statements: [String] = ids.map { (id: String) -> String in
+      statement(id, used.filter { $0.statementID == id }, needed)
     }
     return """
       {
@@ -92,6 +102,8 @@ package struct OperatorPolicy: Sendable {
   private var commandPermissions: [Permissions] {
     var all = [Self.stackPermissions]
     if uses(.ec2) { all.append(Self.machinePermissions) }
+    if uses(.ec2) || uses(.eks) { all.append(Self.diskSnapshotPermissions) }
+    if uses(.eks) { all.append(Self.volumePermissions) }
     if snapshotBucket != nil { all.append(Self.bucketPermissions) }
     if !dnsRecords.isEmpty { all.append(Self.dnsPermissions) }
     return all
@@ -123,13 +135,18 @@ extension OperatorPolicy {
 // MARK: - Statements
 
 extension OperatorPolicy {
-  private func statement(_ scope: Scope, _ actions: [String]) -> String {
+  private func statement(_ id: String, _ scopes: [Scope], _ needed: [Permissions]) -> String {
+    let actions: [String] = scopes.flatMap { (scope: Scope) -> [String] in
+      needed.flatMap { $0[scope] ?? [] }
+    }
+    let arns: [String] = scopes.flatMap { resources(of: $0) }
+    let conditions: [String] = scopes.compactMap { condition(of: $0) }
     var fields = [
-      "\"Sid\": \(quoted(scope.rawValue))", "\"Effect\": \"Allow\"",
-      "\"Action\": \(Self.jsonStringOrArray(actions))",
-      "\"Resource\": \(Self.jsonStringOrArray(resources(of: scope)))",
+      "\"Sid\": \(quoted(id))", "\"Effect\": \"Allow\"",
+      "\"Action\": \(Self.jsonStringOrArray(actions.sorted()))",
+      "\"Resource\": \(Self.jsonStringOrArray(arns))",
     ]
-    if let condition = condition(of: scope) { fields.append("\"Condition\": \(condition)") }
+    fields += conditions.map { "\"Condition\": \($0)" }
     return "{\n\(fields.joined(separator: ",\n").indented(by: 2))\n}"
   }
 
@@ -157,7 +174,7 @@ extension OperatorPolicy {
     let s3 = "arn:\(partition):s3:::"
     let store = s3 + (snapshotBucket ?? "")
     switch scope {
-    case .anyResource, .viaCloudFormation: return ["*"]
+    case .anyResource, .viaCloudFormation, .diskTags, .keptDisks: return ["*"]
     case .stacks: return [arn("cloudformation", "stack/\(stackNamePattern)")]
     case .groups:
       return [arn("autoscaling", "autoScalingGroup:*:autoScalingGroupName/\(stackNamePattern)")]
@@ -218,6 +235,11 @@ extension OperatorPolicy {
     case .instances:
       return Self.conditionJSON(
         "StringLike", "ec2:ResourceTag/aws:autoscaling:groupName", [stackNamePattern])
+    case .diskTags:
+      return Self.conditionJSON("StringEquals", "ec2:CreateAction", ["CreateSnapshot"])
+    case .keptDisks:
+      return Self.conditionJSON(
+        "StringLike", "ec2:ResourceTag/\(DiskSnapshot.stackTag)", [stackNamePattern])
     case .dns:
       // This condition also allows read requests, because `ForAllValues` is true if the key is absent.
       return Self.conditionJSON(

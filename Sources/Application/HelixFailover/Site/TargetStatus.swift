@@ -20,6 +20,8 @@ package struct TargetStatus {
   package var isTokenUnverified = false
   /// The time at which the last drill of an ECS target passed, in seconds since 1970.
   var lastECSDrillTime: Int?
+  /// The disk snapshots and disks that failbacks have left.
+  package var leftovers: [Leftover] = []
   package var problems: [Diagnostic] = []
 
   private var location: Diagnostic.Place { .source(target.target.name.location) }

@@ -116,6 +116,7 @@ struct FailoverText {
         ))
     }
     if spec.isSite { lines += section("volumes", volumeLines(volumes)) }
+    lines += section("kept", leftoverLines(status.leftovers))
     let drill = lastDrill.map {
       "last passed \(DurationText(seconds: max(0, now - $0)).oneUnit()) ago"
     }

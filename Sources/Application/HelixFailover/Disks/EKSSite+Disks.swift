@@ -1,0 +1,62 @@
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The EBS volumes of an EKS target.
+extension EKSSite {
+  func snapshotDisks(in move: FailoverSites) async throws -> Bool {
+    try await move.takeDiskSnapshots(at: target) { try await disksToDelete() }
+  }
+
+  func keepDisks(in move: FailoverSites) async throws {
+    let volumes = try await volumesToDelete()
+    if !volumes.isEmpty {
+      try await move.runner.apply(EKSVolume.retention(of: volumes, through: target.api), at: home)
+    }
+    try await terminateMachines(in: move)
+  }
+
+  func keptDisks(by record: ClusterRecord?) async throws -> [Leftover] {
+    // Query EC2 first, so that the status needs the Kubernetes API only if the EBS driver has a detached volume. The
+    // driver sets this tag on all of its volumes (kubernetes-sigs/aws-ebs-csi-driver#844).
+    let detached = try await volumeIDs([
+      "Name=status,Values=available", "Name=tag-key,Values=CSIVolumeName",
+    ])
+    guard !detached.isEmpty, try await state().arn != nil else { return [] }
+    let volumes: [EKSVolume] = try await listVolumes().all
+    let kept: [Disk] = volumes.filter { $0.isRetained && $0.isReleased }.compactMap(\.disk)
+    return kept.filter { detached.contains($0.id) }.map {
+      Leftover(retained: $0, region: target.target.region.value)
+    }
+  }
+
+  private func disksToDelete() async throws -> [Disk] {
+    let disks: [Disk] = try await volumesToDelete().compactMap(\.disk)
+    guard !disks.isEmpty else { return [] }
+    // After an interrupted cleanup, a PersistentVolume can refer to a deleted EBS volume.
+    let existing = try await volumeIDs([
+      "Name=status,Values=available,in-use",
+      "Name=volume-id,Values=\(disks.map(\.id).joined(separator: ","))",
+    ])
+    return disks.filter { existing.contains($0.id) }
+  }
+
+  /// Returns the volumes that `terminateMachines` would delete, including those whose claim is already deleted.
+  private func volumesToDelete() async throws -> [EKSVolume] {
+    guard try await state().usage != nil else { return [] }
+    let (all, namespaces) = try await listVolumes()
+    return all.filter { !$0.isRetained && namespaces.contains($0.claim.namespace) }
+  }
+
+  private func listVolumes() async throws -> (all: [EKSVolume], restoredNamespaces: [String]) {
+    // This call also writes the kubeconfig.
+    let namespaces: [String] = try await objects().velero.restores.flatMap(\.namespaces)
+    let all = try await home.read(EKSVolume.fact(through: target.api), of: target)
+    return (all, namespaces)
+  }
+
+  private func volumeIDs(_ filters: [String]) async throws -> [String] {
+    try await home.read(Disk.idsFact(target.template, filters: filters), of: target)
+  }
+}
