@@ -29,7 +29,7 @@ struct VolumeCoverageTests {
   }
 
   /// Returns the rows of a backup named `dayN`, which started N days after the epoch.
-  private func backup(day: Int, _ phase: String = "Completed", _ claims: [String]) -> String {
+  private func backup(day: Int, phase: String = "Completed", _ claims: [String]) -> String {
     let cells: [VeleroObjects.Column: String] = [
       .phase: phase, .schedule: "daily", .started: "1970-01-0\(day + 1)T00:00:00Z",
       .expiration: "1970-01-20T00:00:00Z",
@@ -85,7 +85,7 @@ struct VolumeCoverageTests {
   func everyClaim() throws {
     let all = ["db", "longhorn", "other"]
     let backups = [
-      backup(day: 1, all), backup(day: 2, ["db", "longhorn"]), backup(day: 3, "Failed", all),
+      backup(day: 1, all), backup(day: 2, ["db", "longhorn"]), backup(day: 3, phase: "Failed", all),
     ]
     let objects = try list(mixedClaims + backups + [claim("left", on: "former-node")])
     let covers = ["day1", "day2", "day3"].map {
@@ -103,8 +103,8 @@ struct VolumeCoverageTests {
     arguments: [false, true])
   func partialBackup(atEKS: Bool) throws {
     let backups = [
-      backup(day: 1, ["db"]), backup(day: 2, "PartiallyFailed", ["db"]),
-      backup(day: 3, "PartiallyFailed", []),
+      backup(day: 1, ["db"]), backup(day: 2, phase: "PartiallyFailed", ["db"]),
+      backup(day: 3, phase: "PartiallyFailed", []),
     ]
     let objects = try list(backups + (atEKS ? [] : mixedClaims), atEKS: atEKS)
     let coverage = VolumeCoverage(objects, atEKS ? eks : ec2, backup: nil)

@@ -35,6 +35,15 @@ struct FailoverLab {
       "/usr/bin/env", environment.map { "\($0.key)=\($0.value)" } + [program] + arguments)
   }
 
+  /// Removes an action from the operator's IAM policy.
+  func deny(_ action: String) throws {
+    let policy = try String(contentsOf: policyFile, encoding: .utf8)
+    try #require(policy.contains("\"\(action)\""))
+    try workingCopy.write(
+      policy.replacing("\"\(action)\"", with: "\"sts:GetCallerIdentity\""),
+      to: policyFile.lastPathComponent)
+  }
+
   func expectNoDeniedRequest() {
     #expect((try? String(contentsOfFile: policyFile.path + ".denied", encoding: .utf8)) == nil)
   }

@@ -94,6 +94,36 @@ extension EndToEndTests {
       site.expectNoDeniedRequest()
     }
 
+    @Test(
+      "keeps a discarded target's disks if their snapshots are denied, and fails over to them again"
+    )
+    func deniedSnapshots() throws {
+      try site.deny("ec2:CreateSnapshot")
+      try site.addOrder("not backed up", on: "master-1")
+      for host in workingCopy.hosts { try site.lab.control("kill", host) }
+      let command = [helixInfra, "failover", "apply", "pilot-light"]
+      let declined = try site.start(
+        "/usr/bin/python3",
+        ExpectScript.arguments(typing: "pilot-light\n", "no\n", at: "is accepted", into: command)
+      ).finish().output
+      #expect(
+        declined.contains("shop/uploads") && declined.contains("no volume was replaced"),
+        "\(declined)")
+      try site.failover("apply", "--auto-approve", "pilot-light")
+
+      for host in workingCopy.hosts { try site.lab.control("start", host) }
+      let back = try site.failover("back", "--discard-target", "--auto-approve", "pilot-light")
+      #expect(back.errors.contains("kept and still billed"), "\(back.all)")
+      #expect(try site.consumeHealthCheckOutput() == "before\nnot backed up\n")
+      #expect(try instanceStates() == "stopped\tstopped")
+      let status = try site.failover("status")
+      #expect(status.output.contains("2 instances with their disks"), "\(status.all)")
+      try site.failover("drill", "--auto-approve", "pilot-light", status: 4)
+
+      try site.failover("apply", "--planned", "--auto-approve", "pilot-light")
+      #expect(try site.consumeHealthCheckOutput() == "before\nnot backed up\n")
+    }
+
     @Test("restores volumes in a drill, and fails back without data loss after a failed restore")
     func failedRestore() throws {
       let drill = try site.failover("drill", "--auto-approve", "pilot-light")
