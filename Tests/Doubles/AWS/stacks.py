@@ -82,6 +82,50 @@ class Resource:
         return True
 
 
+class Ingress(Resource):
+    """A rule of a security group; moto's type ignores IPv6, and cannot be modified or deleted."""
+
+    def create(self, properties: dict) -> None:
+        source = properties.get("SourceSecurityGroupId")
+        self.rules, self.group = self.backend("ec2").authorize_security_group_ingress(
+            *(properties.get(key) for key in ("GroupId", "IpProtocol", "FromPort", "ToPort")),
+            [{key: properties[key]} for key in ("CidrIp", "CidrIpv6") if key in properties],
+            source_groups=[{"GroupId": source}] if source else [],
+        )
+
+    def update(self, properties: dict) -> None:
+        self.remove()
+        self.create(properties)
+
+    def remove(self) -> None:
+        for rule in self.rules:
+            self.group.ingress_rules.remove(rule)
+        self.rules = []
+
+
+class SecurityGroup(Resource):
+    """A group whose rules are modified in place; moto replaces the group."""
+
+    def create(self, properties: dict) -> None:
+        group = self.backend("ec2").create_security_group(
+            self.name, properties["GroupDescription"], properties["VpcId"]
+        )
+        self.physical_resource_id, self.attributes = group.id, {"GroupId": group.id}
+        self.rules = []
+        self.update(properties)
+
+    def update(self, properties: dict) -> None:
+        while self.rules:
+            self.rules.pop().remove()
+        for declared in properties.get("SecurityGroupIngress", []):
+            rule = Ingress(self.name, self.account, self.region)
+            rule.create(declared | self.attributes)
+            self.rules.append(rule)
+
+    def remove(self) -> None:
+        self.backend("ec2").delete_security_group(group_id=self.physical_resource_id)
+
+
 class LoadBalancer(Resource):
     def create(self, properties: dict) -> None:
         mappings = properties.get("SubnetMappings", [])
@@ -338,6 +382,8 @@ def install() -> None:
     """Patch moto."""
     parsing.get_model_map().update(
         {
+            "AWS::EC2::SecurityGroup": SecurityGroup,
+            "AWS::EC2::SecurityGroupIngress": Ingress,
             "AWS::ECS::Cluster": ECSCluster,
             "AWS::ECS::Service": Service,
             "AWS::ECS::TaskDefinition": TaskDefinition,
