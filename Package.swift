@@ -89,7 +89,7 @@ let package = Package(
       "HelixFailover", in: "Application",
       [
         "HelixApp", "HelixArtifacts", "HelixCluster", "HelixK3s", "HelixK3sOps", "HelixKubernetes",
-        "HelixLinode", "HelixModel", "HelixPlan", "HelixRun", "HelixSSH",
+        "HelixLinode", "HelixModel", "HelixPackages", "HelixPlan", "HelixRun", "HelixSSH",
         "HelixSpec", "HelixStatus", "HelixSystem",
       ], hasScripts: true),
     module(

@@ -96,6 +96,26 @@ struct ClaimReplacementTests {
     #expect(try WorkloadPause(objects: cluster.objects()).resume(.all) == nil)
   }
 
+  @Test("pauses VolSync and K8up for Velero, and stops them after a drill's restore command", .long)
+  func backupOperators() throws {
+    try cluster.create(
+      Self.workloadManifest(
+        "Deployment", "k8up", Self.podTemplate(nil, image: "ghcr.io/k8up-io/k8up")),
+      Self.workloadManifest(
+        "Deployment", "volsync", Self.podTemplate(nil, image: "quay.io/backube/volsync")))
+    let objects = try cluster.objects()
+    let pause = WorkloadPause(objects: objects)
+    let velero = AWSSpec.Restore(.velero(schedule: "daily", namespace: "velero"))
+    #expect(pause.remainingPatches(for: velero).count == 2)
+    #expect(pause.remainingPatches(for: restore).isEmpty)
+
+    let exemption = RestoreJobExemption(api: objects.api)
+    try cluster.run(exemption.grant)
+    try cluster.run(exemption.revocation(stoppingOperatorsAmong: objects.pausableObjects))
+    #expect(try workloads() == ["k8up=0", "volsync=0"])
+    #expect(try WorkloadPause(objects: cluster.objects()).resume(.drill) == nil)
+  }
+
   @Test("replaces only node-bound claims and retains their volumes, even after an interruption")
   func replacement() throws {
     try cluster.create(

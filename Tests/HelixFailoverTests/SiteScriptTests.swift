@@ -65,6 +65,15 @@ struct SiteScriptTests {
       ])
   }
 
+  @Test("enables legacy host routing in the Cilium of a drill", arguments: ["", "cilium"])
+  func cilium(namespace: String) throws {
+    try stubProgram("k3s", "case $* in *'get configmaps'*) echo \(namespace) ;; esac")
+    let isolation = DrillIsolation(host: "master-1", additionalWorkloads: [])
+    #expect(try run(isolation.routeThroughNetfilter).status == 0)
+    let isPatched = folder.text(of: "log").contains(#""enable-host-legacy-routing":"true""#)
+    #expect(isPatched == !namespace.isEmpty)
+  }
+
   @Test("waits until a new machine has printed its host keys", arguments: [true, false])
   func hostKeys(arePrinted: Bool) throws {
     try stubProgram(

@@ -153,6 +153,7 @@ extension EndToEndTests {
       try backUpShop()
       let drill = try site.failover("drill", "--auto-approve", "warm")
       #expect(drill.errors.contains("out of standard support"), "\(drill.all)")
+      #expect(try site.httpsSources() == "10.77.0.0/24")
       #expect(
         try site.consumeHealthCheckOutput() == "0 1: before\n", "the mailer must not run in a drill"
       )
@@ -166,6 +167,7 @@ extension EndToEndTests {
       try site.addOrder("late", on: "master-1")
       try site.failover("apply", "--planned", "--auto-approve", "warm")
       #expect(try site.consumeHealthCheckOutput() == "1 1: before\nlate\n")
+      #expect(try site.httpsSources() == "0.0.0.0/0")
       #expect(try site.lab.shell("master-1", "systemctl is-active k3s").output == "inactive\n")
       #expect(try nodeGroupSize() == "1" && !["", "203.0.113.7"].contains(site.dnsRecord))
       try site.kubectl("master-4", "-n kube-system get deployment cluster-autoscaler-aws")

@@ -102,6 +102,15 @@ struct FailoverLab {
     }
   }
 
+  /// The query that selects the networks that may reach port 443.
+  static let httpsSourcesQuery =
+    "SecurityGroups[].IpPermissions[?ToPort==`443`][].IpRanges[].CidrIp"
+
+  func httpsSources() throws -> String {
+    try aws(
+      "ec2", "describe-security-groups", "--query", Self.httpsSourcesQuery, "--output", "text")
+  }
+
   /// The addresses in the DNS record.
   var dnsRecord: String {
     get throws {

@@ -210,6 +210,12 @@ extension EndToEndTests {
       #expect(try configMapNames(on: "worker-3") == ["before"])
       #expect(try site.dnsRecord == "10.77.0.24")
       try connectAnotherMachine()
+      #expect(try site.httpsSources() == "0.0.0.0/0", "the drill's restriction remains")
+      // A failover refuses machines that a drill has used.
+      #expect(try lab.shell("worker-4", "mkdir /etc/helix-drill").status == 0)
+      let reused = try site.failover("apply", "--auto-approve", "pilot-light", status: 4)
+      #expect(reused.errors.contains("still has the instances of a drill"), "\(reused.all)")
+      _ = try lab.shell("worker-4", "rmdir /etc/helix-drill")
       // Repeating the failover is safe, and recovers instances whose host key tag is empty.
       try clearHostKeyTags()
       try site.failover("apply", "--auto-approve", "pilot-light")

@@ -158,6 +158,7 @@ package struct Failover: TargetFailover {
     }
     let coverage = try await coverage(
       target.target.restore == nil ? .leftBehind : .backup(choices.backup), situation)
+    ui.show(.drillIsolation(target))
     ui.show(.drillSnapshot(snapshot))
     ui.show(.volumes(coverage))
     ui.report(coverage?.warnings ?? [])

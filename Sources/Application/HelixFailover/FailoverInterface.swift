@@ -47,6 +47,7 @@ package enum FailoverNotice {
   case moved(cluster: String, to: SiteName, through: Access, Phases)
   case failedBack(cluster: String, Phases)
   case moveStopped(resume: String)
+  case drillIsolation(FailoverTarget)
   case drillSnapshot(ClusterRecord.Snapshot)
   case drilled(target: SiteName, RecoveryPoint, Phases)
   case drillStopped(target: SiteName, ExitStatus, isCleanedUp: Bool)

@@ -32,6 +32,7 @@ package enum AWSFailoverRole: BuiltInRole {
     var stack = CloudStack(
       template: template.template, ec2Template: nil, region: target.region.value,
       account: spec.account, cluster: cluster, location: target.name.location)
+    if target.isSite { stack.drillVariant = template.variant(for: .drill) }
     switch target.platform {
     case .ec2:
       try requireSSHAccess(target, spec)

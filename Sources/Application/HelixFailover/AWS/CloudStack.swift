@@ -8,7 +8,7 @@ struct CloudStack: Resource {
     "revert the change in aws.yaml, or run apply again when the cluster is back at its primary site;"
     + " to list instances that a failback has kept, run: helix-infra failover status"
 
-  let template: StackTemplate
+  var template: StackTemplate
   /// The template of the EC2 target that owns the stack, or nil for any other stack.
   var ec2Template: TargetTemplate?
   let region: String
@@ -18,11 +18,15 @@ struct CloudStack: Resource {
   let location: SourceLocation?
   /// The fact that reads whether the stack's ECS services or EKS node groups are running; nil if the stack has none.
   var isScaledUp: Fact<Bool>?
+  /// The template to use instead if a drill has restricted the stack's ports; nil to deploy `template` regardless.
+  var drillVariant: StackTemplate?
 
   var address: ResourceAddress {
     ResourceAddress(.provider("aws"), kind: Self.kind, name: template.name)
   }
-  private var state: Fact<StackState> { StackState.fact(template, region: region) }
+  private var state: Fact<StackState> {
+    StackState.fact(template, drillVariant: drillVariant, region: region)
+  }
   private var accountFact: Fact<String> { AWSAccount.fact(region: region) }
   private var usage: Fact<[StackUsage]> { StackUsage.fact(cluster: cluster, region: region) }
   var requiredFacts: [FactQuery] {
@@ -151,8 +155,13 @@ struct CloudStack: Resource {
   }
 
   private var deployScript: String {
-    renderScript(
-      PackageResources.aws_deploy_stack_sh, ["stack": template.name, "cluster": cluster],
+    let variant: String = drillVariant?.text ?? ""
+    return renderScript(
+      PackageResources.aws_deploy_stack_sh,
+      [
+        "stack": template.name, "cluster": cluster, "drill_variant": variant,
+        "drill_marker": TargetTemplate.drillRuleDescription,
+      ],
       using: [.awsCLI(region: region)])
   }
 }

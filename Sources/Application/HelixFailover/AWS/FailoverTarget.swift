@@ -52,9 +52,14 @@ package struct FailoverTarget: Sendable {
 
   /// The fact requests for the target's stack, machines and DNS record.
   package var stateRequests: [FactRequest] {
-    let stack = StackState.fact(template.template, region: target.region.value).request
+    let stack = stackFact.request
     return [stack] + (target.platform == .ec2 ? machinesRequests : [])
       + (record.map { [$0.stateFact.request] } ?? [])
+  }
+
+  private var stackFact: Fact<StackState> {
+    StackState.fact(
+      template.template, drillVariant: template.variant(for: .drill), region: target.region.value)
   }
 
   private var record: DNSRecord? {
@@ -133,8 +138,7 @@ package struct FailoverTarget: Sendable {
   package func state(
     _ observation: Observation
   ) throws(Diagnostic) -> (description: String, problem: Diagnostic?) {
-    let state = try StackState.fact(template.template, region: target.region.value)
-      .value(in: observation, of: .aws)
+    let state = try stackFact.value(in: observation, of: .aws)
     guard state != .current else { return (template.name, nil) }
     let summary = "\(state)".prefix { $0 != ":" }
     return (

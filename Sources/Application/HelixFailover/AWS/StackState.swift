@@ -36,12 +36,20 @@ enum StackState: Sendable, Hashable {
 
   /// Returns the fact that reads the stack's state.
   ///
-  /// If the deployed template differs, the fact previews the update with a temporary change set.
-  static func fact(_ template: StackTemplate, region: String) -> Fact<StackState> {
-    Fact<StackState>(
+  /// If the deployed template differs, the fact previews the update with a temporary change set. A stack whose
+  /// ports a drill has restricted is compared with `drillVariant`, if that is set.
+  static func fact(_ template: StackTemplate, drillVariant: StackTemplate? = nil, region: String)
+    -> Fact<StackState>
+  {
+    let variant: String = drillVariant?.text ?? ""
+    return Fact<StackState>(
       "aws-stack:\(template.name)",
       command: renderScript(
-        PackageResources.aws_stack_fact_sh, ["name": template.name, "template": template.text],
+        PackageResources.aws_stack_fact_sh,
+        [
+          "name": template.name, "template": template.text, "drill_variant": variant,
+          "drill_marker": TargetTemplate.drillRuleDescription,
+        ],
         using: [.awsCLI(region: region)]), parse: parse, summary: \.description)
   }
 

@@ -15,11 +15,15 @@ extension TargetOperation {
 /// Updates a target's stack, and starts the servers and fixed agents of an EC2 target.
 struct StartMachines: TargetOperation {
   let target: FailoverTarget
+  /// The purpose, which determines whether the target's ports are public.
+  var purpose = TargetHostsFile.Purpose.failover
 
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    let stack = try AWSFailoverRole.stack(of: target.target, spec.name.value, target.template.spec)
+    var stack = try AWSFailoverRole.stack(of: target.target, spec.name.value, target.template.spec)
+    stack.template = target.template.variant(for: purpose)
+    stack.drillVariant = nil
     return [stack] + target.machineGroups(after: [stack.address]) { .run($0) }
   }
 }

@@ -75,17 +75,29 @@ extension TargetTemplate {
   ///
   /// The nodes use the cluster's security group.
   private var ingressResources: [StackTemplate.Resource] {
-    Set(target.ports).sorted().map { port in
-      .init(
-        "Port\(port)", "AWS::EC2::SecurityGroupIngress",
-        properties: """
-          GroupId: !GetAtt Cluster.ClusterSecurityGroupId
-          IpProtocol: tcp
-          FromPort: \(port)
-          ToPort: \(port)
-          CidrIp: 0.0.0.0/0
-          """)
+    Set(target.ports).sorted().flatMap { (port: Int) -> [StackTemplate.Resource] in
+      guard restrictsPorts else { return [nodeIngress("Port\(port)", port, "CidrIp: 0.0.0.0/0")] }
+      // The name depends on the network, so that a change of `allow` never creates a duplicate of another rule.
+      return drillNetworks.map { network in
+        nodeIngress(
+          "\(Self.drillRulePrefix)\(port)From\(shortDigest(network).prefix(8))", port,
+          "\(sourceProperty(network))\nDescription: \(Self.drillRuleDescription)")
+      }
     }
+  }
+
+  private func nodeIngress(_ resource: String, _ port: Int, _ source: String)
+    -> StackTemplate.Resource
+  {
+    .init(
+      resource, "AWS::EC2::SecurityGroupIngress",
+      properties: """
+        GroupId: !GetAtt Cluster.ClusterSecurityGroupId
+        IpProtocol: tcp
+        FromPort: \(port)
+        ToPort: \(port)
+        \(source)
+        """)
   }
 
   /// The IAM role for the EBS CSI driver.

@@ -5,6 +5,8 @@ struct TargetTemplate {
   let target: AWSSpec.Target
   let spec: AWSSpec
   let cluster: String
+  /// Whether only `allow` reaches the target's ports, as in a drill.
+  var restrictsPorts = false
 
   /// The stack's name, which is also the prefix of its resources' names.
   var name: String { StackTemplate.name(cluster, target.name.value) }
@@ -97,18 +99,21 @@ extension TargetTemplate {
 
   /// Returns the target's security group.
   ///
-  /// It opens `ports` to the internet. SSH and the Kubernetes API are open to the operators' networks.
+  /// It opens `ports` to the internet, except in a drill. SSH and the Kubernetes API are open to the operators' networks.
   private func firewall(ports: [Int], operators: [String]) -> [StackTemplate.Resource] {
     // AWS rejects duplicate rules.
-    let publicRules = Set(ports).sorted().map {
-      ingressRule("CidrIp: 0.0.0.0/0", port: $0)
+    let sources: [String] =
+      restrictsPorts
+      ? drillNetworks.map { "\(sourceProperty($0)), Description: \(Self.drillRuleDescription)" }
+      : ["CidrIp: 0.0.0.0/0"]
+    let portRules: [String] = Set(ports).sorted().flatMap { port in
+      sources.map { ingressRule($0, port: port) }
     }
-    let operatorRules = Set(operators).sorted().flatMap { network in
-      let source =
-        network.contains(":") ? "CidrIpv6: \(quoted(network))" : "CidrIp: \(quoted(network))"
-      return [22, 6443].map { ingressRule(source, port: $0) }
+    let operatorPorts: [Int] = [22, 6443].filter { !restrictsPorts || !ports.contains($0) }
+    let operatorRules: [String] = Set(operators).sorted().flatMap { network in
+      operatorPorts.map { ingressRule(sourceProperty(network), port: $0) }
     }
-    let rules = publicRules + operatorRules
+    let rules = portRules + operatorRules
     return [
       .init(
         "Firewall", "AWS::EC2::SecurityGroup",
@@ -126,6 +131,11 @@ extension TargetTemplate {
           SourceSecurityGroupId: !GetAtt Firewall.GroupId
           """),
     ]
+  }
+
+  /// Returns the property that names the source network of an ingress rule.
+  func sourceProperty(_ network: String) -> String {
+    network.contains(":") ? "CidrIpv6: \(quoted(network))" : "CidrIp: \(quoted(network))"
   }
 
   private func ingressRule(_ source: String, port: Int) -> String {

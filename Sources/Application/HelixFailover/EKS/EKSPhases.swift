@@ -28,10 +28,10 @@ struct EKSPhases {
   /// Updates the stack, starts the fixed nodes and installs the add-ons.
   ///
   /// - Throws: a `Failure` if `resuming` is false and one of the namespaces to be restored already exists.
-  func start(resuming: Bool) async throws {
-    // Update the stack only if no nodes are running. An update of a running node group would be deferred.
-    if try await site.state().nodes == 0 {
-      try await runner.apply("update the stack of \(name)", StartMachines(target: target), at: home)
+  func start(for purpose: TargetHostsFile.Purpose, resuming: Bool) async throws {
+    if try await needsStackUpdate(for: purpose) {
+      try await runner.apply(
+        "update the stack of \(name)", StartMachines(target: target, purpose: purpose), at: home)
     }
     // Verify access to the API before starting nodes, which are billed.
     let objects = try await site.objects()
@@ -50,6 +50,17 @@ struct EKSPhases {
     try await apply(
       "start the nodes of \(name)", reason: "nodes are needed to run the workloads",
       instructions + commands.startNodes(awaiting: size) + commands.addons)
+  }
+
+  /// Returns whether no nodes are running, or the ports must be restricted or opened.
+  ///
+  /// Other changes wait, because an update of a running node group would be deferred.
+  private func needsStackUpdate(for purpose: TargetHostsFile.Purpose) async throws -> Bool {
+    guard try await site.state().nodes > 0 else { return true }
+    let fact = StackState.fact(
+      target.template.variant(for: purpose), region: target.target.region.value)
+    guard case .changed(let changes) = try await home.read(fact, of: target) else { return false }
+    return changes.contains { $0.resource.hasPrefix(TargetTemplate.drillRulePrefix) }
   }
 
   /// Applies the target's manifests, and then prevents Velero from writing to its backup locations.

@@ -67,7 +67,7 @@ struct EKSSite: SitePlatform {
   func prepare(in move: FailoverSites) async throws {
     let record = await move.heldRecord.record
     let hasOwnData = [record.place, record.restore?.source].contains(target.name)
-    try await phases(move).start(resuming: hasOwnData)
+    try await phases(move).start(for: .failover, resuming: hasOwnData)
   }
 
   func install(in move: FailoverSites) async throws { try await phases(move).install() }
@@ -90,7 +90,7 @@ struct EKSSite: SitePlatform {
     // Query the primary site for the workloads to stop. They must be known before the restore, because the EKS
     // scheduler cannot be disabled.
     let production = try await home.objects()
-    try await phases(move).start(resuming: false)
+    try await phases(move).start(for: .drill, resuming: false)
     try await install(in: move)
     let namespace = target.target.restore?.veleroSchedule?.namespace ?? ""
     if let problem = try await objects().veleroProblem(in: namespace, for: .drill) { throw problem }

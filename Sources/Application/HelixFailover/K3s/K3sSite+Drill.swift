@@ -1,3 +1,4 @@
+import HelixApp
 import HelixModel
 import HelixSpec
 
@@ -5,6 +6,8 @@ import HelixSpec
 extension K3sSite {
   func startDrill(_ snapshot: ClusterRecord.Snapshot, in move: FailoverSites) async throws {
     try await startMachines(for: .drill, in: move)
+    try await move.runner.apply(
+      "install the drill firewall", InstallDrillFirewall(target: move.target.target), at: hosts())
     try await move.verify(snapshot, at: name)
     try await move.restore(snapshot, at: name, disablesScheduler: true)
     try await move.runner.apply("start k3s", StartRestoredServer(), at: hosts())
@@ -12,15 +15,47 @@ extension K3sSite {
       "stop workloads that could affect production",
       IsolateDrillCluster(
         additionalWorkloads: move.target.target.deploymentsStoppedInDrills.map(\.value),
-        keepsVelero: move.target.target.restore?.veleroSchedule != nil),
+        restoreMethod: move.target.target.restore?.method),
       at: hosts())
     if move.restoresVolumes { try await pauseDrill(in: move) }
     try await move.join(name)
     if move.restoresVolumes {
-      try await restoreVolumes(
+      try await restoreDrillVolumes(
         from: move.selectBackup(at: name, recorded: move.choices.backup), in: move)
       try await move.resumeWorkloads(.drill, at: name)
     }
+  }
+
+  /// Refuses a failover onto the machines of a drill that the cluster record no longer lists.
+  ///
+  /// Removing their firewall instead would connect the running copy to production.
+  func refuseDrillMachines() async throws {
+    let machines = try await hosts().drillMachines().map(\.rawValue)
+    guard !machines.isEmpty else { return }
+    let target = try self.target
+    let roles: [String] = target.target.agents == 0 ? ["servers"] : ["servers", "agents"]
+    let commands = roles.map { role -> String in
+      "aws autoscaling set-desired-capacity --region \(target.target.region.value)"
+        + " --auto-scaling-group-name \(target.template.groupName(role)) --desired-capacity 0"
+    }.joined(separator: " && ")
+    throw Failure(
+      .refused,
+      Diagnostic(
+        "target \(name) still has the instances of a drill: \(shortList(machines))",
+        reason: "their firewall blocks connections from pods to anything outside the cluster",
+        remedy: "delete them with the drill's copy of the data, then fail over again: \(commands)"))
+  }
+
+  private func restoreDrillVolumes(from backup: String, in move: FailoverSites) async throws {
+    guard move.target.target.restore?.veleroSchedule == nil else {
+      return try await restoreVolumes(from: backup, in: move)
+    }
+    let site = try hosts()
+    let exemption = RestoreJobExemption(api: try await site.objects().api)
+    try await move.runner.apply(exemption.grant, at: site)
+    try await restoreVolumes(from: backup, in: move)
+    let workloads = try await site.objects().pausableObjects
+    try await move.runner.apply(exemption.revocation(stoppingOperatorsAmong: workloads), at: site)
   }
 
   /// Pauses the workloads of the drill cluster.

@@ -34,9 +34,9 @@ extension K3sSite {
   }
 
   func startMachines(for purpose: TargetHostsFile.Purpose, in move: FailoverSites) async throws {
-    let wereStopped = try await listMachines().stoppedCount > 0
+    let existing = try await listMachines()
     try await move.runner.apply(
-      "start the instances of \(name)", StartMachines(target: target), at: home)
+      "start the instances of \(name)", StartMachines(target: target, purpose: purpose), at: home)
     var machines = try await listMachines().all
     if !machines.allSatisfy(\.isSetUp) {
       try await move.runner.apply(
@@ -48,7 +48,8 @@ extension K3sSite {
     try home.hostsFile(of: name).write(machines, for: purpose)
     // Retry the login only for restarted machines, which may still be booting. On a new machine, sshd is already
     // running when the host keys are printed.
-    try await logIn(within: wereStopped ? .seconds(300) : .zero)
+    try await logIn(within: existing.stoppedCount > 0 ? .seconds(300) : .zero)
+    if purpose == .failover, existing.hasMachines { try await refuseDrillMachines() }
   }
 
   func startAutoscaling(_ group: ElasticGroup, in move: FailoverSites) async throws {

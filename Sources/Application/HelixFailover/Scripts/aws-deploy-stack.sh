@@ -3,6 +3,9 @@
 stack=${stack?}
 # The cluster's name, for the stack's tag.
 cluster=${cluster?}
+# The template to use instead if the deployed one contains the marker; may be empty.
+drill_variant=${drill_variant?}
+drill_marker=${drill_marker?}
 
 . aws-cli.sh
 directory=$(mktemp -d)
@@ -17,6 +20,13 @@ status=$(helix_aws cloudformation describe-stacks --stack-name "$stack" \
 case $status in '"ROLLBACK_COMPLETE"' | '"CREATE_FAILED"' | '"REVIEW_IN_PROGRESS"')
   aws cloudformation delete-stack --stack-name "$stack"
   aws cloudformation wait stack-delete-complete --stack-name "$stack" ;;
+*_COMPLETE'"')
+  if [ -n "$drill_variant" ]; then
+    deployed=$(aws cloudformation get-template --stack-name "$stack" --query TemplateBody --output text) || exit 1
+    case $deployed in *"$drill_marker"*)
+      printf '%s' "$(printf '%s' "$drill_variant")" >"$directory/template.yaml" ;;
+    esac
+  fi ;;
 esac
 
 aws cloudformation deploy --stack-name "$stack" --template-file "$directory/template.yaml" \

@@ -3,6 +3,9 @@
 
 name=${name?}
 template=${template?}
+# The template to use instead if the deployed one contains the marker; may be empty.
+drill_variant=${drill_variant?}
+drill_marker=${drill_marker?}
 
 . aws-cli.sh
 # A stack's template is exactly what was sent (GetTemplate, "TemplateStage: Original"), which had no final newline.
@@ -17,6 +20,7 @@ printf '%s\n' "$status"
 case $status in '"ROLLBACK_COMPLETE"' | *_FAILED'"' | *_IN_PROGRESS'"') exit 0 ;; esac
 there=$(helix_aws cloudformation get-template --stack-name "$name" \
   --query TemplateBody --output text) || { printf '%s\n' "$there"; exit 1; }
+case $there in *"$drill_marker"*) template=$(printf '%s' "${drill_variant:-$template}") ;; esac
 if [ "$there" = "$template" ]; then exit 0; fi
 
 set -- --stack-name "$name" --change-set-name "helix-plan-$$"

@@ -87,6 +87,14 @@ struct Site {
     return try RestoreMark.fact.value(in: observation, of: server)
   }
 
+  /// Returns the reachable nodes that a drill has used.
+  func drillMachines() async throws -> [HostName] {
+    let fact = DrillFirewall.isInstalledFact
+    let observation = try await observe(
+      Dictionary(uniqueKeysWithValues: nodes.map { ($0, [fact.request]) }))
+    return nodes.filter { observation.value(of: fact, on: $0) == true }
+  }
+
   /// Returns whether the API of any server is ready.
   func isAPIReady() async throws -> Bool {
     firstReadyServer(in: try await observe(apiReadinessRequests)) != nil

@@ -92,13 +92,14 @@ struct FenceSite: ClusterOperation {
 struct IsolateDrillCluster: ClusterOperation {
   /// Additional workloads to stop, as `namespace/name`.
   let additionalWorkloads: [String]
-  let keepsVelero: Bool
+  let restoreMethod: AWSSpec.Restore.Method?
 
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
     spec.k3s.servers.prefix(1).map {
-      DrillIsolation(host: $0, additionalWorkloads: additionalWorkloads, keepsVelero: keepsVelero)
+      DrillIsolation(
+        host: $0, additionalWorkloads: additionalWorkloads, restoreMethod: restoreMethod)
     }
   }
 }

@@ -9,6 +9,10 @@ struct WorkloadPause {
   ///
   /// These controllers would undo the pause if they kept running.
   static let gitOpsImages = ["fluxcd/", "argocd"]
+  /// The image name substrings that identify operators that schedule backups without CronJobs.
+  ///
+  /// They would save a partly restored volume as its newest backup. A restore command may depend on them.
+  static let backupOperatorImages = ["volsync", "k8up"]
 
   let objects: ClusterObjects
 
@@ -50,15 +54,14 @@ struct WorkloadPause {
   /// Returns the objects to pause other than Jobs, with the controllers first.
   private func objectsAffected(by restore: AWSSpec.Restore) -> [PausableObject] {
     let claims = objects.volumes(for: restore).map(\.claim)
+    let images =
+      Self.gitOpsImages + (restore.veleroSchedule == nil ? [] : Self.backupOperatorImages)
     var controllers: [PausableObject] = []
     var others: [PausableObject] = []
     for object in objects.pausableObjects {
       switch object.kind {
       case .deployment, .statefulSet, .daemonSet:
-        let isGitOps = object.images.contains { image in
-          Self.gitOpsImages.contains { image.contains($0) }
-        }
-        if isGitOps || restore.pausedWorkloads.contains("\(object.name)") {
+        if object.usesImage(among: images) || restore.pausedWorkloads.contains("\(object.name)") {
           controllers.append(object)
         } else if claims.contains(where: object.mounts) {
           others.append(object)
@@ -103,6 +106,13 @@ struct WorkloadPause {
       fields: paused.map { FieldChange("\($0.kind.rawValue) \($0.name)", before: "paused") }
         + objects.taintedNodes.map { FieldChange("Node \($0)", before: "tainted") },
       reason: "the site has the data of its workloads", instructions: instructions)
+  }
+}
+
+extension PausableObject {
+  /// Returns whether the name of one of the object's images contains one of the substrings.
+  func usesImage(among substrings: [String]) -> Bool {
+    images.contains { image in substrings.contains { image.contains($0) } }
   }
 }
 

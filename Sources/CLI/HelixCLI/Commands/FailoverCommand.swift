@@ -171,7 +171,8 @@ struct FailoverDrillCommand: AsyncParsableCommand {
 
       Before any pod starts in the copy, the drill disables workloads that could affect \
       production: Flux, Argo CD, external-dns, tunnels, autoscalers, backups, all Jobs and \
-      CronJobs, and the Deployments listed under `quiet` in aws.yaml.
+      CronJobs, and the Deployments listed under `quiet` in aws.yaml. At an ec2 target, a firewall \
+      also blocks connections from pods to anything outside the cluster and `drill-egress`.
 
       At an eks target, the drill restores and deletes only the listed namespaces. At an ecs \
       target, it starts the services, runs the checks and stops the services.

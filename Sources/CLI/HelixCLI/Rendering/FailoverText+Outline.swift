@@ -124,7 +124,11 @@ extension FailoverText {
       switch command {
       case .failover: [start, healthCheckStep(of: spec), trafficStep(of: spec, at: spec.site)]
       case .failback: [healthCheckStep(of: spec), trafficStep(of: spec, at: site), stop]
-      case .drill: [start, healthCheckStep(of: spec), stop]
+      case .drill:
+        [
+          "\(start); they are not isolated, and their ports are public", healthCheckStep(of: spec),
+          stop,
+        ]
       }
     return numberedList(steps)
       + "  The active site does not change, and nothing is stopped there.\n"

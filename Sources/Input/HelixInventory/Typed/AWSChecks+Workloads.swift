@@ -64,13 +64,14 @@ extension AWSDocument {
     let keys =
       switch platform {
       case .ec2: ["manifests", "storage-classes"]
-      case .eks: target.fields("restore") == nil ? ["autoscale"] : []
-      case .ecs: ["restore", "autoscale", "manifests", "storage-classes"]
+      case .eks: target.fields("restore") == nil ? ["autoscale", "drill-egress"] : ["drill-egress"]
+      case .ecs: ["restore", "autoscale", "manifests", "storage-classes", "drill-egress"]
       }
     return keys.compactMap(target.entry).map {
-      Diagnostic(
-        "\"\($0.key)\" is not supported for an \(platform.rawValue) target"
-          + (platform == .eks ? " without \"restore\"" : ""), remedy: "remove it",
+      let condition = platform == .eks && $0.key == "autoscale" ? " without \"restore\"" : ""
+      return Diagnostic(
+        "\"\($0.key)\" is not supported for an \(platform.rawValue) target\(condition)",
+        remedy: "remove it",
         at: $0.keyLocation)
     }
   }

@@ -9,10 +9,13 @@ extension AWSDocument {
       + top.texts("buckets").filter { !$0.value.isBucket }.map(invalidBucketNameError)
       + top.mappingOrEmpty("targets").entries.flatMap { entry -> [Diagnostic] in
         guard let fields = Fields(entry.value) else { return [] }
+        let egress = fields.networkProblems(
+          in: "drill-egress", because: "the firewall of a drill matches networks, not names")
         return nameAndRegionProblems(fields, of: entry, in: top)
           + platformProblems(fields, of: entry)
           + bucketProblems(fields) + restoreProblems(fields) + ignoredKeyProblems(fields)
           + autoscaleProblems(fields) + storageClassProblems(fields) + serviceProblems(fields)
+          + egress
       }
   }
 

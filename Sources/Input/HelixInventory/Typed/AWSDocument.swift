@@ -85,7 +85,9 @@ enum AWSDocument {
       "An existing VPC and subnets to use. If unset, helix-infra creates a VPC for"
         + " the target."),
     .optional(
-      "ports", .list(of: .integer(1...65_535)), "The TCP ports that are open to the internet.",
+      "ports", .list(of: .integer(1...65_535)),
+      "The TCP ports that are open to the internet. A drill at an `ec2` or `eks` target"
+        + " opens them only to `allow`.",
       default: .list(of: AWSSpec.Target.defaultPorts.map { .integer($0) })),
     .optional(
       "checks", .list(of: .text(example: "curl -fsS https://example.org/healthz")),
@@ -116,6 +118,10 @@ enum AWSDocument {
       "quiet", .list(of: .text(example: "shop/mailer")),
       "Additional Deployments, each as `NAMESPACE/NAME`, that a failover drill must"
         + " not start."),
+    .optional(
+      "drill-egress", .list(of: .text(example: "198.51.100.7/32")),
+      "The networks outside the cluster, in CIDR notation, that pods may reach during a"
+        + " drill at an `ec2` target."),
     .optional(
       "restore", restoreSchema,
       "How the data of node-bound volumes is restored in a failover, failback or drill."
@@ -228,6 +234,7 @@ enum AWSDocument {
       target.checks = fields.texts("checks")
       target.dns = fields.fields("dns").flatMap(dnsRecord)
       target.deploymentsStoppedInDrills = fields.texts("quiet")
+      target.drillEgress = fields.texts("drill-egress").map(\.value)
       target.restore = fields.fields("restore").flatMap(restoreSpec)
       target.autoscale = fields.fields("autoscale").flatMap(autoscaleRange)
       target.manifests = fields.texts("manifests").map(\.value)

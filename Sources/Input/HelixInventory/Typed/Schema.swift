@@ -200,9 +200,9 @@ extension Fields {
   /// The API server address, either a managed virtual IP or an external address.
   var endpoint: Located<String>? { text("endpoint") ?? fields("endpoint")?.text("address") }
 
-  /// Returns an error for each `allow` entry that is not in CIDR notation.
-  func networkProblems(because reason: String) -> [Diagnostic] {
-    texts("allow").filter { CIDR($0.value) == nil }.map { network in
+  /// Returns an error for each entry under `key` that is not in CIDR notation.
+  func networkProblems(in key: String = "allow", because reason: String) -> [Diagnostic] {
+    texts(key).filter { CIDR($0.value) == nil }.map { network in
       Diagnostic(
         "invalid network \"\(network.value)\"", reason: reason,
         remedy: "use CIDR notation, for example 203.0.113.7/32 or 203.0.113.0/24",

@@ -46,6 +46,8 @@ package struct AWSSpec: Sendable {
     package var dns: DNSRecord?
     /// The Deployments to keep stopped during a failover drill, as `namespace/name`, in addition to the built-in list.
     package var deploymentsStoppedInDrills: [Located<String>] = []
+    /// The networks outside the cluster that pods may reach during a drill at an EC2 target.
+    package var drillEgress: [String] = []
     /// The restore settings for node-bound volumes; nil if their data is not restored on failover or failback.
     package var restore: Restore?
     /// The minimum and maximum size of the elastic agent group; nil if autoscaling is disabled.

@@ -21,3 +21,5 @@ targets:
         image: a
         environment: { KEY: a }
         secrets: { KEY: "arn:aws:ssm:eu-central-1:123456789012:parameter/*" }
+  named: { platform: ec2, snapshot-bucket: etcd, drill-egress: [example.org] }
+  managed: { platform: eks, version: "1.35", drill-egress: [192.0.2.0/24] }

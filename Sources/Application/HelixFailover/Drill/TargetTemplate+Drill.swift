@@ -1,0 +1,54 @@
+import HelixModel
+import HelixSpec
+
+/// The variant of a stack that a drill deploys, in which only `allow` reaches the target's ports.
+extension TargetTemplate {
+  /// The description of a restricted rule, by which scripts recognize the deployed variant.
+  ///
+  /// It is a property of the rules, because CloudFormation does not store a template that changes no resource.
+  static let drillRuleDescription = "Restricted for a drill"
+  /// The prefix of the logical IDs of an EKS target's restricted rules.
+  static let drillRulePrefix = "DrillPort"
+
+  /// Returns the template for a drill or for a failover.
+  func variant(for purpose: TargetHostsFile.Purpose) -> StackTemplate {
+    var copy = self
+    // If `allow` admits every address, the restricted rules would duplicate the public ones during the update.
+    copy.restrictsPorts =
+      purpose == .drill && target.isSite && !spec.allowedNetworks.contains("0.0.0.0/0")
+    return copy.template
+  }
+
+  /// The networks that may reach the ports in a drill.
+  ///
+  /// An EKS target needs no `allow`. Its rules then admit only loopback, and still identify the variant.
+  var drillNetworks: [String] {
+    spec.allowedNetworks.isEmpty ? ["127.0.0.1/32"] : Set(spec.allowedNetworks).sorted()
+  }
+}
+
+extension FailoverTarget {
+  /// The labeled lines that state what a drill isolates and what it does not.
+  package var drillIsolationSummary: [(label: String, text: String)] {
+    var lines: [(label: String, text: String)] = []
+    if target.platform == .ec2 {
+      let destinations: [String] = ["the cluster"] + target.drillEgress
+      var exempt: [String] = ["pods with host networking", "CoreDNS"]
+      if let restore = target.restore {
+        exempt.append(restore.veleroSchedule == nil ? "the restore command's Jobs" : "Velero")
+      }
+      lines.append(("egress", "pods can connect only to \(destinations.joined(separator: ", "))"))
+      lines.append(("", "not isolated: \(exempt.joined(separator: ", "))"))
+    } else {
+      lines.append(
+        ("egress", "not isolated: pods at EKS can write to production's backups and services"))
+    }
+    guard !target.ports.isEmpty else { return lines }
+    let ports = Set(target.ports).sorted().map { "\($0)" }.joined(separator: ", ")
+    let networks = template.spec.allowedNetworks.joined(separator: ", ")
+    let access =
+      networks.isEmpty ? "closed, because aws.yaml has no \"allow\"" : "open only to \(networks)"
+    lines.append(("ports", "\(ports) \(access)"))
+    return lines
+  }
+}

@@ -1,0 +1,71 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension EndToEndTests {
+  /// Tests the drill firewall with a pod that writes to the production database through two node ports.
+  @Suite("the isolation of a drill", .long)
+  struct FailoverDrillTests {
+    /// A writer whose rows consist of the last bytes of its node's address and of the destination.
+    ///
+    /// Production has the nodes 11 and 21, and the drill 23 and 24. Each write to 11 follows an attempt at 21.
+    private static let writerManifest = """
+      apiVersion: apps/v1
+      kind: Deployment
+      metadata: { name: writer }
+      spec:
+        selector: { matchLabels: { app: writer } }
+        template:
+          metadata: { labels: { app: writer } }
+          spec:
+            terminationGracePeriodSeconds: 1
+            containers:
+              - name: writer
+                image: busybox:1
+                env: [{ name: NODE, valueFrom: { fieldRef: { fieldPath: status.hostIP } } }]
+                command: [sh, -c]
+                args:
+                  - |
+                    while :; do
+                      for to in 21 11; do
+                        timeout 15 wget -qO- "http://10.77.0.$to:30081/cgi-bin/ledger/add?${NODE##*.}$to"
+                      done
+                      sleep 10
+                    done
+      """
+
+    /// Waits for both controls: production's write to 21, and the drill's write to the allowed destination.
+    private static let checkScript = """
+      curl -fsS -m 20 -o answer http://10.77.0.11:30081/cgi-bin/ledger/rows
+      grep -x '[12]121' answer
+      grep -x '2[34]11' answer
+      aws ec2 describe-security-groups --region eu-central-1 --output text \
+      --query '\(FailoverLab.httpsSourcesQuery)' >sources
+      """
+
+    @Test("blocks a pod with an unknown image from writing to the production database")
+    func blocksWrites() throws {
+      let site = try FailoverLab()
+      let workingCopy = site.workingCopy
+      try workingCopy.write(Self.checkScript, to: "check")
+      try site.declareTarget(["drill-egress: [10.77.0.11/32]", "checks: [sh -e check]"])
+      _ = try Applications(formingClusterOf: workingCopy)
+      try site.apply([Self.writerManifest], on: "master-1")
+      let saved = try workingCopy.helix("etcd", "save", "--auto-approve")
+      try #require(saved.status == 0, "\(saved.all)")
+
+      let drill = try site.failover("drill", "--auto-approve", "pilot-light")
+      #expect(drill.output.contains("not isolated: pods with host networking"), "\(drill.all)")
+      let rows: [String] = try site.consumeHealthCheckOutput().components(separatedBy: "\n")
+      #expect(rows.contains("2311") || rows.contains("2411"), "\(rows)")
+      #expect(!rows.contains("2321") && !rows.contains("2421"), "\(rows)")
+      let sources = try String(
+        contentsOf: workingCopy.folder.appending(path: "sources"), encoding: .utf8)
+      #expect(sources == "10.77.0.0/24\n")
+      let status = try site.start(helixInfra, ["failover", "status"]).finish()
+      #expect(status.output.contains("drill     last passed"), "\(status.all)")
+      #expect(!status.all.contains("does not match aws.yaml"), "\(status.all)")
+      site.expectNoDeniedRequest()
+    }
+  }
+}
