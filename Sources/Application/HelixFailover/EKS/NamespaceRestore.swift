@@ -157,7 +157,7 @@ extension FailoverTarget {
     return objects.pausableObjects.filter { object in
       target.restore?.namespaces.contains(object.name.namespace) == true
         && (target.deploymentsStoppedInDrills.contains { $0.value == "\(object.name)" }
-          || object.images.contains { image in images.contains { image.contains($0) } })
+          || object.usesImage(among: images))
     }
   }
 }

@@ -32,12 +32,7 @@ extension K3sSite {
   func refuseDrillMachines() async throws {
     let machines = try await hosts().drillMachines().map(\.rawValue)
     guard !machines.isEmpty else { return }
-    let target = try self.target
-    let roles: [String] = target.target.agents == 0 ? ["servers"] : ["servers", "agents"]
-    let commands = roles.map { role -> String in
-      "aws autoscaling set-desired-capacity --region \(target.target.region.value)"
-        + " --auto-scaling-group-name \(target.template.groupName(role)) --desired-capacity 0"
-    }.joined(separator: " && ")
+    let commands = try target.deleteInstancesCommand
     throw Failure(
       .refused,
       Diagnostic(

@@ -198,7 +198,7 @@ extension FailoverText {
         "\(cluster) is running at the primary site again. Only k3s was set up there;"
           + " to apply your playbooks, run: helix-infra apply", phases)
     case .moveStopped(let command): "The move is incomplete. To resume it, run: \(command)\n"
-    case .drillIsolation(let target): isolation(of: target)
+    case .drillIsolation(let target): labelled(target.drillIsolationSummary)
     case .drillSnapshot(let restored): snapshot(restored)
     case .drilled(let target, let restored, let phases):
       drill(of: target, phases, restored)
