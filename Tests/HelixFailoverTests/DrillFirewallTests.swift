@@ -76,7 +76,8 @@ struct DrillFirewallTests {
     #expect(result.output == "9014 9016 9034 9036 9054 9056\n", "\(result.all)")
   }
 
-  @Test("exempts only running pods of CoreDNS, Velero and restore Jobs, and none without the API")
+  @Test(
+    "exempts only running CoreDNS, Velero and restore pods, and nothing if pods cannot be listed")
   func exemptions() throws {
     let result = try runOnNode(
       """

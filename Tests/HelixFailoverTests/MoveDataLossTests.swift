@@ -20,7 +20,8 @@ struct MoveDataLossTests {
     await simulation.disableFaults()
   }
 
-  @Test("snapshots disks that have served, but not those of a drill or a failed restore")
+  @Test(
+    "takes snapshots of disks that production has used, but not after a drill or a failed restore")
   func snapshotsServedDisks() async throws {
     let simulation = await newSimulation([.local, .excluded])
     await simulation.save(at: .home)
@@ -71,6 +72,10 @@ struct MoveDataLossTests {
     #expect(await simulation.trace.allSatisfy { !$0.contains("replace claims at home") })
     #expect(await simulation.servingSites == [SiteName.home])
     #expect(await simulation.diskSnapshots == ["a"])
+    #expect(
+      await simulation.trace.drop { !$0.hasSuffix("after the failback") }.contains {
+        $0.hasSuffix("disks of a")
+      })
     #expect(await simulation.problems == [])
   }
 

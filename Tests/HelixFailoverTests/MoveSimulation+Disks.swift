@@ -27,7 +27,9 @@ extension MoveSimulation {
   }
 
   func writeToDisks(at name: SiteName) {
-    guard let site = sites[name], !site.isDrillCopy, !restoresVolumes || site.volumes.isServing
+    // At EKS, restored pods run before the restore is verified.
+    guard let site = sites[name], !site.isDrillCopy,
+      !restoresVolumes || site.volumes.isServing || name == eks
     else { return }
     sites[name]?.disks.unsaved.formUnion(claims.subtracting(site.disks.inFinalBackup))
   }

@@ -136,6 +136,10 @@ extension MoveSimulation {
       }
     }
 
+    func backUpAfterFailback() async throws {
+      try await simulation.step(held, "back up after the failback") { _ in }
+    }
+
     func hasDisks(_ target: SiteName) async throws -> Bool {
       await simulation.sites[target]?.hasMachines == true
     }

@@ -114,6 +114,11 @@ struct VolumeCoverageTests {
         "Velero backup day3 is partially failed, so the older day2 is used",
         "Velero backup day2 is partially failed",
       ])
+    #expect(
+      VolumeCoverage(objects, atEKS ? eks : ec2, backup: "day3").restoreProblem?.reason?.hasPrefix(
+        "shop/db") == true)
+    let unusable = try VolumeCoverage(list(mixedClaims + [backups[2]]), ec2, backup: nil)
+    #expect(unusable.restoreProblem?.reason?.hasPrefix("shop/db") == true)
   }
 
   @Test("states the older of the snapshot and the backup, and warns if the backup exceeds rpo")
@@ -142,6 +147,8 @@ struct VolumeCoverageTests {
     // Only node-bound claims return from EKS.
     #expect(
       VolumeCoverage(objects, eks, backup: nil, isFailback: true).hasLosses(missingFrom: outbound))
+    let home = try VolumeCoverage(list([mixedClaims[0]]), eks, backup: nil, isFailback: true)
+    #expect(home.claimsAbsent(comparedTo: outbound) == ["shop/longhorn", "shop/nas", "shop/other"])
     #expect(try !VolumeCoverage(list([]), ec2, backup: nil).hasLosses(missingFrom: nil))
   }
 

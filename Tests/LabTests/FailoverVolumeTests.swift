@@ -113,6 +113,7 @@ extension EndToEndTests {
 
       for host in workingCopy.hosts { try site.lab.control("start", host) }
       let back = try site.failover("back", "--discard-target", "--auto-approve", "pilot-light")
+      #expect(back.output.contains("stops k3s and all pods on pilot-light-server-1"), "\(back.all)")
       #expect(back.errors.contains("kept and still billed"), "\(back.all)")
       #expect(try site.consumeHealthCheckOutput() == "before\nnot backed up\n")
       #expect(try instanceStates() == "stopped\tstopped")

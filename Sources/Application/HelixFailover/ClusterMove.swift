@@ -46,7 +46,7 @@ package struct ClusterMove<Sites: ClusterSites> {
     case .neverLeft:
       // The cluster has not been stopped yet, so aborting the move changes no hosts and works even if a server is down.
       try await requireRestoredVolumes(after: record)
-      if destination != .home { try await sites.protectDataLeftBehind(at: destination) }
+      try await sites.protectDataLeftBehind(at: destination)
       try await sites.resumeWorkloads(at: destination)
       return try await finishMove(at: destination)
     case .ownData where !sites.hasEtcd(destination):
@@ -79,7 +79,7 @@ package struct ClusterMove<Sites: ClusterSites> {
     }
     if sites.hasEtcd(destination) { try await startCluster(at: destination) }
     try await selectPendingBackup(at: destination)
-    if destination != .home { try await sites.protectDataLeftBehind(at: destination) }
+    try await sites.protectDataLeftBehind(at: destination)
     try await sites.approveDataLoss(at: destination)
     try await restorePendingVolumes(at: destination)
     try await sites.resumeWorkloads(at: destination)
@@ -163,6 +163,8 @@ package struct ClusterMove<Sites: ClusterSites> {
 
   private func restorePendingVolumes(at destination: SiteName) async throws {
     guard let backup = await heldRecord.record.restore?.backup else { return }
+    // EKS runs each pod as soon as it is restored, even if the restore fails later.
+    if !sites.hasEtcd(destination) { try await heldRecord.change { $0.markActiveDisksAsUsed() } }
     try await sites.restoreVolumes(from: backup, at: destination)
     // Clear the pending restore before any workload resumes. Otherwise, the next run could replace volumes that contain
     // new data.
@@ -175,6 +177,8 @@ package struct ClusterMove<Sites: ClusterSites> {
 
   private func finishMove(at destination: SiteName) async throws {
     try await sites.switchTraffic(to: destination)
+    // This comes first, because the disk snapshots can take hours.
+    if destination == .home { try await sites.backUpAfterFailback() }
     for target in sites.siteTargets where target != destination {
       try await releaseDisks(of: target)
     }
@@ -182,6 +186,7 @@ package struct ClusterMove<Sites: ClusterSites> {
       $0.destination = nil
       $0.target = nil
       $0.isPlanned = nil
+      if destination == .home { $0.primaryData = nil }
       $0.drill = nil
       $0.run = nil
     }
@@ -200,7 +205,7 @@ package struct ClusterMove<Sites: ClusterSites> {
       $0.place = destination
       $0.stage = .serving
       $0.former = former
-      $0.primaryData = destination == .home || $0.primaryData == nil ? nil : .intact
+      if destination != .home, $0.primaryData == .selected { $0.primaryData = .intact }
       edit(&$0.restore)
       if !$0.isRestorePending { $0.markActiveDisksAsUsed() }
     }

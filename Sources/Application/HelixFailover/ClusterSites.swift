@@ -47,8 +47,8 @@ package protocol ClusterSites {
   ///
   /// Throws if the backup is missing a required volume.
   func selectBackup(at site: SiteName, recorded: String?) async throws -> String
-  /// Keeps a target from deleting the volumes and backups of the data that did not move to it.
-  func protectDataLeftBehind(at target: SiteName) async throws
+  /// Keeps a site from deleting the volumes and backups of the data that did not move to it.
+  func protectDataLeftBehind(at site: SiteName) async throws
   /// Asks for approval again, unless an earlier one has named the backup and the claims whose data does not move.
   func approveDataLoss(at site: SiteName) async throws
   /// Replaces the claims, restores and verifies their data, and removes the site's restore mark.
@@ -60,6 +60,8 @@ package protocol ClusterSites {
   func moveAutoscaling(to site: SiteName) async throws
   /// Waits until the site passes its checks, and switches traffic to it.
   func switchTraffic(to site: SiteName) async throws
+  /// Saves the primary site's data, so that the next failover does not restore outdated data.
+  func backUpAfterFailback() async throws
   /// Returns whether a target has running or stopped machines, or restored namespaces.
   func hasDisks(_ target: SiteName) async throws -> Bool
   /// Snapshots the disks that `terminateMachines` would delete, and returns false if AWS denies that.

@@ -114,9 +114,7 @@ package struct Failover: TargetFailover {
       sites.outline = outline
       try await move.fence(situation.unexpectedlyRunningSites(except: destination))
       try await move.run(to: destination, from: outline.origin, backup: outline.backup)
-      if destination == .home, outline.origin != .neverLeft {
-        try await sites.completeFailback()
-      } else if outline.takesFirstBackup {
+      if outline.takesFirstBackup {
         try await sites.backUpAfterMove(at: destination)
       }
     }

@@ -13,7 +13,7 @@ extension FailoverSites {
       let disks = try await list()
       guard !disks.isEmpty else { return true }
       let batch = DiskSnapshotBatch(id: UUID().uuidString, disks: disks, template: target.template)
-      // Check the permissions first, because a denial within the phase would fail the run.
+      // A denied dry run makes this function return false, whereas a denied request in the phase would fail the run.
       for disk in disks { _ = try await home.read(batch.dryRunFact(of: disk), of: target) }
       try await runner.apply(batch.phase, at: home)
       let listed = try await home.read(DiskSnapshot.fact(target.template), of: target)

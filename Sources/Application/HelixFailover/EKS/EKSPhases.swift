@@ -101,7 +101,7 @@ struct EKSPhases {
     guard var current = restore(try await site.objects()) else {
       throw target.missingRestoreSettingsError
     }
-    // Delete the namespaces from an earlier attempt. No data is lost, because the site has not served traffic.
+    // Delete the namespaces from an earlier attempt. The outline has announced that.
     if !current.canContinue, !current.objects.velero.restores.isEmpty {
       try await deleteRestoredNamespaces(current.objects)
       // Apply the manifests again, in case the operator has corrected them.

@@ -29,16 +29,22 @@ struct K3sSite: SitePlatform {
   }
 
   func stop(movedTo destination: SiteName, in move: FailoverSites) async throws {
-    if name == .home {
-      try await move.runner.apply(
-        "stop k3s at the primary site",
-        FenceSite(movedTo: destination, generation: move.heldRecord.record.number),
-        at: home,
-        skipsUnreachableHosts: true)
-    } else {
-      try await move.runner.apply(
-        "stop the instances of \(name)", StopMachines(target: target), at: home)
+    let fence = await FenceSite(movedTo: destination, generation: move.heldRecord.record.number)
+    guard name != .home else {
+      return try await move.runner.apply(
+        "stop k3s at the primary site", fence, at: home, skipsUnreachableHosts: true)
     }
+    // If the instances start again and cannot read the cluster record, only the fence keeps k3s stopped.
+    if try await !cloudState().machines.all.isEmpty, let site = try? hosts() {
+      try await move.runner.runBestEffort(
+        "k3s was not disabled at \(name)", remedy: "do not start its instances yourself"
+      ) {
+        try await move.runner.apply(
+          "stop k3s at \(name)", fence, at: site, skipsUnreachableHosts: true)
+      }
+    }
+    try await move.runner.apply(
+      "stop the instances of \(name)", StopMachines(target: target), at: home)
   }
 
   /// Verifies that this machine can log in to every server of the site.

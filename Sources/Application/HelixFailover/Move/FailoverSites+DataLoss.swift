@@ -5,16 +5,18 @@ import HelixSpec
 /// The phases for the data that a move does not restore.
 extension FailoverSites {
   func protectDataLeftBehind(at name: SiteName) async throws {
+    guard name != .home || outline?.volumes != .kept else { return }
     try await runner.runBestEffort(
       "the volumes and backups of the former site are not protected from deletion",
-      remedy: "before you delete a claim, set the reclaim policy of its volume to Retain"
+      remedy: "protect them yourself; see docs/guides/volumes.md#data-that-does-not-move"
     ) {
       let objects = try await objects(at: name)
       // Once the target serves, the newest backups are its own.
       let backups =
         outline?.volumes == .kept
         ? [] : objects.lastBackups(for: target.target, restored: selectedCoverage?.backup?.name)
-      guard let phase = objects.protectionPhase(extending: backups) else { return }
+      guard let phase = objects.protectionPhase(extending: backups, retainsVolumes: name != .home)
+      else { return }
       try await runner.apply(
         phase, at: home.platform(of: name).hosts(), skipsUnreachableHosts: true)
     }
@@ -28,6 +30,15 @@ extension FailoverSites {
       ui.show(.volumes(coverage))
     }
     guard let coverage, coverage.hasLosses(missingFrom: outline.coverage) else { return }
+    let absent = coverage.claimsAbsent(comparedTo: outline.coverage)
+    if !absent.isEmpty {
+      ui.report([
+        Diagnostic(
+          "the data of \(absent.joined(separator: ", ")) does not return to the primary site",
+          reason: "the primary site has no bound claim of that name",
+          remedy: "restore it yourself from the backup or a disk snapshot", severity: .warning)
+      ])
+    }
     if let point = outline.recoveryPoint(coverage) { ui.show(.dataLoss(point)) }
     if !home.settings.autoApprove {
       do {

@@ -11,6 +11,7 @@ import HelixSpec
 extension FailoverSites {
   /// The backup name that makes a restore command use its newest backup.
   private static let latestBackupAlias = "latest"
+  private static let finalBackupPrefix = "helix-final-"
 
   var restoresVolumes: Bool { target.target.restore != nil }
 
@@ -51,7 +52,7 @@ extension FailoverSites {
   }
 
   func backUpVolumes(at name: SiteName) async throws -> String {
-    let backup = "helix-final-\(Int(Date().timeIntervalSince1970))"
+    let backup = "\(Self.finalBackupPrefix)\(Int(Date().timeIntervalSince1970))"
     let (objects, restore) = (try await objects(at: name), try requiredRestore())
     guard objects.volumes(for: restore).isEmpty, restore.namespaces.isEmpty else {
       try await takeBackup(backup, of: objects, at: name)
@@ -98,9 +99,12 @@ extension FailoverSites {
       }
       ui.report(coverage.backupWarnings)
     case .commands(_, let command):
-      guard !objects.volumes(for: restore).isEmpty || !objects.optionalClaims(for: restore).isEmpty
-      else { return }
-      try await run(command, "take backup \(backup)", backup, objects, at: name)
+      // After a move, the optional claims have no data yet, and an empty backup would become their newest.
+      let optional =
+        backup.hasPrefix(Self.finalBackupPrefix) ? objects.optionalClaims(for: restore) : []
+      guard !objects.volumes(for: restore).isEmpty || !optional.isEmpty else { return }
+      try await run(
+        command, "take backup \(backup)", backup, objects, at: name, optionalClaims: optional)
     }
   }
 
@@ -162,7 +166,7 @@ extension FailoverSites {
   /// Runs a command from aws.yaml on this machine, with a temporary kubeconfig for the site.
   func run(
     _ command: String, _ title: String, _ backup: String, _ objects: ClusterObjects,
-    at name: SiteName
+    at name: SiteName, optionalClaims: [ObjectName] = []
   ) async throws {
     let site = try loadSite(name)
     let kubeconfig = URL(filePath: "\(StateDirectory.path)/kubeconfig-restore").absoluteURL.path
@@ -171,11 +175,10 @@ extension FailoverSites {
     try await runner.apply(
       "fetch a kubeconfig for site \(name)", AdminKubeconfig(mergingInto: kubeconfig), at: site)
     let claims = objects.volumes(for: try requiredRestore()).map { "\($0.claim)" }
-    let optional = objects.optionalClaims(for: try requiredRestore()).map(\.description)
     let variables = [
       ("KUBECONFIG", kubeconfig), ("HELIX_SITE", name.rawValue), ("HELIX_BACKUP", backup),
       ("HELIX_CLAIMS", claims.joined(separator: " ")),
-      ("HELIX_OPTIONAL_CLAIMS", optional.joined(separator: " ")),
+      ("HELIX_OPTIONAL_CLAIMS", optionalClaims.map(\.description).joined(separator: " ")),
     ].map { "export \($0)=\(shellQuoted($1))\n" }
     let change = PhaseChange(
       type: "volumes", title: title, host: .aws, fields: [FieldChange("command", after: command)],

@@ -132,7 +132,8 @@ final class FailoverSites: ClusterSites {
         "AWS denied the snapshots of the disks of \(name), which are "
           + (isBackedUp ? "deleted without them" : "kept and still billed"),
         reason: isBackedUp
-          ? "every claim is in the final backup" : "they may have data that is in no backup",
+          ? "every claim is in the final backup"
+          : "they may have data that is in no backup; older versions of helix-infra would delete them",
         remedy: "update your IAM policy with the output of: helix-infra failover policy"
           + (isBackedUp ? "" : "; to list the disks, run: helix-infra failover status"),
         severity: .warning)
@@ -148,10 +149,10 @@ final class FailoverSites: ClusterSites {
     try await home.platform(of: name).terminateMachines(in: self)
   }
 
-  /// Saves a snapshot after a failback, so that the next failover does not restore outdated data.
-  func completeFailback() async throws {
+  func backUpAfterFailback() async throws {
+    guard outline?.origin != .neverLeft else { return }
     // The newest backup is from the target. It has only some namespaces after EKS, and the wrong data after a discard.
-    if !hasEtcd(target.name) || outline?.origin == .beforeFailover || choices.discardsTarget {
+    if await heldRecord.record.primaryData == .selected || !hasEtcd(target.name) {
       try await backUpAfterMove(at: .home)
     }
     try await runner.runBestEffort(

@@ -145,9 +145,11 @@ extension Failover {
     {
       return true
     }
-    // The flag is also accepted if the primary site is already active with its own data.
-    guard choices.discardsTarget, !hasData || record.place != .home || record.isRestorePending
-    else { return false }
+    // The flag is also accepted if the primary site is already active, and no failback has overwritten it.
+    let hasOwnData =
+      hasData && record.place == .home && !record.isRestorePending
+      && (record.primaryData != nil || record.destination != .home)
+    guard choices.discardsTarget, !hasOwnData else { return false }
     throw Failure(
       .refused,
       Diagnostic(

@@ -55,7 +55,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   package enum PrimaryData: String, Hashable, Sendable, Codable {
     /// No failback has begun to overwrite it.
     case intact
-    /// The operator has chosen to resume with it, and the active target is being stopped.
+    /// The operator has chosen to resume with it, and that failback is in progress.
     case selected
   }
 

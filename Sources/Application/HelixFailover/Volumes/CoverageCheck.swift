@@ -13,9 +13,9 @@ struct CoverageCheck {
   func backup(named name: String?) -> VeleroObjects.Backup? {
     guard let schedule else { return nil }
     guard let name else {
-      return objects.velero.restorableBackups(of: schedule).first {
-        !$0.isPartial || requiredClaims(missingFrom: $0).isEmpty
-      }
+      // If no backup is usable, select the newest, so that the error names the claims that it lacks.
+      let all = objects.velero.restorableBackups(of: schedule)
+      return all.first { !$0.isPartial || requiredClaims(missingFrom: $0).isEmpty } ?? all.first
     }
     let wanted = ObjectName(namespace: schedule.namespace, name: name)
     return objects.velero.backups.first { $0.name == wanted }
@@ -121,7 +121,10 @@ struct CoverageCheck {
   }
 
   private func claimsNotCovered(by backup: VeleroObjects.Backup?) -> [String] {
-    objects.volumes.compactMap { volume in
+    if objects.api.isEKS, let backup, backup.isPartial {
+      return requiredClaims(missingFrom: backup).map { "\($0) (no completed PodVolumeBackup)" }
+    }
+    return objects.volumes.compactMap { volume in
       guard case .uncovered(let reason) = status(of: volume, in: backup) else { return nil }
       return "\(volume.claim) (\(reason))"
     }

@@ -10,11 +10,14 @@ extension ClusterObjects {
   private static let backupRetentionDays = 90
 
   /// Returns the phase that retains the former site's volumes and last backups; nil if there is nothing to do.
-  func protectionPhase(extending backups: [VeleroObjects.Backup]) -> PhaseChange? {
+  func protectionPhase(extending backups: [VeleroObjects.Backup], retainsVolumes: Bool = true)
+    -> PhaseChange?
+  {
     // If such a claim is deleted, OpenEBS removes its directory as soon as the node is back
     // (openebs/dynamic-localpv-provisioner, `DeleteHostPath`).
     let retained = storage.entries.map(\.volume).filter {
-      $0.isNodeBound && !nodes.contains($0.node ?? "") && $0.reclaimPolicy != "Retain"
+      retainsVolumes && $0.isNodeBound && !nodes.contains($0.node ?? "")
+        && $0.reclaimPolicy != "Retain"
     }
     var fields = retained.map { FieldChange("volume of \($0.claim)", after: "Retain") }
     var patches = retained.map {

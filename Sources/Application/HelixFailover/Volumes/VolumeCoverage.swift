@@ -40,7 +40,9 @@ package struct VolumeCoverage: Sendable {
   let restoresBackup: Bool
   /// Whether the backup has every claim whose data is deleted with the site's disks.
   let coversEveryClaim: Bool
-  /// The reason why Velero cannot restore the backup, even if no volume needs it.
+  /// The reason why Velero cannot restore the backup.
+  ///
+  /// Unlike `restoreProblem`, it is also set if no volume needs the backup.
   let backupProblem: Diagnostic?
   /// The reason why the volumes cannot be restored; nil if they can.
   let restoreProblem: Diagnostic?
@@ -48,6 +50,7 @@ package struct VolumeCoverage: Sendable {
   let backupWarnings: [Diagnostic]
   /// The warnings about the cluster and aws.yaml.
   let warnings: [Diagnostic]
+  private let isFailback: Bool
 
   /// Checks the volumes against the named backup, or against the newest usable backup if `wanted` is nil.
   ///
@@ -58,6 +61,7 @@ package struct VolumeCoverage: Sendable {
   ) {
     let check = CoverageCheck(objects: objects, target: target, isFailback: isFailback)
     let selected = check.backup(named: wanted)
+    self.isFailback = isFailback
     entries = check.entries(in: selected)
     backup = selected.map { ($0.name.name, $0.started) }
     restoresBackup = target.platform == .eks || target.restore.map(objects.needsBackup) == true
@@ -74,8 +78,14 @@ package struct VolumeCoverage: Sendable {
 
   /// Returns whether a move loses data that an earlier list did not show; `approved` is nil if there was no list.
   func hasLosses(missingFrom approved: VolumeCoverage?) -> Bool {
-    approved == nil && restoresBackup
+    approved == nil && restoresBackup || !claimsAbsent(comparedTo: approved).isEmpty
       || !claimsLeftBehind.isSubset(of: approved?.claimsLeftBehind ?? [])
+  }
+
+  /// Returns the target's claims that the primary site lacks in a failback, such as claims created at EKS.
+  func claimsAbsent(comparedTo target: VolumeCoverage?) -> [String] {
+    guard isFailback, let target else { return [] }
+    return Set(target.entries.map(\.claim)).subtracting(entries.map(\.claim)).sorted()
   }
 
   private var claimsLeftBehind: Set<String> {

@@ -32,6 +32,9 @@ extension FailoverText {
         stopStep(move),
         "resume the primary site with the data that it had before the failover; everything written at"
           + " \(siteName) is discarded",
+        move.pools.isEmpty || spec.platform == .eks
+          ? nil
+          : "leave claims that were on Linode pool machines without data, if the failover has deleted those machines",
       ]
     }
     var steps: [String?] = []
@@ -95,6 +98,9 @@ extension FailoverText {
     guard isHome else {
       return steps + [
         autoscalingStep(spec),
+        situation.record.isRestorePending
+          ? "if the earlier restore has failed, delete its namespaces with everything written to their volumes"
+          : nil,
         "restore only the namespaces \(namespaces) at \(name), from \(backup)",
       ]
     }
@@ -145,7 +151,8 @@ extension FailoverText {
   }
 
   private func secondApprovalStep(_ move: MoveOutline) -> String? {
-    guard move.coverage == nil, !move.volumes.keepsDestinationData else { return nil }
+    let isFromEKS = move.target.target.platform == .eks && move.destination == .home
+    guard move.coverage == nil || isFromEKS, !move.volumes.keepsDestinationData else { return nil }
     return "list the volumes and backups at \(move.destination), and ask again if data is lost"
   }
 
@@ -191,14 +198,15 @@ extension FailoverText {
     steps += move.targetsNeedingDNSReset.map { "point the DNS record of \($0) at the primary site" }
     if spec.platform == .ec2, !isHome { steps.append(autoscalingStep(spec)) }
     steps += [healthCheckStep(of: spec), trafficStep(of: spec, at: move.destination)]
-    steps += deletionSteps(move)
     guard isHome else {
-      return steps + [move.takesFirstBackup ? "take a backup at \(move.destination)" : nil]
+      return steps + deletionSteps(move) + [
+        move.takesFirstBackup ? "take a backup at \(move.destination)" : nil
+      ]
     }
     return steps + [
       "save a snapshot, and keep only the newest \(MoveOutline.snapshotRetention) snapshots of"
         + " each target, of drills and of moves"
-    ]
+    ] + deletionSteps(move)
   }
 
   /// Returns the steps that delete the machines and disks of the other targets.
