@@ -110,8 +110,8 @@ struct ClaimReplacementTests {
     #expect(pause.remainingPatches(for: restore).isEmpty)
 
     let exemption = RestoreJobExemption(api: objects.api)
-    try cluster.run(exemption.grant)
-    try cluster.run(exemption.revocation(stoppingOperatorsAmong: objects.pausableObjects))
+    try cluster.run(exemption.grantPhase)
+    try cluster.run(exemption.revocationPhase(stoppingOperatorsAmong: objects.pausableObjects))
     #expect(try workloads() == ["k8up=0", "volsync=0"])
     #expect(try WorkloadPause(objects: cluster.objects()).resume(.drill) == nil)
   }

@@ -8,7 +8,7 @@ import Testing
 @Suite("cluster failover and failback")
 struct ClusterMoveTests {
   @Test(
-    "keeps one site serving, and the only copy of each volume, after random commands, crashes and outages",
+    "keeps one site serving and never deletes a volume's only copy, despite random commands, crashes and outages",
     arguments: 0..<tries(2000))
   func randomSequence(_ seed: Int) async throws {
     let simulation = MoveSimulation(

@@ -35,7 +35,7 @@ struct DiskSnapshotTests: AWSShell {
     return try DiskSnapshot.fact(batch.template).parse(FactAnswer(status: 0, output: output))
   }
 
-  @Test("accepts only a completed snapshot from the same attempt")
+  @Test("accepts a disk snapshot only if it is complete and belongs to the current attempt")
   func verification() throws {
     let cases: [(String, String, Bool)] = [
       ("new", "completed", true), ("old", "completed", false), ("new", "pending", false),
@@ -78,7 +78,7 @@ struct DiskSnapshotTests: AWSShell {
 
   @Test("lists a snapshot with its claim, its state and its start time")
   func listing() throws {
-    let leftover = Leftover(try snapshots(of: "old", "error")[0], region: "eu-central-1")
+    let leftover = RetainedResource(try snapshots(of: "old", "error")[0], region: "eu-central-1")
     #expect(leftover.title == "disk snapshot of claim shop/db (error)")
     #expect(leftover.created == 60)
   }

@@ -20,7 +20,8 @@ struct DrillTemplateTests {
   }
 
   @Test(
-    "admits only the allowed networks, without duplicates", arguments: [AWSSpec.Platform.ec2, .eks])
+    "a drill opens ports only to the allowed networks, without duplicate rules",
+    arguments: [AWSSpec.Platform.ec2, .eks])
   func restriction(platform: AWSSpec.Platform) {
     let template = makeTemplate(platform, allow: ["203.0.113.0/24", "2001:db8::/32"])
     let text = template.variant(for: .drill).text
@@ -32,7 +33,9 @@ struct DrillTemplateTests {
     #expect(open.variant(for: .drill) == open.template)
   }
 
-  @Test("counts restricted ports as a change only in a failover", arguments: [true, false])
+  @Test(
+    "only a failover plans to reopen the ports that a drill has restricted",
+    arguments: [true, false])
   func drift(isFailover: Bool) throws {
     let folder = try ScratchFolder()
     let template = makeTemplate(.eks, allow: [])

@@ -4,10 +4,12 @@ import Testing
 @Suite("the data that a move leaves on disks")
 struct MoveDataLossTests {
   private func newSimulation(
-    _ claims: Set<MoveSimulation.Claim> = [.local], isDenied: Bool = false, eks: SiteName? = nil
+    _ claims: Set<MoveSimulation.Claim> = [.local], deniesDiskSnapshots: Bool = false,
+    eks: SiteName? = nil
   ) async -> MoveSimulation {
     let simulation = MoveSimulation(
-      seed: 1, restoresVolumes: true, eks: eks, claims: claims, deniesDiskSnapshots: isDenied)
+      seed: 1, restoresVolumes: true, eks: eks, claims: claims,
+      deniesDiskSnapshots: deniesDiskSnapshots)
     await simulation.disableFaults()
     return simulation
   }
@@ -34,13 +36,13 @@ struct MoveDataLossTests {
   }
 
   @Test(
-    "if snapshots are denied, deletes the disks only if the final backup has every claim",
+    "when AWS denies snapshots, deletes the disks only if the final backup covers every claim",
     arguments: [MoveSimulation.Claim.replicated, .excluded])
   func deniedSnapshots(claim: MoveSimulation.Claim) async throws {
-    let simulation = await newSimulation([.local, claim], isDenied: true)
+    let simulation = await newSimulation([.local, claim], deniesDiskSnapshots: true)
     let kept: [SiteName] = claim == .excluded ? ["a"] : []
     for site in ["a", SiteName.home] { try await simulation.move(to: site) }
-    #expect(await simulation.record?.keptTargets == kept)
+    #expect(await simulation.record?.targetsWithKeptMachines == kept)
     // Kept disks survive a drill elsewhere, and do not block the next failover.
     try await simulation.drill(at: "b")
     #expect(await simulation.record?.passedDrills?["b"] != nil)
@@ -52,7 +54,7 @@ struct MoveDataLossTests {
 
   @Test("the simulation detects the deletion of a volume's only copy")
   func detectsLoss() async throws {
-    let simulation = await newSimulation([.local, .excluded], isDenied: true)
+    let simulation = await newSimulation([.local, .excluded], deniesDiskSnapshots: true)
     for site in ["a", SiteName.home] { try await simulation.move(to: site) }
     await simulation.terminate("a", activeSite: .home)
     #expect(
@@ -60,7 +62,7 @@ struct MoveDataLossTests {
   }
 
   @Test(
-    "--discard-target keeps the primary site's volumes, also if it is resumed without the flag",
+    "--discard-target keeps the primary site's volumes, even if the failback resumes without the flag",
     arguments: [nil, "a"] as [SiteName?])
   func discardTarget(eks: SiteName?) async throws {
     let simulation = await newSimulation(eks: eks)
@@ -79,7 +81,9 @@ struct MoveDataLossTests {
     #expect(await simulation.problems == [])
   }
 
-  @Test("forgets --discard-target if the target keeps serving, and refuses it after an overwrite")
+  @Test(
+    "forgets --discard-target if the failback stops early, and refuses it once the primary site is overwritten"
+  )
   func discardIsNotRemembered() async throws {
     let simulation = await newSimulation()
     try await simulation.move(to: "a")
@@ -92,7 +96,9 @@ struct MoveDataLossTests {
     #expect(await simulation.record?.discardsTarget(isRequested: true) == false)
   }
 
-  @Test("keeps the volumes if --snapshot at the active site is interrupted before etcd is replaced")
+  @Test(
+    "keeps the active site's volumes if a --snapshot restore is interrupted before it replaces the etcd data"
+  )
   func interruptedSnapshot() async throws {
     let simulation = await newSimulation()
     try await simulation.move(to: "a")

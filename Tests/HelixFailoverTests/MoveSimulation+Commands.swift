@@ -107,7 +107,7 @@ extension MoveSimulation {
     guard let seen = trustedRecord else { return }
     if isRecordDamaged { recordViolation("a drill trusts a damaged record") }
     let current = seen.record
-    guard current.allowsDrill, !current.keptTargets.contains(target),
+    guard current.allowsDrill, !current.targetsWithKeptMachines.contains(target),
       let newest = snapshots.filter({ $0.from == current.place.rawValue }).max(by: {
         $0.saved < $1.saved
       })

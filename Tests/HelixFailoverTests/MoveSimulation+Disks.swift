@@ -14,13 +14,13 @@ extension MoveSimulation {
   struct Disks {
     /// The claims with writes that have no copy.
     var unsaved: Set<Claim> = []
-    /// The claims with unsaved writes from before a restore, which no backup can reach.
+    /// The claims with unsaved writes from before a restore, which no later backup can include.
     var stranded: Set<Claim> = []
     /// The claims in the final backup. The approval states that their later writes are lost.
     var inFinalBackup: Set<Claim> = []
     /// Whether deleting a claim leaves its volume at the former site intact.
     var retainsFormerVolumes = false
-    /// Whether an approval has named the claims whose data did not move here.
+    /// Whether the operator has approved the list of claims whose data was not restored at this site.
     var isLossApproved = false
 
     mutating func replaceEtcd() { self = Disks(stranded: stranded.union(unsaved)) }

@@ -4,8 +4,9 @@ import Testing
 
 @Suite("the restic recipe")
 struct ResticRecipeTests {
-  /// Runs the recipe with a kubectl for which the claim `none` has no CronJob, and the Job of `bad` fails.
-  private func recipe(_ action: String, claims: String, optional: String) throws -> ProcessResult {
+  /// Runs the recipe with a stub kubectl: the claim `none` has no CronJob, and the Job for the claim `bad` fails.
+  private func runRecipe(_ action: String, claims: String, optional: String) throws -> ProcessResult
+  {
     let folder = try ScratchFolder()
     defer { withExtendedLifetime(folder) {} }
     try folder.program(
@@ -28,9 +29,9 @@ struct ResticRecipeTests {
       ])
   }
 
-  @Test("backs up optional claims, and only warns about a missing CronJob or a failed Job")
+  @Test("backs up optional claims, and treats a missing CronJob or a failed Job as a warning")
   func optionalClaims() throws {
-    let result = try recipe("backup", claims: "", optional: "shop/none shop/bad shop/good")
+    let result = try runRecipe("backup", claims: "", optional: "shop/none shop/bad shop/good")
     #expect(result.status == 0 && result.errors.hasSuffix("completed\n"), "\(result.all)")
     for claim in ["none", "bad"] {
       #expect(
@@ -40,12 +41,12 @@ struct ResticRecipeTests {
 
   @Test("fails if a required claim is not backed up", arguments: ["shop/none", "shop/bad"])
   func requiredClaim(_ claim: String) throws {
-    #expect(try recipe("backup", claims: "\(claim) shop/good", optional: "").status == 1)
+    #expect(try runRecipe("backup", claims: "\(claim) shop/good", optional: "").status == 1)
   }
 
   @Test("never restores an optional claim")
   func restore() throws {
-    let result = try recipe("restore", claims: "shop/good", optional: "shop/bad")
+    let result = try runRecipe("restore", claims: "shop/good", optional: "shop/bad")
     #expect(result.status == 0 && result.errors == "completed\n", "\(result.all)")
   }
 }

@@ -65,7 +65,7 @@ struct SiteScriptTests {
       ])
   }
 
-  @Test("enables legacy host routing in the Cilium of a drill", arguments: ["", "cilium"])
+  @Test("enables Cilium's legacy host routing in a drill cluster", arguments: ["", "cilium"])
   func cilium(namespace: String) throws {
     try stubProgram("k3s", "case $* in *'get configmaps'*) echo \(namespace) ;; esac")
     let isolation = DrillIsolation(host: "master-1", additionalWorkloads: [])

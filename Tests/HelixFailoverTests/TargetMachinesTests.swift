@@ -144,7 +144,7 @@ struct TargetMachinesTests: AWSShell {
     #expect(snapshots.count == 2)
     #expect(batch.failure(among: snapshots) == nil)
     for snapshot in snapshots {
-      try runSuccessfully(Leftover(snapshot, region: Self.region).deleteCommand)
+      try runSuccessfully(RetainedResource(snapshot, region: Self.region).deleteCommand)
     }
     #expect(try value(of: DiskSnapshot.fact(template())).isEmpty)
   }

@@ -181,7 +181,7 @@ struct VeleroRestoreTests {
     func phase() throws -> PhaseChange? {
       let objects = try cluster.objects()
       return objects.protectionPhase(
-        extending: objects.lastBackups(for: VolumeCluster.target(nil), restored: "monday"))
+        extending: objects.backupsToRetain(for: VolumeCluster.target(nil), restored: "monday"))
     }
     try cluster.run(phase())
     #expect(

@@ -19,7 +19,7 @@ struct VolumeCoverageTests {
       .joined(separator: "\t")
   }
 
-  private func claim(
+  private func claimRows(
     _ name: String, on node: String? = nil, _ fields: [PersistentVolume.Column: String] = [:]
   ) -> String {
     let all = fields.merging([.provisioner: "rancher.io/local-path"]) { given, _ in given }
@@ -29,7 +29,7 @@ struct VolumeCoverageTests {
   }
 
   /// Returns the rows of a backup named `dayN`, which started N days after the epoch.
-  private func backup(day: Int, phase: String = "Completed", _ claims: [String]) -> String {
+  private func backupRows(day: Int, phase: String = "Completed", _ claims: [String]) -> String {
     let cells: [VeleroObjects.Column: String] = [
       .phase: phase, .schedule: "daily", .started: "1970-01-0\(day + 1)T00:00:00Z",
       .expiration: "1970-01-20T00:00:00Z",
@@ -44,7 +44,7 @@ struct VolumeCoverageTests {
     return ([row("Backup", "velero/day\(day)", cells)] + volumes).joined(separator: "\n")
   }
 
-  private func list(_ rows: [String], atEKS: Bool = false) throws -> ClusterObjects {
+  private func parseObjects(_ rows: [String], atEKS: Bool = false) throws -> ClusterObjects {
     let api = atEKS ? KubernetesAPI(kubeconfig: "eks") : KubernetesAPI(server: "master-1")
     let output = (rows + ["cluster:Node\t\tworker-1\t"]).joined(separator: "\n")
     return try ClusterObjects.fact(through: api).parse(FactAnswer(status: 0, output: output))
@@ -62,15 +62,16 @@ struct VolumeCoverageTests {
 
   private var mixedClaims: [String] {
     [
-      claim("db", on: "worker-1"), claim("longhorn", [.driver: "driver.longhorn.io"]),
-      claim("nas", [.nfsServer: "192.0.2.1"]), claim("other", [.driver: "example.org"]),
+      claimRows("db", on: "worker-1"), claimRows("longhorn", [.driver: "driver.longhorn.io"]),
+      claimRows("nas", [.nfsServer: "192.0.2.1"]), claimRows("other", [.driver: "example.org"]),
     ]
   }
 
-  @Test("lists replicated and unknown claims, but neither replaces them nor refuses the move")
+  @Test(
+    "lists claims on replicated or unknown storage without replacing them or refusing the failover")
   func replicatedClaims() throws {
-    let objects = try list(
-      mixedClaims + [backup(day: 1, ["db", "longhorn"]), backup(day: 2, ["db"])])
+    let objects = try parseObjects(
+      mixedClaims + [backupRows(day: 1, ["db", "longhorn"]), backupRows(day: 2, ["db"])])
     let coverage = VolumeCoverage(objects, ec2, backup: nil)
     #expect(coverage.entries.map(\.status) == [.covered, .notRestored, .external, .notRestored])
     #expect(coverage.entries.map(\.newestBackup) == [172_800, 86_400, nil, nil])
@@ -85,16 +86,17 @@ struct VolumeCoverageTests {
   func everyClaim() throws {
     let all = ["db", "longhorn", "other"]
     let backups = [
-      backup(day: 1, all), backup(day: 2, ["db", "longhorn"]), backup(day: 3, phase: "Failed", all),
+      backupRows(day: 1, all), backupRows(day: 2, ["db", "longhorn"]),
+      backupRows(day: 3, phase: "Failed", all),
     ]
-    let objects = try list(mixedClaims + backups + [claim("left", on: "former-node")])
+    let objects = try parseObjects(mixedClaims + backups + [claimRows("left", on: "former-node")])
     let covers = ["day1", "day2", "day3"].map {
       VolumeCoverage(objects, ec2, backup: $0).coversEveryClaim
     }
     #expect(covers == [true, false, false])
     #expect(!VolumeCoverage(objects, VolumeCluster.target(nil), backup: nil).coversEveryClaim)
-    let ebs = try list(
-      [claim("db", [.driver: "ebs.csi.aws.com"]), backup(day: 1, [])], atEKS: true)
+    let ebs = try parseObjects(
+      [claimRows("db", [.driver: "ebs.csi.aws.com"]), backupRows(day: 1, [])], atEKS: true)
     #expect(!VolumeCoverage(ebs, eks, backup: "day1").coversEveryClaim)
   }
 
@@ -103,10 +105,10 @@ struct VolumeCoverageTests {
     arguments: [false, true])
   func partialBackup(atEKS: Bool) throws {
     let backups = [
-      backup(day: 1, ["db"]), backup(day: 2, phase: "PartiallyFailed", ["db"]),
-      backup(day: 3, phase: "PartiallyFailed", []),
+      backupRows(day: 1, ["db"]), backupRows(day: 2, phase: "PartiallyFailed", ["db"]),
+      backupRows(day: 3, phase: "PartiallyFailed", []),
     ]
-    let objects = try list(backups + (atEKS ? [] : mixedClaims), atEKS: atEKS)
+    let objects = try parseObjects(backups + (atEKS ? [] : mixedClaims), atEKS: atEKS)
     let coverage = VolumeCoverage(objects, atEKS ? eks : ec2, backup: nil)
     #expect(coverage.backup?.name == "day2" && coverage.restoreProblem == nil)
     #expect(
@@ -117,14 +119,16 @@ struct VolumeCoverageTests {
     #expect(
       VolumeCoverage(objects, atEKS ? eks : ec2, backup: "day3").restoreProblem?.reason?.hasPrefix(
         "shop/db") == true)
-    let unusable = try VolumeCoverage(list(mixedClaims + [backups[2]]), ec2, backup: nil)
+    let unusable = try VolumeCoverage(parseObjects(mixedClaims + [backups[2]]), ec2, backup: nil)
     #expect(unusable.restoreProblem?.reason?.hasPrefix("shop/db") == true)
   }
 
-  @Test("states the older of the snapshot and the backup, and warns if the backup exceeds rpo")
+  @Test(
+    "uses the older of the snapshot and the backup as the recovery point, and warns if the backup's age exceeds the RPO"
+  )
   func recoveryPoint() throws {
     let coverage = try VolumeCoverage(
-      list(mixedClaims + [backup(day: 2, ["db"])]), ec2, backup: nil)
+      parseObjects(mixedClaims + [backupRows(day: 2, ["db"])]), ec2, backup: nil)
     for (saved, expected) in [(1, 1), (3, 2)] {
       let snapshot = ClusterRecord.Snapshot(
         name: "s", folder: "", saved: saved * Self.day, from: "home")
@@ -138,40 +142,54 @@ struct VolumeCoverageTests {
     #expect(coverage.ageWarning(for: target, now: 4 * Self.day)?.severity == .warning)
   }
 
-  @Test("needs a second approval for a backup or a claim that the first did not name")
+  @Test(
+    "asks for approval again if the first prompt did not list the backup or a claim that loses data"
+  )
   func secondApproval() throws {
-    let objects = try list(mixedClaims + [backup(day: 1, ["db", "longhorn", "nas", "other"])])
+    let objects = try parseObjects(
+      mixedClaims + [backupRows(day: 1, ["db", "longhorn", "nas", "other"])])
     let outbound = VolumeCoverage(objects, eks, backup: nil)
     #expect(outbound.entries.allSatisfy { $0.status == .covered })
-    #expect(outbound.hasLosses(missingFrom: nil) && !outbound.hasLosses(missingFrom: outbound))
-    // Only node-bound claims return from EKS.
     #expect(
-      VolumeCoverage(objects, eks, backup: nil, isFailback: true).hasLosses(missingFrom: outbound))
-    let home = try VolumeCoverage(list([mixedClaims[0]]), eks, backup: nil, isFailback: true)
-    #expect(home.claimsAbsent(comparedTo: outbound) == ["shop/longhorn", "shop/nas", "shop/other"])
-    #expect(try !VolumeCoverage(list([]), ec2, backup: nil).hasLosses(missingFrom: nil))
+      outbound.hasUnapprovedDataLoss(comparedTo: nil)
+        && !outbound.hasUnapprovedDataLoss(comparedTo: outbound))
+    // A failback from EKS restores only node-bound claims.
+    #expect(
+      VolumeCoverage(objects, eks, backup: nil, isFailback: true).hasUnapprovedDataLoss(
+        comparedTo: outbound))
+    let home = try VolumeCoverage(
+      parseObjects([mixedClaims[0]]), eks, backup: nil, isFailback: true)
+    #expect(
+      home.claimsMissingAtPrimarySite(comparedTo: outbound) == [
+        "shop/longhorn", "shop/nas", "shop/other",
+      ])
+    #expect(
+      try !VolumeCoverage(parseObjects([]), ec2, backup: nil).hasUnapprovedDataLoss(comparedTo: nil)
+    )
   }
 
-  @Test("keeps the restored backup, and the newest backup of each claim that does not move")
+  @Test("retains the restored backup, and the newest backup of each claim that is not restored")
   func lastBackups() throws {
     let backups = [
-      backup(day: 1, ["longhorn"]), backup(day: 2, ["longhorn"]), backup(day: 3, ["db"]),
-      backup(day: 4, ["db"]),
+      backupRows(day: 1, ["longhorn"]), backupRows(day: 2, ["longhorn"]),
+      backupRows(day: 3, ["db"]),
+      backupRows(day: 4, ["db"]),
     ]
-    let objects = try list(mixedClaims + backups)
-    #expect(objects.lastBackups(for: ec2, restored: "day3").map(\.name.name) == ["day2", "day3"])
+    let objects = try parseObjects(mixedClaims + backups)
+    #expect(
+      objects.backupsToRetain(for: ec2, restored: "day3").map(\.name.name) == ["day2", "day3"])
     #expect(
       objects.protectionPhase(extending: []) == nil, "the site's own volumes keep their policy")
   }
 
-  @Test("renames a directory that local-path would use for the new volume too")
+  @Test("renames an old volume's directory if the local-path provisioner would reuse it")
   func reusedDirectory() throws {
     let folder = try ScratchFolder()
     try folder.write("rows", to: "it's/db/data")
-    let objects = try list([
-      claim("db", on: "former-node", [.localPath: folder.file("it's/db")]),
-      claim("unique", on: "worker-1", [.localPath: "/storage/pv-unique_shop_unique"]),
-      claim(
+    let objects = try parseObjects([
+      claimRows("db", on: "former-node", [.localPath: folder.file("it's/db")]),
+      claimRows("unique", on: "worker-1", [.localPath: "/storage/pv-unique_shop_unique"]),
+      claimRows(
         "disk", on: "worker-1", [.localPath: "/mnt/disk", .provisioner: "local-volume-provisioner"]),
     ])
     let reused = ReusedDirectories(objects, restore, now: 7)

@@ -13,7 +13,9 @@ struct VolumeListTests {
   init() throws { cluster = try VolumeCluster() }
 
   /// Creates a backup that started some hours ago, with a PodVolumeBackup of the claim `uid`.
-  private func backup(hoursAgo: Int, _ phase: String, volume: String = "Completed", of uid: String)
+  private func createBackup(
+    hoursAgo: Int, _ phase: String, volume: String = "Completed", of uid: String
+  )
     throws
   {
     let name = "backup-\(hoursAgo)"
@@ -50,11 +52,11 @@ struct VolumeListTests {
     let uid = try cluster.get("pvc db", "{.metadata.uid}")
     try cluster.api.kubectl(
       #"patch pv \#(cluster.namespace)-db -p '{"spec":{"claimRef":{"uid":"\#(uid)"}}}'"#)
-    try backup(hoursAgo: 9, "Completed", of: uid)
-    try backup(hoursAgo: 7, "PartiallyFailed", of: uid)
-    try backup(hoursAgo: 5, "Failed", of: uid)
-    try backup(hoursAgo: 4, "PartiallyFailed", volume: "Failed", of: uid)
-    try backup(hoursAgo: 3, "Completed", of: "an-earlier-claim")
+    try createBackup(hoursAgo: 9, "Completed", of: uid)
+    try createBackup(hoursAgo: 7, "PartiallyFailed", of: uid)
+    try createBackup(hoursAgo: 5, "Failed", of: uid)
+    try createBackup(hoursAgo: 4, "PartiallyFailed", volume: "Failed", of: uid)
+    try createBackup(hoursAgo: 3, "Completed", of: "an-earlier-claim")
 
     let entries = try #require(try cluster.api.server.ask(ClusterVolumes.fact)).entries
       .filter { $0.volume.claim.namespace == cluster.namespace }

@@ -6,9 +6,9 @@ extension EndToEndTests {
   /// Tests the drill firewall with a pod that writes to the production database through two node ports.
   @Suite("the isolation of a drill", .long)
   struct FailoverDrillTests {
-    /// A writer whose rows consist of the last bytes of its node's address and of the destination.
+    /// A Deployment that writes rows such as `2311`: the last octets of its node's address and of the destination.
     ///
-    /// Production has the nodes 11 and 21, and the drill 23 and 24. Each write to 11 follows an attempt at 21.
+    /// Production nodes end in .11 and .21, and drill nodes in .23 and .24. The pod always tries .21 before .11.
     private static let writerManifest = """
       apiVersion: apps/v1
       kind: Deployment
@@ -34,7 +34,7 @@ extension EndToEndTests {
                     done
       """
 
-    /// Waits for both controls: production's write to 21, and the drill's write to the allowed destination.
+    /// Waits for the two writes that must succeed: from production to .21, and from the drill to the allowed .11.
     private static let checkScript = """
       curl -fsS -m 20 -o answer http://10.77.0.11:30081/cgi-bin/ledger/rows
       grep -x '[12]121' answer

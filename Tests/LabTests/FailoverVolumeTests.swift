@@ -95,7 +95,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "keeps a discarded target's disks if their snapshots are denied, and fails over to them again"
+      "keeps a discarded target's disks if AWS denies snapshots, and reuses them in the next failover"
     )
     func deniedSnapshots() throws {
       try site.deny("ec2:CreateSnapshot")

@@ -8,35 +8,36 @@ extension ClusterMove {
       try await heldRecord.change { $0.drill = nil }
     }
     if try await !sites.hasDisks(target) {
-      try await recordDisks(of: target, as: .unused)
+      try await recordDiskState(of: target, as: .unused)
     } else if await heldRecord.record[disksOf: target] == .backedUp {
-      try await recordDisks(of: target, as: nil)
+      try await recordDiskState(of: target, as: nil)
     }
   }
 
   /// Deletes the disks of an inactive target, unless they may have the only copy of some data.
-  func releaseDisks(of target: SiteName) async throws {
+  func deleteDisksIfSafe(of target: SiteName) async throws {
     let record = await heldRecord.record
     if record.mayHaveServed(target), try await sites.hasDisks(target) {
       guard try await sites.snapshotDisks(of: target) || record[disksOf: target] == .backedUp else {
         try await sites.keepDisks(of: target)
         // The retained volumes of EKS no longer belong to the target.
-        return try await recordDisks(of: target, as: sites.hasEtcd(target) ? .stranded : nil)
+        return try await recordDiskState(of: target, as: sites.hasEtcd(target) ? .stranded : nil)
       }
     }
     try await sites.terminateMachines(of: target)
-    try await recordDisks(of: target, as: nil)
+    try await recordDiskState(of: target, as: nil)
   }
 
   /// Deletes the machines of every target, except those that an earlier move has kept.
   func deleteDrillMachines() async throws {
-    let kept = await heldRecord.record.keptTargets
+    let kept = await heldRecord.record.targetsWithKeptMachines
     for target in sites.siteTargets where !kept.contains(target) {
       try await sites.terminateMachines(of: target)
     }
   }
 
-  private func recordDisks(of target: SiteName, as state: ClusterRecord.Disks?) async throws {
+  private func recordDiskState(of target: SiteName, as state: ClusterRecord.DiskState?) async throws
+  {
     guard await heldRecord.record[disksOf: target] != state else { return }
     try await heldRecord.change { $0[disksOf: target] = state }
   }

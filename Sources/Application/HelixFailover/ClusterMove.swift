@@ -11,7 +11,7 @@ package struct ClusterMove<Sites: ClusterSites> {
   private struct VolumeBackup {
     /// The name; nil for the newest backup, or if the move restores no volumes.
     var name: String?
-    /// Whether it has every claim of the active target; nil unless it is a final backup at a target.
+    /// Whether the backup covers every claim of the active target; nil unless it is a target's final backup.
     var coversEveryClaim: Bool?
   }
 
@@ -27,7 +27,7 @@ package struct ClusterMove<Sites: ClusterSites> {
   /// 3. Transfer the data: verify the snapshot, record the move, stop the active site, restore, and
   ///    record the new active site. A destination that still has its own data restores nothing.
   /// 4. Start one server, pause workloads if volumes are to be restored, and join the other nodes.
-  /// 5. Select the backup, protect the data that does not move, and have its loss approved.
+  /// 5. Select the backup, protect the data that is not restored, and ask the operator to approve the data loss.
   /// 6. Restore the volumes, resume the workloads, and move autoscaling to the destination.
   /// 7. Switch traffic, snapshot and delete the disks of other targets, and release the record.
   ///
@@ -177,10 +177,10 @@ package struct ClusterMove<Sites: ClusterSites> {
 
   private func finishMove(at destination: SiteName) async throws {
     try await sites.switchTraffic(to: destination)
-    // This comes first, because the disk snapshots can take hours.
+    // Back up the primary site first, because the disk snapshots can take hours.
     if destination == .home { try await sites.backUpAfterFailback() }
     for target in sites.siteTargets where target != destination {
-      try await releaseDisks(of: target)
+      try await deleteDisksIfSafe(of: target)
     }
     try await heldRecord.change {
       $0.destination = nil
@@ -246,7 +246,8 @@ package struct ClusterMove<Sites: ClusterSites> {
         $0.primaryData = nil
       } else {
         if former == .home, !record.isRestorePending { $0.primaryData = .intact }
-        // A restore onto disks that have served leaves their old data outside the cluster.
+        // If production has used these disks, their old data remains on them, but the restored cluster cannot back it
+        // up.
         if $0[disksOf: destination] == nil { $0[disksOf: destination] = .stranded }
       }
     }

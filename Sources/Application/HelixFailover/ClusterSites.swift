@@ -47,9 +47,9 @@ package protocol ClusterSites {
   ///
   /// Throws if the backup is missing a required volume.
   func selectBackup(at site: SiteName, recorded: String?) async throws -> String
-  /// Keeps a site from deleting the volumes and backups of the data that did not move to it.
+  /// Prevents a site from deleting the volumes and backups whose data was not restored there.
   func protectDataLeftBehind(at site: SiteName) async throws
-  /// Asks for approval again, unless an earlier one has named the backup and the claims whose data does not move.
+  /// Asks the operator to approve the data loss, unless an earlier prompt listed the backup and the affected claims.
   func approveDataLoss(at site: SiteName) async throws
   /// Replaces the claims, restores and verifies their data, and removes the site's restore mark.
   func restoreVolumes(from backup: String, at site: SiteName) async throws

@@ -48,7 +48,7 @@ extension Failover {
           status.problems.append(warning)
         }
       }
-      try await status.addLeftovers(at: home, record)
+      try await status.addRetainedResources(at: home, record)
       let lastDrill = record?.passedDrills?[target.name] ?? status.lastECSDrillTime
       ui.show(.targetStatus(status, volumes: volumes, lastDrill: lastDrill))
       problems += status.problems.filter { !problems.contains($0) }

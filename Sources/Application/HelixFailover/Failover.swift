@@ -134,7 +134,7 @@ package struct Failover: TargetFailover {
     guard situation.record.allowsDrill else {
       throw Failure(.refused, drillNotAllowedError(situation.record))
     }
-    if situation.record.keptTargets.contains(target.name),
+    if situation.record.targetsWithKeptMachines.contains(target.name),
       try situation.survey.machines(of: target.name).hasMachines
     {
       throw Failure(.refused, keptInstancesError)

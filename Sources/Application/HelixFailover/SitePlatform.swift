@@ -45,10 +45,10 @@ protocol SitePlatform {
   ///
   /// - Returns: false if AWS denies a request.
   func snapshotDisks(in move: FailoverSites) async throws -> Bool
-  /// Shuts the target down instead of `terminateMachines`, without deleting its disks.
+  /// Stops the target, but unlike `terminateMachines`, does not delete its disks.
   func keepDisks(in move: FailoverSites) async throws
-  /// Lists what `keepDisks` has left.
-  func keptDisks(by record: ClusterRecord?) async throws -> [Leftover]
+  /// Lists the instances or EBS volumes that `keepDisks` has retained.
+  func keptDisks(by record: ClusterRecord?) async throws -> [RetainedResource]
   /// Starts an isolated copy of the cluster, and restores its data.
   func startDrill(_ snapshot: ClusterRecord.Snapshot, in move: FailoverSites) async throws
 }

@@ -288,7 +288,7 @@ struct NewProjectTests {
   }
 
   @Test(
-    "warns if the last host argument is unqualified and may be the intended cluster name",
+    "warns if the last value of --server looks like a misplaced cluster name",
     arguments: [
       ("--server a b c", true), ("k3s --server 192.0.2.11 nas", false),
       ("--server 192.0.2.11 --agent nas", false),

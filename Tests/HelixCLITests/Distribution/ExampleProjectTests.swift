@@ -25,7 +25,7 @@ struct ExampleProjectTests {
     let created = files.map(project.text)
     #expect(project.text(of: Self.secretsFile).hasPrefix("k3s-token: ENC["))
     let recipient = try #require(project.text(of: ".age.key").firstMatch(of: /age1\w+/)).0
-    #expect(project.text(of: ".sops.yaml") == ProjectRules.text(for: String(recipient)))
+    #expect(project.text(of: ".sops.yaml") == ProjectSOPSRules.text(for: String(recipient)))
     try runTask("setup")
     #expect(files.map(project.text) == created)
 

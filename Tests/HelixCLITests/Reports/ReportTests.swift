@@ -66,7 +66,7 @@ struct ReportTests {
   }
 
   /// Returns a browser action that counts the elements matching `selector`.
-  private func count(_ selector: String) -> String {
+  private func countAction(_ selector: String) -> String {
     "eval:document.querySelectorAll('\(selector)').length"
   }
 
@@ -97,10 +97,10 @@ struct ReportTests {
     try folder.write(ExampleRollout.record(rollout.events()), to: "run.jsonl")
     let tabs = source == "run.jsonl" ? "key:Tab" : "width:1200"
     let values = try browse(
-      source, count(".group"), count(".group[open]"), "key:Tab", "type:WORKER-157",
+      source, countAction(".group"), countAction(".group[open]"), "key:Tab", "type:WORKER-157",
       visibleTextAction(".group .name"),
-      visibleTextAction("#matches"), count(".group[open]"), tabs, "key:Tab", "key:Enter",
-      count(".group[open]"),
+      visibleTextAction("#matches"), countAction(".group[open]"), tabs, "key:Tab", "key:Enter",
+      countAction(".group[open]"),
       "eval:document.activeElement.querySelector('.name').textContent", "width:400",
       Self.overflowCheckAction)
     #expect(
@@ -118,10 +118,11 @@ struct ReportTests {
       })()
       """
     let values = try browse(
-      "run.jsonl", visibleTextAction(".lane .name"), count(".track i.critical"), bar, "key:Tab",
+      "run.jsonl", visibleTextAction(".lane .name"), countAction(".track i.critical"), bar,
+      "key:Tab",
       "key:Tab",
       "key:Enter",
-      visibleTextAction("#voters tr:nth-child(2) td"), count("#failures"),
+      visibleTextAction("#voters tr:nth-child(2) td"), countAction("#failures"),
       visibleTextAction(".level"),
       "eval:[...document.querySelectorAll('#voters .healthy')].pop().getBoundingClientRect().right > document.querySelector('#voters .track').getBoundingClientRect().right"
     )
@@ -143,7 +144,7 @@ struct ReportTests {
       let page = "eval:getComputedStyle(document.body).backgroundColor"
       let values = try browse(
         source, visibleTextAction(".group .name"), visibleTextAction("pre"),
-        count("img, [onerror], main script"),
+        countAction("img, [onerror], main script"),
         Self.overflowCheckAction,
         "scheme:light", page, Self.lowestContrastAction, "scheme:dark", page,
         Self.lowestContrastAction)
@@ -154,7 +155,8 @@ struct ReportTests {
       #expect([values[5], values[7]].allSatisfy { Double($0) ?? 0 >= 4.5 }, "\(values[4...])")
     }
     #expect(
-      try browse("run.jsonl", visibleTextAction("#failures h3 span"), count(".track .rolled-back"))
+      try browse(
+        "run.jsonl", visibleTextAction("#failures h3 span"), countAction(".track .rolled-back"))
         == [
           "rolled back at 1m21s", "1",
         ])
@@ -167,7 +169,8 @@ struct ReportTests {
     try folder.write(record + #"{"event":"no"#, to: ".helix-infra/runs/20261121T054532Z-1.jsonl")
     #expect(
       try browse(
-        "last", visibleTextAction("#summary div:first-child dd"), count(".track .unfinished")) == [
+        "last", visibleTextAction("#summary div:first-child dd"), countAction(".track .unfinished"))
+        == [
           "aborted", "1",
         ])
   }
@@ -182,7 +185,7 @@ struct ReportTests {
       "eval:[...document.querySelectorAll('.group .name')].filter((e) => /^(master|worker)-/.test(e.textContent)).length"
     #expect(
       try browse(
-        "\(directory)/run-record.jsonl", names, count(".critical, #voters"),
+        "\(directory)/run-record.jsonl", names, countAction(".critical, #voters"),
         visibleTextAction("#summary div:first-child dd"))
         == ["\(hosts)", "0", "done"])
     #expect(

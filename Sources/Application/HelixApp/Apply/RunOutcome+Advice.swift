@@ -7,14 +7,14 @@ extension RunOutcome {
   package func hasRestoredCluster(in command: String) -> Bool {
     guard command == "etcd restore", let goal = plan.notes.goals.first else { return false }
     if isReached(goal) { return true }
-    // With `notStarted`, an incomplete restore lacks only the container restarts.
+    // If the goal has a separate `notStarted` message, "incomplete" means that only the container restarts remain.
     return goal.notStarted != nil && resultMessage(for: goal) == goal.incompleteMessage
   }
 
   /// Returns the failures of the steps, with remedies that refer to the command that continues the run.
   ///
-  /// All commands share the steps, whose remedies name `apply`. After a failed restore onto bare hosts, an apply would
-  /// create an empty cluster.
+  /// Steps are shared by all commands, so their remedies suggest `apply`. After a failed restore onto bare hosts, an
+  /// apply would create an empty cluster.
   func failures(of command: String) -> [Diagnostic] {
     let all: [Diagnostic] = summary?.failures.map(\.diagnostic) ?? []
     guard command != "apply", !hasRestoredCluster(in: command) else { return all }

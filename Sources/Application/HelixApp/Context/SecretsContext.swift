@@ -195,8 +195,8 @@ extension SecretsContext {
       guard config == nil, let directory = manifestDirectory(of: path) else {
         return "add this line to .sops.yaml: creation_rules: [{ age: \(own) }]"
       }
-      return ProjectRules.remedy(
-        appending: ProjectRules.text(for: own, manifests: directory), to: ProjectRules.file)
+      return ProjectSOPSRules.remedy(
+        appending: ProjectSOPSRules.text(for: own, manifests: directory), to: ProjectSOPSRules.file)
     }
     return Diagnostic(
       "no recipients are configured for \(path)",
@@ -220,7 +220,7 @@ extension SecretsContext {
   /// Returns nil if the directory name is unsafe to use in a regular expression.
   private func manifestDirectory(of path: String) -> String? {
     let file = URL(fileURLWithPath: path).standardizedFileURL.path
-    return ([ProjectRules.defaultManifestsDirectory] + manifestPaths).lazy.compactMap {
+    return ([ProjectSOPSRules.defaultManifestsDirectory] + manifestPaths).lazy.compactMap {
       listed -> String? in
       let absolute = URL(fileURLWithPath: listed).standardizedFileURL.path
       let directory = absolute == file ? (file as NSString).deletingLastPathComponent : absolute
@@ -243,12 +243,12 @@ extension SecretsContext {
     else { return nil }
     let rules = ["  ", "", "    "].map { indent in
       (text.hasSuffix("\n") ? "" : "\n")
-        + ProjectRules.manifestRule(in: directory, for: keys.map(\.name), indent: indent)
+        + ProjectSOPSRules.manifestRule(in: directory, for: keys.map(\.name), indent: indent)
     }
     return rules.first { rule in
       (try? SOPSConfig.read(text + rule, file: config.file))?
         .decision(for: path, workingFolder: workingDirectory)?.rule != nil
-    }.map { ProjectRules.remedy(appending: $0, to: config.file) }
+    }.map { ProjectSOPSRules.remedy(appending: $0, to: config.file) }
   }
 }
 

@@ -62,7 +62,7 @@ package struct AdoptedProject {
       files.append((playbook, description.playbook))
     }
     for variable in description.hostVariables { try add(variable) }
-    if let key { files.append((ProjectRules.file, ProjectRules.text(for: key.recipient))) }
+    if let key { files.append((ProjectSOPSRules.file, ProjectSOPSRules.text(for: key.recipient))) }
   }
 
   /// Returns the age key for a new `.sops.yaml`, or nil if the repository already uses SOPS.

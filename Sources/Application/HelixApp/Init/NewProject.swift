@@ -46,7 +46,7 @@ package struct NewProject {
           remedy: "check cluster-cidr and service-cidr in cluster.yaml before the first apply",
           severity: .warning))
     }
-    if try !AtomicFile.exists(ProjectRules.file) { key = try UserAgeKey.findOrCreate() }
+    if try !AtomicFile.exists(ProjectSOPSRules.file) { key = try UserAgeKey.findOrCreate() }
   }
 
   private static func version(_ tag: String?) throws -> K3sVersion {
@@ -71,7 +71,7 @@ package struct NewProject {
     if try !AtomicFile.exists(Self.upgradePlaybookPath) {
       files.append((Self.upgradePlaybookPath, Self.upgradePlaybook))
     }
-    if let key { files.append((ProjectRules.file, ProjectRules.text(for: key.recipient))) }
+    if let key { files.append((ProjectSOPSRules.file, ProjectSOPSRules.text(for: key.recipient))) }
     let paths = try ProjectWriter.write(files, secrets: secrets, ignoring: ignoredPatterns)
     return (paths, secrets.warnings + warnings)
   }

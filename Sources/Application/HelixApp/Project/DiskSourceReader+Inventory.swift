@@ -19,7 +19,7 @@ extension DiskSourceReader {
   /// The output of `ansible-inventory`, cached by command line so that each command runs only once.
   private static let outputCache = Mutex<[String: InventoryOutput]>([:])
 
-  static func answer(from commandLine: String) -> InventoryOutput? {
+  static func cachedOutput(of commandLine: String) -> InventoryOutput? {
     outputCache.withLock { $0[commandLine] }
   }
 
@@ -27,15 +27,16 @@ extension DiskSourceReader {
     let words =
       [InventoryOutput.program, "--list", "--export"] + files.flatMap { ["-i", $0] }
     let commandLine = words.map(shellQuoted).joined(separator: " ")
-    let known = Self.answer(from: commandLine)
-    let answer = if let known { known } else { try answer(to: words, commandLine, files) }
+    let known = Self.cachedOutput(of: commandLine)
+    let answer =
+      if let known { known } else { try runInventoryCommand(arguments: words, commandLine, files) }
     Self.outputCache.withLock { $0[commandLine] = answer }
     recordChecksum(answer)
     return answer
   }
 
-  private func answer(
-    to words: [String], _ commandLine: String, _ files: [String]
+  private func runInventoryCommand(
+    arguments words: [String], _ commandLine: String, _ files: [String]
   ) throws(Diagnostic) -> InventoryOutput {
     // Without --output, ansible-core 2.22 replaces secrets in the values with $REDACTED$ (cli/inventory.py).
     let result = try run(words + ["--output", "/dev/stdout"], commandLine)

@@ -103,7 +103,7 @@ package final class DiskSourceReader: SourceReader {
   }
 
   package func text(of path: String) throws(Diagnostic) -> String? {
-    if path.hasPrefix("\(InventoryOutput.program) "), let answer = Self.answer(from: path) {
+    if path.hasPrefix("\(InventoryOutput.program) "), let answer = Self.cachedOutput(of: path) {
       return answer.text
     }
     guard let bytes = try bytes(of: path) else { return nil }

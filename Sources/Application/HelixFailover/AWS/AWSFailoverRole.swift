@@ -37,14 +37,14 @@ package enum AWSFailoverRole: BuiltInRole {
     case .ec2:
       try requireSSHAccess(target, spec)
       stack.ec2Template = template
-    case .eks: stack.isScaledUp = fact(EKSState.fact(template)) { $0.nodes > 0 }
-    case .ecs: stack.isScaledUp = fact(ECSState.fact(template)) { $0.totalTaskCount > 0 }
+    case .eks: stack.isScaledUp = booleanFact(EKSState.fact(template)) { $0.nodes > 0 }
+    case .ecs: stack.isScaledUp = booleanFact(ECSState.fact(template)) { $0.totalTaskCount > 0 }
     }
     return stack
   }
 
   /// Returns a Boolean fact that is computed from the value of another fact.
-  private static func fact<State>(
+  private static func booleanFact<State>(
     _ state: Fact<State>, _ test: @escaping @Sendable (State) -> Bool
   ) -> Fact<Bool> {
     Fact<Bool>(

@@ -5,7 +5,7 @@ struct TargetTemplate {
   let target: AWSSpec.Target
   let spec: AWSSpec
   let cluster: String
-  /// Whether only `allow` reaches the target's ports, as in a drill.
+  /// Whether the target's ports are open only to the networks in `allow`, as in a drill.
   var restrictsPorts = false
 
   /// The stack's name, which is also the prefix of its resources' names.

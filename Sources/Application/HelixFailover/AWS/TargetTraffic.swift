@@ -47,7 +47,7 @@ extension FailoverTarget {
 /// Returns the shell `export` line for commands configured in aws.yaml.
 ///
 /// `HELIX_ADDRESSES` contains all addresses, and `HELIX_ADDRESS` contains the first address.
-private func environment(_ addresses: [String]) -> String {
+private func addressExportScript(_ addresses: [String]) -> String {
   "export HELIX_ADDRESS=\(shellQuoted(addresses.first ?? ""))"
     + " HELIX_ADDRESSES=\(shellQuoted(addresses.joined(separator: " ")))\n"
 }
@@ -76,7 +76,8 @@ private struct ServiceCheck: Resource {
             [
               .wait(
                 Wait(
-                  "\(command.value) succeeds", script: environment(addresses) + command.value,
+                  "\(command.value) succeeds",
+                  script: addressExportScript(addresses) + command.value,
                   timeout: 600, interval: 5))
             ])
         ]))
@@ -105,7 +106,7 @@ private struct TrafficCommand: Resource {
         steps: [
           step(
             "send", command, on: .aws,
-            run: environment(addresses)
+            run: addressExportScript(addresses)
               + "export HELIX_SITE=\(shellQuoted(site.rawValue))\n\(command)",
             timeout: 1800)
         ]))

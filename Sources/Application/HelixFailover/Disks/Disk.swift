@@ -57,11 +57,11 @@ extension Disk {
         """,
       parse: { (answer) throws(Diagnostic) in
         let instances: [YAMLNode] = try AWSCommand.parseResponses(answer, count: 1)[0].list ?? []
-        return instances.flatMap { Disk.all(of: $0) }.sorted { $0.id < $1.id }
+        return instances.flatMap { Disk.parseDisks(of: $0) }.sorted { $0.id < $1.id }
       }, summary: { "\($0.count) disks" })
   }
 
-  private static func all(of instance: YAMLNode) -> [Disk] {
+  private static func parseDisks(of instance: YAMLNode) -> [Disk] {
     // The node name of an elastic instance is its ID.
     let id: String = instance.mapping?["id"]?.text ?? ""
     let owner = Owner(AWSTags(instance)) ?? Owner.node(id)
@@ -70,7 +70,7 @@ extension Disk {
   }
 
   /// Returns the fact that lists the IDs of the region's EBS volumes that match the filters.
-  static func idsFact(_ template: TargetTemplate, filters: [String]) -> Fact<[String]> {
+  static func volumeIDsFact(_ template: TargetTemplate, filters: [String]) -> Fact<[String]> {
     Fact<[String]>(
       "aws-volumes:\(template.name)",
       command: """

@@ -7,7 +7,7 @@ struct DiskSnapshot: Sendable {
   static let clusterTag = "helix-cluster"
   static let targetTag = "helix-target"
   static let batchTag = "helix-batch"
-  /// The tag with the stack's name, by which the IAM policy allows a deletion.
+  /// The tag that contains the stack's name, which the IAM policy requires for deleting a snapshot.
   ///
   /// The EBS driver sets the same tag on the volumes of an EKS target (kubernetes-sigs/aws-ebs-csi-driver#996).
   static let stackTag = "KubernetesCluster"

@@ -4,7 +4,7 @@ import HelixSpec
 
 /// One attempt to snapshot the disks of a target.
 ///
-/// The snapshots of other attempts never count, because the target may have served again since they were taken.
+/// Snapshots from other attempts are ignored, because workloads may have written to the disks since then.
 struct DiskSnapshotBatch {
   /// A unique ID, with which the snapshots are tagged.
   let id: String
@@ -33,7 +33,7 @@ struct DiskSnapshotBatch {
       }, summary: { "\($0)" })
   }
 
-  /// The phase that starts the snapshots, and waits until they have ended.
+  /// The phase that starts the snapshots, and waits until they complete or fail.
   ///
   /// AWS states that reads and writes do not affect a pending snapshot, which can take hours (Amazon EC2 User Guide,
   /// "Create Amazon EBS snapshots"). But it can still end in `error`, so the disk must exist until then.

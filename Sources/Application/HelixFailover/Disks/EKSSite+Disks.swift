@@ -12,12 +12,13 @@ extension EKSSite {
   func keepDisks(in move: FailoverSites) async throws {
     let volumes = try await volumesToDelete()
     if !volumes.isEmpty {
-      try await move.runner.apply(EKSVolume.retention(of: volumes, through: target.api), at: home)
+      try await move.runner.apply(
+        EKSVolume.retentionPhase(of: volumes, through: target.api), at: home)
     }
     try await terminateMachines(in: move)
   }
 
-  func keptDisks(by record: ClusterRecord?) async throws -> [Leftover] {
+  func keptDisks(by record: ClusterRecord?) async throws -> [RetainedResource] {
     // Query EC2 first, so that the status needs the Kubernetes API only if the EBS driver has a detached volume. The
     // driver sets this tag on all of its volumes (kubernetes-sigs/aws-ebs-csi-driver#844).
     let detached = try await volumeIDs([
@@ -27,7 +28,7 @@ extension EKSSite {
     let volumes: [EKSVolume] = try await listVolumes().all
     let kept: [Disk] = volumes.filter { $0.isRetained && $0.isReleased }.compactMap(\.disk)
     return kept.filter { detached.contains($0.id) }.map {
-      Leftover(retained: $0, region: target.target.region.value)
+      RetainedResource(retained: $0, region: target.target.region.value)
     }
   }
 
@@ -57,6 +58,6 @@ extension EKSSite {
   }
 
   private func volumeIDs(_ filters: [String]) async throws -> [String] {
-    try await home.read(Disk.idsFact(target.template, filters: filters), of: target)
+    try await home.read(Disk.volumeIDsFact(target.template, filters: filters), of: target)
   }
 }

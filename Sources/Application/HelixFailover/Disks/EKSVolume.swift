@@ -59,7 +59,7 @@ struct EKSVolume: Sendable {
   /// Returns the phase that keeps the volumes from being deleted with their claims.
   ///
   /// A retained volume still refers to the UID of its deleted claim, so no later claim binds to it.
-  static func retention(of volumes: [EKSVolume], through api: KubernetesAPI) -> PhaseChange {
+  static func retentionPhase(of volumes: [EKSVolume], through api: KubernetesAPI) -> PhaseChange {
     let patch: ManifestValue = ["spec": ["persistentVolumeReclaimPolicy": "Retain"]]
     let patches: [ObjectPatch] = volumes.map {
       ObjectPatch(

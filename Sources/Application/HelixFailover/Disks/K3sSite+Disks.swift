@@ -17,15 +17,17 @@ extension K3sSite {
     home.hostsFile(of: name).remove()
   }
 
-  func keptDisks(by record: ClusterRecord?) async throws -> [Leftover] {
-    guard let record, record.keptTargets.contains(name), record.place != name else { return [] }
+  func keptDisks(by record: ClusterRecord?) async throws -> [RetainedResource] {
+    guard let record, record.targetsWithKeptMachines.contains(name), record.place != name else {
+      return []
+    }
     let counts = try await cloudState().machines.countsByRole
     let roles = TargetMachine.Role.allCases.filter { counts[$0] != nil }
     guard !roles.isEmpty else { return [] }
     let count: Int = counts.values.reduce(0, +)
     let command = try target.commandToDeleteInstances(of: roles)
     let title = count == 1 ? "1 instance with its disk" : "\(count) instances with their disks"
-    return [Leftover(title: title, created: nil, deleteCommand: command)]
+    return [RetainedResource(title: title, created: nil, deleteCommand: command)]
   }
 }
 

@@ -33,7 +33,7 @@ struct DrillFirewall: Resource {
   private static let directory: String = "/etc/helix-drill"
   static let startTimeFile = "/run/helix-drill-started"
 
-  /// Whether a drill has used the machine.
+  /// The fact that reads whether the firewall is installed, which means that a drill has used the machine.
   static let isInstalledFact = Fact<Bool>(
     "drill-firewall", command: "[ -d \(directory) ]",
     parse: { (answer) throws(Diagnostic) in answer.status == 0 }, summary: { "\($0)" })
@@ -71,7 +71,8 @@ struct DrillFirewall: Resource {
         reason: "the copy has the credentials of the production cluster",
         steps: [
           step(
-            "install", "install the drill firewall on \(host)", on: host, writes + activation,
+            "install", "install the drill firewall on \(host)", on: host,
+            writes + activationInstructions,
             timeout: PackageManager.lockTimeout + 600)
         ]))
   }
@@ -92,7 +93,7 @@ struct DrillFirewall: Resource {
       using: [.kubectl])
   }
 
-  private var activation: [Instruction] {
+  private var activationInstructions: [Instruction] {
     [
       .run(
         titled: "install nftables",

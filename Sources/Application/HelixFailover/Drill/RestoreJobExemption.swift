@@ -10,7 +10,7 @@ struct RestoreJobExemption {
 
   let api: KubernetesAPI
 
-  var grant: PhaseChange {
+  var grantPhase: PhaseChange {
     let name = Self.name
     return PhaseChange(
       type: "drill-firewall", title: "exempt restore Jobs from the firewall", host: api.host,
@@ -26,7 +26,7 @@ struct RestoreJobExemption {
   }
 
   /// Returns the phase that ends the exemption, and stops the backup operators that the command may have used.
-  func revocation(stoppingOperatorsAmong objects: [PausableObject]) -> PhaseChange {
+  func revocationPhase(stoppingOperatorsAmong objects: [PausableObject]) -> PhaseChange {
     let operators = objects.filter {
       $0.kind == .deployment && $0.usesImage(among: WorkloadPause.backupOperatorImages)
     }

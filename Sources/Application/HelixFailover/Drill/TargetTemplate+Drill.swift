@@ -1,7 +1,7 @@
 import HelixModel
 import HelixSpec
 
-/// The variant of a stack that a drill deploys, in which only `allow` reaches the target's ports.
+/// The drill variant of a stack, which opens the target's ports only to the networks in `allow`.
 extension TargetTemplate {
   /// The description of a restricted rule, by which scripts recognize the deployed variant.
   ///

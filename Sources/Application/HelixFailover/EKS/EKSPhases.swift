@@ -101,7 +101,7 @@ struct EKSPhases {
     guard var current = restore(try await site.objects()) else {
       throw target.missingRestoreSettingsError
     }
-    // Delete the namespaces from an earlier attempt. The outline has announced that.
+    // Delete the namespaces from an earlier attempt. The outline that the operator approved includes this step.
     if !current.canContinue, !current.objects.velero.restores.isEmpty {
       try await deleteRestoredNamespaces(current.objects)
       // Apply the manifests again, in case the operator has corrected them.

@@ -47,10 +47,11 @@ extension K3sSite {
     }
     let site = try hosts()
     let exemption = RestoreJobExemption(api: try await site.objects().api)
-    try await move.runner.apply(exemption.grant, at: site)
+    try await move.runner.apply(exemption.grantPhase, at: site)
     try await restoreVolumes(from: backup, in: move)
     let workloads = try await site.objects().pausableObjects
-    try await move.runner.apply(exemption.revocation(stoppingOperatorsAmong: workloads), at: site)
+    try await move.runner.apply(
+      exemption.revocationPhase(stoppingOperatorsAmong: workloads), at: site)
   }
 
   /// Pauses the workloads of the drill cluster.

@@ -11,10 +11,10 @@ extension FailoverSites {
       remedy: "protect them yourself; see docs/guides/volumes.md#data-that-does-not-move"
     ) {
       let objects = try await objects(at: name)
-      // Once the target serves, the newest backups are its own.
+      // If the target is already serving, the newest backups come from the target instead of the former site.
       let backups =
         outline?.volumes == .kept
-        ? [] : objects.lastBackups(for: target.target, restored: selectedCoverage?.backup?.name)
+        ? [] : objects.backupsToRetain(for: target.target, restored: selectedCoverage?.backup?.name)
       guard let phase = objects.protectionPhase(extending: backups, retainsVolumes: name != .home)
       else { return }
       try await runner.apply(
@@ -29,8 +29,8 @@ extension FailoverSites {
       coverage = try? await VolumeCoverage(objects(at: name), target.target, backup: nil)
       ui.show(.volumes(coverage))
     }
-    guard let coverage, coverage.hasLosses(missingFrom: outline.coverage) else { return }
-    let absent = coverage.claimsAbsent(comparedTo: outline.coverage)
+    guard let coverage, coverage.hasUnapprovedDataLoss(comparedTo: outline.coverage) else { return }
+    let absent = coverage.claimsMissingAtPrimarySite(comparedTo: outline.coverage)
     if !absent.isEmpty {
       ui.report([
         Diagnostic(

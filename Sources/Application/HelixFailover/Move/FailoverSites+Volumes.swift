@@ -99,7 +99,7 @@ extension FailoverSites {
       }
       ui.report(coverage.backupWarnings)
     case .commands(_, let command):
-      // After a move, the optional claims have no data yet, and an empty backup would become their newest.
+      // After a move, the optional claims have no data yet, so their newest backup would be empty.
       let optional =
         backup.hasPrefix(Self.finalBackupPrefix) ? objects.optionalClaims(for: restore) : []
       guard !objects.volumes(for: restore).isEmpty || !optional.isEmpty else { return }
@@ -119,7 +119,8 @@ extension FailoverSites {
     if try await !site.isAPIReady() {
       let servers = mark == .stopped ? site.servers : Array(site.servers.prefix(1))
       for server in servers {
-        try await runner.apply(RestoreMark.start(server, isLast: server == servers.last), at: site)
+        try await runner.apply(
+          RestoreMark.startK3sPhase(on: server, isLast: server == servers.last), at: site)
       }
     }
     let pause = WorkloadPause(objects: try await site.objects())

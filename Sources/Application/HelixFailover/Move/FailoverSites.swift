@@ -151,7 +151,8 @@ final class FailoverSites: ClusterSites {
 
   func backUpAfterFailback() async throws {
     guard outline?.origin != .neverLeft else { return }
-    // The newest backup is from the target. It has only some namespaces after EKS, and the wrong data after a discard.
+    // The newest backup is from the target. An EKS backup contains only some namespaces, and after `--discard-target`
+    // the backup contains the discarded data.
     if await heldRecord.record.primaryData == .selected || !hasEtcd(target.name) {
       try await backUpAfterMove(at: .home)
     }

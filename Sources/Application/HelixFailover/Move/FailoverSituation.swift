@@ -145,7 +145,7 @@ extension Failover {
     {
       return true
     }
-    // The flag is also accepted if the primary site is already active, and no failback has overwritten it.
+    // Also accept `--discard-target` if the primary site is already active, and no failback has overwritten its data.
     let hasOwnData =
       hasData && record.place == .home && !record.isRestorePending
       && (record.primaryData != nil || record.destination != .home)

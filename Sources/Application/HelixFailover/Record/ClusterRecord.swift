@@ -41,9 +41,9 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     package var source: SiteName?
   }
 
-  /// What is known about the data on a target's disks.
-  package enum Disks: String, Hashable, Sendable, Codable {
-    /// The target has not served since its disks were created.
+  /// The state of the data on a target's disks.
+  package enum DiskState: String, Hashable, Sendable, Codable {
+    /// No production workload has used the disks.
     case unused
     /// The final backup at the target covers every claim.
     case backedUp
@@ -52,10 +52,10 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   }
 
   /// The state of the data that a failover has left at the primary site.
-  package enum PrimaryData: String, Hashable, Sendable, Codable {
-    /// No failback has begun to overwrite it.
+  package enum PrimaryDataState: String, Hashable, Sendable, Codable {
+    /// No failback has started to overwrite the data.
     case intact
-    /// The operator has chosen to resume with it, and that failback is in progress.
+    /// A failback with `--discard-target` is in progress, and resumes the primary site with this data.
     case selected
   }
 
@@ -89,8 +89,8 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   ///
   /// Disks without an entry count as the only copy of their data, because a repair or an older version of helix-infra
   /// drops the entries.
-  private var disks: [SiteName: Disks]?
-  package var primaryData: PrimaryData?
+  private var disks: [SiteName: DiskState]?
+  package var primaryData: PrimaryDataState?
   /// The target that is running a drill, if any.
   package var drill: SiteName?
   /// The start time of each target's last successful drill, in seconds since 1970.
@@ -110,7 +110,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   /// The inactive site where the cluster can resume without a restore, provided that the site still has its data.
   package var fallbackSite: SiteName? { isRestorePending ? restore?.source : former }
 
-  package subscript(disksOf target: SiteName) -> Disks? {
+  package subscript(disksOf target: SiteName) -> DiskState? {
     get { disks?[target] }
     set {
       var all = disks ?? [:]
@@ -125,7 +125,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   }
 
   /// The inactive targets whose machines a completed move has kept, because it could not snapshot their disks.
-  package var keptTargets: [SiteName] {
+  package var targetsWithKeptMachines: [SiteName] {
     guard destination == nil else { return [] }
     return (disks ?? [:]).filter { $0.value == .stranded && $0.key != place }.keys.sorted()
   }

@@ -36,7 +36,7 @@ package struct RecordEvidence: Hashable, Sendable {
   private func targetsWithUnexpectedMachines(by record: ClusterRecord) -> [SiteName] {
     guard record.destination == nil else { return [] }
     return targetsWithMachines.filter {
-      $0 != record.place && $0 != record.drill && !record.keptTargets.contains($0)
+      $0 != record.place && $0 != record.drill && !record.targetsWithKeptMachines.contains($0)
     }
   }
 

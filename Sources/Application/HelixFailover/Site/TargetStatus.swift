@@ -20,8 +20,8 @@ package struct TargetStatus {
   package var isTokenUnverified = false
   /// The time at which the last drill of an ECS target passed, in seconds since 1970.
   var lastECSDrillTime: Int?
-  /// The disk snapshots and disks that failbacks have left.
-  package var leftovers: [Leftover] = []
+  /// The disk snapshots and disks that remain after failbacks.
+  package var retainedResources: [RetainedResource] = []
   package var problems: [Diagnostic] = []
 
   private var location: Diagnostic.Place { .source(target.target.name.location) }
@@ -80,7 +80,7 @@ package struct TargetStatus {
     let site = record?.place ?? .home
     let latest = try snapshots.newestPerSite([site]).first
     let usable = try snapshots.newest(of: site)
-    // A failover skips the snapshots of another token, and so loses more data than their age suggests.
+    // A failover skips snapshots saved with another token, so it loses more data than the newest snapshot suggests.
     if let latest, latest.saved > usable?.saved ?? 0,
       let problem = snapshots.restoreProblem(for: latest, .other)
     {

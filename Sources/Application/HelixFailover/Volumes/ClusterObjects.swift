@@ -133,7 +133,7 @@ extension ClusterObjects {
     return storage.entries.filter { !$0.volume.isReleased && !listed.contains($0.volume.claim) }
   }
 
-  /// Returns the replicated and unknown claims, which a move backs up if possible, but never replaces.
+  /// Returns the claims on replicated or unknown storage, which a move backs up if possible, but never replaces.
   func optionalClaims(for restore: AWSSpec.Restore) -> [ObjectName] {
     otherVolumes.filter { $0.storage != .external }.map(\.volume.claim).filter(restore.includes)
   }

@@ -44,20 +44,20 @@ struct CoverageCheck {
   ///
   /// Between EKS and the primary site, the claims of other namespaces stay where they are. They are listed only when
   /// the primary site stops.
-  private func isAffected(_ claim: ObjectName) -> Bool {
+  private func isPartOfMove(_ claim: ObjectName) -> Bool {
     guard target.platform == .eks, isFailback || objects.api.isEKS else { return true }
     return target.restore?.namespaces.contains(claim.namespace) == true
   }
 
   func entries(in backup: VeleroObjects.Backup?) -> [VolumeCoverage.Entry] {
     let newest = objects.velero.newestBackupsByClaimUID
-    let local = objects.volumes.filter { isAffected($0.claim) }.map { volume in
+    let local = objects.volumes.filter { isPartOfMove($0.claim) }.map { volume in
       VolumeCoverage.Entry(
         claim: "\(volume.claim)", location: volume.volumes.first?.node ?? "-",
         status: status(of: volume, in: backup),
         newestBackup: volume.volumes.compactMap { newest[$0.claimUID]?.started }.max())
     }
-    let others = objects.otherVolumes.filter { isAffected($0.volume.claim) }.map { entry in
+    let others = objects.otherVolumes.filter { isPartOfMove($0.volume.claim) }.map { entry in
       VolumeCoverage.Entry(
         claim: "\(entry.volume.claim)", location: Self.describe(entry.storage),
         status: status(of: entry, in: backup), newestBackup: newest[entry.volume.claimUID]?.started)
@@ -75,7 +75,7 @@ struct CoverageCheck {
   }
 
   /// Returns whether the backup has every claim that may have data on this site's disks.
-  func isEveryClaim(in backup: VeleroObjects.Backup?) -> Bool {
+  func isEveryClaimBackedUp(in backup: VeleroObjects.Backup?) -> Bool {
     let byCommand = Set(
       objects.volumes.filter { status(of: $0, in: backup) == .handledByCommand }.map(\.claim))
     return objects.storage.entries.allSatisfy { entry in
@@ -83,7 +83,7 @@ struct CoverageCheck {
       // An excluded claim may still be bound to a node of the former site.
       let isElsewhere =
         entry.storage == .external || entry.node.map(objects.nodes.contains) == false
-      return entry.volume.isReleased || !isAffected(claim) || isElsewhere && !objects.api.isEKS
+      return entry.volume.isReleased || !isPartOfMove(claim) || isElsewhere && !objects.api.isEKS
         || byCommand.contains(claim) || hasFiles(of: claim, backup)
     }
   }

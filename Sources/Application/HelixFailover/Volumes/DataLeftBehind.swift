@@ -13,7 +13,7 @@ extension ClusterObjects {
   func protectionPhase(extending backups: [VeleroObjects.Backup], retainsVolumes: Bool = true)
     -> PhaseChange?
   {
-    // If such a claim is deleted, OpenEBS removes its directory as soon as the node is back
+    // If a node-bound claim is deleted, OpenEBS removes its directory as soon as the node rejoins
     // (openebs/dynamic-localpv-provisioner, `DeleteHostPath`).
     let retained = storage.entries.map(\.volume).filter {
       retainsVolumes && $0.isNodeBound && !nodes.contains($0.node ?? "")
@@ -45,7 +45,7 @@ extension ClusterObjects {
   /// Returns the restored backup, and the newest backup of each claim that is not restored.
   ///
   /// The claims are taken from the backups, because an EKS cluster does not have those of other namespaces.
-  func lastBackups(for target: AWSSpec.Target, restored: String?) -> [VeleroObjects.Backup] {
+  func backupsToRetain(for target: AWSSpec.Target, restored: String?) -> [VeleroObjects.Backup] {
     let moved = Set(target.restore.map { volumes(for: $0).map(\.claim) } ?? [])
     let others = velero.volumeBackups.filter { $0.claim.map(moved.contains) == false }
     let newest = velero.newestBackupsByClaimUID

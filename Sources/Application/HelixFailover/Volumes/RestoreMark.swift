@@ -54,7 +54,7 @@ enum RestoreMark: String, Sendable {
   /// Returns the phase that starts k3s on a server.
   ///
   /// For the last server, the phase also waits until the API is ready.
-  static func start(_ server: HostName, isLast: Bool) -> PhaseChange {
+  static func startK3sPhase(on server: HostName, isLast: Bool) -> PhaseChange {
     let isReady = Wait(
       "the Kubernetes API on \(server) is ready",
       script: ClusterObjects.apiReadyFact.request.command,

@@ -3,7 +3,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The directories that local-path would give to the replaced claims again, with their old files.
+/// The directories that the local-path provisioner would reuse for the new claims, although they contain old files.
 ///
 /// A `pathPattern` without `.PVName` gives every volume of a claim the same directory (rancher/local-path-provisioner
 /// provisioner.go, `pathFromPattern`).

@@ -26,7 +26,7 @@ package struct VolumeCoverage: Sendable {
   package struct Entry: Sendable {
     /// The claim, as `namespace/name`.
     package let claim: String
-    /// The node that has the data, or else the type of storage.
+    /// The node that has the data, or the storage type if the volume is not bound to a node.
     package let location: String
     package let status: Status
     /// The start time of the claim's newest Velero backup, in seconds since 1970.
@@ -65,7 +65,7 @@ package struct VolumeCoverage: Sendable {
     entries = check.entries(in: selected)
     backup = selected.map { ($0.name.name, $0.started) }
     restoresBackup = target.platform == .eks || target.restore.map(objects.needsBackup) == true
-    coversEveryClaim = check.isEveryClaim(in: selected)
+    coversEveryClaim = check.isEveryClaimBackedUp(in: selected)
     backupProblem = check.backupProblem(selected, wanted: wanted)
     restoreProblem = check.restoreProblem(selected, wanted: wanted)
     backupWarnings = selected.map { check.warnings(about: $0, isNewest: wanted == nil) } ?? []
@@ -76,14 +76,16 @@ package struct VolumeCoverage: Sendable {
     warnings = check.unknownWorkloadWarnings + [agent, unrestored].compactMap(\.self)
   }
 
-  /// Returns whether a move loses data that an earlier list did not show; `approved` is nil if there was no list.
-  func hasLosses(missingFrom approved: VolumeCoverage?) -> Bool {
-    approved == nil && restoresBackup || !claimsAbsent(comparedTo: approved).isEmpty
+  /// Returns whether a move loses data that the approval prompt did not list.
+  ///
+  /// `approved` is nil if the volumes could not be listed for that prompt.
+  func hasUnapprovedDataLoss(comparedTo approved: VolumeCoverage?) -> Bool {
+    approved == nil && restoresBackup || !claimsMissingAtPrimarySite(comparedTo: approved).isEmpty
       || !claimsLeftBehind.isSubset(of: approved?.claimsLeftBehind ?? [])
   }
 
   /// Returns the target's claims that the primary site lacks in a failback, such as claims created at EKS.
-  func claimsAbsent(comparedTo target: VolumeCoverage?) -> [String] {
+  func claimsMissingAtPrimarySite(comparedTo target: VolumeCoverage?) -> [String] {
     guard isFailback, let target else { return [] }
     return Set(target.entries.map(\.claim)).subtracting(entries.map(\.claim)).sorted()
   }
@@ -92,7 +94,9 @@ package struct VolumeCoverage: Sendable {
     Set(entries.filter(\.status.isLeftBehind).map(\.claim))
   }
 
-  /// Returns a warning if the backup is older than the target's `rpo`, which only the snapshot must meet.
+  /// Returns a warning if the backup is older than the target's `rpo`.
+  ///
+  /// This is not an error, because only the etcd snapshot must meet the RPO.
   func ageWarning(for target: AWSSpec.Target, now: Int) -> Diagnostic? {
     guard restoresBackup, let started = backup?.started, let limit = target.recoveryPointObjective,
       now - started > limit

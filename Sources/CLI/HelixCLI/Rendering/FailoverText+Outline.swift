@@ -19,7 +19,7 @@ extension FailoverText {
     let steps = numberedList(strays + dataSteps(move) + finalSteps(move))
     if case .kept = move.volumes { return steps }
     let list = move.volumes == .discarded ? discardedVolumes(move.coverage) : volumes(move.coverage)
-    let loss = move.recoveryPoint(move.coverage).map(dataLoss) ?? ""
+    let loss = move.recoveryPoint(move.coverage).map(dataLossLine) ?? ""
     return steps + (situation.record.isRestorePending ? "" : list) + loss
   }
 

@@ -32,7 +32,7 @@ extension FailoverText {
     return labelled(section("volumes", tableLines(rows)))
   }
 
-  func dataLoss(_ point: RecoveryPoint) -> String {
+  func dataLossLine(_ point: RecoveryPoint) -> String {
     labelled([("data loss", "the restored data is \(age(of: point))")])
   }
 

@@ -116,7 +116,7 @@ struct FailoverText {
         ))
     }
     if spec.isSite { lines += section("volumes", volumeLines(volumes)) }
-    lines += section("kept", leftoverLines(status.leftovers))
+    lines += section("kept", retainedResourceLines(status.retainedResources))
     let drill = lastDrill.map {
       "last passed \(DurationText(seconds: max(0, now - $0)).oneUnit()) ago"
     }
@@ -174,7 +174,7 @@ extension FailoverText {
       PlanText(style: style, detail: .changes).render(plan, hostCount: 0) + "\n"
     case .moveOutline(let move): outline(move)
     case .volumes(let coverage): volumes(coverage)
-    case .dataLoss(let point): dataLoss(point)
+    case .dataLoss(let point): dataLossLine(point)
     case .keptVolumes(let volumes): keptVolumes(volumes)
     case .recordHeld(let run): lockHolderLine(run)
     case .serviceOutline(let target, let command, let site):

@@ -1,7 +1,7 @@
 import HelixModel
 
 /// The SOPS creation rules that `init` generates.
-enum ProjectRules {
+enum ProjectSOPSRules {
   static let file: String = ".sops.yaml"
   static let defaultManifestsDirectory: String = "manifests"
 

@@ -2,15 +2,15 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// A billed AWS resource with data that a failback has left at a target.
-package struct Leftover: Sendable {
+/// A disk snapshot, EBS volume or set of instances that remains at a target after a failback, and is still billed.
+package struct RetainedResource: Sendable {
   package let title: String
   /// The creation time of a snapshot, in seconds since 1970.
   package let created: Int?
   package let deleteCommand: String
 }
 
-extension Leftover {
+extension RetainedResource {
   init(_ snapshot: DiskSnapshot, region: String) {
     let source: String = snapshot.owner?.description ?? snapshot.volume
     let state = snapshot.isCompleted ? "" : " (\(snapshot.state))"
@@ -29,18 +29,18 @@ extension Leftover {
 
 extension TargetStatus {
   /// Lists the target's disk snapshots and kept disks; a listing that fails is only a warning.
-  mutating func addLeftovers(at home: Site, _ record: ClusterRecord?) async throws {
+  mutating func addRetainedResources(at home: Site, _ record: ClusterRecord?) async throws {
     guard target.target.isSite else { return }
     let region = target.target.region.value
     do {
       let snapshots = try await home.read(DiskSnapshot.fact(target.template), of: target)
-      leftovers += snapshots.map { Leftover($0, region: region) }
+      retainedResources += snapshots.map { RetainedResource($0, region: region) }
     } catch let problem as Diagnostic {
       addListingWarning("disk snapshots", problem)
     }
     do {
       let kept = try await home.platform(of: target.name).keptDisks(by: record)
-      leftovers += kept
+      retainedResources += kept
     } catch let problem as Diagnostic {
       addListingWarning("kept disks", problem)
     }
