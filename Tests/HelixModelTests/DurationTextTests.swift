@@ -16,7 +16,7 @@ struct DurationTextTests {
       "\(text.oneUnit(upTo: .days))|\(text.twoUnits(upTo: .days))|\(text.compact)" == expected)
   }
 
-  @Test("respects the largest allowed unit")
+  @Test("never formats a duration in a unit above the given maximum")
   func largestUnit() {
     let text = DurationText(seconds: 172_860)
     #expect(text.oneUnit() == "48 h" && text.twoUnits(upTo: .hours) == "48 h 1 min")

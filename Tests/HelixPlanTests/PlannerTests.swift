@@ -82,7 +82,7 @@ struct PlannerTests {
     #expect(result.refusals.first?.place == .host("a", address: nil))
   }
 
-  @Test("records the facts behind a cached value on every change that reads the value")
+  @Test("when changes share a cached value, each records the facts used to compute it")
   func usedFactsAreRecorded() throws {
     struct View: Sendable {}
     let fact = Fact<String>(

@@ -79,7 +79,7 @@ struct QuorumTrackerTests {
     #expect(isGranted(tracker(2, etcdStatuses(2, down: [2])).decide(claim(2), held: [])))
   }
 
-  @Test("allows restarting a consistently unhealthy member without quorum")
+  @Test("when etcd has lost quorum, allows restarting a member that stays unhealthy")
   func repairWithoutQuorum() {
     let lost = etcdStatuses(3, down: [1, 2, 3])
     #expect(!isGranted(tracker(3, lost).decide(claim(1), held: [])))
@@ -95,16 +95,17 @@ struct QuorumTrackerTests {
   @Test("allows an etcd membership change only while the cluster is healthy and idle")
   func membership() {
     let join = QuorumTracker.Claim(.membership, subject: host(4))
-    func joins(_ statuses: [HostName: EtcdStatus], held: [QuorumTracker.GrantedClaim] = []) -> Bool
+    func canJoin(_ statuses: [HostName: EtcdStatus], held: [QuorumTracker.GrantedClaim] = [])
+      -> Bool
     {
       isGranted(tracker(4, statuses).decide(join, held: held))
     }
-    #expect(joins(etcdStatuses(4, absent: [4])))
-    #expect(!joins(etcdStatuses(4, absent: [4]), held: [grantedClaim(1)]))
-    #expect(!joins(etcdStatuses(4, down: [1], absent: [4])))
-    #expect(!joins(etcdStatuses(4, absent: [4], learner: 3)))
-    #expect(joins(etcdStatuses(4, down: [4])))
-    #expect(joins(etcdStatuses(4, unreachable: [4])))
+    #expect(canJoin(etcdStatuses(4, absent: [4])))
+    #expect(!canJoin(etcdStatuses(4, absent: [4]), held: [grantedClaim(1)]))
+    #expect(!canJoin(etcdStatuses(4, down: [1], absent: [4])))
+    #expect(!canJoin(etcdStatuses(4, absent: [4], learner: 3)))
+    #expect(canJoin(etcdStatuses(4, down: [4])))
+    #expect(canJoin(etcdStatuses(4, unreachable: [4])))
     #expect(!isGranted(tracker(4, etcdStatuses(4)).decide(claim(1), held: [.init(join)])))
   }
 

@@ -47,7 +47,9 @@ struct TemplateTests {
     #expect(renderer.warnings.first?.location?.column == 2)
   }
 
-  @Test("errors are reported at their location", arguments: try cases(in: "broken", ending: ".j2"))
+  @Test(
+    "reports template errors with their source location",
+    arguments: try cases(in: "broken", ending: ".j2"))
   func invalidTemplates(name: String) throws {
     let variables = try fixtureVariables()
     var problems: [Diagnostic] = []
@@ -66,7 +68,7 @@ struct TemplateTests {
 
   @Test(
     "the expected results in the fixtures match Jinja2's output",
-    .enabled(if: Oracle.isUsable, Oracle.reason))
+    .enabled(if: Oracle.isUsable, Oracle.skipReason))
   func oracle() throws {
     let answers = try Oracle.answers()
     let recorded = try read("expressions.expected.txt").split(separator: "\n").map(String.init)
@@ -83,7 +85,7 @@ struct TemplateTests {
 
 /// Runs Python's Jinja2 as the reference implementation.
 enum Oracle {
-  static let reason: Comment = "python3 with jinja2 is not installed"
+  static let skipReason: Comment = "python3 with jinja2 is not installed"
 
   /// Whether to run the comparison tests: always in CI, and otherwise only if Jinja2 is installed.
   static var isUsable: Bool {

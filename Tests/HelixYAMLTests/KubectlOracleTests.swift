@@ -7,12 +7,12 @@ import Testing
 struct KubectlOracleTests {
   private static let manifestHeader =
     "apiVersion: example.org/v1\nkind: Test\nmetadata: { name: a }\nspec:\n"
-  private static let pieces = """
+  private static let scalarFragments = """
     0 0 1 1 7 8 9 00 22 30 59 1000 65536 : : . . _ - + e E e- e+ 0x 0X 0o 0O 0b 0B f A x
     y Y n N yes Yes yEs NO on Off true TRUE False Null ~ inf .Inf .nan = 2024-01-01 T10:00:00Z
     """.split(whereSeparator: \.isWhitespace).map { String($0) }
 
-  private func spec(of text: String) throws -> [YAMLNode] {
+  private func kubectlParsedSpec(of text: String) throws -> [YAMLNode] {
     let json = try run(
       "kubectl", ["label", "--kubeconfig=/dev/null", "--local", "-f", "-", "a=b", "-o", "json"],
       input: text)
@@ -23,7 +23,9 @@ struct KubectlOracleTests {
   /// Checks that kubectl reads the same values from the original manifest and from helix-infra's JSON.
   private func expectMatchesKubectl(_ text: String, _ items: [String]) throws {
     let document = try #require(try YAMLReader.readManifests(text, file: "a").documents.first)
-    let (ours, theirs) = (try spec(of: JSONText.write(document)), try spec(of: text))
+    let (ours, theirs) = (
+      try kubectlParsedSpec(of: JSONText.write(document)), try kubectlParsedSpec(of: text)
+    )
     try #require(ours.count == items.count && theirs.count == items.count)
     for (index, item) in items.enumerated() {
       #expect(JSONText.write(ours[index]) == JSONText.write(theirs[index]), "\(item)")
@@ -39,7 +41,8 @@ struct KubectlOracleTests {
   func randomScalars(seed: Int) throws {
     var random = SeededGenerator(seed: UInt64(seed))
     let scalars = (0..<3000).map { _ in
-      let pieces = Bool.random(using: &random) ? Self.pieces[...] : Self.pieces.prefix(24)
+      let pieces =
+        Bool.random(using: &random) ? Self.scalarFragments[...] : Self.scalarFragments.prefix(24)
       return (0..<Int.random(in: 1...4, using: &random))
         .map { _ in pieces.randomElement(using: &random) ?? "" }.joined()
     }.uniqued().filter { $0 != "-" && !$0.hasSuffix(":") }

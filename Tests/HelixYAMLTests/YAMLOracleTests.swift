@@ -124,7 +124,7 @@ struct YAMLOracleTests {
       let node = tree.nodes[index]
       let extras = tree.extras[index]
       var cursor = LocationCursor(file: "", bytes: bytes)
-      let place = cursor.location(of: NodeConverter.start(of: index, in: tree))
+      let place = cursor.location(of: NodeConverter.startOffset(of: index, in: tree))
       let start = "\(place.line):\(place.column) \(YAMLOracleTests.tag(extras?.expandedTag))"
       switch node.kind {
       case .scalar:

@@ -18,7 +18,7 @@ struct ResourceComparison {
     resource.dependencies.targets(condition) + (change?.dependencies.targets(condition) ?? [])
   }
 
-  func with(_ change: ResourceChange) -> ResourceComparison {
+  func replacingChange(_ change: ResourceChange) -> ResourceComparison {
     ResourceComparison(
       resource: resource, outcome: .change(change), usedFacts: usedFacts, isDiscovered: isDiscovered
     )
@@ -130,7 +130,8 @@ extension PlanBuilder {
       change.disruption = proposed.disruption
       change.bundle = proposed.bundle
       let waits =
-        waits + requireDeclared(proposed.dependencies.targets(.succeeded), for: comparison.resource)
+        waits
+        + validatedDependencies(proposed.dependencies.targets(.succeeded), for: comparison.resource)
       let earlier = proposed.dependencies.targets(.succeededIfChanged).filter {
         blockers[$0] == nil
       }
@@ -251,12 +252,12 @@ extension PlanBuilder {
   /// Returns a resource's declared dependencies, and the resources of the previous task or role on its host.
   private mutating func prerequisites(of resource: any Resource) -> [ResourceAddress] {
     let onHost = resource.address.host.flatMap { previousTaskResources[$0] } ?? []
-    return requireDeclared(resource.dependencies.targets(.succeeded), for: resource) + onHost
+    return validatedDependencies(resource.dependencies.targets(.succeeded), for: resource) + onHost
   }
 
-  private mutating func requireDeclared(_ after: [ResourceAddress], for resource: any Resource)
-    -> [ResourceAddress]
-  {
+  private mutating func validatedDependencies(
+    _ after: [ResourceAddress], for resource: any Resource
+  ) -> [ResourceAddress] {
     for address in after where finalSteps[address] == nil {
       problems.append(
         Diagnostic(

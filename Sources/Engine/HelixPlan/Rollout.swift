@@ -52,7 +52,7 @@ extension [ResourceComparison] {
         change.steps = steps
         change.fields += change.canaryFields
       }
-      return comparison.with(change)
+      return comparison.replacingChange(change)
     }
   }
 }

@@ -53,7 +53,7 @@ package struct Program {
     onLine: ((ArraySlice<UInt8>) -> Void)? = nil
   ) throws(Failure) -> Result {
     var lineStart = 0
-    var streams = try Streams(input)
+    var streams = try ChildProcessStreams(input)
     do throws(SystemError) {
       streams.processID = try ProcessLauncher(
         program: arguments[0], arguments: arguments, environment: environment,
@@ -70,8 +70,8 @@ package struct Program {
       if let deadline, ContinuousClock.now >= deadline {
         throw streams.terminate(hasOwnSession, .timedOut)
       }
-      streams.wait()
-      streams.write()
+      streams.waitUntilReady()
+      streams.writePendingInput()
       // Check for exit before reading, so that output written just before the exit is not lost.
       let status = streams.reapIfExited()
       streams.output.read()
@@ -90,7 +90,7 @@ package struct Program {
 }
 
 /// The parent's ends of a child's standard streams.
-private struct Streams: ~Copyable {
+private struct ChildProcessStreams: ~Copyable {
   /// The polling interval in milliseconds while the pipes are idle.
   private static let pollInterval: Int32 = 50
   /// The grace period between SIGTERM and SIGKILL.
@@ -156,7 +156,7 @@ private struct Streams: ~Copyable {
   }
 
   /// Blocks until a stream is ready or the polling interval has passed.
-  func wait() {
+  func waitUntilReady() {
     // poll(2) ignores negative descriptors, so closed streams can stay in the list.
     var ends = [
       pollfd(fd: input, events: Int16(POLLOUT), revents: 0),
@@ -167,7 +167,7 @@ private struct Streams: ~Copyable {
     _ = poll(&ends, nfds_t(ends.count), areAllClosed ? 5 : Self.pollInterval)
   }
 
-  mutating func write() {
+  mutating func writePendingInput() {
     while input >= 0 {
       let sent = unsentInput.withUnsafeBytes {
         send(input, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))

@@ -33,7 +33,7 @@ enum KubectlScalar {
   }()
 
   /// Converts a scalar to a JSON key; returns nil for null.
-  static func key(for value: Value) -> String? {
+  static func jsonKey(for value: Value) -> String? {
     switch value {
     case .text(let text): text
     case .bool(let flag): String(flag)
@@ -50,7 +50,7 @@ enum KubectlScalar {
   }
 
   /// Decodes a `!!binary` scalar; like Go's JSON encoder, it replaces each byte that is not UTF-8.
-  static func binary(_ text: String) -> String? {
+  static func decodeBinary(_ text: String) -> String? {
     Base64.decode(text.filter { $0 != "\n" && $0 != "\r" })?.withUnsafeBufferPointer { bytes in
       var decoded = ""
       var index = 0

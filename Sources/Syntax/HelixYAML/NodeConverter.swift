@@ -35,7 +35,7 @@ struct NodeConverter {
     maxNodes = 100_000 + 10 * bytes.count
     var cursor = LocationCursor(file: file, bytes: bytes)
     locations = tree.nodes.indices.map { index in
-      let place = cursor.location(of: Self.start(of: index, in: tree))
+      let place = cursor.location(of: Self.startOffset(of: index, in: tree))
       return SourceLocation(
         file: file, line: place.line, column: place.column,
         length: Self.length(of: index, in: tree, text))
@@ -43,7 +43,7 @@ struct NodeConverter {
   }
 
   /// Returns a node's start offset, including its tag and anchor.
-  static func start(of index: Int, in tree: TextTree) -> Int {
+  static func startOffset(of index: Int, in tree: TextTree) -> Int {
     guard let extras = tree.extras[index] else { return tree.nodes[index].start }
     return min(
       extras.tag?.lowerBound ?? .max, extras.anchorRange?.lowerBound ?? .max,
@@ -55,7 +55,7 @@ struct NodeConverter {
     let node = tree.nodes[index]
     let isQuoted = node.style == .single || node.style == .double
     guard node.kind == .scalar, isQuoted || node.style == .plain,
-      node.start == start(of: index, in: tree)
+      node.start == startOffset(of: index, in: tree)
     else { return 1 }
     let line = text[node.start..<node.end].prefix { $0 != 0x0A && $0 != 0x0D }
     guard isQuoted || line.endIndex == node.end else { return 1 }
@@ -310,7 +310,7 @@ extension NodeConverter {
 
   private mutating func convertManifestKey(_ index: Int, written: String) -> String {
     let value = resolveManifestValue(tree.extras[index]?.target ?? index, written)
-    let key = KubectlScalar.key(for: value) ?? written
+    let key = KubectlScalar.jsonKey(for: value) ?? written
     if key != written, value != .text(key) {
       warnings.append(
         Diagnostic(
@@ -329,7 +329,7 @@ extension NodeConverter {
       "tag:yaml.org,2002:null":
       return KubectlScalar.value(of: text)
     case "tag:yaml.org,2002:binary":
-      if let decoded = KubectlScalar.binary(text) { return .text(decoded) }
+      if let decoded = KubectlScalar.decodeBinary(text) { return .text(decoded) }
       problems.append(
         Diagnostic(
           "this !!binary value is not valid base64", reason: "kubectl decodes it to a string",

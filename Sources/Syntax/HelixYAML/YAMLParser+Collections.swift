@@ -80,7 +80,7 @@ extension YAMLParser {
     let token = try scanner.peek()
     guard token.kind == .value else {
       state = .blockMapKey
-      return addEmptyScalar(at: lastEnd)
+      return addEmptyScalar(at: lastValueEnd)
     }
     try parseNode(
       after: token, orEmptyBefore: [.key, .value, .blockEnd], then: .blockMapKey, isBlock: true,
@@ -92,7 +92,7 @@ extension YAMLParser {
       isFirst: isFirst, end: .flowListEnd, missingComma: .missingCommaInList)
     switch token.kind {
     case .flowListEnd:
-      close(at: token.end)
+      closeCollection(at: token.end)
       popState()
       scanner.skip()
     case .key:
@@ -117,7 +117,7 @@ extension YAMLParser {
     let token = try scanner.peek()
     guard token.kind == .value else {
       state = .pairEnd
-      return addEmptyScalar(at: lastEnd)
+      return addEmptyScalar(at: lastValueEnd)
     }
     try parseNode(
       after: token, orEmptyBefore: [.flowEntry, .flowListEnd], then: .pairEnd, isBlock: false)
@@ -128,7 +128,7 @@ extension YAMLParser {
       isFirst: isFirst, end: .flowMapEnd, missingComma: .missingComma)
     switch token.kind {
     case .flowMapEnd:
-      close(at: token.end)
+      closeCollection(at: token.end)
       popState()
       scanner.skip()
     case .key:
@@ -143,7 +143,7 @@ extension YAMLParser {
     let token = try scanner.peek()
     guard !isEmpty, token.kind == .value else {
       state = .flowMapKey
-      return addEmptyScalar(at: lastEnd)
+      return addEmptyScalar(at: lastValueEnd)
     }
     try parseNode(
       after: token, orEmptyBefore: [.flowEntry, .flowMapEnd], then: .flowMapKey, isBlock: false)

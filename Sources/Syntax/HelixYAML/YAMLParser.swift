@@ -6,7 +6,7 @@ package struct YAMLParser {
   var state: State? = .implicitDocument
   private var openCollections: [Int] = []
   /// The end offset of the last completed value.
-  var lastEnd = 0
+  var lastValueEnd = 0
   private var anchors: [String: Int] = [:]
   private var tagHandles: [String: String] = [:]
   private let memoryLimit: Int
@@ -72,7 +72,7 @@ package struct YAMLParser {
     case .pairValue: try parseFlowPairValue()
     case .pairEnd:
       self.state = .flowList
-      close(at: lastEnd)
+      closeCollection(at: lastValueEnd)
     case .flowMapFirst:
       scanner.skip()
       try parseFlowMapKey(isFirst: true)
@@ -84,7 +84,7 @@ package struct YAMLParser {
 
   // MARK: Building
 
-  private mutating func add(
+  private mutating func addNode(
     _ kind: TextNode.Kind, _ style: TextNode.Style, _ range: Range<Int>, column: Int,
     _ properties: Properties
   ) {
@@ -96,7 +96,7 @@ package struct YAMLParser {
         parentIndent: blockIndent))
     if !properties.isEmpty { tree.extras[index] = properties.extras }
     if let anchor = properties.extras.anchor { anchors[anchor] = index }
-    lastEnd = range.upperBound
+    lastValueEnd = range.upperBound
   }
 
   /// The indentation of the innermost block collection.
@@ -116,26 +116,26 @@ package struct YAMLParser {
     guard openCollections.count < TextLimit.maxDepth else {
       throw ParseError(TextLimit.tooDeepMessage, at: token.start)
     }
-    add(kind, style, token.start..<token.end, column: token.column, properties)
+    addNode(kind, style, token.start..<token.end, column: token.column, properties)
     openCollections.append(tree.nodes.count - 1)
   }
 
-  mutating func close(at end: Int) {
+  mutating func closeCollection(at end: Int) {
     guard let index = openCollections.popLast() else { return }
     tree.nodes[index].next = tree.nodes.count
     tree.nodes[index].end = end
-    lastEnd = end
+    lastValueEnd = end
   }
 
   /// Closes a block collection at the end of its last value.
   mutating func closeBlock() {
     guard let index = openCollections.last else { return }
-    close(at: max(lastEnd, tree.nodes[index].start))
+    closeCollection(at: max(lastValueEnd, tree.nodes[index].start))
   }
 
   /// Adds a zero-length scalar for an omitted key or value.
   mutating func addEmptyScalar(at offset: Int) {
-    add(.scalar, .plain, offset..<offset, column: 0, Properties(start: offset))
+    addNode(.scalar, .plain, offset..<offset, column: 0, Properties(start: offset))
   }
 
   mutating func popState() { state = states.popLast() }
@@ -245,7 +245,7 @@ package struct YAMLParser {
       let extras = properties.extras
       let end = max(extras.tag?.upperBound ?? 0, extras.anchorRange?.upperBound ?? 0)
       popState()
-      add(.scalar, .plain, end..<end, column: 0, properties)
+      addNode(.scalar, .plain, end..<end, column: 0, properties)
     }
   }
 
@@ -257,7 +257,7 @@ package struct YAMLParser {
       properties.extras.contentStart = token.contentStart
       properties.extras.contentIndent = token.contentIndent
     }
-    add(.scalar, token.style, token.start..<token.end, column: token.column, properties)
+    addNode(.scalar, token.style, token.start..<token.end, column: token.column, properties)
     if isBlock {
       tree.extras[tree.nodes.count - 1] = properties.extras
       tree.nodes[tree.nodes.count - 1].parentIndent = token.parentIndent
@@ -275,7 +275,7 @@ package struct YAMLParser {
       throw ParseError("an alias is inside the value it refers to", at: token.start)
     }
     popState()
-    add(.alias, .plain, token.start..<token.end, column: token.column, Properties(start: 0))
+    addNode(.alias, .plain, token.start..<token.end, column: token.column, Properties(start: 0))
     tree.extras[tree.nodes.count - 1] = TextNodeExtras(target: target)
     scanner.skip()
   }

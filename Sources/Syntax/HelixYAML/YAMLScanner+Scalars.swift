@@ -39,7 +39,7 @@ extension YAMLScanner {
       && text[position + 1] == byte && text[position + 2] == byte && isBlankOrEnd(position + 3)
   }
 
-  private static func isWord(_ byte: UInt8) -> Bool {
+  private static func isWordByte(_ byte: UInt8) -> Bool {
     switch byte {
     case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
       UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "_"), UInt8(ascii: "-"):
@@ -50,7 +50,7 @@ extension YAMLScanner {
 
   /// Returns whether a byte is valid in a tag; the rarely used percent escapes are not supported.
   private static func isTagByte(_ byte: UInt8) -> Bool {
-    isWord(byte) || ";/?:@&=+$.!~*'()".utf8.contains(byte)
+    isWordByte(byte) || ";/?:@&=+$.!~*'()".utf8.contains(byte)
   }
 
   private static func isFlowIndicator(_ byte: UInt8) -> Bool {
@@ -68,7 +68,7 @@ extension YAMLScanner {
     let start = position
     let startColumn = column
     position += 1
-    while Self.isWord(text[position]) { position += 1 }
+    while Self.isWordByte(text[position]) { position += 1 }
     let ends: Bool =
       switch text[position] {
       case UInt8(ascii: "?"), UInt8(ascii: ":"), UInt8(ascii: ","), UInt8(ascii: "]"),
@@ -163,7 +163,7 @@ extension YAMLScanner {
       if column == 0 && isAtDocumentMarker { break }
       if text[position] == UInt8(ascii: "#") { break }
       let runStart = position
-      while try isPlain() { position += 1 }
+      while try continuesPlainScalar() { position += 1 }
       if position > runStart {
         token.end = position
         isOnNewLine = false
@@ -189,7 +189,7 @@ extension YAMLScanner {
 
   /// Returns whether the current byte continues a plain scalar.
   @inline(__always)
-  private func isPlain() throws(ParseError) -> Bool {
+  private func continuesPlainScalar() throws(ParseError) -> Bool {
     let byte = text[position]
     if byte <= 0x20 { return false }
     if byte == UInt8(ascii: ":") {

@@ -2,7 +2,7 @@
 extension YAMLScanner {
   mutating func fetchEnd() throws(ParseError) {
     popIndents(to: -1)
-    try removeKey()
+    try removePossibleKey()
     // Increment the line number to invalidate the possible keys in unclosed flow collections. A possible key is valid
     // only on its own line.
     line += 1
@@ -13,14 +13,14 @@ extension YAMLScanner {
 
   mutating func fetchDocumentMarker(_ kind: YAMLToken.Kind) throws(ParseError) {
     popIndents(to: -1)
-    try removeKey()
+    try removePossibleKey()
     isKeyAllowed = false
     appendIndicator(kind, length: 3)
   }
 
   mutating func fetchDirective() throws(ParseError) {
     popIndents(to: -1)
-    try removeKey()
+    try removePossibleKey()
     isKeyAllowed = false
     let start = position
     while !isBreakOrEnd(position), !isComment(position) { position += 1 }
@@ -30,7 +30,7 @@ extension YAMLScanner {
   }
 
   mutating func fetchFlowStart(_ kind: YAMLToken.Kind) throws(ParseError) {
-    try saveKey()
+    try savePossibleKey()
     guard flowLevel < TextLimit.maxDepth else {
       throw ParseError(TextLimit.tooDeepMessage, at: position)
     }
@@ -41,7 +41,7 @@ extension YAMLScanner {
   }
 
   mutating func fetchFlowEnd(_ kind: YAMLToken.Kind) throws(ParseError) {
-    try removeKey()
+    try removePossibleKey()
     if flowLevel > 0 {
       flowLevel -= 1
       possibleKeys.removeLast()
@@ -51,7 +51,7 @@ extension YAMLScanner {
   }
 
   mutating func fetchFlowEntry() throws(ParseError) {
-    try removeKey()
+    try removePossibleKey()
     isKeyAllowed = true
     appendIndicator(.flowEntry, length: 1)
   }
@@ -63,7 +63,7 @@ extension YAMLScanner {
       }
       try pushIndent(to: column, before: nil, .blockListStart, at: position)
     }
-    try removeKey()
+    try removePossibleKey()
     isKeyAllowed = true
     appendIndicator(.blockEntry, length: 1)
   }
@@ -73,7 +73,7 @@ extension YAMLScanner {
       guard isKeyAllowed else { throw ParseError("a key cannot start here", at: position) }
       try pushIndent(to: column, before: nil, .blockMapStart, at: position)
     }
-    try removeKey()
+    try removePossibleKey()
     isKeyAllowed = flowLevel == 0
     appendIndicator(.key, length: 1)
   }
@@ -97,32 +97,32 @@ extension YAMLScanner {
   }
 
   mutating func fetchAnchor(_ kind: YAMLToken.Kind) throws(ParseError) {
-    try saveKey()
+    try savePossibleKey()
     isKeyAllowed = false
     append(try scanAnchor(kind))
   }
 
   mutating func fetchTag() throws(ParseError) {
-    try saveKey()
+    try savePossibleKey()
     isKeyAllowed = false
     append(try scanTag())
   }
 
   mutating func fetchBlockScalar(_ style: TextNode.Style) throws(ParseError) {
-    try removeKey()
+    try removePossibleKey()
     isKeyAllowed = true
     let token = try scanBlockScalar(style)
     tokens.append(token)
   }
 
   mutating func fetchFlowScalar(_ style: TextNode.Style) throws(ParseError) {
-    try saveKey()
+    try savePossibleKey()
     isKeyAllowed = false
     append(try scanQuoted(style))
   }
 
   mutating func fetchPlain() throws(ParseError) {
-    try saveKey()
+    try savePossibleKey()
     isKeyAllowed = false
     let (token, endedOnNewLine) = try scanPlain()
     if endedOnNewLine { isKeyAllowed = true }

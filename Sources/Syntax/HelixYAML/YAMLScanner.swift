@@ -182,16 +182,16 @@ struct YAMLScanner {
     return text[offset..<position].count { $0 & 0xC0 != 0x80 } > 1024
   }
 
-  mutating func saveKey() throws(ParseError) {
+  mutating func savePossibleKey() throws(ParseError) {
     guard isKeyAllowed else { return }
-    try removeKey()
+    try removePossibleKey()
     possibleKeys[possibleKeys.count - 1] = PossibleKey(
       isPossible: true, isRequired: flowLevel == 0 && indent == column,
       token: consumedTokenCount + tokens.count - nextTokenIndex, offset: position, line: line,
       column: column)
   }
 
-  mutating func removeKey() throws(ParseError) {
+  mutating func removePossibleKey() throws(ParseError) {
     let key = possibleKeys[possibleKeys.count - 1]
     if key.isPossible && key.isRequired {
       throw ParseError(.keyWithoutColon, at: key.offset)

@@ -63,7 +63,7 @@ struct EarlierLaunchTests {
       ])
   }
 
-  @Test("sets a shell variable for the new script after waiting for an earlier version's script")
+  @Test("a background script can detect that it had to wait for an earlier version's script")
   func reportsWait() async throws {
     let scratch = try ScratchFolder()
     let machine = try await startEarlierVersionStep(in: scratch)

@@ -8,7 +8,7 @@ import Testing
 @Suite("a background step whose rollback fails")
 struct FailedRollbackTests {
   @Test(
-    "diagnoses the rollback's error and keeps the recovery advice",
+    "when a rollback fails, diagnoses only the rollback's output and keeps the recovery advice",
     arguments: [
       ("invalid downgrade", "restored"), ("port in use", "a port is taken; restored"),
       ("> port in use", "restored"),

@@ -100,7 +100,7 @@ struct PendingHooksTests {
         (
           ";",
           { command in
-            if command.wholeText.contains("#restart;") { stop.request() }
+            if command.lineAndStdin.contains("#restart;") { stop.request() }
             return CommandOutput(status: 0)
           }
         )
@@ -122,7 +122,7 @@ struct PendingHooksTests {
     ])
   func failedRun(failing: String, pending: [String]) async throws {
     let answer: ScriptedShell.Answer = {
-      CommandOutput(status: $0.wholeText.contains(failing) ? 1 : 0)
+      CommandOutput(status: $0.lineAndStdin.contains(failing) ? 1 : 0)
     }
     let summary = try await TestRun(shells: [ScriptedShell("web-1", [(";", answer)])])
       .apply(rolloutSteps())
@@ -132,7 +132,7 @@ struct PendingHooksTests {
   }
 
   @Test(
-    "keeps an earlier run's hooks pending even if no step starts",
+    "a resumed run lists the earlier run's pending hooks even if no step starts",
     arguments: [false, true])
   func resumedRun(isResumed: Bool) {
     let pending = HookStep.pending(in: rolloutSteps(isResumed: isResumed).map { ($0, .notStarted) })

@@ -141,7 +141,7 @@ struct InstructionTests {
     #expect(spy.commands.suffix(2).allSatisfy { $0.effect == .query })
   }
 
-  @Test("fetch: the output becomes a local file owned by the operator")
+  @Test("fetch: saves the script's output to a local file that only its owner can read")
   func fetch() async throws {
     let scratch = try ScratchFolder()
     let run = TestRun(shells: [SpyShell()], home: scratch.path)

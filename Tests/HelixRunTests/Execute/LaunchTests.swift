@@ -193,7 +193,7 @@ struct LaunchTests {
     #expect(try scratch.textIfPresent(of: "count") == "x\nx\nx\n")
   }
 
-  @Test("restarts a step interrupted by a reboot")
+  @Test("restarts a background step within the same run if the host reboots")
   func rebootDuringStep() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)

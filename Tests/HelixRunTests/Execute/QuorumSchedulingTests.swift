@@ -185,7 +185,7 @@ struct QuorumSchedulingTests {
 
     /// The commands sent to the first server, excluding quorum checks.
     var commands: [String] {
-      shell.commands.map(\.wholeText).filter { !$0.contains("count-votes") }
+      shell.commands.map(\.lineAndStdin).filter { !$0.contains("count-votes") }
     }
   }
 

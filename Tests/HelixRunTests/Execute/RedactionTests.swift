@@ -57,7 +57,7 @@ struct RedactionTests {
     String(decoding: try contents(of: path) ?? [], as: UTF8.self)
   }
 
-  @Test("a value is redacted line by line and in common encodings")
+  @Test("redacts each line of a secret, and the secret's common encodings")
   func commonEncodings() {
     let redactor = Redactor(values: [("key", SecretValue("first line\nsecond+line\n"))])
     #expect(redactor.redacted("x second+line y") == "x ‹secret key› y")
@@ -66,7 +66,7 @@ struct RedactionTests {
     #expect(redactor.redacted("nothing") == "nothing")
   }
 
-  @Test("a value is redacted inside longer base64, URLs, JSON and shell words")
+  @Test("redacts a secret embedded in base64, a URL, JSON or a shell argument")
   func embeddedSecret() {
     let value = "pä$$ w/rd+'x\"\ny"
     let redactor = Redactor(values: [("key", SecretValue(value))])

@@ -29,7 +29,7 @@ struct ReplicationTests {
     run.log.notes.filter { $0.hasPrefix("warning: ") }
   }
 
-  @Test("the copy has the content and time of the original, and only its owner can read it")
+  @Test("a replicated file keeps its content and modification time, and only its owner can read it")
   func copiesInChunks() async throws {
     let original = URL(filePath: scratch.file("it's a snapshot"))
     let content = Data(repeating: 0xff, count: InstructionRunner.chunkSize) + Data([0, 10, 0xfe])
@@ -47,7 +47,7 @@ struct ReplicationTests {
   }
 
   @Test(
-    "a corrupt copy or a nearly full disk causes a warning, and leaves no file",
+    "replication warns and leaves no file if the copy is corrupt or the disk is nearly full",
     arguments: [
       ("cat >>", "tr a b >>", "the checksum of the copy differs"),
       ("df -Pk", #"printf "%s\n" "" "disk 104857600 0 5242880" "#, "5120 MiB are free"),
@@ -67,7 +67,7 @@ struct ReplicationTests {
     #expect(!"\(run.log.events) \(faulty.commands.map(\.line))".contains("confidential"))
   }
 
-  @Test("an unreachable destination causes a warning")
+  @Test("replication warns if the destination host is unreachable")
   func unreachableDestination() async throws {
     let lost = ScriptedShell("web-2", [("helix-replica", respondInOrder([nil]))])
     let run = TestRun(shells: [SpyShell(), lost])
@@ -79,7 +79,7 @@ struct ReplicationTests {
       ])
   }
 
-  @Test("a copy that exceeds its time limit causes a warning")
+  @Test("replication warns if it times out")
   func timeLimit() async throws {
     let clock = ManualClock()
     let hanging: ScriptedShell.Answer = { _ in

@@ -62,7 +62,7 @@ struct WaitTests {
   }
 
   @Test(
-    "a wait with backoff polls more often at first, but does not run its diagnosis script earlier")
+    "backoff shortens the first polling intervals but not the delay before the diagnosis script")
   func backsOff() async throws {
     var wait = Wait("ready", script: "is-ready;", timeout: 600, interval: 2, diagnosis: "joining")
     wait.backsOff = true

@@ -80,7 +80,7 @@ struct LocalShellTests {
     #expect(kill(pid, 0) == -1)
   }
 
-  @Test("the operator's keys are not in a command's environment")
+  @Test("a local command does not inherit secret keys from the user's environment")
   func environment() async throws {
     setenv("HELIX_TEST_KEY", "AGE-SECRET-KEY", 1)
     #expect(try await run("env").output.contains("PATH="))
@@ -169,12 +169,12 @@ struct LocalShellTests {
   @Test("parallel commands keep their output separate and leak no file descriptors")
   func leaks() async throws {
     let before = LocalFile.names(in: "/proc/self/fd").count
-    for _ in 0..<15 { try await runMany(20) }
+    for _ in 0..<15 { try await runConcurrentCommands(20) }
     // Allow for the file descriptors of tests that run concurrently.
     #expect(LocalFile.names(in: "/proc/self/fd").count < before + 150)
   }
 
-  private func runMany(_ count: Int) async throws {
+  private func runConcurrentCommands(_ count: Int) async throws {
     try await withThrowingTaskGroup(of: Void.self) { group in
       for number in 0..<count {
         group.addTask {

@@ -54,7 +54,7 @@ struct ClusterLockTests {
     #expect(servers.machines[2].text(of: "state/fence") == "3 alice on laptop\n")
   }
 
-  @Test("uses only server uptime to expire the lock")
+  @Test("measures lock expiry by server uptime, not by wall-clock time")
   func uptime() async throws {
     let servers = try LockServers(3)
     let first = try await servers.acquire(runIdentity("first"))

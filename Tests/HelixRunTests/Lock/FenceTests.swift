@@ -77,7 +77,7 @@ struct FenceTests {
     try await run.perform(.learn(LearnedName("it"), script: "echo it"))
     try await run.perform(.wait(Wait("it is", script: "true", timeout: 5)))
     let queries = machine.commands.suffix(2)
-    #expect(queries.allSatisfy { $0.effect == .query && !$0.wholeText.contains("helix_fence") })
+    #expect(queries.allSatisfy { $0.effect == .query && !$0.lineAndStdin.contains("helix_fence") })
   }
 
   @Test("rejects a command if the host cannot store the fencing token")

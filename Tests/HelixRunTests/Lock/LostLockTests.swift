@@ -74,7 +74,7 @@ struct LostLockTests {
         + "this run holds it only on master-3")
   }
 
-  @Test("a released lock is not released again")
+  @Test("releasing the lock a second time sends no commands to the servers")
   func releasedOnce() async throws {
     let servers = try LockServers(3)
     let held = try await servers.acquire(runIdentity("first"))

@@ -22,7 +22,7 @@ struct LocalTimeTests {
     func sleep(for duration: Duration) async throws { try await Task.sleep(for: duration) }
   }
 
-  @Test("appends the local time of the response to the output of a fact that uses HELIX_NOW")
+  @Test("if a fact uses HELIX_NOW, appends the local time at which the host responded")
   func interval() async throws {
     let observer = Observer(
       shells: HostShells(

@@ -80,7 +80,7 @@ struct ObservationScriptTests {
     let script = ObservationScript(
       [FactRequest(id: FactID("a"), command: "helix_fingerprint </dev/null")], nonce: "n0nce")
     let text = String(decoding: script.text(key: key, now: 0).reveal(), as: UTF8.self)
-      .replacing(ShellScript.environment, with: "PATH=/nonexistent")
+      .replacing(ShellScript.environmentSetup, with: "PATH=/nonexistent")
     let output = try await LocalHost.shell.run(Command("sh -s", input: .text(text)))
     let error = #expect(throws: Diagnostic.self) { try script.answers(in: output.output) }
     #expect(error?.summary == "sha256sum is not installed on the host")

@@ -74,7 +74,7 @@ struct ObserverTests {
     ).optional(as: .user("app"))
     let observation = try await observer.observe(["web-1": [request]])
     #expect(observation.answer(request.id, on: "web-1")?.status == 0)
-    #expect(shell.commands.map { $0.wholeText.contains("secret-key") } == [takesFingerprint])
+    #expect(shell.commands.map { $0.lineAndStdin.contains("secret-key") } == [takesFingerprint])
   }
 
   @Test("redacts the fingerprint key if the shell echoes the script")
@@ -84,7 +84,7 @@ struct ObserverTests {
       [
         (
           "sh -s",
-          { CommandOutput(status: 2, errors: "syntax error near `\($0.wholeText.prefix(90))'") }
+          { CommandOutput(status: 2, errors: "syntax error near `\($0.lineAndStdin.prefix(90))'") }
         )
       ])
     let observation = try await observe(["web-1"], shells: [shell])

@@ -34,7 +34,7 @@ struct RunRecordTests {
     .runEnded(.init(verdict: .partlyDone, steps: ["done": 1, "failed": 1], seconds: 3)),
   ]
 
-  @Test("every event is read back unchanged")
+  @Test("every event type round-trips through the run record")
   func roundTrip() async throws {
     let scratch = try ScratchFolder()
     let record = try RunRecord(in: scratch.file("state"), clock: ManualClock())
@@ -168,7 +168,7 @@ struct RunRecordTests {
 
 @Suite("the run lock")
 struct RunLockTests {
-  @Test("refuses a second run until the first run releases the lock")
+  @Test("refuses a second run until the first run releases the local run lock")
   func secondRun() async throws {
     let scratch = try ScratchFolder()
     let folder = scratch.file("state")

@@ -31,7 +31,7 @@ final class FakeHost: Shell {
   }
 
   func writeFile(_ text: String, in name: String, mode: String = "0644") throws {
-    try OperatorFile("\(folder)/\(name)", home: "").write(text, mode: mode)
+    try ControllerFile("\(folder)/\(name)", home: "").write(text, mode: mode)
   }
 
   func text(of name: String) -> String? {

@@ -23,7 +23,7 @@ final class ScriptedShell: Shell {
 
   func run(_ command: Command) async throws -> CommandOutput {
     receivedCommands.withLock { $0.append(command) }
-    let text = command.wholeText
+    let text = command.lineAndStdin
     guard let rule = rules.first(where: { text.contains($0.text) }) else {
       Issue.record("unexpected command on \(host): \(text)")
       throw Diagnostic("unexpected command")
@@ -41,7 +41,7 @@ final class ScriptedShell: Shell {
 
 extension Command {
   /// The command line and its stdin, including secrets.
-  var wholeText: String {
+  var lineAndStdin: String {
     switch input {
     case .nothing: line
     case .text(let text): "\(line)\n\(text)"

@@ -7,7 +7,7 @@ package struct FactReader: Sendable {
   /// The user that `read` looks up facts for.
   package var user = Become.root
   private var usedFacts: Set<UsedFact> = []
-  private var cachedViews: [ViewKey: View] = [:]
+  private var cachedViews: [ViewKey: CachedView] = [:]
   private var cachedViewsHost: HostName?
   /// A cache of parsed facts for the most recent host.
   ///
@@ -34,7 +34,7 @@ package struct FactReader: Sendable {
     let address: ResourceAddress?
   }
 
-  private struct View: Sendable {
+  private struct CachedView: Sendable {
     let result: Result<any Sendable, Diagnostic>
     let usedFacts: Set<UsedFact>
   }
@@ -135,14 +135,14 @@ package struct FactReader: Sendable {
       cachedViews = cachedViews.filter { $0.key.address == nil }
     }
     let id = ViewKey(type: ObjectIdentifier(type), address: address)
-    let view: View
+    let view: CachedView
     if let known = cachedViews[id] {
       view = known
     } else {
       var inner = self
       inner.usedFacts = []
       let result = Result<any Sendable, Diagnostic> { () throws(Diagnostic) in try make(&inner) }
-      view = View(result: result, usedFacts: inner.usedFacts)
+      view = CachedView(result: result, usedFacts: inner.usedFacts)
       (cachedViews, cachedViewsHost) = (inner.cachedViews, inner.cachedViewsHost)
       (parsedFacts, parsedFactsHost) = (inner.parsedFacts, inner.parsedFactsHost)
       cachedViews[id] = view

@@ -95,14 +95,16 @@ package struct ServerLock: Hashable, Sendable {
   }
 
   private static func parseHolder(_ values: [String: String]) -> LockHolder {
-    func word(_ key: String) -> String { values[key].map(sanitizedLine) ?? "unknown" }
+    func sanitizedField(_ key: String) -> String { values[key].map(sanitizedLine) ?? "unknown" }
     let uptime = values.number("uptime")
     let isSameBoot = values["boot"] == values["now-boot"]
     return LockHolder(
       number: values.number("number"),
       run: RunIdentity(
-        id: word("run"), user: word("user"), host: word("host"), pid: values.number("pid"),
-        command: word("command"), started: word("started"), process: values["process"] ?? ""),
+        id: sanitizedField("run"), user: sanitizedField("user"), host: sanitizedField("host"),
+        pid: values.number("pid"),
+        command: sanitizedField("command"), started: sanitizedField("started"),
+        process: values["process"] ?? ""),
       heldSeconds: isSameBoot ? max(0, uptime - values.number("taken")) : uptime,
       renewedSeconds: isSameBoot ? max(0, uptime - values.number("renewed")) : uptime,
       timeToLive: values.number("ttl"))

@@ -25,7 +25,9 @@ extension QuorumTracker {
     return check.decision == .granted
   }
 
-  /// Returns whether a claim would be refused, given the claims in `held`, even if all members were healthy.
+  /// Returns whether a claim would still be refused if every etcd member were healthy.
+  ///
+  /// The claims in `held` are assumed to stay in effect. If the result is true, waiting for a recovery cannot help.
   package func isRefusedEvenIfHealthy(_ claim: Claim, held: [GrantedClaim]) -> Bool {
     var check = ClaimCheck(self, claim, held: held, isStablyUnhealthy: { _ in false })
     check.votes.assumeHealthy(votes.voters + votes.learners)

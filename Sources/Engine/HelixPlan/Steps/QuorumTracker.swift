@@ -78,7 +78,7 @@ package struct QuorumTracker: Sendable {
   private static let minimumReadings = 3
 
   /// Consecutive readings in which a server has the same state: healthy, unhealthy or unknown.
-  private struct Streak {
+  private struct HealthStreak {
     var isHealthy: Bool?
     var startTime: Duration
     var lastReadingTime: Duration
@@ -88,7 +88,7 @@ package struct QuorumTracker: Sendable {
   let servers: [QuorumCheck.Server]
   /// The voting members according to the latest reading.
   package private(set) var votes = Votes()
-  private var healthStreaks: [HostName: Streak] = [:]
+  private var healthStreaks: [HostName: HealthStreak] = [:]
   private var now = Duration.zero
 
   package init(servers: [QuorumCheck.Server]) { self.servers = servers }
@@ -106,7 +106,7 @@ package struct QuorumTracker: Sendable {
         streak.readingCount += 1
         healthStreaks[server.host] = streak
       } else {
-        healthStreaks[server.host] = Streak(
+        healthStreaks[server.host] = HealthStreak(
           isHealthy: isHealthy, startTime: now, lastReadingTime: now)
       }
     }

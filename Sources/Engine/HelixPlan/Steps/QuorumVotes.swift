@@ -42,7 +42,7 @@ extension QuorumTracker {
         unhealthy.formUnion(status.unhealthyVoters)
       }
       var names = Set(listed.keys)
-      if let members = Self.members(statuses, servers) {
+      if let members = Self.votingStatusByNode(statuses, servers) {
         hasMemberList = true
         self.members = Set(members.keys)
         names = Set(members.filter(\.value).keys)
@@ -85,7 +85,7 @@ extension QuorumTracker {
     /// Returns whether each etcd member votes, by node name; nil if no server returned etcd's member list.
     ///
     /// If the lists differ, a member that votes in any list counts as a voter.
-    private static func members(
+    private static func votingStatusByNode(
       _ statuses: [HostName: EtcdStatus], _ servers: [QuorumCheck.Server]
     ) -> [String: Bool]? {
       var nodes: [String: String] = [:]

@@ -49,7 +49,7 @@ package struct Executor: Sendable {
         await stop.waitForSecondRequest()
         return .immediateStopRequested
       }
-      while await advance(&walk, runner, quorumQuery, &state, stop, &group) {}
+      while await runLoopIteration(&walk, runner, quorumQuery, &state, stop, &group) {}
       group.cancelAll()
     }
     let summary = summary(
@@ -85,9 +85,9 @@ extension Executor {
     var voterCounter: VoterCounter
 
     /// Returns the event for a step that ends now; the duration is zero if the step never started.
-    mutating func end(_ step: Step, _ outcome: StepOutcome, at now: Duration) -> Event {
+    mutating func recordStepEnd(_ step: Step, _ outcome: StepOutcome, at now: Duration) -> Event {
       let start = startTimes.removeValue(forKey: step.id)
-      if start != nil { voterCounter.end(step, outcome) }
+      if start != nil { voterCounter.recordStepEnd(step, outcome) }
       return .stepEnded(
         .init(
           step: step.id, outcome: outcome, seconds: start.map { (now - $0).seconds } ?? 0,
@@ -98,7 +98,7 @@ extension Executor {
   /// Starts the steps that are ready, then handles the next event.
   ///
   /// - Returns: Whether the loop should continue.
-  private func advance(
+  private func runLoopIteration(
     _ walk: inout GraphWalk, _ runner: StepRunner, _ quorumQuery: QuorumQuery?,
     _ state: inout LoopState, _ stop: StopRequest, _ group: inout TaskGroup<LoopEvent>
   ) async -> Bool {
@@ -114,7 +114,7 @@ extension Executor {
     scheduleQuorumCheck(walk, &state, &group)
     guard !walk.isFinished, let event = await group.next() else { return false }
     switch event {
-    case .ended(let step, let outcome): await end(step, outcome, &walk, &state)
+    case .ended(let step, let outcome): await handleStepEnd(step, outcome, &walk, &state)
     case .quorumChecked(let answers):
       state.voterCounter.record(answers)
       let result = walk.applyQuorumCheck(answers, now: context.clock.now, mayBegin: mayBegin)
@@ -141,7 +141,7 @@ extension Executor {
     _ group: inout TaskGroup<LoopEvent>
   ) async {
     state.startTimes[step.id] = context.clock.now
-    state.voterCounter.begin(step)
+    state.voterCounter.recordStepStart(step)
     await events.report(
       .stepStarted(
         .init(
@@ -162,7 +162,7 @@ extension Executor {
     _ walk: GraphWalk, _ state: inout LoopState, _ group: inout TaskGroup<LoopEvent>
   ) {
     let now = context.clock.now
-    guard let next = walk.nextCheck(after: now), state.timerDeadline.map({ next < $0 }) ?? true
+    guard let next = walk.nextCheckTime(after: now), state.timerDeadline.map({ next < $0 }) ?? true
     else { return }
     state.timerDeadline = next
     group.addTask {
@@ -184,7 +184,7 @@ extension Executor {
   private func report(_ result: GraphWalk.QuorumCheckResult, _ state: inout LoopState) async {
     await reportWaiting(result.waiting, state)
     for (step, diagnostic) in result.failed {
-      await events.report(state.end(step, .failed(diagnostic), at: context.clock.now))
+      await events.report(state.recordStepEnd(step, .failed(diagnostic), at: context.clock.now))
     }
     await report(skipped: result.skipped)
   }
@@ -196,11 +196,11 @@ extension Executor {
     }
   }
 
-  private func end(
+  private func handleStepEnd(
     _ step: Step, _ outcome: StepOutcome, _ walk: inout GraphWalk, _ state: inout LoopState
   ) async {
     if let skipped = walk.end(step.id, outcome) {
-      await events.report(state.end(step, outcome, at: context.clock.now))
+      await events.report(state.recordStepEnd(step, outcome, at: context.clock.now))
       await report(skipped: skipped)
     } else if walk.stopMode == .atOnce {
       await report(walk.abandonRollbacks(), &state)

@@ -14,7 +14,8 @@ extension InstructionRunner {
       sha256: install.sha256)
     try await execute(
       .inline(
-        fence + HostScripts.install, [install.path, install.mode, install.keepingPreviousAt ?? ""],
+        fenceCheckScript + HostScripts.install,
+        [install.path, install.mode, install.keepingPreviousAt ?? ""],
         input: .nothing, become: become, timeout: remainingTime),
       orFail: "failed to install \(install.path)")
   }
@@ -60,7 +61,8 @@ extension InstructionRunner {
   private func isInstalled(_ install: ArtifactInstall) async throws -> Bool {
     let output = try await execute(
       .inline(
-        fence + HostScripts.checkInstalledFile, [install.path, install.mode, install.sha256],
+        fenceCheckScript + HostScripts.checkInstalledFile,
+        [install.path, install.mode, install.sha256],
         input: .nothing,
         become: become, timeout: remainingTime),
       orFail: "failed to check \(install.path)")
@@ -80,7 +82,7 @@ extension InstructionRunner {
         "cannot find the file to download on \(host)", reason: "the host returned no path")
     }
     let size = try await runQuery("stat -c %s \(shellQuoted(path))")
-    let folder = OperatorFile(download.folder, home: context.home).path
+    let folder = ControllerFile(download.folder, home: context.home).path
     let name = path.split(separator: "/").last.map(String.init) ?? "file"
     let (target, temporaryPath) = (
       "\(folder)/\(name)", LocalFile.temporaryPath(of: "\(folder)/\(name)", "new")

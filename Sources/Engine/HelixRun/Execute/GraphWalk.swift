@@ -45,13 +45,13 @@ struct GraphWalk {
     pendingDependencyCounts = steps.map { _ in 0 }
     for (position, step) in steps.enumerated() { positions[step.id] = position }
     for (position, step) in steps.enumerated() {
-      add(step.after, to: position, needsSuccess: true)
-      add(step.follows, to: position, needsSuccess: false)
+      addDependencies(step.after, to: position, needsSuccess: true)
+      addDependencies(step.follows, to: position, needsSuccess: false)
     }
     readyPositions = steps.indices.filter { pendingDependencyCounts[$0] == 0 }
   }
 
-  private mutating func add(_ waits: [StepID], to position: Int, needsSuccess: Bool) {
+  private mutating func addDependencies(_ waits: [StepID], to position: Int, needsSuccess: Bool) {
     for dependency in waits.compactMap({ positions[$0] }) {
       dependents[dependency].append((position, needsSuccess))
       pendingDependencyCounts[position] += 1
@@ -97,12 +97,12 @@ extension GraphWalk {
   }
 
   /// Returns the time of the next quorum check; nil if it is already due or no step is waiting for it.
-  func nextCheck(after now: Duration) -> Duration? {
-    guard scheduler.nextCheck > now else { return nil }
+  func nextCheckTime(after now: Duration) -> Duration? {
+    guard scheduler.nextCheckTime > now else { return nil }
     let isAwaited =
       awaitingRollback.contains(where: affectsQuorum)
       || stopMode == nil && readyPositions.contains(where: affectsQuorum)
-    return isAwaited ? scheduler.nextCheck : nil
+    return isAwaited ? scheduler.nextCheckTime : nil
   }
 
   /// The actions that the caller must take now.

@@ -20,18 +20,19 @@ struct InstructionRunner: Sendable {
   /// The shell code that checks the run's fencing token before any script that may change the host.
   ///
   /// It is empty on the local machine, which is not part of a cluster.
-  var fence: String { become == .root ? context.fence?.prefix(on: host) ?? "" : "" }
+  var fenceCheckScript: String { become == .root ? context.fence?.checkScript(on: host) ?? "" : "" }
   /// The first lines of a script: the fence check for root, or `cd /` for other users.
   ///
   /// Other users may have no access to the login user's home directory.
-  private var scriptPrologue: String { step.user == nil ? fence : "cd /\n" }
+  private var scriptPrologue: String { step.user == nil ? fenceCheckScript : "cd /\n" }
 
   /// Checks the fencing token in a separate command, because only root can access the file that stores it.
   private func checkFenceAsRoot() async throws {
     guard let fence = context.fence, context.shells.become(on: host) == .root else { return }
     try await execute(
       .script(
-        ShellScript(":", .stopsOnFailure, fence: fence.prefix(on: host)), .change, become: .root,
+        ShellScript(":", .stopsOnFailure, fence: fence.checkScript(on: host)), .change,
+        become: .root,
         timeout: remainingTime),
       orFail: "failed to check for a newer run on \(host)")
   }
@@ -110,7 +111,7 @@ extension InstructionRunner {
   private func handleNotes(_ notes: AsyncStream<String>) async throws {
     for await text in notes {
       if let question = Question(note: text) {
-        try question.answer(await context.ask(question))
+        try question.writeAnswer(await context.ask(question))
       } else {
         await note(await redactor().redacted(text))
       }
@@ -121,7 +122,8 @@ extension InstructionRunner {
     let content = try await resolve(feed.input, for: feed.title)
     let output = try await execute(
       .inline(
-        "\(ShellScript.environment)\n\(fence)set -eu\n\(feed.script)", [], input: .secret(content),
+        "\(ShellScript.environmentSetup)\n\(fenceCheckScript)set -eu\n\(feed.script)", [],
+        input: .secret(content),
         become: become, timeout: remainingTime))
     guard output.status == 0 else {
       throw failure(
@@ -179,12 +181,12 @@ extension InstructionRunner {
     guard output.status == 0, !output.output.isEmpty, !output.isTruncated else {
       throw failure("failed to fetch \(fetch.localPath)", output, shownLines: output.errors)
     }
-    let file = OperatorFile(fetch.localPath, home: context.home)
+    let file = ControllerFile(fetch.localPath, home: context.home)
     let text =
       switch fetch.disposal {
       case .replace: output.output
       case .mergeKubeconfig:
-        try context.kubeconfigs.merge(output.output, into: try file.text())
+        try context.kubeconfigs.merge(output.output, into: try file.readText())
       }
     try file.write(text, mode: fetch.mode)
   }
@@ -216,7 +218,7 @@ extension InstructionRunner {
 
   /// Returns the diagnostic for a failed command, quoting only `shownLines` of its output.
   func failure(_ summary: String, _ output: CommandOutput, shownLines: String) -> Diagnostic {
-    if var refusal = context.fence?.refusal(output, by: host) {
+    if var refusal = context.fence?.rejectionError(output, by: host) {
       refusal.evidence = evidence(status: output.status, [])
       return refusal
     }

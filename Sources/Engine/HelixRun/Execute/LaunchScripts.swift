@@ -42,7 +42,7 @@ struct LaunchScripts {
       [
         "step_id": step.description, "run_id": run.id, "run_owner": run.userAndHost,
         "keeps_result": launch.keepsResult, "timeout": launch.timeout,
-        "script": "\(ShellScript.environment)\nset -eu\n\(waited)\(launch.script)",
+        "script": "\(ShellScript.environmentSetup)\nset -eu\n\(waited)\(launch.script)",
         "runner": runner,
       ], using: [recordLibrary])
   }

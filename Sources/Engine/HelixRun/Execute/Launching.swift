@@ -65,7 +65,8 @@ extension InstructionRunner {
   /// Starts the step; retries are safe, because the script never starts a step that is already running.
   private func startOrAttach(_ scripts: LaunchScripts) async throws -> LaunchState {
     let command = Command.script(
-      ShellScript(scripts.beginScript, .stopsOnFailure, fence: fence), .change, become: become,
+      ShellScript(scripts.beginScript, .stopsOnFailure, fence: fenceCheckScript), .change,
+      become: become,
       timeout: max(.seconds(1), min(.seconds(60), remainingTime)))
     return try await retrying {
       try await launchState(command, orFail: "failed to start \"\(scripts.launch.title)\"")

@@ -20,7 +20,7 @@ struct QuorumScheduler {
   private var hostsWithStaleStatus: [HostName?] = []
   /// Whether the scheduling state changed during the quorum check.
   private var hasChangedDuringCheck = false
-  private(set) var nextCheck = Duration.zero
+  private(set) var nextCheckTime = Duration.zero
   /// The start time of each refused step's quorum timeout.
   ///
   /// The timeout advances only while no other step is running, because a running step could recover a member.
@@ -45,7 +45,7 @@ struct QuorumScheduler {
 
 extension QuorumScheduler {
   /// The response to a request for a claim.
-  enum Response {
+  enum ClaimResponse {
     /// The plan has no quorum check, and no other step holds a claim.
     case proceed
     /// A quorum check is due, and the caller must run it.
@@ -60,14 +60,14 @@ extension QuorumScheduler {
   /// A failed step requests its claim again before its rollback.
   mutating func request(
     for claim: QuorumTracker.Claim, at position: Int, now: Duration
-  ) -> Response {
+  ) -> ClaimResponse {
     let others = runningClaims.filter { $0.key != position }
-    guard quorum != nil else { return others.keys.min().map(Response.waits) ?? .proceed }
+    guard quorum != nil else { return others.keys.min().map(ClaimResponse.waits) ?? .proceed }
     let otherClaims = others.map { QuorumTracker.GrantedClaim($0.value) }
     if let first = others.keys.min(), !tracker.mightGrant(claim, held: otherClaims) {
       return .waits(for: first)
     }
-    guard !isChecking, now >= nextCheck else { return .waitForCheck }
+    guard !isChecking, now >= nextCheckTime else { return .waitForCheck }
     claimsAtCheckStart = heldClaims
     return .startCheck
   }
@@ -80,7 +80,7 @@ extension QuorumScheduler {
   }
 
   /// The result of a quorum check for one step.
-  enum Verdict {
+  enum ClaimVerdict {
     case granted
     case waits(String)
     /// The claim is permanently refused.
@@ -96,7 +96,7 @@ extension QuorumScheduler {
   /// The wait times out only if `isIdle` is true, because a running step may still recover a member.
   mutating func decide(
     _ claim: QuorumTracker.Claim, at position: Int, now: Duration, isIdle: Bool
-  ) -> Verdict {
+  ) -> ClaimVerdict {
     let own = runningClaims[position].map { QuorumTracker.GrantedClaim($0) }
     let held = mergedClaims(claimsAtCheckStart ?? [], heldClaims).filter { $0 != own }
     let unresolved = failedClaims.filter { $0.state == .outcomeUnknown }
@@ -135,13 +135,13 @@ extension QuorumScheduler {
   /// Finishes the running quorum check and schedules the next one.
   mutating func finishCheck(hasGranted: Bool, now: Duration) {
     claimsAtCheckStart = nil
-    nextCheck = hasGranted || hasChangedDuringCheck ? .zero : now + Self.retryInterval
+    nextCheckTime = hasGranted || hasChangedDuringCheck ? .zero : now + Self.retryInterval
     hasChangedDuringCheck = false
   }
 
   /// Makes the next quorum check due immediately, after a change of state.
   mutating func expediteCheck() {
-    nextCheck = .zero
+    nextCheckTime = .zero
     hasChangedDuringCheck = isChecking
   }
 

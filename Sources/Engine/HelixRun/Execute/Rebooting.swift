@@ -50,7 +50,7 @@ extension InstructionRunner {
       ["name": slug(step.id.description), "run_id": context.run.id],
       using: [.bootClock, .atomicWrite])
     let command = Command.script(
-      ShellScript(script, .stopsOnFailure, fence: fence), .change, become: become,
+      ShellScript(script, .stopsOnFailure, fence: fenceCheckScript), .change, become: become,
       timeout: max(.seconds(1), min(.seconds(30), remainingTime)))
     var left = Self.maxRebootAttempts
     while true {

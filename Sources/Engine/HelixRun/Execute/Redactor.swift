@@ -26,7 +26,7 @@ package struct Redactor: Sendable {
       }
     }
     var buckets = [[SecretPattern]](repeating: [], count: forms.count * 8 + 1)
-    for form in forms { buckets[Self.hash(form.bytes, at: 0) % buckets.count].append(form) }
+    for form in forms { buckets[Self.prefixHash(form.bytes, at: 0) % buckets.count].append(form) }
     self.buckets = buckets
     self.prefixLength = prefixLength
   }
@@ -50,7 +50,7 @@ package struct Redactor: Sendable {
     guard buckets.count > 1, text.count >= Self.minimumLength else { return [] }
     var found: [(range: Range<Int>, replacement: String)] = []
     for start in 0...(text.count - Self.minimumLength) {
-      let forms = buckets[Self.hash(text, at: start) % buckets.count]
+      let forms = buckets[Self.prefixHash(text, at: start) % buckets.count]
       guard !forms.isEmpty else { continue }
       for form in forms {
         let limit = min(form.bytes.count, text.count - start)
@@ -63,7 +63,7 @@ package struct Redactor: Sendable {
     return found
   }
 
-  private static func hash(_ bytes: [UInt8], at start: Int) -> Int {
+  private static func prefixHash(_ bytes: [UInt8], at start: Int) -> Int {
     ((Int(bytes[start]) * 131 + Int(bytes[start + 1])) * 131 + Int(bytes[start + 2])) * 131
       + Int(bytes[start + 3])
   }

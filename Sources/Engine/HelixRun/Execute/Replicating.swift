@@ -61,7 +61,8 @@ extension InstructionRunner {
       instruction: instruction, host: replica.destination, deadline: deadline)
     try await receiver.execute(
       .inline(
-        receiver.fence + HostScripts.storeReplica, [replica.directory] + action, input: input,
+        receiver.fenceCheckScript + HostScripts.storeReplica, [replica.directory] + action,
+        input: input,
         become: receiver.become, timeout: remainingTime),
       orFail: "cannot write to \(replica.directory)")
   }

@@ -68,7 +68,7 @@ actor LearnedValues {
 ///
 /// The first request lets running steps finish, and the second interrupts them. Use one instance per run.
 package final class StopRequest: Sendable {
-  private let count = Atomic(0)
+  private let requestCount = Atomic(0)
   private let firstRequest = AsyncStream.makeStream(of: Never.self)
   private let secondRequest = AsyncStream.makeStream(of: Never.self)
 
@@ -76,14 +76,14 @@ package final class StopRequest: Sendable {
 
   /// Requests a stop; call it for every Ctrl-C.
   package func request() {
-    switch count.add(1, ordering: .acquiringAndReleasing).newValue {
+    switch requestCount.add(1, ordering: .acquiringAndReleasing).newValue {
     case 1: firstRequest.continuation.finish()
     case 2: secondRequest.continuation.finish()
     default: break
     }
   }
 
-  package var isRequested: Bool { count.load(ordering: .acquiring) > 0 }
+  package var isRequested: Bool { requestCount.load(ordering: .acquiring) > 0 }
 
   /// Waits for the first request or for task cancellation; call it only once.
   package func waitForRequest() async { for await _ in firstRequest.stream {} }
@@ -119,8 +119,8 @@ package struct Question: Sendable, Decodable {
   }
 
   /// Writes the answer to the file with the prefix `=`; an empty file means no answer.
-  func answer(_ value: SecretValue?) throws(Diagnostic) {
+  func writeAnswer(_ value: SecretValue?) throws(Diagnostic) {
     let text = value.map { "=" + String(decoding: $0.reveal(), as: UTF8.self) } ?? ""
-    try OperatorFile(file, home: "").write(text, mode: "0600")
+    try ControllerFile(file, home: "").write(text, mode: "0600")
   }
 }

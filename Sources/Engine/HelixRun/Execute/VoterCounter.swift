@@ -30,11 +30,11 @@ struct VoterCounter {
     failedNodes = []
   }
 
-  mutating func begin(_ step: Step) {
+  mutating func recordStepStart(_ step: Step) {
     if let node = node(of: step) { changingNodes.insert(node) }
   }
 
-  mutating func end(_ step: Step, _ outcome: StepOutcome) {
+  mutating func recordStepEnd(_ step: Step, _ outcome: StepOutcome) {
     let isHealthy = outcome == .done || outcome.isRolledBack
     if isHealthy { tracker.assumeSuccess(step) }
     guard let node = node(of: step) else { return }

@@ -39,7 +39,7 @@ extension InstructionRunner {
       }
       let left = end - context.clock.now
       guard left > .zero else { break }
-      let pause = min(policy.pause, left)
+      let pause = min(policy.nextPause, left)
       if policy.wasUnreachable {
         await note(
           "host is unreachable; retrying in \(DurationText(pause).inSeconds) (\(DurationText(left).inSeconds) left)"
@@ -130,9 +130,9 @@ struct WaitPolicy {
   private(set) var finding: TimeoutDiagnosis.Finding?
   private(set) var evidence: [String] = []
   /// Whether the last two diagnoses found the same fatal error, so that further waiting cannot succeed.
-  var hasPermanentError: Bool { isPersistent && finding?.knownError.isFatal == true }
+  var hasPermanentError: Bool { isCauseRepeated && finding?.knownError.isFatal == true }
   /// Whether the last two diagnoses found the same cause.
-  private var isPersistent = false
+  private var isCauseRepeated = false
   private var reportedCauses: Set<String> = []
   private var reportedUrgentCauses: Set<String> = []
 
@@ -146,7 +146,7 @@ struct WaitPolicy {
   /// - Returns: Whether a diagnosis is due.
   mutating func recordUnmetCondition() -> Bool {
     connectionFailures = 0
-    totalPause += pause
+    totalPause += nextPause
     guard totalPause - totalPauseAtLastDiagnosis >= interval * Self.intervalsPerDiagnosis else {
       return false
     }
@@ -161,7 +161,7 @@ struct WaitPolicy {
   var wasUnreachable: Bool { connectionFailures > 0 }
 
   /// The delay before the next check, with exponential backoff after connection failures.
-  var pause: Duration {
+  var nextPause: Duration {
     guard connectionFailures > 0 else {
       // Pause for a tenth of the time paused so far, so that polling detects success at most 10% late.
       return backsOff ? min(interval, max(Self.shortestPause, totalPause / 10)) : interval
@@ -174,7 +174,7 @@ struct WaitPolicy {
   mutating func recordDiagnosis(_ output: String, by diagnosis: TimeoutDiagnosis) {
     evidence = plainLines(output)
     let found = diagnosis.latestFinding(in: evidence)
-    isPersistent = found?.knownError == finding?.knownError
+    isCauseRepeated = found?.knownError == finding?.knownError
     finding = found
   }
 
@@ -191,7 +191,8 @@ struct WaitPolicy {
 
   /// Returns the current finding if two consecutive diagnoses found it and it has not been reported yet.
   mutating func takePersistentFinding() -> TimeoutDiagnosis.Finding? {
-    guard isPersistent, let finding, reportedCauses.insert(finding.knownError.cause).inserted else {
+    guard isCauseRepeated, let finding, reportedCauses.insert(finding.knownError.cause).inserted
+    else {
       return nil
     }
     return finding

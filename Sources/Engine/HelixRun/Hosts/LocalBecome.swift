@@ -5,7 +5,7 @@ import HelixSystem
 struct LocalInvocation {
   var arguments: [String]
   /// The file to use as stdin; nil to use `input`.
-  var file: String?
+  var stdinPath: String?
   var input: [UInt8] = []
 
   init(_ arguments: [String], input: [UInt8]) { (self.arguments, self.input) = (arguments, input) }
@@ -13,8 +13,8 @@ struct LocalInvocation {
   init(_ command: Command) {
     arguments = ["/bin/sh", "-c", command.line]
     switch command.input {
-    case .nothing: file = "/dev/null"
-    case .file(let path): file = path
+    case .nothing: stdinPath = "/dev/null"
+    case .file(let path): stdinPath = path
     case .text(let text): input = Array(text.utf8)
     case .secret(let value): input = value.reveal()
     }
@@ -64,13 +64,13 @@ struct LocalBecome {
     if escalation.withholdsPassword { escalation.password = nil }
     escalation.withholdsPassword = false
     var script = #"exec /bin/sh -c "$1""#
-    let arguments = ["sh", command.line, call.file ?? ""]
+    let arguments = ["sh", command.line, call.stdinPath ?? ""]
     if let password = escalation.password {
       script = """
         while IFS= read -r line && [ "$line" != \(successMarker) ]; do :; done; unset line
         if [ -n "$2" ]; then \(script) <"$2"; else \(script); fi
         """
-      call.file = nil
+      call.stdinPath = nil
       call.input = password.reveal() + Array("\n\(successMarker)\n".utf8) + call.input
     }
     call.arguments =

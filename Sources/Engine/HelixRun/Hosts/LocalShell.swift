@@ -10,7 +10,7 @@ package struct LocalShell: Shell {
   package let host: HostName
   private let becomeMethod: BecomeMethod
   private let sudoPasswords: SudoPasswords
-  private var hasWholeEnvironment = false
+  private var inheritsWholeEnvironment = false
   private var extraEnvironment = ExtraEnvironment()
 
   package init(
@@ -27,7 +27,7 @@ package struct LocalShell: Shell {
     as host: HostName, _ extraEnvironment: ExtraEnvironment = ExtraEnvironment()
   ) -> LocalShell {
     var shell = LocalShell(host: host)
-    shell.hasWholeEnvironment = true
+    shell.inheritsWholeEnvironment = true
     shell.extraEnvironment = extraEnvironment
     return shell
   }
@@ -66,7 +66,7 @@ package struct LocalShell: Shell {
   private func run(
     _ call: LocalInvocation, _ command: Command, until deadline: ContinuousClock.Instant
   ) async throws -> CommandOutput {
-    let isCancelled = Flag()
+    let isCancelled = AtomicFlag()
     let environment = try environment()
     defer { withExtendedLifetime(environment) {} }
     // Capture only the variables: the closure may outlive this call, and would keep the temporary files on disk.
@@ -76,7 +76,7 @@ package struct LocalShell: Shell {
         try await onOwnThread {
           try Program(
             call.arguments, environment: variables,
-            input: call.file.map { .file(path: $0) } ?? .bytes(call.input), hasOwnSession: true
+            input: call.stdinPath.map { .file(path: $0) } ?? .bytes(call.input), hasOwnSession: true
           ).run(
             until: deadline, isCancelled: { isCancelled.isSet },
             onLine: command.onNote.map { note in
@@ -152,7 +152,7 @@ extension LocalShell {
   ]
 
   private func environment() throws(Diagnostic) -> ProgramEnvironment {
-    guard !hasWholeEnvironment else {
+    guard !inheritsWholeEnvironment else {
       do throws(SystemError) {
         return try ProgramEnvironment(adding: extraEnvironment, ["HELIX_PID": "\(getpid())"])
       } catch {
@@ -179,7 +179,7 @@ package func onOwnThread<Value: Sendable>(
 }
 
 /// A thread-safe flag that cannot be cleared once it is set.
-private final class Flag: Sendable {
+private final class AtomicFlag: Sendable {
   private let value = Atomic(false)
   var isSet: Bool { value.load(ordering: .acquiring) }
   func raise() { value.store(true, ordering: .releasing) }

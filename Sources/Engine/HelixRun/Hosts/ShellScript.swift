@@ -14,14 +14,14 @@ package struct ShellScript: Sendable {
   }
 
   /// Sets the locale and the search path.
-  static let environment = ScriptLibrary.shellEnvironment.description
+  static let environmentSetup = ScriptLibrary.shellEnvironment.description
 
   package let text: String
 
   /// Creates a script that runs only if the `fence` check passes.
   package init(_ script: String, _ strictness: Strictness, fence: String = "") {
     let mode = strictness == .stopsOnFailure ? "set -eu\n" : ""
-    text = "\(Self.environment)\n\(fence)\(mode)eval \(shellQuoted(script)) </dev/null\n"
+    text = "\(Self.environmentSetup)\n\(fence)\(mode)eval \(shellQuoted(script)) </dev/null\n"
   }
 }
 

@@ -123,7 +123,7 @@ extension ClusterLock {
   private func acquire(_ acquisition: inout Acquisition, on servers: [HostName]) async throws {
     let requested = service.clock.now
     acquisition.contactedServers += servers
-    let script = LockScripts.take(
+    let script = LockScripts.acquire(
       number: acquisition.number, run: service.run, overriding: acquisition.exitedRunIDs)
     for (server, answer) in await service.runScriptOnAll(servers, script).sorted(by: {
       $0.key < $1.key

@@ -30,7 +30,7 @@ package struct Fence: Hashable, Sendable {
   /// Returns shell code that exits if the host has seen a newer run.
   ///
   /// Prepend it to every script that may change the host.
-  func prefix(on host: HostName) -> String {
+  func checkScript(on host: HostName) -> String {
     """
     \(Self.shellFunction)
     helix_fence \(number) \(shellQuoted(runOwner)) \(path(on: host)) </dev/null || exit $?
@@ -41,7 +41,7 @@ package struct Fence: Hashable, Sendable {
   private static let shellFunction = renderScript(PackageResources.fence_sh, using: [.atomicWrite])
 
   /// Returns the diagnostic for a command that the fence rejected; nil for any other failure.
-  func refusal(_ output: CommandOutput, by host: HostName) -> Diagnostic? {
+  func rejectionError(_ output: CommandOutput, by host: HostName) -> Diagnostic? {
     guard output.status == Self.rejectedStatus,
       let line = plainLines(output.errors).last(where: { $0.hasPrefix(Self.rejectionMarker) })
     else { return nil }

@@ -107,7 +107,7 @@ extension ClusterLock {
   ///
   /// The host then rejects the previous lock holder's changes, even before the next run connects to it.
   private func advanceFencingToken(_ number: Int, on host: HostName) async -> Diagnostic? {
-    let fence = service.fence(number).prefix(on: host)
+    let fence = service.fence(number).checkScript(on: host)
     do {
       let shell = try await service.shells.shell(to: host)
       _ = try await shell.run(

@@ -7,7 +7,7 @@ enum LockScripts {
     "lock-change.sh", PackageResources.lock_change_sh, using: [LockQuery.library(), .atomicWrite])
 
   /// Returns a script that acquires a server's lock if it is free, expired, or held by a run in `overriding`.
-  static func take(number: Int, run: RunIdentity, overriding: [String]) -> String {
+  static func acquire(number: Int, run: RunIdentity, overriding: [String]) -> String {
     renderScript(
       PackageResources.lock_take_sh,
       [

@@ -56,7 +56,10 @@ extension AppliedState {
       && removed.count == lines.count(where: { $0.hasPrefix("+") })
   }
 
-  /// Returns the origin of a change, or nil if unknown; `.host` means that the desired state has not changed.
+  /// Determines whether a change comes from an edit to the user's files or from drift on the host.
+  ///
+  /// - Returns: `.files` if an edit changed the desired state since it was last applied, `.host` if the desired state
+  ///   is unchanged, or nil if the cause is unknown.
   private func origin(
     of change: Change, _ steps: [StepID: Step], sources: String
   ) -> Change.Origin? {

@@ -80,7 +80,7 @@ extension AppliedState {
   package func writeMissingRecords(_ shells: HostShells, fence: Fence?) async {
     await withTaskGroup(of: Void.self) { group in
       for (host, text) in missingRecordScripts {
-        let script = ShellScript(text, .stopsOnFailure, fence: fence?.prefix(on: host) ?? "")
+        let script = ShellScript(text, .stopsOnFailure, fence: fence?.checkScript(on: host) ?? "")
         group.addTask {
           _ = try? await shells.shell(to: host).run(
             .script(script, .change, become: shells.become(on: host), timeout: .seconds(20)))
@@ -151,7 +151,7 @@ extension AppliedState {
     guard become == .root else { return }
     let text = all.sorted { $0.key < $1.key }.map { "\($0.value)\t\($0.key)\n" }.joined()
     let script = """
-      \(fence?.prefix(on: host) ?? "")set -e
+      \(fence?.checkScript(on: host) ?? "")set -e
       umask 077
       mkdir -p \(HostPaths.state)
       cat >\(Self.path).new

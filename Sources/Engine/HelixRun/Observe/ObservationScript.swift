@@ -37,7 +37,7 @@ package struct ObservationScript: Sendable {
         "set +a; unset \(FactPrelude.keyVariable); \(FactPrelude.keyVariable)=\(keyWord); "
           + "helix_whole=\(nonce)",
         "\(FactPrelude.nowVariable)=\(now)",
-        ShellScript.environment, FactPrelude.script, framingFunctions, "{",
+        ShellScript.environmentSetup, FactPrelude.script, framingFunctions, "{",
       ] + individualFactLines + batchedFactLines + [
         // This marker proves that the first line arrived. A shell start-up file may consume that line, and every
         // fingerprint would then be computed without the key.
@@ -89,17 +89,17 @@ extension ObservationScript {
   ///
   /// - Throws: A `Diagnostic` without a location if the last frame is missing.
   package func answers(in output: String) throws(Diagnostic) -> [FactID: FactAnswer] {
-    let frames = Frames(output, nonce: nonce)
-    if frames.markers.contains("has no sha256sum") { throw missingSHA256SumError }
+    let parsedOutput = ParsedFactOutput(output, nonce: nonce)
+    if parsedOutput.markers.contains("has no sha256sum") { throw missingSHA256SumError }
     var answers: [FactID: FactAnswer] = [:]
     for (index, request) in requests.enumerated() {
-      guard let answer = frames.answers[index] else {
+      guard let answer = parsedOutput.answers[index] else {
         throw output.utf8.count >= limit
           ? outputLimitError(request) : incompleteOutput(after: index, total: requests.count)
       }
       answers[request.id] = answer
     }
-    guard frames.markers.contains("done") else {
+    guard parsedOutput.markers.contains("done") else {
       throw output.contains("\n done\n")
         ? truncatedScriptError : incompleteOutput(after: requests.count, total: requests.count)
     }
@@ -148,7 +148,7 @@ extension FactRequest {
 }
 
 /// The output of each fact, parsed from between the nonce lines and keyed by request index.
-private struct Frames {
+private struct ParsedFactOutput {
   private(set) var answers: [Int: FactAnswer] = [:]
   /// The nonce lines that do not end a fact, such as `done`.
   private(set) var markers: Set<String> = []

@@ -9,7 +9,7 @@ package struct Observer: Sendable {
   private static let ansibleCheckTimeout: Duration = .seconds(6 * 3600)
 
   private let shells: HostShells
-  private let key: SecretValue
+  private let fingerprintKey: SecretValue
   private let timeout: Duration
   private let clock: any RunClock
   private let nonce: @Sendable () -> String
@@ -24,7 +24,7 @@ package struct Observer: Sendable {
     events: any EventSink
   ) {
     self.shells = shells
-    self.key = key
+    self.fingerprintKey = key
     self.timeout = timeout
     self.clock = clock
     self.nonce = nonce
@@ -59,7 +59,8 @@ extension Observer {
       return .answered(answers)
     } catch {
       try Task.checkCancellation()
-      let diagnostic = shells.connectionError(of: host, error, secrets: [("fingerprint key", key)])
+      let diagnostic = shells.connectionError(
+        of: host, error, secrets: [("fingerprint key", fingerprintKey)])
       await events.report(.factGatheringFailed(.init(host: host, diagnostic: diagnostic)))
       return .unreachable(diagnostic)
     }
@@ -77,7 +78,8 @@ extension Observer {
       } catch {
         try Task.checkCancellation()
         guard !own.isEmpty, own.allSatisfy(\.isOptional) else { throw error }
-        let failure = shells.connectionError(of: host, error, secrets: [("fingerprint key", key)])
+        let failure = shells.connectionError(
+          of: host, error, secrets: [("fingerprint key", fingerprintKey)])
         for request in own { all[request.id] = FactAnswer(failure: failure) }
       }
     }
@@ -90,7 +92,7 @@ extension Observer {
     let script = ObservationScript(requests, nonce: nonce())
     // Send the key to a non-root user only if a fact needs it, because that user's processes can read stdin.
     let needsKey = user == .root || requests.contains(where: \.computesFingerprint)
-    let key = needsKey ? self.key : SecretValue("")
+    let key = needsKey ? fingerprintKey : SecretValue("")
     let output = try await shell.run(
       Command(
         "sh -s", input: .secret(script.text(key: key, now: clock.wallTime / 1000)),

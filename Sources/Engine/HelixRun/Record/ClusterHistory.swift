@@ -119,7 +119,7 @@ package struct ClusterHistory: Sendable {
     repeat {
       guard let data = try? encoder.encode(run) else { return nil }
       if data.count <= maxBytes { return String(decoding: data, as: UTF8.self) }
-    } while run.shorten()
+    } while run.dropLeastImportantPart()
     return nil
   }
 

@@ -59,7 +59,7 @@ package struct RunExcerpt: Hashable, Sendable, Codable {
   }
 
   /// Removes the least important part of the summary; returns false if nothing more can be removed.
-  mutating func shorten() -> Bool {
+  mutating func dropLeastImportantPart() -> Bool {
     if start?.hosts != nil || end?.leftOut != nil {
       start?.hosts = nil
       end?.leftOut = nil
@@ -77,16 +77,17 @@ extension Diagnostic.Evidence {
     let lines = lastLines.filter {
       !$0.trimmingWhitespace.isEmpty && !$0.isNote && !$0.hasPrefix(BackgroundScript.quotePrefix)
     }
-    func last(containing words: String...) -> String? {
+    func lastLine(containing words: String...) -> String? {
       lines.last { line in words.contains { line.contains($0) } }
     }
-    let fatal = last(containing: "level=fatal", "Shutdown request received: ", "panic: ", "Error: ")
+    let fatal = lastLine(
+      containing: "level=fatal", "Shutdown request received: ", "panic: ", "Error: ")
     if let fatal { return fatal }
     // After a rollback, use the failed health check: the last line, ignoring any report on the SQLite datastore. Other
     // output may end with advice, so search it for error words instead.
     if status == BackgroundScript.rolledBackStatus {
       return lines.prefix { !$0.contains("the SQLite datastore") }.last
     }
-    return last(containing: "error", "fail", "cannot") ?? lines.last
+    return lastLine(containing: "error", "fail", "cannot") ?? lines.last
   }
 }

@@ -109,17 +109,17 @@ package enum RunHistory {
     struct Version: Decodable { let version: Int }
     let decoder = JSONDecoder()
     let version = try decoder.decode(Version.self, from: row).version
-    guard version <= RunRecord.currentVersion else { throw NewerVersion(version: version) }
+    guard version <= RunRecord.currentVersion else { throw NewerVersionError(version: version) }
     return try decoder.decode(RunRecord.Line.self, from: row)
   }
 
-  private struct NewerVersion: Error { let version: Int }
+  private struct NewerVersionError: Error { let version: Int }
 
   private static func unreadableRecordError(_ path: String, line: Int, _ error: any Error)
     -> Diagnostic
   {
     let location = SourceLocation(file: path, line: line, column: 1)
-    guard let newer = error as? NewerVersion else {
+    guard let newer = error as? NewerVersionError else {
       return Diagnostic("invalid event in the run record", reason: "\(error)", at: location)
     }
     return Diagnostic(
@@ -136,7 +136,7 @@ package enum StateDirectory {
 
   /// Creates the state directory, and makes git ignore it.
   static func prepare(_ path: String) throws(Diagnostic) {
-    try make(path)
+    try createPrivateDirectory(path)
     do {
       try LocalFile.ignoreInGit(path)
     } catch {
@@ -145,7 +145,7 @@ package enum StateDirectory {
   }
 
   /// Creates a directory that only its owner can read, including missing parents.
-  static func make(_ path: String) throws(Diagnostic) {
+  static func createPrivateDirectory(_ path: String) throws(Diagnostic) {
     do {
       try LocalFile.createDirectory(path)
     } catch {

@@ -47,7 +47,7 @@ package actor RunRecord: EventSink {
     clock: any RunClock = SystemClock()
   ) throws(Diagnostic) {
     let runs = "\(folder)/runs"
-    try StateDirectory.make(runs)
+    try StateDirectory.createPrivateDirectory(runs)
     try StateDirectory.prepare(folder)
     let started = UTCTime(milliseconds: clock.wallTime).compact
     let path = "\(runs)/\(started)-\(getpid()).jsonl"

@@ -34,17 +34,17 @@ struct EventQueue {
 
   private var events: [(time: Int, number: Int, event: Event)] = []
   /// The total number of events ever added.
-  private(set) var count = 0
+  private(set) var addedEventCount = 0
   /// The number of queued stop events for each server, counting only stops caused by the run.
   private(set) var pendingStops: [Int: Int] = [:]
 
   /// Schedules an event and returns its sequence number.
   @discardableResult
   mutating func add(_ event: Event, at time: Int) -> Int {
-    count += 1
+    addedEventCount += 1
     updatePendingStops(event, by: 1)
-    events.append((time, count, event))
-    return count
+    events.append((time, addedEventCount, event))
+    return addedEventCount
   }
 
   /// Removes and returns the earliest event; ties are resolved in insertion order.

@@ -18,7 +18,7 @@ struct SimulatedCluster {
     var startedAt = -1
 
     /// The etcd member name, in the format that k3s uses.
-    var member: String { "\(identity.node)-00000000" }
+    var memberName: String { "\(identity.node)-00000000" }
   }
 
   private(set) var servers: [Server]
@@ -114,7 +114,7 @@ extension SimulatedCluster {
     let hasQuorum = voterCount > 0 && runningVoterCount >= majority && now >= electionEndTime
     var (members, voters): ([String: Bool], [String: Bool]) = ([:], [:])
     for server in servers where server.isVoter || server.isLearner {
-      members[server.member] = server.isVoter
+      members[server.memberName] = server.isVoter
       if server.isVoter { voters[server.identity.node] = true }
     }
     var answers: [HostName: EtcdStatus] = [:]
@@ -124,7 +124,7 @@ extension SimulatedCluster {
       var status = EtcdStatus(
         etcd: !isMember ? .absent : isHealthy ? .healthy : .unhealthy,
         isLearner: server.isLearner && server.isUp, isReady: isHealthy, voters: nil)
-      if isMember { status.member = server.member }
+      if isMember { status.member = server.memberName }
       if isHealthy {
         status.voters = voters
         status.members = members

@@ -27,7 +27,7 @@ extension Simulation {
     _ position: Int, _ end: EventQueue.StepResult, after duration: Int
   ) {
     runningSteps[position] = queue.add(
-      .ends(position, number: queue.count + 1, end), at: now + duration)
+      .ends(position, number: queue.addedEventCount + 1, end), at: now + duration)
   }
 
   /// Schedules the effects of a successful step.
@@ -125,12 +125,12 @@ extension Simulation {
     case .stops(let server, let byRun):
       guard cluster.servers.indices.contains(server), cluster.servers[server].isUp else { return }
       cluster.stop(server, byRun: byRun, at: now, election: random.number(500...3000))
-      trace("etcd on \(name(server)) is down: \(voterSummary)")
+      trace("etcd on \(hostName(of: server)) is down: \(voterSummary)")
       if byRun, cluster.servers[server].isVoter { checkStoppedVoters(server) }
     case .starts(let server):
       guard !isLost(server), !cluster.servers[server].isUp else { return }
       cluster.start(server, at: now)
-      trace("etcd on \(name(server)) is up again: \(voterSummary)")
+      trace("etcd on \(hostName(of: server)) is up again: \(voterSummary)")
     case .joinsAsLearner(let server):
       guard !isLost(server) else { return }
       cluster.addLearner(server)
@@ -140,19 +140,19 @@ extension Simulation {
           || cluster.voterCount == 0
       else { return }
       cluster.promoteToVoter(server)
-      trace("\(name(server)) becomes a voting member: \(voterSummary)")
+      trace("\(hostName(of: server)) becomes a voting member: \(voterSummary)")
     case .leaves(let server):
       guard cluster.servers[server].isVoter, cluster.runningVoterCount >= cluster.majority else {
         return
       }
       cluster.removeMember(server)
-      trace("\(name(server)) is removed from etcd: \(voterSummary)")
+      trace("\(hostName(of: server)) is removed from etcd: \(voterSummary)")
     case .unreachable(let server, let isUnreachable):
       if isUnreachable || !isLost(server) { cluster.setUnreachable(server, isUnreachable) }
     }
   }
 
-  private func name(_ server: Int) -> String { cluster.servers[server].identity.host.rawValue }
+  private func hostName(of server: Int) -> String { cluster.servers[server].identity.host.rawValue }
   private var voterSummary: String {
     "\(cluster.runningVoterCount) of \(cluster.voterCount) voting members up"
   }
@@ -180,7 +180,7 @@ extension Simulation {
       }
     case .voterDies:
       guard let server else { return }
-      trace("etcd on \(name(server)) crashes")
+      trace("etcd on \(hostName(of: server)) crashes")
       handle(.stops(server, byRun: false))
       if random.once(in: 2) { schedule(.starts(server), after: random.number(10_000...300_000)) }
     case .ctrlC:

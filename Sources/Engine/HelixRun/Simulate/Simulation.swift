@@ -67,7 +67,8 @@ package struct Simulation {
     while checks.violations.isEmpty {
       beginSteps()
       if walk.isFinished { break }
-      guard let (time, event) = queue.next(), queue.count < SimulationChecks.maxEvents else {
+      guard let (time, event) = queue.next(), queue.addedEventCount < SimulationChecks.maxEvents
+      else {
         checks.recordViolation("the run is stuck and never finishes")
         break
       }
@@ -103,7 +104,7 @@ extension Simulation {
     for (step, _) in batch.rollbacks { beginRollback(step, checkedAt: now) }
     for step in batch.started { beginStep(step, checkedAt: now) }
     if batch.needsQuorumCheck { startQuorumCheck() }
-    guard let next = walk.nextCheck(after: time) else { return }
+    guard let next = walk.nextCheckTime(after: time) else { return }
     let wake = Int(next.inMilliseconds)
     guard timerDeadline <= now || wake < timerDeadline else { return }
     timerDeadline = wake
@@ -119,9 +120,9 @@ extension Simulation {
   private mutating func handle(_ event: EventQueue.Event) {
     switch event {
     case .wake: break
-    case .quorumChecked(let answers, let since): handle(answers, since)
+    case .quorumChecked(let answers, let since): finishQuorumCheck(answers, since)
     case .ends(let position, let number, let end):
-      if runningSteps[position] == number { self.end(position, end) }
+      if runningSteps[position] == number { endStep(position, end) }
     case .host(let event): handle(event)
     case .fault(let fault): inject(fault)
     case .immediateStopRequested:
@@ -129,12 +130,12 @@ extension Simulation {
       trace("the operator presses Ctrl-C again: running steps are interrupted")
       handle(walk.abandonRollbacks())
       for position in runningSteps.keys.sorted() {
-        end(position, failures[position] ?? .interrupted)
+        endStep(position, failures[position] ?? .interrupted)
       }
     }
   }
 
-  private mutating func handle(_ answers: [HostName: EtcdStatus], _ since: Int) {
+  private mutating func finishQuorumCheck(_ answers: [HostName: EtcdStatus], _ since: Int) {
     let result = walk.applyQuorumCheck(answers, now: time)
     handle(result)
     if let (step, _) = result.rollback { beginRollback(step, checkedAt: since) }
@@ -168,7 +169,7 @@ extension Simulation {
     simulateRollback(position)
   }
 
-  private mutating func end(_ position: Int, _ end: EventQueue.StepResult) {
+  private mutating func endStep(_ position: Int, _ end: EventQueue.StepResult) {
     runningSteps[position] = nil
     let step = setup.graph.steps[position]
     let outcome: StepOutcome

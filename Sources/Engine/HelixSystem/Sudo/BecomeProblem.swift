@@ -20,38 +20,44 @@ package enum BecomeProblem: Error, Hashable, Sendable {
   ) {
     // Drop the prompt lines. sudo-rs prints "[sudo: PROMPT] Password: ", with a newline after PROMPT.
     let lines = lines.filter { !$0.isEmpty && !$0.contains(prompt) && !$0.hasPrefix("] ") }
-    func line(_ words: String...) -> String? {
+    func lastLine(containing words: String...) -> String? {
       lines.last { line in words.contains { line.contains($0) } }
     }
     if prompts > escalation.promptsToAnswer {
       self = escalation.promptsToAnswer == 0 ? .passwordNeeded : .passwordRefused
-    } else if line("you must have a tty") != nil {
+    } else if lastLine(containing: "you must have a tty") != nil {
       self = .terminalNeeded
-    } else if line(
-      "incorrect password", "Sorry, try again", "ncorrect authentication attempt",
+    } else if lastLine(
+      containing: "incorrect password", "Sorry, try again", "ncorrect authentication attempt",
       "Authentication failed, try again", "Authentication required but not attempted",
       // sudo-rs prints these instead of prompting again, for example under pam_faillock.
       "PAM error: Permission denied", "PAM error: Authentication failure") != nil
     {
       self = escalation.password == nil ? .passwordNeeded : .passwordRefused
-    } else if line(
-      "a password is required", "a terminal is required", "interactive authentication is required",
+    } else if lastLine(
+      containing: "a password is required", "a terminal is required",
+      "interactive authentication is required",
       "Interaction is required", "doas: Auth") != nil
     {
       self = .passwordNeeded
-    } else if !escalation.mayPrompt, line("PAM error: Authentication token manipulation") != nil {
+    } else if !escalation.mayPrompt,
+      lastLine(containing: "PAM error: Authentication token manipulation") != nil
+    {
       // With -n, sudo-rs 0.2.5 reports a missing password as this pam_unix error, unless the PAM stack replaces it.
       self = .passwordNeeded
-    } else if let message = line(
-      "not in the sudoers", "is not allowed to execute", "is not allowed to run sudo",
+    } else if let message = lastLine(
+      containing: "not in the sudoers", "is not allowed to execute", "is not allowed to run sudo",
       " may not run ", "I'm afraid I can't do that", "doas: Operation not permitted")
     {
       self = .notAllowed(message)
-    } else if let message = line(
-      "sudo: sh: command not found", "doas: sh: command not found", "'sh': command not found")
+    } else if let message = lastLine(
+      containing: "sudo: sh: command not found", "doas: sh: command not found",
+      "'sh': command not found")
     {
       self = .shellNotInPath(message)
-    } else if status == 127, line("\(escalation.method.rawValue): command not found") != nil {
+    } else if status == 127,
+      lastLine(containing: "\(escalation.method.rawValue): command not found") != nil
+    {
       self = .notInstalled
     } else {
       self = .other(lines.last ?? "exit status \(status)")

@@ -47,7 +47,7 @@ struct Evaluation {
     case .sign(let inner, let negative):
       let number = try value(of: inner)
       return try withLocation(span) { () throws(TemplateError) in
-        try Operators.signed(number, negative: negative)
+        try Operators.applyUnarySign(number, negative: negative)
       }
     case .arithmetic(let operation, let left, let right):
       let (first, second) = (try value(of: left), try value(of: right))

@@ -21,7 +21,7 @@ enum Operators {
     }
   }
 
-  static func signed(_ value: Value, negative: Bool) throws(TemplateError) -> Value {
+  static func applyUnarySign(_ value: Value, negative: Bool) throws(TemplateError) -> Value {
     try SecretText.rejectSecrets([value])
     switch coercingBoolToInteger(value) {
     case .integer(let number):
@@ -71,10 +71,10 @@ enum Operators {
     case .subtract: result = left.subtractingReportingOverflow(right)
     case .multiply: result = left.multipliedReportingOverflow(by: right)
     case .divide:
-      guard right != 0 else { throw divisionByZero() }
+      guard right != 0 else { throw divisionByZeroError() }
       return .number(Double(left) / Double(right))
     case .floorDivide, .remainder:
-      guard right != 0 else { throw divisionByZero() }
+      guard right != 0 else { throw divisionByZeroError() }
       let (quotient, overflow) = left.dividedReportingOverflow(by: right)
       guard !overflow else { throw overflowError() }
       let rest = left - quotient * right
@@ -89,7 +89,7 @@ enum Operators {
   }
 
   private static func power(_ base: Int, _ exponent: Int) throws(TemplateError) -> Int {
-    guard exponent >= 0 else { throw unsupportedPower() }
+    guard exponent >= 0 else { throw unsupportedPowerError() }
     if base == 0 || base == 1 { return exponent == 0 ? 1 : base }
     if base == -1 { return exponent.isMultiple(of: 2) ? 1 : -1 }
     guard exponent < Int.bitWidth else { throw overflowError() }
@@ -109,9 +109,9 @@ enum Operators {
     case .add: return .number(left + right)
     case .subtract: return .number(left - right)
     case .multiply: return .number(left * right)
-    case .power: throw unsupportedPower()
+    case .power: throw unsupportedPowerError()
     case .divide, .floorDivide, .remainder:
-      guard right != 0 else { throw divisionByZero() }
+      guard right != 0 else { throw divisionByZeroError() }
       if operation == .divide { return .number(left / right) }
       let rest = left.truncatingRemainder(dividingBy: right)
       let modulo = rest != 0 && (rest < 0) != (right < 0) ? rest + right : rest
@@ -148,7 +148,7 @@ enum Operators {
     }
   }
 
-  private static func divisionByZero() -> TemplateError {
+  private static func divisionByZeroError() -> TemplateError {
     TemplateError("division by zero", remedy: "check that the divisor is not zero")
   }
 
@@ -157,7 +157,7 @@ enum Operators {
       "the result is out of the supported numeric range", remedy: "specify the value as a string")
   }
 
-  private static func unsupportedPower() -> TemplateError {
+  private static func unsupportedPowerError() -> TemplateError {
     TemplateError(
       "\"**\" with floats or negative exponents is not supported",
       remedy: "set the result in a variable"

@@ -8,7 +8,7 @@ package final class Renderer {
   private static let maxDepth = 100
 
   /// A cache key that identifies a template by its text and source location.
-  private struct Key: Hashable {
+  private struct TemplateCacheKey: Hashable {
     var text: String
     var location: SourceLocation
   }
@@ -21,12 +21,12 @@ package final class Renderer {
   }
 
   private let sources: (any SourceReader)?
-  private var parsedTemplates: [Key: TemplatedNode] = [:]
+  private var parsedTemplates: [TemplateCacheKey: TemplatedNode] = [:]
   private var referenceChain: [VariableReference] = []
   /// A cache of the variables rendered for the current template, so that each is rendered once.
   private var renderedVariables: [VariableReference: Value] = [:]
   /// A cache of rendered results that are the same on every host.
-  private var hostIndependentResults: [Key: Value] = [:]
+  private var hostIndependentResults: [TemplateCacheKey: Value] = [:]
   /// The names of the user-defined variables that any template has read so far.
   package private(set) var usedVariables: Set<String> = []
   /// The warnings of all templates rendered so far, without duplicates.
@@ -89,7 +89,7 @@ package final class Renderer {
     guard template.variables.isSubset(of: scope.sharedNames) else {
       return try uncachedValue(template, in: scope)
     }
-    let key = Key(text: template.source.text, location: template.origin.start)
+    let key = TemplateCacheKey(text: template.source.text, location: template.origin.start)
     if let known = hostIndependentResults[key] { return known }
     let value = try uncachedValue(template, in: scope)
     hostIndependentResults[key] = value
@@ -129,7 +129,7 @@ package final class Renderer {
   }
 
   private func template(of node: YAMLNode) throws(Diagnostic) -> TemplatedNode {
-    let key = node.text.map { Key(text: $0, location: node.location) }
+    let key = node.text.map { TemplateCacheKey(text: $0, location: node.location) }
     if let key, let known = parsedTemplates[key] { return known }
     let template: TemplatedNode
     do { template = try TemplatedNode(node, sources: sources) } catch { throw error.all[0] }

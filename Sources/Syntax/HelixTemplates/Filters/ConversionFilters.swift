@@ -10,7 +10,7 @@ extension Filter {
       let base = try use.integer(1) ?? 10
       // Python integers are unbounded, so keep a value that exceeds 64 bits as a string.
       if base == 10, case .text(let text) = use.value, exceeds64Bits(text) { return use.value }
-      return wholeNumber(use.value, base: base) ?? use.arguments[0] ?? .integer(0)
+      return integerValue(use.value, base: base) ?? use.arguments[0] ?? .integer(0)
     },
     Filter("float", ["default"]) { use throws(TemplateError) in
       floatValue(use.value).map(Value.number) ?? use.arguments[0] ?? .number(0)
@@ -49,7 +49,7 @@ extension Filter {
       && digits.utf8.allSatisfy { (0x30...0x39).contains($0) }
   }
 
-  private static func wholeNumber(_ value: Value, base: Int) -> Value? {
+  private static func integerValue(_ value: Value, base: Int) -> Value? {
     switch value {
     case .bool(let flag): return .integer(flag ? 1 : 0)
     case .integer: return value

@@ -15,7 +15,7 @@ struct Filter: Sendable {
   /// The parameter names, in order.
   var parameters: [String]
   /// The number of required parameters.
-  var required = 0
+  var requiredParameterCount = 0
   /// Whether the filter accepts secret references.
   ///
   /// Such a filter is responsible for rejecting unsupported uses of a secret.
@@ -28,7 +28,7 @@ struct Filter: Sendable {
   ) {
     self.name = name
     self.parameters = parameters
-    self.required = required
+    self.requiredParameterCount = required
     self.takesSecrets = takesSecrets
     self.apply = apply
   }
@@ -99,10 +99,11 @@ extension Filter {
       }
       bound[position] = expression
     }
-    if let missing = bound.prefix(required).firstIndex(where: { $0 == nil }) {
+    if let missing = bound.prefix(requiredParameterCount).firstIndex(where: { $0 == nil }) {
       throw TemplateError(
         "the filter \"\(name)\" requires the argument \"\(parameters[missing])\"",
-        remedy: "use \(name)(\(parameters.prefix(required).joined(separator: ", ")))", at: span)
+        remedy: "use \(name)(\(parameters.prefix(requiredParameterCount).joined(separator: ", ")))",
+        at: span)
     }
     return bound
   }

@@ -2,7 +2,7 @@ internal import HelixModel
 
 extension Filter {
   static let listFilters: [Filter] = [
-    Filter("length", takesSecrets: true) { use throws(TemplateError) in .integer(try count(use)) },
+    Filter("length", takesSecrets: true) { use throws(TemplateError) in .integer(try length(use)) },
     Filter("first", takesSecrets: true) { use throws(TemplateError) in try firstOrLast(use, \.first)
     },
     Filter("last", takesSecrets: true) { use throws(TemplateError) in try firstOrLast(use, \.last)
@@ -22,7 +22,7 @@ extension Filter {
     return try SecretText.joined(texts)
   }
 
-  private static func count(_ use: Invocation) throws(TemplateError) -> Int {
+  private static func length(_ use: Invocation) throws(TemplateError) -> Int {
     switch use.value {
     case .list(let list): return list.count
     case .mapping(let mapping): return mapping.entries.count

@@ -3,7 +3,7 @@ import HelixModel
 import HelixSystem
 
 /// A file on the machine that runs helix-infra.
-struct OperatorFile {
+struct ControllerFile {
   /// The path, with `~` expanded.
   let path: String
 
@@ -12,7 +12,7 @@ struct OperatorFile {
   }
 
   /// Returns the file's text; nil if the file does not exist.
-  func text() throws(Diagnostic) -> String? {
+  func readText() throws(Diagnostic) -> String? {
     guard let bytes = try contents(of: path) else { return nil }
     guard let text = String(validating: bytes, as: UTF8.self) else {
       throw Diagnostic("\(path) is not valid UTF-8 text", at: .host(.controller, address: nil))
@@ -29,7 +29,7 @@ struct OperatorFile {
     }
     let resolvedPath = resolvedPath
     if let slash = resolvedPath.lastIndex(of: "/"), slash != resolvedPath.startIndex {
-      try StateDirectory.make(String(resolvedPath[..<slash]))
+      try StateDirectory.createPrivateDirectory(String(resolvedPath[..<slash]))
     }
     do {
       try LocalFile.replace(resolvedPath, with: text.utf8, mode: bits)
