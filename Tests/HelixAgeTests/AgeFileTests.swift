@@ -99,14 +99,15 @@ struct AgeFileTests {
 
   @Test("propagates errors from the input and output streams")
   func propagatesStreamErrors() throws {
-    struct Broken: Error {}
+    struct InjectedError: Error {}
     let pair = try makeKeyPair(.x25519)
-    #expect(throws: Broken.self) {
-      try AgeFile.encrypt(from: { _ in throw Broken() }, to: { _ in }, for: [pair.recipient])
+    #expect(throws: InjectedError.self) {
+      try AgeFile.encrypt(from: { _ in throw InjectedError() }, to: { _ in }, for: [pair.recipient])
     }
-    #expect(throws: Broken.self) {
+    #expect(throws: InjectedError.self) {
       try AgeFile.encrypt(
-        from: { $0.count }, to: { if $0.count > 1000 { throw Broken() } }, for: [pair.recipient])
+        from: { $0.count }, to: { if $0.count > 1000 { throw InjectedError() } },
+        for: [pair.recipient])
     }
   }
 
@@ -116,15 +117,15 @@ struct AgeFileTests {
     #expect(types == ["X25519", "ssh-ed25519", "ssh-rsa"])
   }
 
-  private struct Pair {
+  private struct KeyPair {
     let recipient: any AgeRecipient
     let identity: any AgeIdentity
   }
 
-  private func makeKeyPair(_ keyType: AgeKeyPair.KeyType) throws -> Pair {
+  private func makeKeyPair(_ keyType: AgeKeyPair.KeyType) throws -> KeyPair {
     var generator = SystemRandomNumberGenerator()
     let made = try AgeKeyPair(keyType, using: &generator)
-    return Pair(
+    return KeyPair(
       recipient: try keys.recipient(made.recipient),
       identity: try keys.identity(String(decoding: made.identity.reveal(), as: UTF8.self)))
   }

@@ -43,7 +43,7 @@ struct OracleTests {
   }
 
   @Test(
-    "age decrypts a passphrase-encrypted file",
+    "the age CLI decrypts a file that helix-infra encrypted with a passphrase",
     .enabled(if: (try? run("age", ["--version"]).status) == 0, "age is not installed")
   )
   func agePassphrase() throws {

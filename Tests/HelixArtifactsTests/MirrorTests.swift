@@ -14,7 +14,7 @@ struct MirrorTests {
   @Test("encodes + in a version as %2B and ignores trailing slashes")
   func releaseFileURL() throws {
     for base in ["https://mirror.example/k3s", "https://mirror.example/k3s//"] {
-      let file = try ReleaseMirror(base).address(of: "k3s-arm64", in: "v1.29.1+k3s2")
+      let file = try ReleaseMirror(base).remoteFile(of: "k3s-arm64", in: "v1.29.1+k3s2")
       #expect(
         file.url.absoluteString == "https://mirror.example/k3s/v1.29.1%2Bk3s2/k3s-arm64")
     }
@@ -22,14 +22,15 @@ struct MirrorTests {
 
   @Test("keeps credentials in the request URL and omits them from errors")
   func credentialsInURL() throws {
-    let file = try ReleaseMirror("https://me:canary@mirror.example/k3s").address(
+    let file = try ReleaseMirror("https://me:canary@mirror.example/k3s").remoteFile(
       of: "k3s", in: "v1")
     #expect(file.url.absoluteString == "https://me:canary@mirror.example/k3s/v1/k3s")
     #expect(file.displayURL == "https://mirror.example/k3s/v1/k3s")
     for failure in [
       TransferFailure.status(401), .status(404), .connectionFailed(URLError(.timedOut)),
     ] {
-      let problem = Problem.transferFailed(failure, of: "k3s", from: file, into: "/cache/x")
+      let problem = ArtifactDiagnostics.transferFailed(
+        failure, of: "k3s", from: file, into: "/cache/x")
       #expect(!"\(problem)".contains("canary"))
     }
   }
@@ -59,8 +60,9 @@ struct MirrorTests {
       (.connectionFailed(URLError(.serverCertificateUntrusted)), "does not trust"),
     ])
   func failureMessages(failure: TransferFailure, words: String) throws {
-    let file = try ReleaseMirror("https://mirror.example/k3s").address(of: "k3s", in: "v1")
-    let problem = Problem.transferFailed(failure, of: "k3s", from: file, into: "/cache/x")
+    let file = try ReleaseMirror("https://mirror.example/k3s").remoteFile(of: "k3s", in: "v1")
+    let problem = ArtifactDiagnostics.transferFailed(
+      failure, of: "k3s", from: file, into: "/cache/x")
     #expect(problem.summary.contains("https://mirror.example/k3s/v1/k3s"))
     #expect(problem.reason?.contains(words) == true)
     #expect(problem.remedy?.contains("artifacts: { folder: DIR }") == true)

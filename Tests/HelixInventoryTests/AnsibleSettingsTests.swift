@@ -65,7 +65,7 @@ struct AnsibleSettingsTests {
   func classifiesEverySetting() throws {
     let known = Set(
       AnsibleConfiguration.supportedSettingNames
-        + ReportedSetting.all.flatMap { $0.keys + $0.environment })
+        + UnsupportedSetting.all.flatMap { $0.keys + $0.environment })
     let list = FixtureFolder.root.appending(path: "oracle/irrelevant-settings.txt")
     let irrelevant = try String(contentsOf: list, encoding: .utf8).split(separator: "\n")
       .filter { !$0.hasPrefix("#") }.flatMap { $0.split(separator: " ") }.map { Glob(String($0)) }

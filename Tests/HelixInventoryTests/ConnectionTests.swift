@@ -227,7 +227,7 @@ struct ConnectionTests {
   }
 
   @Test(
-    "globs match whole names",
+    "a glob pattern must match the whole name",
     arguments: [
       ("web-*", "web-1", true), ("web-?", "web-12", false), ("*", "", true),
       ("a*b*c", "aXbYc", true),

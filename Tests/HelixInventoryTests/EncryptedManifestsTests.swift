@@ -95,7 +95,9 @@ struct EncryptedManifestsTests {
       names(in: try objects(["m/a.json": text])) == [#"m/a.json["items"][0]["stringData"]["a"]"#])
   }
 
-  @Test("takes a kustomized Secret's name from the build, and its values from the source file")
+  @Test(
+    "takes a Secret's name from the kustomize output, and its values from the encrypted source file"
+  )
   func kustomization() throws {
     var files = [
       "m/kustomization.yaml": "resources: [base]\nnamePrefix: shop-",

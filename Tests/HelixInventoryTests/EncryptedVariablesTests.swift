@@ -109,7 +109,9 @@ struct EncryptedVariablesTests {
     #expect(try value("d", of: "d1", in: inventory) == .text("all"))
   }
 
-  @Test("reads encrypted files in directories and rejects a file shadowed by another extension")
+  @Test(
+    "reads encrypted files in a group's directory, and rejects a group with both .sops.yml and .sops.yaml"
+  )
   func folders() throws {
     let inventory = try read([
       "group_vars/web/a.sops.yaml": Self.encryptedFile("a: SECRET"),
@@ -160,7 +162,8 @@ struct EncryptedVariablesTests {
       ])
   }
 
-  @Test("allows only passwords, addresses and users as secret connection variables")
+  @Test(
+    "allows a connection variable to be encrypted only if it is a password, an address or a user")
   func connections() throws {
     let inventory = try read([
       "group_vars/all.sops.yaml": Self.encryptedFile(

@@ -153,7 +153,7 @@ struct HostConfigTests {
   }
 
   @Test(
-    "ignores variables of other k3s installers that are empty, generic or match cluster.yaml",
+    "does not warn about another k3s installer's variable that is empty, has a generic name or matches cluster.yaml",
     arguments: [
       "extra_agent_args: ''", "k3s_release_version: false", "k3s_agent: {}", "token: abc",
       "k3s_version: v1.31.12+k3s1",

@@ -74,7 +74,7 @@ struct InventorySelectionTests {
   }
 
   @Test(
-    "reports a conflict if creating cluster.yaml would select another environment's hosts files too"
+    "reports a conflict if adding cluster.yaml would make commands read another environment's hosts"
   )
   func clusterFileConflict() {
     var reader = ConfiguredReader(files: Self.environments)
@@ -152,7 +152,7 @@ struct InventorySelectionTests {
     #expect(inventory.warnings.map(\.summary) == ["a/cluster.yaml is ignored"])
   }
 
-  @Test("a missing source is an error, and never falls back to inventory/")
+  @Test("reports a missing inventory source instead of falling back to inventory/")
   func missingSource() {
     var reader = ConfiguredReader(files: Self.environments)
     reader.files["inventory/staging.yml"] = nil

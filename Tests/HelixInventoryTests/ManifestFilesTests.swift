@@ -40,7 +40,7 @@ struct ManifestFilesTests {
     #expect(inventory.cluster?.manifests == nil)
   }
 
-  @Test("preserves strings and records each object's source location")
+  @Test("keeps manifest strings verbatim and records each object's source location")
   func text() throws {
     let web = try #require(try manifests().objects.first { $0.name == "web" })
     #expect(web.body["data"]?.mapping?["text"]?.text == "{{ not.a.template }}")

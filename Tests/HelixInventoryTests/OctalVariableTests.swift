@@ -48,7 +48,7 @@ struct OctalVariableTests {
   }
 
   @Test(
-    "a template renders an octal variable in octal, except after arithmetic or if it is below 8",
+    "a template keeps a variable's octal notation, unless the value is below 8 or used in arithmetic",
     arguments: [
       ("m-{{ mode }}", "m-0640"), ("{{ mode + 1 }}", "417"), ("{{ mode * 2 }}", "832"),
       ("z-{{ zone }}", "z-1"),

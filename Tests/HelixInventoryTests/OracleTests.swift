@@ -90,7 +90,7 @@ struct OracleTests {
     // If cluster.yaml exists, pass the hosts file instead of the directory, so that Ansible does not parse cluster.yaml
     // as a hosts file.
     guard names.contains("cluster.yaml"),
-      let name = HostsFiles.names.first(where: names.contains)
+      let name = HostsFileFinder.names.first(where: names.contains)
     else {
       return folder.url
     }

@@ -50,7 +50,7 @@ struct RegistriesChecksTests {
     #expect(try warnings("registries: { mirrors: \(mirrors), configs: \(configs) }") == [])
   }
 
-  @Test("reports servers that differ in supervisor-metrics")
+  @Test("warns if the supervisor-metrics setting differs between servers")
   func differingServers() throws {
     let host = "k3s_config: { supervisor-metrics: true }"
     #expect(

@@ -51,7 +51,7 @@ struct UnusualInputTests {
       stringData: { on: "ENC[AES256_GCM,data:a]" }
       sops: { mac: a }
       """
-    var reader = SecretManifests(reader: ConfiguredReader(files: ["a.yaml": text]))
+    var reader = SecretManifestReader(reader: ConfiguredReader(files: ["a.yaml": text]))
     let secret = reader.read([Located("a.yaml", at: SourceLocation(file: ""))]).first
     #expect(secret?.annotations == ["a": "hi"])
     #expect(secret?.data.map(\.key) == ["on"])

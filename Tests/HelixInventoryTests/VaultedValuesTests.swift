@@ -77,7 +77,8 @@ struct VaultedValuesTests {
     }
   }
 
-  @Test("names inline !vault values by location and does not render them as templates")
+  @Test(
+    "treats an inline !vault value as a secret named after its source location, not as a template")
   func inlineVaultValues() throws {
     let inventory = try read([
       "group_vars/all.yml": "a: { b: !vault \"VAULT\\none\", c: !vault \"VAULT\\n{{ two }}\" }",

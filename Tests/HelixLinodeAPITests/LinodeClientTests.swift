@@ -49,7 +49,8 @@ struct LinodeClientTests {
   }
 
   @Test(
-    "the requests for a machine match Linode's OpenAPI document", .needsPublicData(.linode),
+    "API requests that manage a machine conform to Linode's OpenAPI specification",
+    .needsPublicData(.linode),
     .enabled(
       if: (try? run("python3", ["-c", "import jsonschema, yaml"]))?.status == 0,
       "needs the Python packages jsonschema and PyYAML"))

@@ -148,7 +148,7 @@ struct LinodePoolsTests {
   }
 
   /// Regression test: an API token for another account made cluster-autoscaler duplicate five existing machines.
-  @Test("creates no machines while the Linode API does not list an existing node's machine")
+  @Test("refuses to scale up while an existing node's machine is missing from the Linode API")
   func tokenForAnotherAccount() async throws {
     let first = try makePools()
     try await first.refresh()

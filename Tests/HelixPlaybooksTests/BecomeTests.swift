@@ -70,7 +70,7 @@ struct BecomeTests {
     #expect(try becomeUser(play: play, appUserConnection, extra: named) == .user("app"))
   }
 
-  @Test("a root login runs tasks as root without become")
+  @Test("when the SSH user is root, tasks run as root even if become is not set")
   func rootLogin() throws {
     #expect(try becomeUser(Connection(address: "web-1", user: "root")) == .root)
   }

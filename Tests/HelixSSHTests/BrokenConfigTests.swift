@@ -23,7 +23,7 @@ struct BrokenConfigTests {
     return ConnectionCheck.problems(of: [host, host], local: local)
   }
 
-  @Test("rejects a run that changes two hosts with the same address")
+  @Test("when two hosts have the same address, rejects a run that would change both")
   func duplicateAddresses() throws {
     try folder.write("Host alias\n  HostName 10.0.0.2\n", to: ".ssh/config", mode: 0o600)
     let place = SourceLocation(file: "hosts.yaml", line: 3, column: 5)

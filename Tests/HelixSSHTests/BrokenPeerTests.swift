@@ -100,7 +100,7 @@ struct BrokenPeerTests {
     _ = try await peerLink(settings).liveSession()
   }
 
-  @Test("closing a HostLink after a cancelled login closes the pending connection")
+  @Test("after a login is cancelled, closing the host's connection also closes the pending socket")
   func cancelledConnection() async throws {
     let open = ConnectionCounter()
     let listener = try Listener { peer in open.trackConnection { waitForDisconnect(of: peer) } }

@@ -15,21 +15,21 @@ struct CompressionTests {
   func choosesLevel() {
     let text = [sample(1, 3.5, 120e6), sample(6, 4.5, 40e6)]
     let remaining = 200_000_000
-    #expect(Compression.level(bandwidth: 1e6, remaining: remaining, text) == 6)
-    #expect(Compression.level(bandwidth: 20e6, remaining: remaining, text) == 1)
-    #expect(Compression.level(bandwidth: 110e6, remaining: remaining, text) == nil)
-    #expect(Compression.level(bandwidth: 1e9, remaining: remaining, text) == nil)
+    #expect(Compression.fastestLevel(bandwidth: 1e6, remaining: remaining, text) == 6)
+    #expect(Compression.fastestLevel(bandwidth: 20e6, remaining: remaining, text) == 1)
+    #expect(Compression.fastestLevel(bandwidth: 110e6, remaining: remaining, text) == nil)
+    #expect(Compression.fastestLevel(bandwidth: 1e9, remaining: remaining, text) == nil)
   }
 
   @Test("skips compression for incompressible data and nearly complete uploads")
   func skipsCompression() {
     let program = [sample(1, 1.02, 40e6), sample(6, 1.03, 20e6)]
-    #expect(Compression.level(bandwidth: 1e5, remaining: 200_000_000, program) == nil)
+    #expect(Compression.fastestLevel(bandwidth: 1e5, remaining: 200_000_000, program) == nil)
     let text = [sample(1, 3.5, 120e6)]
-    #expect(Compression.level(bandwidth: 10e6, remaining: 1_000_000, text) == nil)
-    #expect(Compression.level(bandwidth: 10e6, remaining: 0, text) == nil)
-    #expect(Compression.level(bandwidth: 0, remaining: 100, text) == nil)
-    #expect(Compression.level(bandwidth: 10e6, remaining: 200_000_000, []) == nil)
+    #expect(Compression.fastestLevel(bandwidth: 10e6, remaining: 1_000_000, text) == nil)
+    #expect(Compression.fastestLevel(bandwidth: 10e6, remaining: 0, text) == nil)
+    #expect(Compression.fastestLevel(bandwidth: 0, remaining: 100, text) == nil)
+    #expect(Compression.fastestLevel(bandwidth: 10e6, remaining: 200_000_000, []) == nil)
   }
 
   @Test(

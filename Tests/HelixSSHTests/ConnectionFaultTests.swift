@@ -51,7 +51,7 @@ struct ConnectionFaultTests {
     var offset = start
     while true {
       var reader = WireReader(bytes[offset...])
-      let next = reader.string()
+      let next = reader.readByteString()
       let packet = try #require(next)
       offset += 4 + packet.count
       if try #require(packet.dropFirst().first) == newKeys { return offset }

@@ -125,7 +125,7 @@ struct HostilePeerTests {
       let result = try await outcome(link, "cat", limit: testCase.limit).get()
       if result.output.markerPayload == nil {
         throw SSHError.notStarted(
-          status: result.status, lines: result.errors.noiseLines + result.output.noiseLines)
+          status: result.status, lines: result.errors.preambleLines + result.output.preambleLines)
       }
       Issue.record("unexpected success: \(result.output.text)")
     } catch let error as SSHError {

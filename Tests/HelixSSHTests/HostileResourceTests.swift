@@ -50,7 +50,7 @@ struct HostileResourceTests {
       let relay = try FaultRelay(to: server.address, port: server.port)
       let link = peerLink(try server.settings(through: relay.port))
       _ = try await link.liveSession()
-      let before = Footprint.peakResidentBytes
+      let before = ResourceUsage.peakResidentBytes
       let result = try await link.run(RemoteRequest(command: "echo in", limit: .seconds(120)))
       #expect(result.output.text == "in\n")
       #expect(relay.traffic.toClient > 80_000_000)
@@ -65,9 +65,9 @@ struct HostileResourceTests {
       let hostile = try HostileServer()
       let server = try SSHServer(config: ["MaxStartups 1000", "LogLevel QUIET"])
       try await openFailingConnections(hostile, server, count: 100)
-      let before = try await settledFootprint(atMost: 0)
+      let before = try await settledResourceUsage(atMost: 0)
       try await openFailingConnections(hostile, server, count: 200)
-      let after = try await settledFootprint(atMost: before.descriptors)
+      let after = try await settledResourceUsage(atMost: before.descriptors)
       #expect(after.descriptors <= before.descriptors)
       #expect(after.threads <= before.threads + 4)
       // A libssh2 session takes 60 KB, so leaking all 200 sessions would add 12 MB.
@@ -92,14 +92,14 @@ func expectBoundedMemory(_ scenario: String) async throws {
 
 /// Expects peak memory use to have grown by less than `limit` bytes.
 func expectGrowth(since before: Int, below limit: Int) {
-  let growth = Footprint.peakResidentBytes - before
+  let growth = ResourceUsage.peakResidentBytes - before
   #expect(growth < limit, "\(growth / 1_000_000) MB")
 }
 
 /// Runs a warm-up command and returns the peak memory use as a baseline.
 func baselineMemory(_ link: HostLink) async throws -> Int {
   _ = try await link.run(RemoteRequest(command: "true", limit: .seconds(60)))
-  return Footprint.peakResidentBytes
+  return ResourceUsage.peakResidentBytes
 }
 
 /// Opens `count` connections that fail, cycling through the failure scenarios.
@@ -130,11 +130,11 @@ private func openFailingConnections(
 }
 
 /// Returns the process's resource usage after it has stabilized.
-private func settledFootprint(atMost descriptors: Int) async throws -> Footprint {
-  var last = Footprint.now
+private func settledResourceUsage(atMost descriptors: Int) async throws -> ResourceUsage {
+  var last = ResourceUsage.now
   for _ in 0..<100 {
     try await Task.sleep(for: .milliseconds(100))
-    let now = Footprint.now
+    let now = ResourceUsage.now
     if now.descriptors <= descriptors { return now }
     if descriptors == 0, now.descriptors == last.descriptors, now.threads == last.threads {
       return now

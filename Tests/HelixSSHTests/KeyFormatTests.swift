@@ -19,14 +19,14 @@ struct KeyFormatTests {
     try LocalProcess(command, log: folder.file("keygen-log")).wait()
   }
 
-  private func loadKeyText(_ path: String) throws -> KeyText {
+  private func parseKeyFile(_ path: String) throws -> ParsedKeyFile {
     let bytes = Array(try Data(contentsOf: URL(fileURLWithPath: path)))
     let buffer = try #require(
       SecretBuffer(capacity: bytes.count) { memory in
         memory.copyBytes(from: bytes)
         return bytes.count
       })
-    return try KeyText(buffer, path: path)
+    return try ParsedKeyFile(buffer, path: path)
   }
 
   private func publicKey(_ path: String) throws -> HostKey {
@@ -91,11 +91,13 @@ struct KeyFormatTests {
       let path = folder.file("key\(number)")
       let passphrase = "s3cret  ü\(number)"
       try keygen("-t", type, "-a", rounds, "-Z", cipher, "-N", passphrase, "-f", path)
-      let text = try loadKeyText(path)
+      let text = try parseKeyFile(path)
       #expect(text.isLocked)
       #expect(text.publicKey == (try publicKey(path)))
-      #expect(throws: KeyText.DecodingFailure.wrongPassphrase) { try text.key(passphrase: nil) }
-      #expect(throws: KeyText.DecodingFailure.wrongPassphrase) {
+      #expect(throws: ParsedKeyFile.DecodingFailure.wrongPassphrase) {
+        try text.key(passphrase: nil)
+      }
+      #expect(throws: ParsedKeyFile.DecodingFailure.wrongPassphrase) {
         try text.key(passphrase: SecretValue(passphrase + " "))
       }
       let key = try text.key(passphrase: SecretValue(passphrase))
@@ -109,8 +111,8 @@ struct KeyFormatTests {
     try keygen(
       "-t", "ed25519", "-a", "1", "-Z", "chacha20-poly1305@openssh.com", "-N", "secret", "-f", path)
     let problem = KeyFileProblem.cipher(path: path, name: "chacha20-poly1305@openssh.com")
-    #expect(throws: KeyText.DecodingFailure.problem(problem)) {
-      try loadKeyText(path).key(passphrase: SecretValue("secret"))
+    #expect(throws: ParsedKeyFile.DecodingFailure.problem(problem)) {
+      try parseKeyFile(path).key(passphrase: SecretValue("secret"))
     }
     #expect(problem.message.remedy?.contains("ssh-keygen -p -Z aes256-ctr -f \(path)") == true)
   }
@@ -130,20 +132,22 @@ struct KeyFormatTests {
     for (number, passphrase) in ["", "secret"].enumerated() {
       let path = folder.file("\(kind[0])-\(form)-\(number)")
       try keygen("-t", kind[0], "-b", kind[1], "-m", form, "-N", passphrase, "-f", path)
-      let text = try loadKeyText(path)
+      let text = try parseKeyFile(path)
       #expect(text.isLocked == !passphrase.isEmpty)
       #expect(text.publicKey == nil)
       let key = try text.key(passphrase: passphrase.isEmpty ? nil : SecretValue(passphrase))
       #expect(try key.publicKey == publicKey(path))
       guard !passphrase.isEmpty else { continue }
-      #expect(throws: KeyText.DecodingFailure.wrongPassphrase) { try text.key(passphrase: nil) }
-      #expect(throws: KeyText.DecodingFailure.wrongPassphrase) {
+      #expect(throws: ParsedKeyFile.DecodingFailure.wrongPassphrase) {
+        try text.key(passphrase: nil)
+      }
+      #expect(throws: ParsedKeyFile.DecodingFailure.wrongPassphrase) {
         try text.key(passphrase: SecretValue("other"))
       }
     }
   }
 
-  @Test("always identifies a wrong passphrase correctly")
+  @Test("detects a wrong passphrase even if decryption happens to produce valid padding")
   func wrongPassphrases() async throws {
     try await runBlocking {
       let (plain, path) = (folder.file("plain"), folder.file("cheap"))
@@ -153,10 +157,10 @@ struct KeyFormatTests {
       try runLocally(
         "/usr/bin/openssl", "pkcs8", "-topk8", "-iter", "1", "-in", plain, "-out", path,
         "-passout", "pass:secret")
-      let text = try loadKeyText(path)
+      let text = try parseKeyFile(path)
       // Try many passphrases, because one in 256 wrong passphrases produces valid padding.
       for number in 0..<2000 {
-        #expect(throws: KeyText.DecodingFailure.wrongPassphrase) {
+        #expect(throws: ParsedKeyFile.DecodingFailure.wrongPassphrase) {
           try text.key(passphrase: SecretValue("wrong\(number)"))
         }
       }
@@ -172,8 +176,8 @@ struct KeyFormatTests {
       try runLocally(
         "/usr/bin/openssl", "pkcs8", "-topk8", "-v1", "PBE-MD5-DES", "-provider", "legacy",
         "-provider", "default", "-in", plain, "-out", path, "-passout", "pass:secret")
-      #expect(throws: KeyText.DecodingFailure.problem(.cipher(path: path, name: nil))) {
-        try loadKeyText(path).key(passphrase: SecretValue("secret"))
+      #expect(throws: ParsedKeyFile.DecodingFailure.problem(.cipher(path: path, name: nil))) {
+        try parseKeyFile(path).key(passphrase: SecretValue("secret"))
       }
     }
   }
@@ -181,7 +185,7 @@ struct KeyFormatTests {
   private func ed25519() throws {
     let path = folder.file("pkcs8")
     try runLocally("/usr/bin/openssl", "genpkey", "-algorithm", "ed25519", "-out", path)
-    let key = try loadKeyText(path).key(passphrase: nil)
+    let key = try parseKeyFile(path).key(passphrase: nil)
     #expect(key.publicKey.algorithm == "ssh-ed25519")
     #expect(key.publicKey.blob.count == 51)
   }
@@ -190,8 +194,8 @@ struct KeyFormatTests {
   func weakRSAKey() throws {
     let path = folder.file("weak")
     try keygen("-t", "rsa", "-b", "1024", "-N", "", "-f", path)
-    #expect(throws: KeyText.DecodingFailure.problem(.weak(path: path, bits: 1024))) {
-      try loadKeyText(path).key(passphrase: nil)
+    #expect(throws: ParsedKeyFile.DecodingFailure.problem(.weak(path: path, bits: 1024))) {
+      try parseKeyFile(path).key(passphrase: nil)
     }
     #expect(try publicKey(path).rsaBits == 1024)
   }
@@ -203,7 +207,9 @@ struct KeyFormatTests {
     let whole = Array(try Data(contentsOf: URL(fileURLWithPath: path)))
     for count in stride(from: 0, to: whole.count - 40, by: 3) {
       try Data(whole.prefix(count)).write(to: URL(fileURLWithPath: folder.file("cut")))
-      #expect(throws: (any Error).self) { try loadKeyText(folder.file("cut")).key(passphrase: nil) }
+      #expect(throws: (any Error).self) {
+        try parseKeyFile(folder.file("cut")).key(passphrase: nil)
+      }
     }
   }
 
@@ -211,7 +217,7 @@ struct KeyFormatTests {
   func keyNotInDescription() throws {
     let path = folder.file("key")
     try keygen("-t", "ed25519", "-N", "", "-f", path)
-    let text = try loadKeyText(path)
+    let text = try parseKeyFile(path)
     let key = try text.key(passphrase: nil)
     var dumped = ""
     dump(key, to: &dumped)

@@ -44,7 +44,7 @@ struct KnownHostsTests {
   }
 
   @Test(
-    "with a portless known_hosts entry, a matching key is trusted and any other key is reported as unknown"
+    "when a known_hosts entry has no port, trusts its key and reports any other key as unknown"
   )
   func entryWithoutPort() throws {
     let answer = knownHosts.lookUp(for: "[alpha.example.com]:22022", portless: "alpha.example.com")

@@ -11,7 +11,7 @@ import Testing
 struct LiveCertificateTests {
   let folder: ScratchFolder
   let server: SSHServer
-  let bench: LoginBench
+  let harness: LoginHarness
 
   init() async throws {
     (folder, server) = try await runBlocking {
@@ -19,7 +19,7 @@ struct LiveCertificateTests {
       let authority = try makeKey(in: folder, "ca")
       return (folder, try SSHServer(config: ["TrustedUserCAKeys \(authority).pub"]))
     }
-    bench = LoginBench(server)
+    harness = LoginHarness(server)
     try server.folder.write("", to: "authorized_keys")
   }
 
@@ -42,27 +42,27 @@ struct LiveCertificateTests {
     arguments: ["256", "384", "521"])
   func ecdsa(bits: String) async throws {
     let key = try await makeCertifiedKey("user-ca", "ecdsa", bits: bits)
-    #expect(try await bench.logIn(key: key) == "in\n")
+    #expect(try await harness.logIn(key: key) == "in\n")
     let agent = try LocalAgent(in: server.folder)
     try agent.add(key)
-    #expect(try await bench.logIn(bench.settings { $0.agentSocket = agent.socket }) == "in\n")
+    #expect(try await harness.logIn(harness.settings { $0.agentSocket = agent.socket }) == "in\n")
     // Use a certificate at another path, with the private key only in the agent.
     let other = folder.file("elsewhere.pub")
     try FileManager.default.moveItem(atPath: key + "-cert.pub", toPath: other)
     try runLocally(
       "/usr/bin/env", "SSH_AUTH_SOCK=\(agent.socket)", "/usr/bin/ssh-add", "-q", "-D")
     try agent.add(key)
-    let named = try bench.settings {
+    let named = try harness.settings {
       $0.agentSocket = agent.socket
       $0.certificateFiles = [other]
     }
-    #expect(try await bench.logIn(named) == "in\n")
+    #expect(try await harness.logIn(named) == "in\n")
   }
 
   @Test("reports that a rejected certificate has expired")
   func expiredCertificate() async throws {
     let key = try await makeCertifiedKey("late", "ecdsa", validity: "20200101:20210101")
-    let error = try await bench.loginError(bench.settings { $0.identityFiles = [key] })
+    let error = try await harness.loginError(harness.settings { $0.identityFiles = [key] })
     guard case .loginRefused(let attempts) = error else {
       Issue.record("\(String(describing: error))")
       return
@@ -76,8 +76,8 @@ struct LiveCertificateTests {
     arguments: ["ed25519", "rsa"])
   func unsupportedCertificate(type: String) async throws {
     let key = try await makeCertifiedKey("beyond", type, bits: "2048")
-    var settings = try bench.settings { $0.identityFiles = [key] }
-    let (output, fallbackReason) = try await bench.logInWithFallback(settings)
+    var settings = try harness.settings { $0.identityFiles = [key] }
+    let (output, fallbackReason) = try await harness.logInWithFallback(settings)
     #expect(output == "in\n")
     guard !SigningKey.isSupported("ssh-\(type)-cert-v01@openssh.com") else {
       #expect(fallbackReason == nil)
@@ -86,18 +86,18 @@ struct LiveCertificateTests {
     let reason = try #require(fallbackReason)
     #expect(reason.contains("\(key)-cert.pub") && reason.contains("ssh-\(type)-cert-v01"))
     settings.transport = .libssh2
-    guard case .loginRefused(let attempts) = try await bench.loginError(settings) else {
+    guard case .loginRefused(let attempts) = try await harness.loginError(settings) else {
       Issue.record("libssh2 was not used")
       return
     }
     #expect(attempts.skipped.contains(reason))
     // No fallback is needed if the plain key is authorized.
-    try bench.authorize(key)
+    try harness.authorize(key)
     settings.transport = .auto
-    #expect(try await bench.logInWithFallback(settings) == ("in\n", nil))
+    #expect(try await harness.logInWithFallback(settings) == ("in\n", nil))
     // A configured certificate is tried before all keys.
     settings.certificateFiles = [key + "-cert.pub"]
-    #expect(try await bench.logInWithFallback(settings) == ("in\n", reason))
+    #expect(try await harness.logInWithFallback(settings) == ("in\n", reason))
   }
 
   @Test("falls back to OpenSSH for a hardware key")
@@ -108,36 +108,36 @@ struct LiveCertificateTests {
     }
     var container = Array("openssh-key-v1\0".utf8)
     for field in ["none", "none", ""] { container.appendString(field.utf8) }
-    container.appendNumber(1)
+    container.appendUInt32(1)
     container.appendString(blob)
     container.appendString([UInt8](repeating: 0, count: 64))
     let key = try server.folder.write(
       "-----BEGIN OPENSSH PRIVATE KEY-----\n\(Base64.encode(container))\n"
         + "-----END OPENSSH PRIVATE KEY-----\n", to: "id_sk")
-    let settings = try bench.settings { $0.identityFiles = [key] }
-    let reason = try #require(try await bench.logInWithFallback(settings).reason)
+    let settings = try harness.settings { $0.identityFiles = [key] }
+    let reason = try #require(try await harness.logInWithFallback(settings).reason)
     #expect(reason.contains(key) && reason.contains("sk-ssh-ed25519@openssh.com"))
   }
 
   @Test("a pinned key overrides known_hosts unless the key is revoked")
   func pinnedHostKey() async throws {
     let server = try await runBlocking { try SSHServer(hostKeys: ["ed25519", "ecdsa"]) }
-    let bench = LoginBench(server)
+    let harness = LoginHarness(server)
     let (shown, other) = (
       HostKey(line: server.publicKey()), HostKey(line: server.publicKey("ecdsa"))
     )
     func settings(_ pin: HostKey, _ known: String) throws -> SSHSettings {
-      try bench.settings(knownHosts: server.folder.write(known, to: "known")) {
+      try harness.settings(knownHosts: server.folder.write(known, to: "known")) {
         $0.identityFiles = [server.userKey]
         $0.pinnedKey = pin
       }
     }
     let name = "[127.0.0.1]:\(server.port)"
-    for pin in [shown, other] { #expect(try await bench.logIn(settings(pin, "")) == "in\n") }
+    for pin in [shown, other] { #expect(try await harness.logIn(settings(pin, "")) == "in\n") }
     let wrongKey = HostKey(
       line: try String(contentsOfFile: makeKey(in: folder, "x") + ".pub", encoding: .utf8))
     let pins = try settings(wrongKey, "\(name) \(server.publicKey())\n")
-    let error = try await bench.loginError(pins)
+    let error = try await harness.loginError(pins)
     #expect(error == .hostKey(.notPinned(shown, name: name, pinned: wrongKey)))
     let diagnostic = error?.diagnostic(pins)
     #expect(diagnostic?.reason?.contains(wrongKey.fingerprint) == true)
@@ -145,7 +145,7 @@ struct LiveCertificateTests {
     #expect(diagnostic?.remedy?.contains("inventory") == true)
     let revoked = try settings(shown, "# old\n@revoked * \(server.publicKey())\n")
     #expect(
-      try await LoginBench(server).loginError(revoked)
+      try await LoginHarness(server).loginError(revoked)
         == .hostKey(.revoked(shown, at: .init(file: server.folder.file("known"), line: 2))))
   }
 
@@ -154,25 +154,25 @@ struct LiveCertificateTests {
   )
   func unverifiableHostKey() async throws {
     let server = try await runBlocking { try SSHServer(hostKeys: ["rsa"]) }
-    let bench = LoginBench(server)
+    let harness = LoginHarness(server)
     let key = HostKey(line: server.publicKey("rsa"))
     let name = "[127.0.0.1]:\(server.port)"
     let authority = "@cert-authority * \(server.publicKey("rsa"))\n"
     for (known, pin) in [
       (authority, nil), ("\(name) \(server.publicKey("rsa"))\n", nil), ("", key),
     ] {
-      var settings = try bench.settings(knownHosts: server.folder.write(known, to: "known")) {
+      var settings = try harness.settings(knownHosts: server.folder.write(known, to: "known")) {
         $0.identityFiles = [server.userKey]
         $0.pinnedKey = pin
       }
       if known != authority, Algorithms.verifiesRSAHostKeys {
-        #expect(try await bench.logInWithFallback(settings) == ("in\n", nil))
+        #expect(try await harness.logInWithFallback(settings) == ("in\n", nil))
         continue
       }
-      let reason = try #require(try await bench.logInWithFallback(settings).reason)
+      let reason = try #require(try await harness.logInWithFallback(settings).reason)
       #expect(reason.contains(name))
       settings.transport = .libssh2
-      guard case .hostKey(let problem) = try await bench.loginError(settings) else {
+      guard case .hostKey(let problem) = try await harness.loginError(settings) else {
         Issue.record("libssh2 was not used")
         continue
       }

@@ -158,7 +158,7 @@ struct LiveCommandTests {
     arguments: TransportChoice.both)
   func timeout(through transport: TransportChoice) async throws {
     let shell = try await provider.shell(to: server.host(transport: transport))
-    let sleeper = MarkedSleep()
+    let sleeper = RemoteSleepCommand()
     let error = await #expect(throws: Diagnostic.self) {
       try await shell.run(
         Command("\(sleeper.command); echo late", become: .never, timeout: .milliseconds(300)))
@@ -174,7 +174,7 @@ struct LiveCommandTests {
     arguments: TransportChoice.both)
   func cancellation(through transport: TransportChoice) async throws {
     let shell = try await provider.shell(to: server.host(transport: transport))
-    let sleeper = MarkedSleep()
+    let sleeper = RemoteSleepCommand()
     let task = Task { try await shell.run(Command(sleeper.command, become: .never)) }
     try await Task.sleep(for: .milliseconds(300))
     task.cancel()
@@ -187,7 +187,7 @@ struct LiveCommandTests {
   @Test("kills a timed-out command even if the session is closed immediately")
   func timeoutThenClose() async throws {
     let shell = try await provider.shell(to: server.host())
-    let sleeper = MarkedSleep()
+    let sleeper = RemoteSleepCommand()
     await #expect(throws: Diagnostic.self) {
       try await shell.run(
         Command("\(sleeper.command); echo late", become: .never, timeout: .milliseconds(300)))

@@ -54,7 +54,7 @@ struct LiveJumpTests {
     await jumpHosts.close()
   }
 
-  @Test("transfers large data unchanged in both directions")
+  @Test("transfers large input and output through a jump host unchanged")
   func bigStreams() async throws {
     let (first, end) = (try SSHServer(), try SSHServer())
     let jumpHosts = LinkCache()

@@ -10,11 +10,11 @@ import Testing
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(5)))
 struct LiveLoginTests {
   let server: SSHServer
-  let bench: LoginBench
+  let harness: LoginHarness
 
   init() async throws {
     server = try await runBlocking { try SSHServer(config: ["MaxStartups 100"]) }
-    bench = LoginBench(server)
+    harness = LoginHarness(server)
   }
 
   private func generateKey(
@@ -41,10 +41,10 @@ struct LiveLoginTests {
   func keyFormats(type: String, bits: String) async throws {
     for form in ["RFC4716", "PEM", "PKCS8"] {
       let key = try await generateKey(form, type, bits: bits, form: form)
-      try bench.authorize(key)
-      #expect(try await bench.logIn(key: key) == "in\n")
+      try harness.authorize(key)
+      #expect(try await harness.logIn(key: key) == "in\n")
       try FileManager.default.removeItem(atPath: key + ".pub")
-      #expect(try await LoginBench(server).logIn(key: key) == "in\n")
+      #expect(try await LoginHarness(server).logIn(key: key) == "in\n")
     }
   }
 
@@ -59,7 +59,7 @@ struct LiveLoginTests {
     }
     try server.folder.write(
       "ssh-ed25519 \(Base64.encode(shown.blob))\n", to: "authorized_keys")
-    #expect(try await bench.logIn(key: path) == "in\n")
+    #expect(try await harness.logIn(key: path) == "in\n")
   }
 
   @Test(
@@ -70,22 +70,22 @@ struct LiveLoginTests {
       let server = try SSHServer(config: ["PubkeyAcceptedAlgorithms \(algorithm)"])
       return (server, try makeKey(in: server.folder, "rsa", type: "rsa"))
     }
-    let bench = LoginBench(server)
-    try bench.authorize(key)
-    #expect(try await bench.logIn(key: key) == "in\n")
+    let harness = LoginHarness(server)
+    try harness.authorize(key)
+    #expect(try await harness.logIn(key: key) == "in\n")
     let agent = try LocalAgent(in: server.folder)
     try agent.add(key)
-    #expect(try await bench.logIn(bench.settings { $0.agentSocket = agent.socket }) == "in\n")
+    #expect(try await harness.logIn(harness.settings { $0.agentSocket = agent.socket }) == "in\n")
   }
 
-  @Test("lists the rejected keys when RSA retries exceed MaxAuthTries")
+  @Test("lists the rejected keys when retrying RSA keys exhausts the server's MaxAuthTries")
   func rsaRetriesExceedMaxAuthTries() async throws {
     let keys = [
       try await generateKey("r1", "rsa"), try await generateKey("r2", "rsa"),
       try await generateKey("r3", "rsa"),
       try await generateKey("e1"),
     ]
-    let error = try await bench.loginError(bench.settings { $0.identityFiles = keys })
+    let error = try await harness.loginError(harness.settings { $0.identityFiles = keys })
     guard case .loginRefused(let attempts) = error else {
       Issue.record("\(String(describing: error))")
       return
@@ -101,12 +101,12 @@ struct LiveLoginTests {
   @Test("prompts for a key's passphrase once for all hosts")
   func sharedPrompt() async throws {
     let prompter = ScriptedPrompter(["wrong", "secret"], delay: .milliseconds(100))
-    let bench = LoginBench(server, prompter: prompter)
+    let harness = LoginHarness(server, prompter: prompter)
     let key = try await generateKey("locked", "ecdsa", passphrase: "secret", form: "PKCS8")
-    try bench.authorize(key)
-    let settings = try bench.settings { $0.identityFiles = [key] }
+    try harness.authorize(key)
+    let settings = try harness.settings { $0.identityFiles = [key] }
     try await withThrowingTaskGroup(of: String.self) { group in
-      for _ in 1...12 { group.addTask { try await bench.logIn(settings) } }
+      for _ in 1...12 { group.addTask { try await harness.logIn(settings) } }
       for try await output in group { #expect(output == "in\n") }
     }
     #expect(
@@ -118,9 +118,9 @@ struct LiveLoginTests {
   @Test("does not prompt for a passphrase if the server rejects the key")
   func noPromptForRejectedKey() async throws {
     let prompter = ScriptedPrompter(["secret"])
-    let bench = LoginBench(server, prompter: prompter)
+    let harness = LoginHarness(server, prompter: prompter)
     let key = try await generateKey("locked", passphrase: "secret")
-    let error = try await bench.loginError(bench.settings { $0.identityFiles = [key] })
+    let error = try await harness.loginError(harness.settings { $0.identityFiles = [key] })
     guard case .loginRefused(let attempts) = error else {
       Issue.record("\(String(describing: error))")
       return
@@ -133,17 +133,17 @@ struct LiveLoginTests {
   @Test("skips a key for the rest of the run after three wrong passphrases")
   func wrongPassphrases() async throws {
     let prompter = ScriptedPrompter(["1", "2", "3", "secret"])
-    let bench = LoginBench(server, prompter: prompter)
+    let harness = LoginHarness(server, prompter: prompter)
     let key = try await generateKey("locked", passphrase: "secret")
-    try bench.authorize(key)
-    let settings = try bench.settings { $0.identityFiles = [key] }
+    try harness.authorize(key)
+    let settings = try harness.settings { $0.identityFiles = [key] }
     for _ in 0..<2 {
       #expect(
-        try await bench.loginError(settings) == .keyFile(.wrongPassphrase(path: key, tries: 3)))
+        try await harness.loginError(settings) == .keyFile(.wrongPassphrase(path: key, tries: 3)))
     }
     #expect(prompter.questions.count == 3)
     // If prompting is impossible, the error suggests a fix.
-    let withoutPrompt = try await LoginBench(server).loginError(settings)
+    let withoutPrompt = try await LoginHarness(server).loginError(settings)
     #expect(withoutPrompt == .keyFile(.encrypted(path: key, .unavailable)))
     #expect(
       withoutPrompt?.diagnostic(settings).remedy
@@ -153,32 +153,32 @@ struct LiveLoginTests {
   @Test("prompts for an encrypted default key only after all other keys fail")
   func encryptedDefaultKey() async throws {
     let prompter = ScriptedPrompter(["secret"])
-    let bench = LoginBench(server, prompter: prompter)
+    let harness = LoginHarness(server, prompter: prompter)
     let (locked, plain) = (
       try await generateKey("first", passphrase: "secret"), try await generateKey("second")
     )
     try server.folder.write(
       server.folder.text(of: "first.pub") + server.folder.text(of: "second.pub"),
       to: "authorized_keys")
-    let settings = try bench.settings { $0.defaultIdentityFiles = [locked, plain] }
-    #expect(try await bench.logIn(settings) == "in\n")
+    let settings = try harness.settings { $0.defaultIdentityFiles = [locked, plain] }
+    #expect(try await harness.logIn(settings) == "in\n")
     #expect(prompter.questions.isEmpty)
-    try bench.authorize(locked)
-    #expect(try await bench.logIn(settings) == "in\n")
+    try harness.authorize(locked)
+    #expect(try await harness.logIn(settings) == "in\n")
     #expect(prompter.questions.count == 1)
   }
 
   @Test("time spent at a prompt does not count toward the login timeout")
   func slowPrompt() async throws {
     let prompter = ScriptedPrompter(["secret"], delay: .seconds(8))
-    let bench = LoginBench(server, prompter: prompter)
+    let harness = LoginHarness(server, prompter: prompter)
     let key = try await generateKey("locked", passphrase: "secret")
-    try bench.authorize(key)
-    let settings = try bench.settings {
+    try harness.authorize(key)
+    let settings = try harness.settings {
       $0.identityFiles = [key]
       $0.loginTimeout = .seconds(6)
     }
-    #expect(try await bench.logIn(settings) == "in\n")
+    #expect(try await harness.logIn(settings) == "in\n")
   }
 
   /// Logs in with prompts that outlast `LoginGraceTime`; returns the error and the number of connections.
@@ -190,12 +190,12 @@ struct LiveLoginTests {
       let keys = try names.map { try makeKey(in: server.folder, $0, passphrase: "secret") }
       try server.folder.write(
         names.map { server.folder.text(of: "\($0).pub") }.joined(), to: "authorized_keys")
-      return (server, try Relay(to: server) { _ in .init() }, keys)
+      return (server, try ThrottlingRelay(to: server) { _ in .init() }, keys)
     }
     defer { relay.stop() }
-    let bench = LoginBench(server, prompter: prompter)
-    let error = try await bench.loginError(
-      bench.settings {
+    let harness = LoginHarness(server, prompter: prompter)
+    let error = try await harness.loginError(
+      harness.settings {
         $0.identityFiles = keys
         $0.hostKeyAlias = "[\($0.address)]:\($0.port)"
         $0.port = relay.port
@@ -219,7 +219,7 @@ struct LiveLoginTests {
     let (error, logins) = try await logInPastGraceTime(
       ["first", "second"], config: ["AuthenticationMethods publickey,publickey"], prompter)
     #expect(error == .loginGraceTimeExpired(serverMessage: nil))
-    let diagnostic = try error?.diagnostic(bench.settings())
+    let diagnostic = try error?.diagnostic(harness.settings())
     #expect(diagnostic?.remedy == "add the key to ssh-agent first: ssh-add")
     #expect(prompter.questions.count == 2)
     #expect(logins == 2)
@@ -228,18 +228,18 @@ struct LiveLoginTests {
   @Test("a cancelled login closes its prompt")
   func cancelledLogin() async throws {
     let prompter = ScriptedPrompter(["secret"], delay: .seconds(100))
-    let bench = LoginBench(server, prompter: prompter)
+    let harness = LoginHarness(server, prompter: prompter)
     let key = try await generateKey("locked", passphrase: "secret")
-    try bench.authorize(key)
-    let settings = try bench.settings { $0.identityFiles = [key] }
+    try harness.authorize(key)
+    let settings = try harness.settings { $0.identityFiles = [key] }
     let link = HostLink(
-      settings, keyStore: bench.keyStore, limiter: ConnectionLimiter(), report: { _ in })
+      settings, keyStore: harness.keyStore, limiter: ConnectionLimiter(), report: { _ in })
     let asking = Task { try await link.liveSession() }
     while prompter.questions.isEmpty { try await Task.sleep(for: .milliseconds(20)) }
     await link.close()
     await #expect(throws: SSHError.closed) { try await asking.value }
     // The cancelled prompt's result is not cached, so the next login prompts again.
-    let later = Task { try await bench.logIn(settings) }
+    let later = Task { try await harness.logIn(settings) }
     while prompter.questions.count < 2 { try await Task.sleep(for: .milliseconds(20)) }
     later.cancel()
   }
@@ -248,8 +248,8 @@ struct LiveLoginTests {
   func realPrompts() async throws {
     let terminal = try PseudoTerminal()
     let key = try await generateKey("locked", passphrase: "pass word")
-    try bench.authorize(key)
-    let typed = LoginBench(
+    try harness.authorize(key)
+    let typed = LoginHarness(
       server, prompter: TerminalPrompter(terminal: terminal.path, askpass: AskPass { _ in nil }))
     let login = Task { try await typed.logIn(key: key) }
     #expect(await terminal.read(until: "': ") == "Enter passphrase for key '\(key)': ")
@@ -257,7 +257,7 @@ struct LiveLoginTests {
     #expect(try await login.value == "in\n")
     let program = try server.folder.program("#!/bin/sh\necho 'pass word'\n", "ask")
     let variables = ["SSH_ASKPASS": program, "SSH_ASKPASS_REQUIRE": "force"]
-    let asked = LoginBench(
+    let asked = LoginHarness(
       server, prompter: TerminalPrompter(terminal: "/nowhere", askpass: AskPass { variables[$0] }))
     #expect(try await asked.logIn(key: key) == "in\n")
   }

@@ -19,18 +19,18 @@ struct LivePasswordTests {
 
   init() async throws { user = try await runBlocking { try TemporaryUser() } }
 
-  private func makeBench(_ config: [String]) async throws -> LoginBench {
+  private func makeHarness(_ config: [String]) async throws -> LoginHarness {
     let server = try await runBlocking { try SSHServer(config: config) }
     // Make authorized_keys readable, because sshd reads the file as the login user.
     chmod(server.folder.path, 0o711)
     chmod(server.folder.file("authorized_keys"), 0o644)
-    return LoginBench(server)
+    return LoginHarness(server)
   }
 
   private func settings(
-    _ bench: LoginBench, password: String?, _ change: (inout SSHSettings) -> Void = { _ in }
+    _ harness: LoginHarness, password: String?, _ change: (inout SSHSettings) -> Void = { _ in }
   ) throws -> SSHSettings {
-    try bench.settings {
+    try harness.settings {
       $0.user = user.name
       $0.password = password.map { SecretValue($0) }
       change(&$0)
@@ -41,27 +41,27 @@ struct LivePasswordTests {
     "logs in with password or keyboard-interactive authentication",
     arguments: [Self.passwordConfig, Self.pamConfig, Self.pamConfig + Self.passwordConfig])
   func correctPassword(config: [String]) async throws {
-    let bench = try await makeBench(config)
-    #expect(try await bench.logIn(settings(bench, password: user.password)) == "in\n")
+    let harness = try await makeHarness(config)
+    #expect(try await harness.logIn(settings(harness, password: user.password)) == "in\n")
   }
 
   @Test("reports a wrong password without revealing it")
   func wrongPassword() async throws {
     for config in [Self.passwordConfig, Self.pamConfig] {
-      let bench = try await makeBench(config)
-      let settings = try settings(bench, password: "not-the-Secret") {
-        $0.identityFiles = [bench.server.userKey]
+      let harness = try await makeHarness(config)
+      let settings = try settings(harness, password: "not-the-Secret") {
+        $0.identityFiles = [harness.server.userKey]
         $0.user = user.name
       }
-      try bench.server.folder.write("", to: "authorized_keys")
-      guard let error = try await bench.loginError(settings),
+      try harness.server.folder.write("", to: "authorized_keys")
+      guard let error = try await harness.loginError(settings),
         case .loginRefused(let attempts) = error
       else {
         Issue.record("the login was not refused")
         continue
       }
       #expect(attempts.refused.last == "the password")
-      #expect(attempts.refused.first?.contains(bench.server.userKey) == true)
+      #expect(attempts.refused.first?.contains(harness.server.userKey) == true)
       let diagnostic = error.diagnostic(settings)
       #expect(diagnostic.remedy == "correct the password or ansible_user")
       #expect(!"\(diagnostic) \(error) \(settings)".contains("not-the-Secret"))
@@ -70,9 +70,9 @@ struct LivePasswordTests {
 
   @Test("suggests --ask-pass when a password is needed but not set")
   func missingPassword() async throws {
-    let bench = try await makeBench(Self.passwordConfig)
-    let settings = try settings(bench, password: nil)
-    guard let error = try await bench.loginError(settings), case .noKeys(let attempts) = error
+    let harness = try await makeHarness(Self.passwordConfig)
+    let settings = try settings(harness, password: nil)
+    guard let error = try await harness.loginError(settings), case .noKeys(let attempts) = error
     else {
       Issue.record("the login was not refused")
       return
@@ -88,15 +88,15 @@ struct LivePasswordTests {
       "keyboard-interactive,publickey",
     ])
   func twoRequiredMethods(methods: String) async throws {
-    let bench = try await makeBench(
+    let harness = try await makeHarness(
       Self.pamConfig + Self.passwordConfig + ["AuthenticationMethods \(methods)"])
-    var settings = try settings(bench, password: user.password) {
-      $0.identityFiles = [bench.server.userKey]
+    var settings = try settings(harness, password: user.password) {
+      $0.identityFiles = [harness.server.userKey]
     }
-    #expect(try await bench.logIn(settings) == "in\n")
+    #expect(try await harness.logIn(settings) == "in\n")
     // With only one credential, the error lists the accepted credential and the missing method.
     settings.password = nil
-    guard case .loginRefused(let attempts) = try await bench.loginError(settings) else {
+    guard case .loginRefused(let attempts) = try await harness.loginError(settings) else {
       if methods.hasSuffix("publickey") { return }
       Issue.record("the login was not refused")
       return
@@ -106,7 +106,7 @@ struct LivePasswordTests {
       #expect(attempts.allowedMethods == [String(methods.split(separator: ",")[1])])
     }
     settings.password = SecretValue("wrong")
-    guard case .loginRefused(let wrong) = try await bench.loginError(settings) else {
+    guard case .loginRefused(let wrong) = try await harness.loginError(settings) else {
       Issue.record("the login was not refused")
       return
     }
@@ -115,31 +115,31 @@ struct LivePasswordTests {
 
   @Test("logs in to a server that requires two keys")
   func twoKeys() async throws {
-    let bench = try await makeBench(["AuthenticationMethods publickey,publickey"])
-    let folder = bench.server.folder
+    let harness = try await makeHarness(["AuthenticationMethods publickey,publickey"])
+    let folder = harness.server.folder
     let second = try makeKey(in: folder, "second", type: "ecdsa")
     try folder.write(
       folder.text(of: "user.pub") + folder.text(of: "second.pub"), to: "authorized_keys",
       mode: 0o644)
-    let settings = try settings(bench, password: nil) {
-      $0.identityFiles = [bench.server.userKey, second]
+    let settings = try settings(harness, password: nil) {
+      $0.identityFiles = [harness.server.userKey, second]
     }
-    #expect(try await bench.logIn(settings) == "in\n")
+    #expect(try await harness.logIn(settings) == "in\n")
   }
 
   @Test("tries only the configured authentication methods, in order")
   func methodOrder() async throws {
-    let bench = try await makeBench(Self.passwordConfig)
-    let settings = try settings(bench, password: user.password) {
-      $0.identityFiles = [bench.server.userKey]
+    let harness = try await makeHarness(Self.passwordConfig)
+    let settings = try settings(harness, password: user.password) {
+      $0.identityFiles = [harness.server.userKey]
       $0.methods = [.password, .publicKey]
     }
-    #expect(try await bench.logIn(settings) == "in\n")
+    #expect(try await harness.logIn(settings) == "in\n")
     #expect(
-      await eventually { bench.server.log.contains("Accepted password for \(user.name)") })
+      await eventually { harness.server.log.contains("Accepted password for \(user.name)") })
     var keys = settings
     keys.methods = [.keyboardInteractive]
-    guard case .noKeys? = try await bench.loginError(keys) else {
+    guard case .noKeys? = try await harness.loginError(keys) else {
       Issue.record("a method that is not configured was tried")
       return
     }
@@ -148,9 +148,9 @@ struct LivePasswordTests {
   @Test("reports an expired password")
   func expiredPassword() async throws {
     try runLocally("/usr/bin/chage", "-d", "0", user.name)
-    let bench = try await makeBench(Self.pamConfig)
-    let settings = try settings(bench, password: user.password)
-    #expect(try await bench.loginError(settings) == .passwordExpired)
+    let harness = try await makeHarness(Self.pamConfig)
+    let settings = try settings(harness, password: user.password)
+    #expect(try await harness.loginError(settings) == .passwordExpired)
   }
 
   @Test("sends the password only for the first password prompt")
@@ -158,12 +158,12 @@ struct LivePasswordTests {
     let keyboardInteractive = KeyboardInteractive(password: SecretValue("x"))
     #expect(keyboardInteractive.answer("Verification code: ", isEchoed: false) == nil)
     #expect(keyboardInteractive.answer("Password: ", isEchoed: true) == nil)
-    #expect(keyboardInteractive.refusal == "unsupported prompt \"Verification code: \"")
+    #expect(keyboardInteractive.refusalReason == "unsupported prompt \"Verification code: \"")
     #expect(keyboardInteractive.answer("(a@b) Password: ", isEchoed: false) == SecretValue("x"))
     #expect(keyboardInteractive.answer("Password: ", isEchoed: false) == nil)
-    #expect(!keyboardInteractive.isExpired)
+    #expect(!keyboardInteractive.isPasswordExpired)
     #expect(keyboardInteractive.answer("New password: ", isEchoed: false) == nil)
-    #expect(keyboardInteractive.isExpired)
+    #expect(keyboardInteractive.isPasswordExpired)
   }
 }
 

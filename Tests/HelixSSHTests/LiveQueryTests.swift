@@ -53,7 +53,7 @@ struct LiveQueryTests {
     await provider.closeAll()
   }
 
-  @Test("handles large input, unread input and large output")
+  @Test("a query completes with large input, partly read input or output over the limit")
   func streams() async throws {
     let server = try SSHServer()
     let provider = SSHShellProvider(local: server.local)
@@ -73,7 +73,7 @@ struct LiveQueryTests {
     let server = try SSHServer()
     let provider = SSHShellProvider(local: server.local)
     let shell = try await provider.shell(to: server.host())
-    let sleeper = MarkedSleep()
+    let sleeper = RemoteSleepCommand()
     var slow = query(sleeper.command)
     slow.timeout = .milliseconds(300)
     await #expect(throws: Diagnostic.self) { try await shell.run(slow) }

@@ -54,7 +54,7 @@ struct OpenSSHFallbackTests {
   }
 
   @Test(
-    "falls back and reports the reason when libssh2 lacks the server's algorithms",
+    "when libssh2 lacks the server's algorithms, falls back to OpenSSH and reports why",
     arguments: [
       ("Ciphers chacha20-poly1305@openssh.com", "cipher"),
       (
@@ -86,7 +86,7 @@ struct OpenSSHFallbackTests {
     #expect(error.remedy?.hasSuffix("or allow an offered algorithm in ssh_config") == true)
   }
 
-  @Test("falls back for Kerberos only if GSSAPIAuthentication is enabled")
+  @Test("falls back to OpenSSH for Kerberos only if GSSAPIAuthentication is enabled")
   func kerberosFallback() async throws {
     let server = try SSHServer(config: ["GSSAPIAuthentication yes"])
     try server.folder.write("", to: "authorized_keys")
@@ -356,7 +356,7 @@ struct OpenSSHFallbackTests {
     await session.close()
   }
 
-  @Test("rejects password login with OpenSSH")
+  @Test("the OpenSSH transport rejects password authentication")
   func password() async throws {
     let server = try SSHServer()
     var settings = try SSHSettings(

@@ -19,7 +19,7 @@ struct OutputCollectorTests {
       let collector = collect([String(start), String(text.dropFirst(first))])
       #expect(collector.markerPayload == "42")
       #expect(collector.text == "out\nput")
-      #expect(collector.noiseLines == ["noise", "more "])
+      #expect(collector.preambleLines == ["noise", "more "])
     }
     #expect(collect(text.map(String.init)).text == "out\nput")
   }
@@ -36,13 +36,13 @@ struct OutputCollectorTests {
     let flood = collect(Array(repeating: String(repeating: "x", count: 1000) + "\n", count: 200))
     #expect(flood.markerPayload == nil)
     #expect(flood.text.isEmpty)
-    #expect(flood.noiseLines.count == 5)
-    #expect(collect(["\u{1B}[31mred"]).noiseLines == ["\u{FFFD}[31mred"])
+    #expect(flood.preambleLines.count == 5)
+    #expect(collect(["\u{1B}[31mred"]).preambleLines == ["\u{FFFD}[31mred"])
   }
 
-  @Test("omits a long line of login shell output instead of truncating it")
+  @Test("reports only the length of an oversized line of login shell output")
   func longLoginLine() {
     let line = String(repeating: "x", count: 390) + "s3cr3t-s3cr3t-s3cr3t"
-    #expect(collect(["\(line)\nshort\n"]).noiseLines == ["(a line of 410 bytes)", "short"])
+    #expect(collect(["\(line)\nshort\n"]).preambleLines == ["(a line of 410 bytes)", "short"])
   }
 }

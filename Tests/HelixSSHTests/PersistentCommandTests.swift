@@ -27,7 +27,7 @@ struct PersistentCommandTests {
     let (ending, staying) = (runs.start(server), runs.start(server))
     let host = try server.host()
     let (first, second) = (try await ending.shell(to: host), try await staying.shell(to: host))
-    let (killed, spared) = (MarkedSleep(), MarkedSleep())
+    let (killed, spared) = (RemoteSleepCommand(), RemoteSleepCommand())
     // The script ignores SIGTERM.
     let script = "trap '' TERM; \(killed.command); true"
     let command = Command(

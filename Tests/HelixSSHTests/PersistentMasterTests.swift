@@ -45,22 +45,23 @@ struct PersistentMasterTests {
     try await runs.connections().closeAll()
   }
 
-  @Test("recreates a connection's metadata file if it is deleted while a login waits to lock it")
+  @Test(
+    "recreates a connection's record file if the file is deleted while a login waits for its lock")
   func recordRemovedDuringLogin() async throws {
     let host = try server.host()
     try await runs.complete(runs.start(server), on: host)
     let name = try #require(runs.fileNames.first { $0.hasSuffix(PersistentMaster.recordSuffix) })
-    let record = "\(runs.directory)/\(name)"
-    await PersistentMaster(record: record).stop()
+    let recordPath = "\(runs.directory)/\(name)"
+    await PersistentMaster(recordPath: recordPath).stop()
     try #require(await eventually { runs.sockets.isEmpty })
 
     // Simulate `connections --close`, which deletes the record file while holding its lock.
-    let lock = open(record, O_RDWR | O_CLOEXEC)
+    let lock = open(recordPath, O_RDWR | O_CLOEXEC)
     defer { close(lock) }
     try #require(flock(lock, LOCK_EX | LOCK_NB) == 0)
     async let logins = runs.complete(runs.start(server), on: host)
-    try #require(await eventually { try descriptorCount(of: record) == 2 })
-    try #require(unlink(record) == 0 && flock(lock, LOCK_UN) == 0)
+    try #require(await eventually { try descriptorCount(of: recordPath) == 2 })
+    try #require(unlink(recordPath) == 0 && flock(lock, LOCK_UN) == 0)
 
     #expect(try await logins == 1)
     #expect(try await runs.connections().list().map(\.host) == ["h1"])
@@ -199,7 +200,7 @@ struct PersistentMasterTests {
     arguments: [["sesame"], ["mistyped", "sesame"]])
   func passphrase(answers: [String]) async throws {
     let key = try makeKey(in: server.folder, "locked", passphrase: "sesame")
-    try LoginBench(server).authorize(key)
+    try LoginHarness(server).authorize(key)
     let (first, second) = (try server.host("h1", key: key), try server.host("h2", key: key))
     let prompter = ScriptedPrompter(answers)
     #expect(try await runs.complete(runs.start(server, prompter: prompter), on: first, second) == 2)

@@ -41,7 +41,8 @@ struct PersistentShellScriptTests {
     #expect(errors.hasPrefix("two\n\nm0\n\nm1\n"))
   }
 
-  @Test("reports a login shell startup file that consumes stdin", arguments: [true, false])
+  @Test(
+    "reports an error when the login shell's startup file consumes stdin", arguments: [true, false])
   func consumedInput(isConsumed: Bool) throws {
     let query = ShellQuery("sh -s", input: Array("echo answer".utf8))
     let arguments = PersistentShellScript.arguments(for: query, mark: "m")

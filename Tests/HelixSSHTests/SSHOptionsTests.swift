@@ -62,7 +62,7 @@ struct SSHOptionsTests {
     #expect(settings.knownHostsName == ("[10.0.0.7]:2222", "10.0.0.7"))
   }
 
-  @Test("inventory variables override options, and the first value of an option wins")
+  @Test("inventory variables override SSH options, and a repeated option keeps its first value")
   func precedence() throws {
     let settings = try settings("-oUser=a;-lb;-oPort=1;-oHostKeyAlias=node") {
       $0.user = "deploy"

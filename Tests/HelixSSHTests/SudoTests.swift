@@ -117,7 +117,9 @@ struct SudoTests {
     }
   }
 
-  @Test("does not report a wrong port when sshd rejects a connection because of PerSourcePenalties")
+  @Test(
+    "when sshd rejects a connection because of PerSourcePenalties, does not suggest changing the port"
+  )
   func perSourcePenalty() throws {
     let server = try SSHServer()
     let settings = try SSHSettings(server.host(), local: server.local, policy: .strict)

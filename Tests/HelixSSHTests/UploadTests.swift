@@ -67,7 +67,7 @@ struct UploadTests {
   func resumesAfterLastBlock(cut: Int) async throws {
     let fixture = try UploadFixture(random: 4 * block + 77)
     let server = try SSHServer()
-    let relay = try Relay(to: server) { $0 == 0 ? .init(cutAfter: cut) : .init() }
+    let relay = try ThrottlingRelay(to: server) { $0 == 0 ? .init(cutAfter: cut) : .init() }
     defer { relay.stop() }
     try await send(fixture.transfer(), to: relay.host(server), server)
     #expect(fixture.destinationContents == fixture.bytes)
@@ -80,7 +80,7 @@ struct UploadTests {
   func repeatedInterruptions() async throws {
     let fixture = try UploadFixture(random: 3 * block)
     let server = try SSHServer()
-    let relay = try Relay(to: server) {
+    let relay = try ThrottlingRelay(to: server) {
       $0 < 3 ? .init(cutAfter: block + mebibyte) : .init()
     }
     defer { relay.stop() }
@@ -94,7 +94,7 @@ struct UploadTests {
     let fixture = try UploadFixture(random: 3 * block + 5)
     try fixture.writeDestination(fixture.bytes.prefix(2 * block + 1000))
     let server = try SSHServer()
-    let relay = try Relay(to: server) { _ in .init() }
+    let relay = try ThrottlingRelay(to: server) { _ in .init() }
     defer { relay.stop() }
     try await send(fixture.transfer(), to: relay.host(server), server)
     #expect(fixture.destinationContents == fixture.bytes)
@@ -132,7 +132,7 @@ struct UploadTests {
   func progress() async throws {
     let fixture = try UploadFixture(random: 5 * block)
     let server = try SSHServer()
-    let relay = try Relay(to: server) {
+    let relay = try ThrottlingRelay(to: server) {
       $0 == 0 ? .init(cutAfter: 3 * block, rate: 30e6) : .init()
     }
     defer { relay.stop() }
@@ -231,7 +231,7 @@ struct UploadTests {
   func resumesAfterTimeout() async throws {
     let fixture = try UploadFixture(random: 3 * block)
     let server = try SSHServer()
-    let relay = try Relay(to: server) { $0 == 0 ? .init(rate: 6e6) : .init() }
+    let relay = try ThrottlingRelay(to: server) { $0 == 0 ? .init(rate: 6e6) : .init() }
     defer { relay.stop() }
     let error = await #expect(throws: Diagnostic.self) {
       try await send(fixture.transfer(timeout: .seconds(1)), to: relay.host(server), server)
@@ -266,7 +266,7 @@ extension UploadTests {
   func compressesOnSlowLink() async throws {
     let fixture = try UploadFixture(lines: 400_000)
     let server = try SSHServer()
-    let relay = try Relay(to: server) { _ in .init(rate: 8e6) }
+    let relay = try ThrottlingRelay(to: server) { _ in .init(rate: 8e6) }
     defer { relay.stop() }
     try await send(fixture.transfer(), to: relay.host(server), server)
     #expect(fixture.destinationContents == fixture.bytes)
@@ -278,7 +278,7 @@ extension UploadTests {
   func incompressibleFile() async throws {
     let fixture = try UploadFixture(random: 3 * block)
     let server = try SSHServer()
-    let relay = try Relay(to: server) { _ in .init(rate: 12e6) }
+    let relay = try ThrottlingRelay(to: server) { _ in .init(rate: 12e6) }
     defer { relay.stop() }
     try await send(fixture.transfer(), to: relay.host(server), server)
     #expect(fixture.destinationContents == fixture.bytes)
@@ -288,7 +288,7 @@ extension UploadTests {
   func resumesCompressed() async throws {
     let fixture = try UploadFixture(lines: 400_000)
     let server = try SSHServer()
-    let relay = try Relay(to: server) { number in
+    let relay = try ThrottlingRelay(to: server) { number in
       number == 0 ? .init(cutAfter: block + 400_000, rate: 8e6) : .init()
     }
     defer { relay.stop() }
@@ -302,7 +302,7 @@ extension UploadTests {
     let fixture = try UploadFixture(lines: 200_000)
     let folder = try ScratchFolder()
     let server = try server(with: requiredPrograms, in: folder)
-    let relay = try Relay(to: server) { _ in .init(rate: 12e6) }
+    let relay = try ThrottlingRelay(to: server) { _ in .init(rate: 12e6) }
     defer { relay.stop() }
     try await send(fixture.transfer(), to: relay.host(server), server)
     #expect(fixture.destinationContents == fixture.bytes)
@@ -351,7 +351,7 @@ extension UploadTests {
   @Test("resumes an interrupted upload through a jump host")
   func throughJumpHost() async throws {
     let (bastion, end) = (try SSHServer(), try SSHServer())
-    let relay = try Relay(to: bastion) {
+    let relay = try ThrottlingRelay(to: bastion) {
       $0 == 0 ? .init(cutAfter: 2 * block + 2 * mebibyte) : .init()
     }
     defer { relay.stop() }
@@ -376,7 +376,7 @@ extension UploadTests {
   @Test("a slow host does not delay uploads to other hosts")
   func slowHostIsolation() async throws {
     let server = try SSHServer()
-    let relay = try Relay(to: server) { _ in .init(rate: 2e6) }
+    let relay = try ThrottlingRelay(to: server) { _ in .init(rate: 2e6) }
     defer { relay.stop() }
     let fixture = try UploadFixture(random: 4 * block)
     let files = SharedFiles()

@@ -47,7 +47,7 @@ struct CombinedSecretStoreTests {
   }
 
   @Test(
-    "resolves a secret name to a top-level key or key path in an encrypted file, or to a plaintext file"
+    "looks up a secret by its key or key path in an encrypted file, or by the name of a plaintext file"
   )
   func resolvesNames() throws {
     let file = try writeEncryptedFile(

@@ -62,7 +62,7 @@ struct IdentityVerificationTests {
   }
 
   @Test(
-    "verification fails if a file is not encrypted for the cluster key that its creation rule lists"
+    "when a creation rule lists the cluster's key, verification fails for a file not encrypted for that key"
   )
   func missingRecipient() throws {
     try encrypt("a.yaml", for: unrelatedKey)

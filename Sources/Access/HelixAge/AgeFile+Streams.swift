@@ -75,7 +75,7 @@ extension AgeFile {
     with identities: [any AgeIdentity],
     form: Form?
   ) throws {
-    let content = try content(of: reader, form)
+    let content = try binaryReader(of: reader, form)
     let header = try AgeHeader(content)
     let key = try unwrapFileKey(of: header, with: identities)
     guard key.isValidMAC(header.mac, over: header.authenticatedBytes) else {
@@ -98,7 +98,7 @@ extension AgeFile {
   }
 
   /// Returns a reader for the binary form of the file, decoding ASCII armor if present.
-  static func content(of reader: BufferedReader, _ form: Form?) throws -> BufferedReader {
+  static func binaryReader(of reader: BufferedReader, _ form: Form?) throws -> BufferedReader {
     let isArmored = try form.map { $0 == .armored } ?? Armor.isPresent(in: reader)
     return isArmored ? BufferedReader(capacity: 1 << 12, ArmorReader(reader).read) : reader
   }

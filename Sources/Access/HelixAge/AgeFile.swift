@@ -73,7 +73,7 @@ package enum AgeFile {
     var stanzas: [AgeStanza] = []
     try withTypedError {
       try file.withUnsafeBytes { bytes in
-        stanzas = try AgeHeader(content(of: BufferedReader(over: bytes), nil)).stanzas
+        stanzas = try AgeHeader(binaryReader(of: BufferedReader(over: bytes), nil)).stanzas
       }
     }
     return stanzas

@@ -61,7 +61,7 @@ extension AgeFileKey {
         nonce: Self.zeroNonce(), ciphertext: body.prefix(Self.size), tag: body.suffix(Self.tagSize)),
       var plain = try? ChaChaPoly.open(box, using: key)
     else { return nil }
-    secret = AgeSecret.taking(&plain)
+    secret = AgeSecret.copyingAndWiping(&plain)
   }
 
   private static func zeroNonce() throws -> ChaChaPoly.Nonce {
@@ -71,7 +71,7 @@ extension AgeFileKey {
 
 extension AgeSecret {
   /// Copies `bytes` into a new secret and wipes the original.
-  static func taking(_ bytes: inout Data) -> AgeSecret {
+  static func copyingAndWiping(_ bytes: inout Data) -> AgeSecret {
     let secret = bytes.withUnsafeBytes { AgeSecret($0) }
     bytes.withUnsafeMutableBytes { wipe($0) }
     return secret

@@ -44,7 +44,7 @@ package final class AgeSecret: @unchecked Sendable {
   }
 
   /// Copies `bytes` into a new secret and wipes the original.
-  static func taking(_ bytes: inout [UInt8]) -> AgeSecret {
+  static func copyingAndWiping(_ bytes: inout [UInt8]) -> AgeSecret {
     let secret = AgeSecret(bytes)
     bytes.withUnsafeMutableBytes { wipe($0) }
     return secret

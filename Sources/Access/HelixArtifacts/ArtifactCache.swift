@@ -31,7 +31,7 @@ struct ArtifactCache: Sendable {
       try FileManager.default.createDirectory(
         atPath: parent, withIntermediateDirectories: true)
     } catch {
-      throw Problem.cannotWrite(parent, code: posixCode(of: error))
+      throw ArtifactDiagnostics.cannotWrite(parent, code: posixCode(of: error))
     }
   }
 
@@ -51,7 +51,9 @@ struct ArtifactCache: Sendable {
     let result = await blocking {
       Result { () throws(SystemError) in try LocalFile.publish(draft, as: path, mode: 0o644) }
     }
-    if case .failure(let error) = result { throw Problem.cannotWrite(path, code: error.code) }
+    if case .failure(let error) = result {
+      throw ArtifactDiagnostics.cannotWrite(path, code: error.code)
+    }
   }
 }
 

@@ -39,10 +39,10 @@ struct Download: Sendable {
         try await cache.publish(part, as: file)
         return file
       }
-      guard let fetched else { throw Problem.lockTimedOut(lock, for: Self.lockTimeout) }
+      guard let fetched else { throw ArtifactDiagnostics.lockTimedOut(lock, for: Self.lockTimeout) }
       return fetched
     } catch let error as SystemError {
-      throw Problem.cannotWrite(lock, code: error.code)
+      throw ArtifactDiagnostics.cannotWrite(lock, code: error.code)
     }
   }
 
@@ -59,7 +59,7 @@ struct Download: Sendable {
     }
     guard found == sum else {
       unlink(part)
-      throw Problem.checksumMismatch(
+      throw ArtifactDiagnostics.checksumMismatch(
         artifact, from: source, expected: sum, got: found, list: checksumListPath)
     }
   }
@@ -86,7 +86,8 @@ struct Download: Sendable {
         wasResumed = true
         retries += 1
       } catch let failure as TransferFailure {
-        throw Problem.transferFailed(failure, of: artifact.file, from: source, into: part)
+        throw ArtifactDiagnostics.transferFailed(
+          failure, of: artifact.file, from: source, into: part)
       }
     }
   }

@@ -28,7 +28,7 @@ struct HTTPGet {
     /// The body bytes that `run` has not yet passed to its `receive` callback.
     var body: [UInt8] = []
 
-    func take(header line: String) {
+    func parse(header line: String) {
       let words = line.split(whereSeparator: \.isWhitespace)
       if line.hasPrefix("HTTP/"), words.count > 1 {
         head = ResponseHead(status: Int(words[1]) ?? 0)
@@ -101,7 +101,7 @@ struct HTTPGet {
       guard let context else { return 0 }
       let receiver = Unmanaged<Receiver>.fromOpaque(context).takeUnretainedValue()
       receiver.lastActivity = .now
-      receiver.take(
+      receiver.parse(
         header: String(decoding: UnsafeRawBufferPointer(start: bytes, count: count), as: UTF8.self))
       return count
     }

@@ -66,7 +66,7 @@ package struct ReleaseArtifactStore: ArtifactStore {
     switch origin {
     case .mirror(let mirror):
       let download = Download(
-        artifact: artifact, source: try mirror.address(of: artifact.file, in: artifact.release),
+        artifact: artifact, source: try mirror.remoteFile(of: artifact.file, in: artifact.release),
         sum: sum, cache: cache, caFile: caFile, idleTimeout: idleTimeout,
         checksumListPath: listPath(artifact, mirror))
       return try await fileTasks.value(sum) { try await download.run() }
@@ -86,7 +86,7 @@ package struct ReleaseArtifactStore: ArtifactStore {
     for name in [artifact.release, artifact.file, artifact.checksums] {
       guard !name.isEmpty, !name.hasPrefix("."),
         !name.utf8.contains(where: { $0 == 0x2F || $0 < 0x20 })
-      else { throw Problem.invalidName(name) }
+      else { throw ArtifactDiagnostics.invalidName(name) }
     }
   }
 }
@@ -110,7 +110,7 @@ extension ReleaseArtifactStore {
     {
       return sum
     }
-    let source = try mirror.address(of: artifact.checksums, in: artifact.release)
+    let source = try mirror.remoteFile(of: artifact.checksums, in: artifact.release)
     return try await downloadChecksum(artifact, source, keptAs: path)
   }
 
@@ -126,7 +126,8 @@ extension ReleaseArtifactStore {
       _ = try await Transfer.fetch(
         source.url, into: draft, caFile: caFile, idleTimeout: idleTimeout, limit: 1 << 20)
     } catch let failure as TransferFailure {
-      throw Problem.transferFailed(failure, of: artifact.checksums, from: source, into: draft)
+      throw ArtifactDiagnostics.transferFailed(
+        failure, of: artifact.checksums, from: source, into: draft)
     }
     let list = try readList(draft, shown: source.displayURL)
     try await cache.publish(draft, as: path)
@@ -138,7 +139,7 @@ extension ReleaseArtifactStore {
     do {
       return try ChecksumList(text ?? "")
     } catch {
-      throw Problem.malformedChecksumList(shown, line: error.line)
+      throw ArtifactDiagnostics.malformedChecksumList(shown, line: error.line)
     }
   }
 
@@ -146,7 +147,7 @@ extension ReleaseArtifactStore {
     of artifact: ArtifactReference, in list: ChecksumList, shown: String
   ) throws(Diagnostic) -> String {
     guard let sum = list[artifact.file] else {
-      throw Problem.missingChecksum(artifact, in: shown, files: list.files)
+      throw ArtifactDiagnostics.missingChecksum(artifact, in: shown, files: list.files)
     }
     return sum
   }
@@ -172,7 +173,7 @@ extension ReleaseArtifactStore {
         "cannot read \(path)", remedy: "check its permissions: ls -l \(shellQuoted(path))")
     }
     guard found == sum else {
-      throw Problem.localChecksumMismatch(path, expected: sum, got: found)
+      throw ArtifactDiagnostics.localChecksumMismatch(path, expected: sum, got: found)
     }
     return path
   }
@@ -182,7 +183,7 @@ extension ReleaseArtifactStore {
   ) throws(Diagnostic) -> String {
     let path = "\(folder)/\(artifact.release)/\(name)"
     guard FileManager.default.fileExists(atPath: path) else {
-      throw Problem.missingFile(path, release: artifact.release)
+      throw ArtifactDiagnostics.missingFile(path, release: artifact.release)
     }
     return path
   }

@@ -28,7 +28,7 @@ struct ReleaseMirror: Sendable {
   }
 
   /// Returns the URL of a release file, in the layout of GitHub release downloads.
-  func address(of file: String, in release: String) throws(Diagnostic) -> RemoteFile {
+  func remoteFile(of file: String, in release: String) throws(Diagnostic) -> RemoteFile {
     let path = "/\(percentEncoded(release))/\(percentEncoded(file))"
     guard let url = URL(string: base + path) else { throw Self.invalidURL(displayURL) }
     return RemoteFile(url: url, displayURL: displayURL + path)

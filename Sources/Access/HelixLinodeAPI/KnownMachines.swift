@@ -122,7 +122,7 @@ struct AbsenceTracker<ID: Hashable> {
 }
 
 /// Per-pool Prometheus counters for machine operations since the process started.
-struct PoolCounts {
+struct PoolCounters {
   var created: [String: Int] = [:]
   var deleted: [String: Int] = [:]
   var failed: [String: Int] = [:]

@@ -6,7 +6,7 @@ package import HelixModel
 ///
 /// The schemas follow Linode's OpenAPI document (linode/linode-api-docs).
 package struct LinodeClient: Sendable {
-  private static let address = "https://api.linode.com"
+  private static let defaultBaseURL = "https://api.linode.com"
   /// The maximum page size of the API.
   private static let pageSize = 500
 
@@ -17,7 +17,7 @@ package struct LinodeClient: Sendable {
   /// As in Linode's own tools, `LINODE_URL` overrides the endpoint.
   package init(environment: [String: String] = [:], token: SecretValue) throws(Diagnostic) {
     let address = environment["LINODE_URL"].flatMap { $0.isEmpty ? nil : $0 }
-    http = try LinodeHTTP(address ?? Self.address, token: token)
+    http = try LinodeHTTP(address ?? Self.defaultBaseURL, token: token)
   }
 }
 
@@ -126,14 +126,14 @@ extension LinodeClient {
       let id: String?
       let hourly: Double
     }
-    struct Found: Decodable {
+    struct Response: Decodable {
       let price: Price
       let region_prices: [Price]?
       let memory, disk, vcpus: Int
     }
     do {
       let data = try await http.send(LinodeRequest(path: "linode/types/\(id)"))
-      let found = try JSONDecoder().decode(Found.self, from: data)
+      let found = try JSONDecoder().decode(Response.self, from: data)
       let price = found.region_prices?.first { $0.id == region } ?? found.price
       return LinodeType(
         id: id, price: Int((price.hourly * 1_000_000).rounded()), memory: found.memory,
@@ -152,11 +152,11 @@ extension LinodeClient {
   /// The request is anonymous: public images need no authentication, and a token would need the `images:read_only`
   /// scope. The `cloud-init` capability is documented only for public images (OpenAPI, get-image).
   package func image(_ id: String) async throws -> LinodeImageSupport {
-    struct Found: Decodable { let capabilities: [String] }
+    struct Response: Decodable { let capabilities: [String] }
     guard !id.hasPrefix("private/") else { return .unverified }
     do {
       let data = try await http.send(LinodeRequest(path: "images/\(id)", isAnonymous: true))
-      let found = try JSONDecoder().decode(Found.self, from: data)
+      let found = try JSONDecoder().decode(Response.self, from: data)
       return found.capabilities.contains("cloud-init") ? .cloudInit : .noCloudInit
     } catch let refusal as LinodeAPIError {
       guard refusal.status == 404 else { throw refusal.diagnostic }
@@ -246,12 +246,12 @@ private struct Page<Element: Decodable>: Decodable {
 }
 
 extension LinodeClient {
-  private struct Machines: Encodable {
+  private struct MachinesAnswer: Encodable {
     let machines: [LinodeMachine]
     let otherNames: [String]
   }
 
-  private struct Rules: Encodable {
+  private struct FirewallAnswer: Encodable {
     /// The allowed networks, or nil if helix-infra did not write the rules.
     let networks: [String]?
     /// True if the firewall is disabled, and nil otherwise.
@@ -266,14 +266,14 @@ extension LinodeClient {
     switch query {
     case .machines(let cluster, let pools):
       let (machines, others) = try await machines(cluster: cluster, pools: pools)
-      data = try JSONEncoder().encode(Machines(machines: machines, otherNames: others))
+      data = try JSONEncoder().encode(MachinesAnswer(machines: machines, otherNames: others))
     case .type(let type, let region):
       data = try JSONEncoder().encode(try await self.type(type, region: region))
     case .image(let id):
       data = try JSONEncoder().encode(["support": try await image(id).rawValue])
     case .firewall(let label):
       let rules = try await firewall(label).map {
-        Rules(networks: $0.rules.networks, disabled: $0.isEnabled ? nil : true)
+        FirewallAnswer(networks: $0.rules.networks, disabled: $0.isEnabled ? nil : true)
       }
       data = try JSONEncoder().encode(rules)
     }

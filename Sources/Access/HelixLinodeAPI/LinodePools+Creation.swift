@@ -5,7 +5,7 @@ internal import HelixSystem
 
 extension LinodePools {
   /// Starts creating the missing machines of a pool, unless a task is already doing so.
-  func create(for pool: PoolConfiguration.Pool) {
+  func startCreatingMachines(for pool: PoolConfiguration.Pool) {
     let name = pool.template.pool
     failures = failures.filter { ContinuousClock.now - $0.value.time < Self.retryDelay }
     guard creationTasks[name] == nil, nextMachineName(of: pool) != nil else { return }

@@ -31,11 +31,11 @@ extension LinodePools {
   /// - Throws: If a node is not in the pool. In that case, nothing is changed.
   private func markForDeletion(
     _ nodes: [NodeReference], _ pool: PoolConfiguration.Pool
-  ) async throws(NodeGroupError) -> [Member] {
+  ) async throws(NodeGroupError) -> [PoolMember] {
     let listed = try await cluster.nodes()
     let known = try machines()
     let pending = known.pendingNames(pool)
-    var leaving: [Member] = []
+    var leaving: [PoolMember] = []
     var cancelled: [String] = []
     for node in nodes {
       if let machine = pending.first(where: { node.isUnregistered(Self.placeholderProviderID($0)) })
@@ -61,8 +61,8 @@ extension LinodePools {
   /// Finds the Linode machine and the Kubernetes node for a node reference.
   private func member(
     _ reference: NodeReference, of pool: String, in known: KnownMachines,
-    _ nodes: [PoolCluster.Node]
-  ) throws(NodeGroupError) -> Member {
+    _ nodes: [PoolKubernetesClient.Node]
+  ) throws(NodeGroupError) -> PoolMember {
     let machine = known.machines.first { $0.providerID == reference.providerID }
     let node = nodes.first { $0.linodeID == reference.providerID && $0.pool == pool }
     let isNamed =
@@ -77,11 +77,11 @@ extension LinodePools {
         .refused, "node \(reference.name) (\(reference.providerID)) is not in pool \(pool)")
     }
     let isLost = machine == nil && known.orphanedNodes.contains { $0.id == reference.providerID }
-    return Member(
+    return PoolMember(
       machine: machine, node: node?.name, orphanedProviderID: isLost ? reference.providerID : nil)
   }
 
-  private func delete(_ member: Member) async throws(NodeGroupError) {
+  private func delete(_ member: PoolMember) async throws(NodeGroupError) {
     if let machine = member.machine {
       do {
         try await client.deleteMachine(machine.id)
@@ -134,7 +134,7 @@ extension LinodePools {
           + " console shows the cause")
       setMarkedForDeletion(machine, true)
       do throws(NodeGroupError) {
-        try await delete(Member(machine: machine, node: nil))
+        try await delete(PoolMember(machine: machine, node: nil))
       } catch {
         log("failed to delete \(machine.name): \(error.message)")
       }
@@ -142,7 +142,7 @@ extension LinodePools {
   }
 
   /// Deletes each NotReady node once its machine has been missing for the grace period.
-  func deleteOrphanedNodes(_ nodes: [PoolCluster.Node], of machines: Set<String>) async {
+  func deleteOrphanedNodes(_ nodes: [PoolKubernetesClient.Node], of machines: Set<String>) async {
     let lost = nodes.filter { node in
       guard node.pool != nil, !node.isReady, let id = node.linodeID else { return false }
       return !machines.contains(id)
@@ -159,7 +159,7 @@ extension LinodePools {
 }
 
 /// A pool member to remove, which consists of a machine, a node, or both.
-private struct Member: Sendable {
+private struct PoolMember: Sendable {
   let machine: LinodeMachine?
   /// The node's name.
   let node: String?

@@ -13,7 +13,7 @@ extension LinodePools {
     } catch {
       log("failed to save the pool priorities for cluster-autoscaler: \(error.message)")
     }
-    for pool in configuration.pools { create(for: pool) }
+    for pool in configuration.pools { startCreatingMachines(for: pool) }
   }
 
   public func groups() -> [NodeGroup] { configuration.pools.map(\.group) }
@@ -77,7 +77,7 @@ extension LinodePools {
       }
       try await pools.saveSize(size, of: pool)
     }
-    create(for: pool)
+    startCreatingMachines(for: pool)
   }
 
   /// Cancels the creation of machines that do not exist yet.

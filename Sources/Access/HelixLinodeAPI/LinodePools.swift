@@ -27,7 +27,7 @@ public actor LinodePools {
   let caHash: String
   let client: LinodeClient
   let typeCache: MachineTypeCache
-  let cluster: PoolCluster
+  let cluster: PoolKubernetesClient
   let log: @Sendable (String) -> Void
 
   /// The cached machines, or nil until both Linode and the cluster have responded.
@@ -51,7 +51,7 @@ public actor LinodePools {
   var deletingIDs: Set<Int> = []
   /// The running creation task of each pool.
   var creationTasks: [String: Task<Void, Never>] = [:]
-  var counts = PoolCounts()
+  var counts = PoolCounters()
 
   /// Loads the configuration of the pools.
   ///
@@ -77,7 +77,7 @@ public actor LinodePools {
     nodesWithoutMachine = AbsenceTracker(gracePeriod: grace)
     machinesWithoutNode = AbsenceTracker(gracePeriod: joinLimit)
     self.log = log
-    cluster = PoolCluster(environment: environment)
+    cluster = PoolKubernetesClient(environment: environment)
     configuration = try PoolConfiguration.read(from: directory)
     caHash = String(
       decoding: try PoolConfiguration.bytesWithoutWhitespace(in: "\(directory)/cluster"),

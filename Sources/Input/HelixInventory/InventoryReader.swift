@@ -32,7 +32,8 @@ package enum InventoryReader {
     inventory.vaultedValues = VaultedValues(reader)
     inventory.hostsFiles = ansible.hostsFiles
     // Host references in cluster.yaml can be validated only if the hosts files had no errors.
-    var documents = TypedDocuments(inventorySource, reader: reader, extraVariables: extraVariables)
+    var documents = TypedDocumentReader(
+      inventorySource, reader: reader, extraVariables: extraVariables)
     documents.read(names: names, into: &inventory, checkingHosts: ansible.problems.isEmpty)
     // Report an invalid value once, even if many hosts share it.
     let problems = (ansible.problems(withNodesOf: inventory) + documents.problems).uniqued()

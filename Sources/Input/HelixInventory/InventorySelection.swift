@@ -83,7 +83,7 @@ package struct InventorySelection: Sendable {
 
   private static func hostsFiles(of source: String, reader: any SourceReader) -> [String] {
     guard let source = try? InventorySource(source, reader: reader) else { return [] }
-    var finder = HostsFiles(reader: reader)
+    var finder = HostsFileFinder(reader: reader)
     return finder.paths(of: source)
   }
 
@@ -93,7 +93,7 @@ package struct InventorySelection: Sendable {
   private static func subdirectoryWarnings(
     of directory: String, reader: any SourceReader
   ) -> [Diagnostic] {
-    let finder = HostsFiles(reader: reader)
+    let finder = HostsFileFinder(reader: reader)
     let files = try? reader.files(below: directory) { name, isDirectory in
       !isDirectory || !["group_vars", "host_vars", "vars_plugins"].contains(name)
     }

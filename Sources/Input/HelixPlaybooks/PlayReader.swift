@@ -15,9 +15,9 @@ struct PlayReader {
 
   private let entry: PlayEntry
   private let source: PlaySource
-  private let problems: Problems
+  private let problems: ProblemCollector
   /// The problems that prevent the play from running natively.
-  private let nativeProblems = Problems()
+  private let nativeProblems = ProblemCollector()
   private let play: PlaySyntax?
   private let renderer: PlayRenderer
   private let call: PlayCall?

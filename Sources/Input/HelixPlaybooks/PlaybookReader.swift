@@ -50,7 +50,7 @@ package struct PlaybookReader: Sendable {
   package func read(
     _ paths: [String]
   ) throws(Diagnostics) -> (plays: [PlayCall], warnings: [Diagnostic], inventory: Inventory) {
-    let problems = Problems()
+    let problems = ProblemCollector()
     var context = PlaybookContext(
       catalogue: catalogue, sources: SourceFiles(sources), problems: problems)
     var loader = PlaybookLoader(context)
@@ -97,7 +97,7 @@ package struct PlaybookReader: Sendable {
   ///
   /// As in Ansible, an imported playbook uses its own directory, not the importing playbook's.
   private func inventory(
-    besidePlaybooksIn folder: String, _ problems: Problems, _ warnings: inout [Diagnostic]
+    besidePlaybooksIn folder: String, _ problems: ProblemCollector, _ warnings: inout [Diagnostic]
   ) -> Inventory {
     let seen = problems.catchingAll { () throws(Diagnostics) in
       try InventoryReader.inventory(
@@ -108,7 +108,7 @@ package struct PlaybookReader: Sendable {
     return seen ?? inventory
   }
 
-  private func selection(_ problems: Problems) -> PlaySelection {
+  private func selection(_ problems: ProblemCollector) -> PlaySelection {
     let tags = TagFilter(only: options.tags, skip: options.skipTags)
     var hosts: Set<HostName>?
     if let limit = options.limit {
@@ -124,7 +124,7 @@ package struct PlaybookReader: Sendable {
 struct PlaybookContext {
   let catalogue: ModuleCatalogue
   let sources: SourceFiles
-  var problems: Problems
+  var problems: ProblemCollector
   /// Whether an earlier play may add hosts or groups at run time.
   var mayCreateGroups = false
 
@@ -161,9 +161,9 @@ struct TagFilter {
   private let skip: Set<String>
 
   init(only: [String], skip: [String]) {
-    let wanted = Set(only.flatMap(Coercion.splitAtCommas))
+    let wanted = Set(only.flatMap(ArgumentCoercion.splitAtCommas))
     self.only = wanted.isEmpty ? ["all"] : wanted
-    self.skip = Set(skip.flatMap(Coercion.splitAtCommas))
+    self.skip = Set(skip.flatMap(ArgumentCoercion.splitAtCommas))
   }
 
   /// Returns whether a task or role with these tags runs.
@@ -185,7 +185,7 @@ struct TagFilter {
 }
 
 /// Collects errors, merging the same error from multiple hosts.
-final class Problems {
+final class ProblemCollector {
   private struct Key: Hashable {
     var location: SourceLocation?
     var summary: String

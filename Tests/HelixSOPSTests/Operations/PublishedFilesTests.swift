@@ -93,7 +93,7 @@ struct CanonicalValue: Equatable {
 @Suite("SOPS files published by other projects", .needsPublicData(.sops))
 struct PublishedFilesTests {
   @Test(
-    "decrypts or rejects each published file as SOPS does",
+    "decrypts or rejects each public SOPS sample file as SOPS does",
     arguments: PublishedFile.validFiles + PublishedFile.invalidFiles)
   func matchesSOPSResult(file: PublishedFile) throws {
     do {
@@ -106,7 +106,8 @@ struct PublishedFilesTests {
   }
 
   @Test(
-    "each published file decrypts to its published plaintext", arguments: PublishedFile.validFiles)
+    "each public SOPS sample file decrypts to its expected plaintext",
+    arguments: PublishedFile.validFiles)
   func matchesPublishedPlaintext(file: PublishedFile) throws {
     guard let plain = file.plain, file.plain_drift == nil, file.expectedStatus == 0 else { return }
     let expected = try SOPSText.parse(

@@ -6,7 +6,7 @@ import Testing
 @testable import HelixSOPS
 
 /// Runs Reference/sops_reference.py, an independent implementation of SOPS decryption.
-private enum Reference {
+private enum ReferenceImplementation {
   struct Leaf: Decodable, Hashable {
     let path: [String]?
     let type: String
@@ -37,9 +37,9 @@ private enum Reference {
 
 extension SOPSDocument {
   /// The leaves that the reference implementation should return.
-  fileprivate var referenceLeaves: [Reference.Leaf] {
+  fileprivate var referenceLeaves: [ReferenceImplementation.Leaf] {
     leaves.filter { !$0.value.isComment && $0.value != .null }.map { leaf in
-      Reference.Leaf(
+      ReferenceImplementation.Leaf(
         path: leaf.item.keys, type: leaf.value.typeName ?? "",
         value: String(decoding: leaf.value.canonicalBytes ?? [], as: UTF8.self))
     }
@@ -115,7 +115,7 @@ struct ReferenceTests {
     let bytes = try key.encrypt(
       text, format, rule: Self.rules[rule].0, macOnlyEncrypted: Self.rules[rule].1)
     let opened = try key.open(bytes, format)
-    let found = try Reference.leaves(bytes, format, keys: [key])
+    let found = try ReferenceImplementation.leaves(bytes, format, keys: [key])
     #expect(found.filter { $0.path != nil } == opened.referenceLeaves)
     #expect(
       found.filter { $0.path == nil }.map(\.value).sorted() == opened.encryptedComments.sorted())
@@ -131,7 +131,7 @@ struct ReferenceTests {
     var opened = try keys[0].open(try keys[0].encrypt(text, format), format)
     func check(_ bytes: [UInt8], _ keys: [TestKey]) throws {
       opened = try keys[0].open(bytes, format)
-      let found = try Reference.leaves(bytes, format, keys: keys)
+      let found = try ReferenceImplementation.leaves(bytes, format, keys: keys)
       #expect(found.filter { $0.path != nil } == opened.referenceLeaves)
     }
     let place = try #require(opened.secretLocations.first).steps
@@ -161,7 +161,7 @@ struct ReferenceTests {
       options: EncryptionOptions(groups: keys.map(\.group), threshold: 2), tools: .test,
       random: &random)
     for pair in [[0, 1], [2, 0], [1, 2]] {
-      let found = try Reference.leaves(bytes, format, keys: pair.map { keys[$0] })
+      let found = try ReferenceImplementation.leaves(bytes, format, keys: pair.map { keys[$0] })
       #expect(!found.isEmpty)
     }
   }

@@ -92,7 +92,7 @@ struct VersionsTests {
   }
 
   /// The list in `3.12.yaml` starts with a comment, which SOPS stores as a separate list item.
-  @Test("list indices skip encrypted comments when reading and writing")
+  @Test("does not count encrypted comments as list items when reading or setting a value by index")
   func indicesSkipEncryptedComments() throws {
     var document = try openFixture("3.12.yaml")
     let tools = EncryptionTools(now: Timestamp(secondsSince1970: 1_800_000_000))

@@ -24,7 +24,7 @@ struct LinesTextTests {
     let text = try SOPSText.parse(
       "# c\n\nfoo =1\nB=\"x\"\nexport A=a=b\nE=\nN=a\\nb\r\nfoo =2", .dotenv)
     let items = text.items.map { item in
-      item.keys + [String(decoding: FlatText.text(of: item.value), as: UTF8.self)]
+      item.keys + [String(decoding: StringValueEncoder.text(of: item.value), as: UTF8.self)]
     }
     #expect(
       items == [
@@ -86,7 +86,7 @@ struct LinesTextTests {
       "a = 1\n; one\n# two\n\n[x y]\n\"k\" : \"v\"\nl = 'it'\nm = `a;b`\nn = \"\"\"p\nq\"\"\"\no =\n",
       .ini)
     let items = text.items.map {
-      "\($0.keys.joined(separator: "/")) \(String(decoding: FlatText.text(of: $0.value), as: UTF8.self))"
+      "\($0.keys.joined(separator: "/")) \(String(decoding: StringValueEncoder.text(of: $0.value), as: UTF8.self))"
     }
     #expect(
       items == [
@@ -103,7 +103,7 @@ struct LinesTextTests {
     #expect(try text.replacing([0: .ciphertext("ENC[1]")], keeping: nil) == "c = ENC[1] ; b\n")
   }
 
-  @Test("orders an INI comment after its key, as SOPS does")
+  @Test("lists an INI comment after its key among the parsed items, as SOPS does")
   func iniComments() throws {
     let text = try SOPSText.parse("[s]\n; c\na = 1\nb = 2\n", .ini)
     #expect(text.items.map(\.value) == [.text([0x31]), .comment([0x63]), .text([0x32])])

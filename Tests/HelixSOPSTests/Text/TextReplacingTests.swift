@@ -8,7 +8,7 @@ import Testing
 @Suite("in-place value replacement")
 struct TextReplacingTests {
   @Test(
-    "rewriting a published SOPS file without edits leaves its bytes unchanged",
+    "rewriting a public SOPS sample file without edits leaves its bytes unchanged",
     .needsPublicData(.sops),
     arguments: ["files", "plain", "negative"])
   func emptyEditChangesNothing(part: String) throws {

@@ -86,7 +86,7 @@ struct YAMLScalarTests {
   }
 
   @Test(
-    "rejects integers that fit only in UInt64",
+    "rejects integers that overflow Int64 but fit in UInt64",
     arguments: ["9223372036854775808", "18446744073709551615", "0xFFFFFFFFFFFFFFFF"])
   func rejectsUInt64OnlyIntegers(_ scalar: String) {
     #expect(YAMLResolver.resolve(Array(scalar.utf8)) == nil)

@@ -87,7 +87,7 @@ struct AgeHeader: Sendable {
     _ reader: BufferedReader, _ read: (UnsafeRawBufferPointer) -> Result
   ) throws -> Result {
     let tooLong = AgeProblem.header("the header is too long")
-    let result = try reader.line(
+    let result = try reader.withNextLine(
       limit: Self.maxHeaderSize - authenticatedBytes.count, problem: tooLong
     ) {
       line, hasLineFeed in

@@ -106,7 +106,8 @@ final class ArmorReader {
   private func takeLine<Result>(_ body: (UnsafeRawBufferPointer) throws -> Result) throws -> Result
   {
     let tooLong = AgeProblem.armor("a line is too long")
-    let result = try reader.line(limit: Armor.maxWhitespace + 80, problem: tooLong) { line, _ in
+    let result = try reader.withNextLine(limit: Armor.maxWhitespace + 80, problem: tooLong) {
+      line, _ in
       // Accept CRLF line endings.
       try body(UnsafeRawBufferPointer(rebasing: line.last == 0x0d ? line.dropLast() : line[...]))
     }

@@ -56,7 +56,7 @@ final class BufferedReader {
   /// `body` receives the line without its line feed, and whether the line ended with a line feed.
   ///
   /// - Throws: `problem` when the line is longer than the limit.
-  func line<Result>(
+  func withNextLine<Result>(
     limit: Int, problem: AgeProblem, _ body: (UnsafeRawBufferPointer, Bool) throws -> Result
   ) throws -> Result? {
     var seen = 0

@@ -62,7 +62,7 @@ package struct AgeKeys: Sendable {
       throw .key("the value is not an age identity")
     }
     var decoded = try Bech32.decode(text)
-    let secret = AgeSecret.taking(&decoded.bytes)
+    let secret = AgeSecret.copyingAndWiping(&decoded.bytes)
     switch decoded.prefix {
     case X25519Identity.prefix: return try X25519Identity(secret)
     case HybridIdentity.prefix: return try HybridIdentity(secret)

@@ -12,14 +12,15 @@ enum EdwardsPoint {
     defer { BN_CTX_free(context) }
     BN_CTX_start(context)
     defer { BN_CTX_end(context) }
-    func number(_ hexadecimal: String = "0") -> OpaquePointer? {
+    func makeBigNumber(_ hexadecimal: String = "0") -> OpaquePointer? {
       var number = BN_CTX_get(context)
       return number != nil && BN_hex2bn(&number, hexadecimal) != 0 ? number : nil
     }
     // The prime 2^255 - 19 and the constant d = -121665/121666: RFC 8032, section 5.1.
-    guard let p = number("7fffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffed"),
-      let d = number("52036cee2b6ffe738cc740797779e89800700a4d4141d8ab75eb4dca135978a3"),
-      let one = number("1"), let y = number(), let top = number(), let bottom = number(),
+    guard let p = makeBigNumber("7fffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffed"),
+      let d = makeBigNumber("52036cee2b6ffe738cc740797779e89800700a4d4141d8ab75eb4dca135978a3"),
+      let one = makeBigNumber("1"), let y = makeBigNumber(), let top = makeBigNumber(),
+      let bottom = makeBigNumber(),
       BN_lebin2bn(Array(key[..<31]) + [key[31] & 0x7f], 32, y) != nil
     else { return nil }
 

@@ -87,6 +87,6 @@ package struct HybridIdentity: AgeIdentity {
         encapsulatedKey: Data(share))
     else { throw .header("a post-quantum recipient is malformed") }
     guard var plain = try? opener.open(stanza.body) else { return nil }
-    return AgeFileKey(secret: AgeSecret.taking(&plain))
+    return AgeFileKey(secret: AgeSecret.copyingAndWiping(&plain))
   }
 }

@@ -130,7 +130,7 @@ private struct ReusableCiphertexts {
       if let leaf = unmoved[key]?.popLast() {
         isReused[leaf] = true
         ciphertextsByIndex[index] = leaves[leaf].ciphertext
-        if former.isPlain(leaf) { unquotedIndices.insert(index) }
+        if former.isUnquotedScalar(leaf) { unquotedIndices.insert(index) }
       } else {
         unmatched.append(index)
       }
@@ -143,7 +143,7 @@ private struct ReusableCiphertexts {
     for index in unmatched {
       guard let leaf = moved[content(text.items[index])]?.popLast() else { continue }
       ciphertextsByIndex[index] = leaves[leaf].ciphertext
-      if former.isPlain(leaf) { unquotedIndices.insert(index) }
+      if former.isUnquotedScalar(leaf) { unquotedIndices.insert(index) }
     }
   }
 
@@ -160,7 +160,7 @@ private struct ReusableCiphertexts {
 
 extension SOPSText {
   /// Whether an item is an unquoted YAML scalar.
-  fileprivate func isPlain(_ item: Int) -> Bool {
+  fileprivate func isUnquotedScalar(_ item: Int) -> Bool {
     guard format == .yaml, case .tree(let body) = body,
       case .node(let node) = body.itemPositions[item]
     else { return false }

@@ -32,15 +32,15 @@ package struct AccessGrant: Sendable {
   package func extending(rules text: String, file: String) throws(Diagnostics) -> String {
     let old = (try SOPSConfig.read(text, file: file).rules ?? []).map(\.keyGroups)
     let intended = old.map { extending($0).map(\.canonicalKeys) }
-    func isComplete(_ text: String) -> Bool {
+    func hasIntendedKeys(_ text: String) -> Bool {
       let rules = (try? SOPSConfig.read(text, file: file))?.rules ?? []
       return rules.map { $0.keyGroups.map(\.canonicalKeys) } == intended
     }
     var edited = text
-    for existing in existingRecipients where !isComplete(edited) {
+    for existing in existingRecipients where !hasIntendedKeys(edited) {
       edited = adding(beside: existing, in: edited)
     }
-    guard isComplete(edited) else {
+    guard hasIntendedKeys(edited) else {
       throw Diagnostics(
         Diagnostic(
           "cannot add the recipient to the creation rules",

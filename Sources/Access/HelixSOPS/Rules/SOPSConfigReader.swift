@@ -61,7 +61,7 @@ struct SOPSConfigReader {
   // MARK: - Diagnostics
 
   /// Whether a scalar is unquoted.
-  private func isPlain(_ node: YAMLNode) -> Bool {
+  private func isUnquotedScalar(_ node: YAMLNode) -> Bool {
     node.location.length == (node.scalarText?.count ?? 0)
   }
 
@@ -164,7 +164,7 @@ extension SOPSConfigReader {
         at: node)
       return []
     }
-    if !allowsNumbers, isPlain(node), Double(text) != nil {
+    if !allowsNumbers, isUnquotedScalar(node), Double(text) != nil {
       addError(
         "YAML reads this key as a number", reason: "it has only digits, or digits and an \"e\"",
         remedy: "quote the key", at: node)

@@ -128,7 +128,7 @@ extension SOPSText {
   /// Returns the locations of the plaintext values that `rule` would encrypt.
   package func valuesToEncrypt(by rule: SelectionRule) -> [ValueLocation] {
     let selection = ValueSelection(lenient: format == .binary ? .standard : rule)
-    let objects = KubernetesObjects(rule.encryptsMatches ? items : [])
+    let objects = KubernetesSecretDetector(rule.encryptsMatches ? items : [])
     // Outside Secrets, a `data` key usually holds no secrets, so it does not count as a match. If the file name
     // contains `.sops.`, this exception applies only to ConfigMaps.
     let isMarked = file.contains(".sops.")
@@ -137,7 +137,7 @@ extension SOPSText {
       guard let kind = objects.kind(of: item), kind == "ConfigMap" || !isMarked,
         !objects.isSecretValue(item)
       else { return true }
-      let ordinary = KubernetesObjects.nonSensitiveKeys(of: kind)
+      let ordinary = KubernetesSecretDetector.nonSensitiveKeys(of: kind)
       return selection.selects(
         keys: item.keys.filter { !ordinary.contains($0) }, comments: item.comments)
     }.map(\.valueLocation)
@@ -147,7 +147,7 @@ extension SOPSText {
   ///
   /// Secret templates embedded in other objects, such as policies, are excluded.
   package var plaintextSecretValues: [ValueLocation] {
-    let objects = KubernetesObjects(items)
+    let objects = KubernetesSecretDetector(items)
     return items.filter { item in
       let kind = objects.kind(of: item) ?? ""
       guard kind == "Secret" || kind.hasSuffix("List") else { return false }

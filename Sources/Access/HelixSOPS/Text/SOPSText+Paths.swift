@@ -15,7 +15,7 @@ extension SOPSText {
       case .text(let text): return text
       default:
         guard format == .yaml else { return JSONScalarEncoder.encode(value) ?? [] }
-        let text = value == .null ? Array("null".utf8) : FlatText.text(of: value)
+        let text = value == .null ? Array("null".utf8) : StringValueEncoder.text(of: value)
         return text + [UInt8(ascii: "\n")]
       }
     }
@@ -38,7 +38,7 @@ extension SOPSText {
     guard let item = items.first(where: { $0.path == path && !$0.isComment }) else {
       throw pathNotFoundError(path)
     }
-    return FlatText.text(of: item.value)
+    return StringValueEncoder.text(of: item.value)
   }
 
   /// Returns the text with `value` set at `path`, without encrypting it.
@@ -55,12 +55,12 @@ extension SOPSText {
     switch body {
     case .rawBinary:
       throw makeError("cannot set a value at this path", because: "a binary file has no keys")
-    case .lines(let lines): return try LinesEdit.setting(self, lines, value, at: path)
+    case .lines(let lines): return try LineBasedFileEditor.setting(self, lines, value, at: path)
     case .tree(let tree):
       guard format != .binary else {
         throw makeError("cannot set a value at this path", because: "a binary file has no keys")
       }
-      return try TreeEdit.setting(self, tree, value, at: path)
+      return try TreeFileEditor.setting(self, tree, value, at: path)
     }
   }
 
@@ -77,7 +77,7 @@ extension SOPSText {
   }
 }
 
-extension TreeBody {
+extension TreeFileLayout {
   /// Returns the node at `path` in the first document, resolving aliases.
   func node(at path: [PathStep]) -> Int? {
     guard var node = tree.documents.first?.root else { return nil }

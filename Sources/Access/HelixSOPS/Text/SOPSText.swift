@@ -29,8 +29,8 @@ package struct SOPSText: Sendable {
   let body: Body
 
   enum Body: Sendable {
-    case tree(TreeBody)
-    case lines(LinesBody)
+    case tree(TreeFileLayout)
+    case lines(LineBasedFileLayout)
     /// An unencrypted binary file.
     case rawBinary
   }
@@ -66,18 +66,19 @@ package struct SOPSText: Sendable {
     if format == .binary { return try replacingBinary(edits, metadata: metadata) }
     return switch body {
     case .rawBinary: bytes
-    case .lines(let lines): try LinesEdit.replacing(self, lines, edits, metadata: metadata)
-    case .tree(let tree): try TreeEdit.replacing(self, tree, edits, metadata: metadata)
+    case .lines(let lines):
+      try LineBasedFileEditor.replacing(self, lines, edits, metadata: metadata)
+    case .tree(let tree): try TreeFileEditor.replacing(self, tree, edits, metadata: metadata)
     }
   }
 }
 
 /// The source positions of the items in a YAML or JSON file.
-struct TreeBody: Sendable {
+struct TreeFileLayout: Sendable {
   var tree: TextTree
   /// The text, padded with trailing zero bytes.
   var text: [UInt8]
-  var itemPositions: [TreeWalk.ItemPosition]
+  var itemPositions: [TreeWalker.ItemPosition]
   /// The node index of the `sops` key in each document, or nil if the document has no such key.
   var metadataKeys: [Int?]
   var isJSON: Bool
@@ -101,7 +102,7 @@ extension SOPSText {
   init(
     _ tree: TextTree, text: [UInt8], bytes: [UInt8], format: SOPSFormat, file: String
   ) throws(ParseError) {
-    var walk = TreeWalk(tree, text: text, bytes: bytes, format: format, file: file)
+    var walk = TreeWalker(tree, text: text, bytes: bytes, format: format, file: file)
     try walk.walk()
     self.format = format
     self.file = file
@@ -109,7 +110,7 @@ extension SOPSText {
     items = walk.items
     unsupportedContent = walk.unsupportedContent
     documentCount = tree.documents.count
-    let body = TreeBody(
+    let body = TreeFileLayout(
       tree: tree, text: text, itemPositions: walk.itemPositions, metadataKeys: walk.metadataKeys,
       isJSON: format != .yaml)
     self.body = .tree(body)

@@ -49,7 +49,7 @@ struct ConfigLine {
   /// Splits the arguments of a `Match` line at whitespace, quotes and equals signs.
   ///
   /// A nil element indicates an unclosed quote.
-  func criteria() -> [Located<String>?] {
+  func matchArguments() -> [Located<String>?] {
     var scanner = scanner
     var words: [Located<String>?] = []
     while !scanner.isAtEnd { words.append(scanner.next()) }
@@ -178,12 +178,12 @@ struct LineScanner {
     switch place {
     case .fixed(let location): return location
     case .line(let number, let file):
-      func characters(_ bytes: ArraySlice<UInt8>) -> Int {
+      func characterCount(_ bytes: ArraySlice<UInt8>) -> Int {
         String(decoding: bytes, as: UTF8.self).count
       }
       return SourceLocation(
-        file: file, line: number, column: characters(line[..<start]) + 1,
-        length: max(1, characters(line[start..<min(end, line.count)])))
+        file: file, line: number, column: characterCount(line[..<start]) + 1,
+        length: max(1, characterCount(line[start..<min(end, line.count)])))
     }
   }
 }

@@ -70,7 +70,7 @@ extension MatchRule {
   ///
   /// - Throws: a `Diagnostic` for a line that OpenSSH also rejects.
   init(_ line: ConfigLine) throws(Diagnostic) {
-    var words = line.criteria()[...]
+    var words = line.matchArguments()[...]
     var criteria: [Criterion] = []
     while let word = words.popFirst() {
       guard let word else {

@@ -26,7 +26,8 @@ struct SSHCommandLine {
     }
     if let file = connection.privateKeyFile {
       // Escape `%`: tokens are expanded only in ssh options, not in inventory paths.
-      let path = Located(Tokens.escaped(local.expandAsAnsible(file)), at: host.location)
+      let path = Located(
+        ConfigTokenExpander.escaped(local.expandAsAnsible(file)), at: host.location)
       options.add(SSHOptions.Identity(path: path, isRequired: true))
       arguments += ["-o", "IdentityFile=\(ConfigLine.quoted(path.value))"]
     }
@@ -36,7 +37,7 @@ struct SSHCommandLine {
     }
     if !connection.knownHostsFiles.isEmpty {
       let files = connection.knownHostsFiles.map {
-        ConfigLine.quoted(Tokens.escaped(local.expand($0)))
+        ConfigLine.quoted(ConfigTokenExpander.escaped(local.expand($0)))
       }
       arguments += ["-o", "UserKnownHostsFile=\(files.joined(separator: " "))"]
     }

@@ -77,7 +77,7 @@ struct ConfigEvaluator {
   private mutating func matches(_ rule: MatchRule) throws(Diagnostic) -> Bool {
     var host = host
     if !isFinalPass, let name = options.hostName {
-      host = try Tokens.expand(hostName: name, originalHost: originalHostName)
+      host = try ConfigTokenExpander.expand(hostName: name, originalHost: originalHostName)
     }
     let context = MatchRule.Context(
       host: host, originalHost: originalHostName, user: options.user ?? local.name,

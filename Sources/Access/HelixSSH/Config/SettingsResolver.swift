@@ -40,7 +40,7 @@ struct SettingsResolver {
     var settings = SSHSettings(
       host: name, address: address, port: options.port ?? 22, user: options.user ?? local.name)
     applyConnectionOptions(&settings, options)
-    try fillFiles(&settings, options, call)
+    try applyFileOptions(&settings, options, call)
     settings.transport = transport
     settings.openSSHArguments = call.arguments + ["--", call.destination]
     settings.openSSHReasons += options.openSSHReasons + options.algorithms.unsupportedChoices
@@ -55,7 +55,7 @@ struct SettingsResolver {
     var address = call.destination
     if let hostName = evaluator.options.hostName {
       address = try asDiagnostics { () throws(Diagnostic) in
-        try Tokens.expand(hostName: hostName, originalHost: call.destination)
+        try ConfigTokenExpander.expand(hostName: hostName, originalHost: call.destination)
       }
     }
     address = Self.canonicalAddress(address)
@@ -139,10 +139,10 @@ extension SettingsResolver {
         ?? "public key and password logins are disabled")
   }
 
-  private func fillFiles(
+  private func applyFileOptions(
     _ settings: inout SSHSettings, _ options: SSHOptions, _ call: SSHCommandLine
   ) throws(Diagnostic) {
-    let tokens = Tokens(
+    let tokens = ConfigTokenExpander(
       local: local, originalHost: call.destination, host: settings.address, port: settings.port,
       user: settings.user, alias: options.hostKeyAlias)
     func file(_ path: Located<String>) throws(Diagnostic) -> String {

@@ -15,7 +15,7 @@ final class Transport {
   private static let readAheadSize = 4096
 
   let descriptor: Int32
-  private(set) var greeting = Greeting()
+  private(set) var greeting = PeerGreeting()
   /// The server's disconnect message.
   private(set) var disconnectMessage: String?
   private(set) var lastReceiveTime = ContinuousClock.now

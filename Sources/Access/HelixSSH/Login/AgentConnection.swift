@@ -39,11 +39,13 @@ actor AgentConnection {
   func keys() async throws(SSHError) -> [AgentKey] {
     let answer = try await sendRequest([Message.requestIdentities])
     var reader = WireReader(answer)
-    guard reader.byte() == Message.identities, let count = reader.number() else {
+    guard reader.readByte() == Message.identities, let count = reader.readUInt32() else {
       throw agentError("ssh-agent did not return a key list")
     }
     var keys: [AgentKey] = []
-    while keys.count < count, let blob = reader.string(), let comment = reader.string() {
+    while keys.count < count, let blob = reader.readByteString(),
+      let comment = reader.readByteString()
+    {
       keys.append(AgentKey(key: HostKey(blob: blob), comment: printable(comment)))
     }
     return keys
@@ -57,13 +59,13 @@ actor AgentConnection {
     request.appendString(key.blob)
     request.appendString(data)
     let hash = algorithm.hasPrefix("rsa-sha2-512") ? Message.sha512 : Message.sha256
-    request.appendNumber(algorithm.hasPrefix("rsa-") ? hash : 0)
+    request.appendUInt32(algorithm.hasPrefix("rsa-") ? hash : 0)
     var reader = WireReader(try await sendRequest(request))
-    guard reader.byte() == Message.signature, let envelope = reader.string() else {
+    guard reader.readByte() == Message.signature, let envelope = reader.readByteString() else {
       throw agentError("ssh-agent refused to sign with this key")
     }
     reader = WireReader(envelope)
-    guard reader.string() != nil, let signature = reader.string() else {
+    guard reader.readByteString() != nil, let signature = reader.readByteString() else {
       throw agentError("ssh-agent returned an invalid signature")
     }
     return signature
@@ -100,7 +102,7 @@ extension AgentConnection {
     message.appendString(request)
     try await send(message)
     var length = WireReader(try await receive(4))
-    guard let count = length.number(), count > 0, count <= Self.responseLimit else {
+    guard let count = length.readUInt32(), count > 0, count <= Self.responseLimit else {
       throw agentError("ssh-agent returned an invalid response")
     }
     return try await receive(count)

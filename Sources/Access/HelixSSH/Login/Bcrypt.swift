@@ -28,7 +28,7 @@ enum Bcrypt {
     _ pass: [UInt8], salt: [UInt8], block: Int, rounds: Int
   ) -> [UInt8] {
     var numbered = salt
-    numbered.appendNumber(block)
+    numbered.appendUInt32(block)
     var digest = [UInt8](repeating: 0, count: 64)
     _ = helix_sha512(numbered, numbered.count, &digest)
     var link = [UInt8](repeating: 0, count: 32)

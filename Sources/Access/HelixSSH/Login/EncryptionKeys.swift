@@ -16,7 +16,7 @@ package struct EncryptionKeys: SSHKeys {
     }
     guard let memory else { throw .malformed }
     do {
-      return ParsedEncryptionKey(text: try KeyText(memory, path: ""))
+      return ParsedEncryptionKey(text: try ParsedKeyFile(memory, path: ""))
     } catch {
       throw error.keyError
     }
@@ -26,8 +26,8 @@ package struct EncryptionKeys: SSHKeys {
     _ secret: UnsafeRawBufferPointer, toRSA publicBlob: [UInt8], label: [UInt8]
   ) -> [UInt8]? {
     var reader = WireReader(publicBlob)
-    guard publicBlob.count <= Self.maxBlobSize, reader.text() == "ssh-rsa",
-      let exponent = reader.string(), let modulus = reader.string(),
+    guard publicBlob.count <= Self.maxBlobSize, reader.readUTF8String() == "ssh-rsa",
+      let exponent = reader.readByteString(), let modulus = reader.readByteString(),
       let key = helix_rsa_public_key(
         Array(modulus), modulus.count, Array(exponent), exponent.count)
     else { return nil }
@@ -41,13 +41,13 @@ package struct EncryptionKeys: SSHKeys {
 }
 
 private struct ParsedEncryptionKey: ParsedSSHKey {
-  let text: KeyText
+  let text: ParsedKeyFile
 
   var publicBlob: [UInt8]? { text.publicKey?.blob }
   var isLocked: Bool { text.isLocked }
 
   func key(passphrase: SecretValue?) throws(SSHKeyError) -> any SSHPrivateKey {
-    do throws(KeyText.DecodingFailure) {
+    do throws(ParsedKeyFile.DecodingFailure) {
       return try text.key(passphrase: passphrase)
     } catch .problem(let problem) {
       throw problem.keyError

@@ -16,7 +16,7 @@ struct KeyFile: Sendable {
   enum Secret: Sendable {
     case unencrypted(PrivateKey)
     /// The key is encrypted; the passphrase is requested only if a server accepts the public key.
-    case locked(KeyText)
+    case locked(ParsedKeyFile)
     /// The private key is on a hardware token.
     case hardware
     /// Only the public key is available, so an agent must sign.
@@ -37,12 +37,12 @@ struct KeyFile: Sendable {
       }
       if let key = text.withBytes({ publicKey(line: $0) }) { return .success(file(key, .absent)) }
       if let problem = permissionProblem(path) { return .failure(problem) }
-      let key = try KeyText(text, path: path)
+      let key = try ParsedKeyFile(text, path: path)
       if key.publicKey?.isHardware == true { return .success(file(key.publicKey, .hardware)) }
       guard !key.isLocked else {
         return .success(file(key.publicKey ?? companionKey, .locked(key)))
       }
-      do throws(KeyText.DecodingFailure) {
+      do throws(ParsedKeyFile.DecodingFailure) {
         let secret = try key.key(passphrase: nil)
         return .success(file(secret.publicKey, .unencrypted(secret)))
       } catch .problem(let problem) {

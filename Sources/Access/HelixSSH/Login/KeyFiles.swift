@@ -39,7 +39,7 @@ actor KeyFiles {
   ///
   /// The prompt is cancelled when all callers have been cancelled.
   func unlock(_ file: KeyFile) async -> Result<PrivateKey, KeyFileProblem> {
-    let text: KeyText
+    let text: ParsedKeyFile
     switch file.secret {
     case .unencrypted(let key): return .success(key)
     case .locked(let locked): text = locked
@@ -78,7 +78,7 @@ actor KeyFiles {
   }
 }
 
-extension KeyText {
+extension ParsedKeyFile {
   /// Prompts for the passphrase until it is correct or no attempts remain.
   ///
   /// Key derivation runs on a separate queue.
@@ -94,8 +94,8 @@ extension KeyText {
       } catch {
         return .failure(.encrypted(path: path, error))
       }
-      let opened = await blocking { () -> Result<PrivateKey, KeyText.DecodingFailure> in
-        do throws(KeyText.DecodingFailure) {
+      let opened = await blocking { () -> Result<PrivateKey, ParsedKeyFile.DecodingFailure> in
+        do throws(ParsedKeyFile.DecodingFailure) {
           return .success(try self.key(passphrase: passphrase))
         } catch {
           return .failure(error)

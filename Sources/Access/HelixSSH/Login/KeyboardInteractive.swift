@@ -7,8 +7,8 @@ import HelixModel
 final class KeyboardInteractive: Sendable {
   private struct State {
     var hasAnswered = false
-    var refusal: String?
-    var isExpired = false
+    var refusalReason: String?
+    var isPasswordExpired = false
   }
 
   private let password: SecretValue
@@ -17,10 +17,10 @@ final class KeyboardInteractive: Sendable {
   init(password: SecretValue) { self.password = password }
 
   /// The reason that a prompt was not answered, or nil if all prompts were answered.
-  var refusal: String? { state.withLock { $0.refusal } }
+  var refusalReason: String? { state.withLock { $0.refusalReason } }
 
   /// Whether the password was correct but the server requires a password change.
-  var isExpired: Bool { state.withLock { $0.isExpired } }
+  var isPasswordExpired: Bool { state.withLock { $0.isPasswordExpired } }
 
   /// Returns the password in response to the first password prompt.
   ///
@@ -32,9 +32,9 @@ final class KeyboardInteractive: Sendable {
         state.hasAnswered = true
         return password
       }
-      if state.hasAnswered, Self.asksForNewPassword(question) { state.isExpired = true }
-      if state.refusal == nil {
-        state.refusal =
+      if state.hasAnswered, Self.asksForNewPassword(question) { state.isPasswordExpired = true }
+      if state.refusalReason == nil {
+        state.refusalReason =
           isPassword ? "prompted for the password again" : "unsupported prompt \"\(question)\""
       }
       return nil

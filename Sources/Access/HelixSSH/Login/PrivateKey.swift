@@ -77,12 +77,13 @@ final class PrivateKey: @unchecked Sendable {
   /// Both formats encode the signature's two integers in the same way.
   private static func ecdsaSignature(_ der: [UInt8]) -> [UInt8]? {
     var reader = WireReader(der)
-    guard reader.byte() == 0x30, let length = reader.byte() else { return nil }
+    guard reader.readByte() == 0x30, let length = reader.readByte() else { return nil }
     // Only P-521 signatures need the two-byte length form.
-    if length == 0x81 { _ = reader.byte() }
+    if length == 0x81 { _ = reader.readByte() }
     var ecdsaSignature: [UInt8] = []
     for _ in 0..<2 {
-      guard reader.byte() == 2, let count = reader.byte(), let number = reader.bytes(Int(count))
+      guard reader.readByte() == 2, let count = reader.readByte(),
+        let number = reader.readBytes(Int(count))
       else { return nil }
       ecdsaSignature.appendString(number)
     }
@@ -136,7 +137,8 @@ extension PrivateKey {
   static func read(_ type: String, from reader: inout SecretReader) -> PrivateKey? {
     switch type {
     case "ssh-ed25519":
-      guard reader.string() != nil, let secret = reader.string(), secret.count == 64 else {
+      guard reader.readByteString() != nil, let secret = reader.readByteString(), secret.count == 64
+      else {
         return nil
       }
       // The field contains the seed followed by the public key.
@@ -144,12 +146,13 @@ extension PrivateKey {
       return PrivateKey(EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, nil, seed, 32))
     case "ssh-rsa":
       let parts = (0..<6).compactMap { _ in
-        reader.string().map { helix_number(bytes: $0.baseAddress, count: $0.count) }
+        reader.readByteString().map { helix_number(bytes: $0.baseAddress, count: $0.count) }
       }
       return parts.count == 6 ? PrivateKey(helix_rsa_key(parts)) : nil
     default:
       guard let curve = curves.first(where: { type == "ecdsa-sha2-\($0.ssh)" }),
-        reader.text() == curve.ssh, let point = reader.string(), let secret = reader.string()
+        reader.readUTF8String() == curve.ssh, let point = reader.readByteString(),
+        let secret = reader.readByteString()
       else { return nil }
       return PrivateKey(
         helix_ec_key(

@@ -39,15 +39,19 @@ struct SecretReader {
 
   var remaining: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: rest) }
 
-  mutating func bytes(_ count: Int) -> UnsafeRawBufferPointer? {
+  mutating func readBytes(_ count: Int) -> UnsafeRawBufferPointer? {
     guard count >= 0, rest.count >= count else { return nil }
     defer { rest = rest.dropFirst(count) }
     return UnsafeRawBufferPointer(rebasing: rest.prefix(count))
   }
 
-  mutating func number() -> Int? { bytes(4).map { $0.reduce(0) { $0 << 8 | Int($1) } } }
+  mutating func readUInt32() -> Int? { readBytes(4).map { $0.reduce(0) { $0 << 8 | Int($1) } } }
 
-  mutating func string() -> UnsafeRawBufferPointer? { number().flatMap { bytes($0) } }
+  mutating func readByteString() -> UnsafeRawBufferPointer? {
+    readUInt32().flatMap { readBytes($0) }
+  }
 
-  mutating func text() -> String? { string().map { String(decoding: $0, as: UTF8.self) } }
+  mutating func readUTF8String() -> String? {
+    readByteString().map { String(decoding: $0, as: UTF8.self) }
+  }
 }

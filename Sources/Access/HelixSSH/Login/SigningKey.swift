@@ -63,10 +63,10 @@ struct SigningKey: Sendable {
     let needsHashInKeyType = !Self.negotiatesRSAHash || rsaSignatureAlgorithm == "rsa-sha2-256"
     guard needsHashInKeyType, key.algorithm == "ssh-rsa" else { return key.blob }
     var reader = WireReader(key.blob)
-    _ = reader.string()
+    _ = reader.readByteString()
     var blob: [UInt8] = []
     blob.appendString(rsaSignatureAlgorithm.utf8)
-    while let byte = reader.byte() { blob.append(byte) }
+    while let byte = reader.readByte() { blob.append(byte) }
     return blob
   }
 }
@@ -130,10 +130,10 @@ final class PendingSignature {
   /// Returns the signature algorithm specified in an authentication request.
   static func algorithm(in request: [UInt8]) -> String? {
     var reader = WireReader(request)
-    guard reader.string() != nil, reader.byte() == 50, reader.string() != nil,
-      reader.string() != nil, reader.string() != nil, reader.byte() == 1
+    guard reader.readByteString() != nil, reader.readByte() == 50, reader.readByteString() != nil,
+      reader.readByteString() != nil, reader.readByteString() != nil, reader.readByte() == 1
     else { return nil }
-    return reader.text()
+    return reader.readUTF8String()
   }
 
   /// The signing callback for libssh2.
@@ -176,11 +176,12 @@ struct Certificate: Hashable, Sendable {
     guard algorithm.hasSuffix(Self.suffix) else { return nil }
     let plain = String(algorithm.dropLast(Self.suffix.count))
     var reader = WireReader(shown.blob)
-    guard reader.string() != nil, reader.string() != nil,
-      let key = Self.readCertifiedKey(plain, from: &reader), reader.bytes(8) != nil,
-      reader.number() == 1,
-      let id = reader.string(), reader.string() != nil, let start = reader.bytes(8),
-      let end = reader.bytes(8)
+    guard reader.readByteString() != nil, reader.readByteString() != nil,
+      let key = Self.readCertifiedKey(plain, from: &reader), reader.readBytes(8) != nil,
+      reader.readUInt32() == 1,
+      let id = reader.readByteString(), reader.readByteString() != nil,
+      let start = reader.readBytes(8),
+      let end = reader.readBytes(8)
     else { return nil }
     (self.encoded, self.key) = (shown, key)
     let validity = Self.validityNote(start, end, now: UInt64(max(0, time(nil))))
@@ -196,7 +197,7 @@ struct Certificate: Hashable, Sendable {
     case "sk-ecdsa-sha2-nistp256": count = 3
     default: count = plain.hasPrefix("ecdsa-sha2-") ? 2 : 0
     }
-    let fields = (0..<count).compactMap { _ in reader.string() }
+    let fields = (0..<count).compactMap { _ in reader.readByteString() }
     guard count > 0, fields.count == count else { return nil }
     let isHardware = plain.hasPrefix("sk-")
     return HostKey(fields: [Array((plain + (isHardware ? "@openssh.com" : "")).utf8)] + fields)
@@ -206,9 +207,9 @@ struct Certificate: Hashable, Sendable {
   ///
   /// Servers do not report why they reject a certificate.
   private static func validityNote(_ start: [UInt8], _ end: [UInt8], now: UInt64) -> String {
-    func number(_ bytes: [UInt8]) -> UInt64 { bytes.reduce(0) { $0 << 8 | UInt64($1) } }
-    if now < number(start) { return ", not yet valid" }
-    return now >= number(end) ? ", expired" : ""
+    func bigEndianValue(_ bytes: [UInt8]) -> UInt64 { bytes.reduce(0) { $0 << 8 | UInt64($1) } }
+    if now < bigEndianValue(start) { return ", not yet valid" }
+    return now >= bigEndianValue(end) ? ", expired" : ""
   }
 }
 

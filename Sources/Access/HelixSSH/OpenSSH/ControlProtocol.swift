@@ -30,8 +30,8 @@ enum ControlProtocol {
     body.appendString([])
     // Request no TTY, X11, subsystem or escape character. Request agent forwarding, which takes effect only if the
     // master allows it.
-    for flag in [0, 0, 1, 0] { body.appendNumber(flag) }
-    body.appendNumber(0xffff_ffff)
+    for flag in [0, 0, 1, 0] { body.appendUInt32(flag) }
+    body.appendUInt32(0xffff_ffff)
     body.appendString([])
     body.appendString(command.utf8)
     for variable in variables { body.appendString(variable.utf8) }
@@ -45,7 +45,7 @@ enum ControlProtocol {
     var body: [UInt8] = []
     body.appendString([])
     body.appendString(host.utf8)
-    body.appendNumber(port)
+    body.appendUInt32(port)
     return helloAndRequest(newStdioForward, body)
   }
 
@@ -58,9 +58,9 @@ enum ControlProtocol {
 
   private static func packet(_ kind: Int, _ number: Int, _ body: [UInt8]) -> [UInt8] {
     var bytes: [UInt8] = []
-    bytes.appendNumber(8 + body.count)
-    bytes.appendNumber(kind)
-    bytes.appendNumber(number)
+    bytes.appendUInt32(8 + body.count)
+    bytes.appendUInt32(kind)
+    bytes.appendUInt32(number)
     return bytes + body
   }
 
@@ -102,20 +102,21 @@ extension ControlProtocol {
     /// Returns the next complete reply, if any.
     mutating func next() -> Reply? {
       var reader = WireReader(bytes)
-      guard let body = reader.string() else { return nil }
+      guard let body = reader.readByteString() else { return nil }
       bytes.removeFirst(4 + body.count)
       return Self.parseReply(body)
     }
 
     private static func parseReply(_ body: [UInt8]) -> Reply {
       var reader = WireReader(body)
-      let kind = reader.number()
+      let kind = reader.readUInt32()
       // Do not check the request or session ID, because a connection has only one request and one session.
-      guard let number = reader.number() else { return .other }
+      guard let number = reader.readUInt32() else { return .other }
       switch kind {
       case hello: return .hello(version: number)
-      case 0x8000_0002, 0x8000_0003: return .refused(reason: reader.text() ?? "no reason given")
-      case 0x8000_0004: return .status(reader.number() ?? 255)
+      case 0x8000_0002, 0x8000_0003:
+        return .refused(reason: reader.readUTF8String() ?? "no reason given")
+      case 0x8000_0004: return .status(reader.readUInt32() ?? 255)
       case 0x8000_0006: return .opened
       default: return .other
       }

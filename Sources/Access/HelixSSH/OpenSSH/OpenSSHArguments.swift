@@ -11,7 +11,7 @@ struct OpenSSHArguments: Sendable {
     /// Holds the connection to the host.
     case master
     /// Keeps the connection open after the run.
-    case persistentMaster(Persistence)
+    case persistentMaster(PersistenceSettings)
     /// Forwards another `ssh` process's connection to the next host.
     case jumpHost(host: String, port: Int)
   }
@@ -29,7 +29,7 @@ struct OpenSSHArguments: Sendable {
     case .persistentMaster(let persistence):
       // Pass -v to keep the jump hosts' logs. Without -v, ControlPersist discards the log of a ProxyCommand.
       task = [
-        "-M", "-N", "-v", "-S", Tokens.escaped(persistence.master.socket),
+        "-M", "-N", "-v", "-S", ConfigTokenExpander.escaped(persistence.master.socket),
         "-o", "ControlPersist=\(max(1, persistence.duration.components.seconds))",
       ]
     case .jumpHost(let host, let port):
@@ -92,7 +92,7 @@ struct OpenSSHArguments: Sendable {
 
   private var targetOptions: [(String, String)] {
     [
-      ("HostName", Tokens.escaped(settings.address)), ("Port", String(settings.port)),
+      ("HostName", ConfigTokenExpander.escaped(settings.address)), ("Port", String(settings.port)),
       ("User", "\"\(settings.user)\""),
     ]
   }
@@ -113,9 +113,14 @@ struct OpenSSHArguments: Sendable {
       let role = Role.jumpHost(host: settings.address, port: settings.port)
       let jump = OpenSSHArguments(
         settings: jumpHost, program: program, folder: folder, role: role)
-      return [("ProxyCommand", Tokens.escaped(jump.list.map(shellQuoted).joined(separator: " ")))]
+      return [
+        (
+          "ProxyCommand",
+          ConfigTokenExpander.escaped(jump.list.map(shellQuoted).joined(separator: " "))
+        )
+      ]
     }
-    return settings.proxyCommand.map { [("ProxyCommand", Tokens.escaped($0))] } ?? []
+    return settings.proxyCommand.map { [("ProxyCommand", ConfigTokenExpander.escaped($0))] } ?? []
   }
 
   private var addressFamilyFlags: [String] {
@@ -134,7 +139,7 @@ struct OpenSSHArguments: Sendable {
   }
 
   /// Quotes and escapes a path for use as an option value.
-  private func quotedPath(_ path: String) -> String { "\"\(Tokens.escaped(path))\"" }
+  private func quotedPath(_ path: String) -> String { "\"\(ConfigTokenExpander.escaped(path))\"" }
 }
 
 /// The inventory's `ssh` arguments, filtered to avoid conflicts with the mandatory options.

@@ -26,7 +26,7 @@ final class OpenSSHExecution {
   private(set) var wasRequestSent = false
   /// Whether the master has sent the command to the host.
   private(set) var isOpened = false
-  private(set) var refusal: String?
+  private(set) var refusalReason: String?
   private(set) var status: Int?
   /// Whether the caller has stopped waiting for the result.
   var isAbandoned = false
@@ -100,12 +100,12 @@ extension OpenSSHExecution {
   }
 
   /// Returns and clears the master's rejection reason, so that the request can be retried.
-  func takeRefusal() -> String? {
+  func takeRefusalReason() -> String? {
     defer {
-      if refusal != nil { isClosed = false }
-      refusal = nil
+      if refusalReason != nil { isClosed = false }
+      refusalReason = nil
     }
-    return refusal
+    return refusalReason
   }
 
   /// Closes all descriptors, which makes the master close the command's session.
@@ -146,7 +146,7 @@ extension OpenSSHExecution {
       switch reply {
       case .opened: isOpened = true
       case .status(let number): status = number
-      case .refused(let reason): refusal = reason
+      case .refused(let reason): refusalReason = reason
       case .hello, .other: break
       }
     }

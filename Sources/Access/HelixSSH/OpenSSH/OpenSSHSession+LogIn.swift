@@ -6,7 +6,7 @@ import HelixSystem
 struct OpenSSHLogin: Hashable, Sendable {
   /// The remote address from the log, or else the configured address.
   var address: String
-  var accepted: AcceptedKey?
+  var accepted: AcceptedHostKey?
 }
 
 extension OpenSSHSession {
@@ -18,7 +18,7 @@ extension OpenSSHSession {
   /// - Throws: an `SSHError`, or `CancellationError`.
   func logIn(_ keyStore: KeyStore) async throws -> OpenSSHLogin {
     guard settings.password == nil else { throw SSHError.openSSH(.password) }
-    let check = try await keyStore.check(for: settings)
+    let check = try await keyStore.hostKeyCheck(for: settings)
     let login = Promise<Void>()
     self.login = login
     startLoginTimer()

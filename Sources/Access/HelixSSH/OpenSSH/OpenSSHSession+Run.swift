@@ -161,9 +161,11 @@ extension OpenSSHSession {
     while !execution.isOpened {
       if execution.readAvailable() == .ended { break }
       if let failure { throw failure }
-      if !execution.isOpened, execution.refusal == nil { await execution.waitForWakeUp() }
+      if !execution.isOpened, execution.refusalReason == nil { await execution.waitForWakeUp() }
     }
-    if let refusal = execution.takeRefusal() { throw .channelRefused(detail: refusal) }
+    if let refusalReason = execution.takeRefusalReason() {
+      throw .channelRefused(detail: refusalReason)
+    }
   }
 
   /// Kills an abandoned or failed command and closes its session.

@@ -27,7 +27,7 @@ actor OpenSSHSession {
   let settings: SSHSettings
   let environment: OpenSSHEnvironment
   /// The persistence settings, or nil if the master exits with the session.
-  let persistence: Persistence?
+  let persistence: PersistenceSettings?
   /// A connection to the control socket, held open so that the persistent master does not expire.
   var lease: (socket: ControlSocket, watch: EventLoop.WatchID?)?
   /// The `ssh` process started by this session.
@@ -54,7 +54,7 @@ actor OpenSSHSession {
   /// `onTouchNeeded` is called with the name of a hardware key that is waiting for a touch.
   init(
     _ settings: SSHSettings, loop: EventLoop,
-    environment: OpenSSHEnvironment = .current, persistence: Persistence? = nil,
+    environment: OpenSSHEnvironment = .current, persistence: PersistenceSettings? = nil,
     onTouchNeeded: @escaping @Sendable (String) -> Void = { _ in }
   ) {
     self.settings = settings

@@ -16,7 +16,8 @@ extension OpenSSHSession {
     let result: OpenSSHLogin??
     var isRemoved = false
     do {
-      result = try await FileLock.withLock(master.record, within: Self.startLockTimeout) { file in
+      result = try await FileLock.withLock(master.recordPath, within: Self.startLockTimeout) {
+        file in
         // `connections --close` may have deleted the record file while this run waited for the lock.
         var status = stat()
         isRemoved = fstat(file, &status) == 0 && status.st_nlink == 0
@@ -32,12 +33,13 @@ extension OpenSSHSession {
         return login
       }
     } catch let error as SystemError {
-      throw SSHError.cannotStart(program: "ssh", reason: "\(master.record): \(error.reason)")
+      throw SSHError.cannotStart(program: "ssh", reason: "\(master.recordPath): \(error.reason)")
     }
     if isRemoved { return try await attach(to: master, keyStore) }
     if let result { return result }
     try Task.checkCancellation()
-    throw SSHError.cannotStart(program: "ssh", reason: "another run has locked \(master.record)")
+    throw SSHError.cannotStart(
+      program: "ssh", reason: "another run has locked \(master.recordPath)")
   }
 
   /// Holds a control connection to the master for the duration of the session.

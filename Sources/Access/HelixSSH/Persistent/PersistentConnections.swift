@@ -32,7 +32,7 @@ package struct PersistentConnections: Sendable {
   /// - Throws: a `Diagnostic` when the directory is not private.
   package func list() async throws -> [PersistentConnection] {
     let paths = try await paths(ending: PersistentMaster.recordSuffix)
-    let all = await blocking { paths.compactMap { PersistentMaster(record: $0).connection } }
+    let all = await blocking { paths.compactMap { PersistentMaster(recordPath: $0).connection } }
     return all.sorted { ($0.host, $0.target) < ($1.host, $1.target) }
   }
 
@@ -43,8 +43,8 @@ package struct PersistentConnections: Sendable {
     let masters = try await paths(ending: PersistentMaster.recordSuffix)
     let daemons = try await paths(ending: ".sock")
     await withTaskGroup(of: Void.self) { group in
-      for record in masters {
-        group.addTask { await PersistentMaster(record: record).remove() }
+      for recordPath in masters {
+        group.addTask { await PersistentMaster(recordPath: recordPath).remove() }
       }
       for socket in daemons {
         group.addTask { await ControlSocket.stopListener(at: socket, with: Self.stopDaemonRequest) }

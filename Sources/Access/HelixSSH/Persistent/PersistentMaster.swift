@@ -12,17 +12,17 @@ struct PersistentMaster: Sendable {
   ///
   /// The file's modification time is the time of the last remote command. A run locks the file while starting the
   /// master.
-  let record: String
+  let recordPath: String
 
   /// The master's control socket.
-  var socket: String { "\(record.dropLast(Self.recordSuffix.count)).mux" }
+  var socket: String { "\(recordPath.dropLast(Self.recordSuffix.count)).mux" }
 
   /// The open connection, or nil if the master is not running.
   ///
   /// This property performs blocking I/O.
   var connection: PersistentConnection? {
-    guard ControlSocket.isListening(at: socket), let bytes = try? LocalFile.read(record),
-      let age = Self.age(of: socket), let idle = Self.age(of: record)
+    guard ControlSocket.isListening(at: socket), let bytes = try? LocalFile.read(recordPath),
+      let age = Self.age(of: socket), let idle = Self.age(of: recordPath)
     else { return nil }
     let fields = bytes.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
     guard fields.count == 2 else { return nil }
@@ -36,7 +36,7 @@ struct PersistentMaster: Sendable {
   }
 
   /// Resets the idle time shown by the `connections` command.
-  func markUsed() { utimes(record, nil) }
+  func markUsed() { utimes(recordPath, nil) }
 
   /// Stops the master.
   ///
@@ -50,9 +50,9 @@ struct PersistentMaster: Sendable {
   /// The files are kept if a run is already starting a new master.
   func remove() async {
     await stop()
-    _ = try? await FileLock.withLock(record) { _ in
+    _ = try? await FileLock.withLock(recordPath) { _ in
       guard !ControlSocket.isListening(at: socket) else { return }
-      for path in [socket, record] { unlink(path) }
+      for path in [socket, recordPath] { unlink(path) }
     }
   }
 

@@ -93,7 +93,7 @@ extension AlgorithmMismatch {
   /// Finds the first category in which the client and server share no algorithm.
   ///
   /// Returns nil if every category has a common algorithm.
-  init?(offer: Greeting.Offer, ours: Greeting.Offer) {
+  init?(offer: PeerGreeting.AlgorithmOffer, ours: PeerGreeting.AlgorithmOffer) {
     let purpose = Algorithms.Purpose.allCases.first {
       Set(offer[$0] ?? []).isDisjoint(with: ours[$0] ?? [])
     }

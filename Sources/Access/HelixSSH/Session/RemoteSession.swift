@@ -63,8 +63,8 @@ struct RemoteResult: Sendable {
   /// Nil if the command ran, or if the failure occurred before privilege escalation.
   var becomeProblem: BecomeProblem? {
     guard !hasStarted, let script, let escalation = script.escalation else { return nil }
-    let lines = output.noiseLines + errors.noiseLines
-    let prompts = errors.count(ofNoise: script.prompt)
+    let lines = output.preambleLines + errors.preambleLines
+    let prompts = errors.count(inPreamble: script.prompt)
     let problem = BecomeProblem(
       lines: lines, status: status, prompt: script.prompt, prompts: prompts, escalation)
     guard case .other = problem, prompts == 0 else { return problem }

@@ -18,7 +18,7 @@ extension SSHSession {
       agent?.abort()
       self.agent = nil
     }
-    var login = Login(settings)
+    var login = LoginState(settings)
     // If a password is set, first request the allowed methods, so that no keys are offered to a password-only server.
     if settings.password != nil, try await refreshAllowedMethods(&login) { return }
     while let method = login.nextMethod {
@@ -41,14 +41,14 @@ extension SSHSession {
   }
 
   /// Updates the allowed methods; returns true if the server granted access without authentication.
-  private func refreshAllowedMethods(_ login: inout Login) async throws(SSHError) -> Bool {
+  private func refreshAllowedMethods(_ login: inout LoginState) async throws(SSHError) -> Bool {
     login.attempts.allowedMethods = try await requestAllowedMethods(for: login.settings.user)
     return stage == .run
   }
 
   /// Returns the authentication methods that the server allows, which may be an empty list.
   private func requestAllowedMethods(for user: String) async throws(SSHError) -> [String] {
-    try await drive("list the authentication methods") {
+    try await pollUntilDone("list the authentication methods") {
       handle throws(SSHError) -> Step<[String]> in
       if let text = libssh2_userauth_list(handle, user, UInt32(user.utf8.count)) {
         return .done(String(cString: text).split(separator: ",").map { printable($0.utf8) })
@@ -78,7 +78,9 @@ extension SSHSession {
 
 extension SSHSession {
   /// Offers keys in order until the server accepts one; returns whether the login is complete.
-  private func offerKeys(_ login: inout Login, _ files: KeyFiles) async throws(SSHError) -> Bool {
+  private func offerKeys(_ login: inout LoginState, _ files: KeyFiles) async throws(SSHError)
+    -> Bool
+  {
     if login.remainingKeys == nil {
       let found = try await SigningKeys(login.settings, files: files, agent: agent)
       login.attempts.skipped += found.skipReasons
@@ -121,7 +123,7 @@ extension SSHSession {
       signingTask?.cancel()
       signingTask = nil
     }
-    return try await drive("log in with \(key.name)") {
+    return try await pollUntilDone("log in with \(key.name)") {
       handle throws(SSHError) -> Step<LoginOutcome> in
       var context: UnsafeMutableRawPointer? = Unmanaged.passUnretained(signature).toOpaque()
       let code = libssh2_userauth_publickey(
@@ -179,28 +181,28 @@ extension SSHSession {
 // MARK: - Passwords
 
 extension SSHSession {
-  private func tryKeyboardInteractive(_ login: inout Login) async throws(SSHError) -> Bool {
+  private func tryKeyboardInteractive(_ login: inout LoginState) async throws(SSHError) -> Bool {
     guard let password = login.settings.password else { return false }
     let (keyboardInteractive, user) = (KeyboardInteractive(password: password), login.settings.user)
     login.currentCredential = LoginMethod.keyboardInteractive.rawValue
-    let outcome = try await drive("answer the server's authentication prompts") {
+    let outcome = try await pollUntilDone("answer the server's authentication prompts") {
       handle throws(SSHError) -> Step<LoginOutcome> in
       let code = keyboardInteractive.run(handle, user: user)
       return Self.loginStep(code)
     }
     login.currentCredential = nil
     if outcome == .loggedIn { return true }
-    if keyboardInteractive.isExpired { throw .passwordExpired }
+    if keyboardInteractive.isPasswordExpired { throw .passwordExpired }
     login.pendingCredential =
-      keyboardInteractive.refusal.map { "keyboard-interactive (\($0))" } ?? "the password"
+      keyboardInteractive.refusalReason.map { "keyboard-interactive (\($0))" } ?? "the password"
     return false
   }
 
-  private func tryPassword(_ login: inout Login) async throws(SSHError) -> Bool {
+  private func tryPassword(_ login: inout LoginState) async throws(SSHError) -> Bool {
     guard let password = login.settings.password?.reveal() else { return false }
     let user = login.settings.user
     login.currentCredential = "the password"
-    let outcome = try await drive("log in with a password") {
+    let outcome = try await pollUntilDone("log in with a password") {
       handle throws(SSHError) -> Step<LoginOutcome> in
       let code = password.withUnsafeBufferPointer { bytes in
         bytes.withMemoryRebound(to: CChar.self) { bytes in

@@ -4,7 +4,7 @@ extension SSHSession {
   /// Opens a channel.
   ///
   /// If the server's session limit is reached, waits for a free slot.
-  func openChannel(for execution: Execution) async throws(SSHError) {
+  func openChannel(for execution: ChannelExecution) async throws(SSHError) {
     var pauses = Self.channelRetryDelays[...]
     while true {
       while channelCount >= channelLimit {
@@ -47,8 +47,8 @@ extension SSHSession {
     }
   }
 
-  private func requestChannel(for execution: Execution) async throws(SSHError) {
-    try await drive("open a channel") { handle throws(SSHError) -> Step<Void> in
+  private func requestChannel(for execution: ChannelExecution) async throws(SSHError) {
+    try await pollUntilDone("open a channel") { handle throws(SSHError) -> Step<Void> in
       let window: UInt32 = 512 * 1024
       let packet: UInt32 = 32 * 1024
       execution.channel = libssh2_channel_open_ex(handle, "session", 7, window, packet, nil, 0)
@@ -65,7 +65,7 @@ extension SSHSession {
   ///
   /// `sent` receives the number of bytes written. The command may have started even if this method throws.
   func start(
-    _ execution: Execution, ahead bytes: [UInt8], _ onRequest: @Sendable () -> Void,
+    _ execution: ChannelExecution, ahead bytes: [UInt8], _ onRequest: @Sendable () -> Void,
     sent: (Int) -> Void
   ) async throws(SSHError) {
     let line = execution.streams.script.line
@@ -73,7 +73,7 @@ extension SSHSession {
       guard !execution.isAbandoned else { throw .closed }
       onRequest()
       var isFirst = true
-      try await driveCall("start a command") { _ in
+      try await pollCall("start a command") { _ in
         let code = libssh2_channel_process_startup(
           execution.channel, "exec", 4, line, UInt32(line.utf8.count))
         if isFirst, code == LIBSSH2_ERROR_EAGAIN, execution.streams.mayWriteInput {
@@ -96,7 +96,7 @@ extension SSHSession {
 
 extension SSHSession {
   /// Kills an abandoned or failed command and closes its channel.
-  func dispose(of execution: Execution) async {
+  func dispose(of execution: ChannelExecution) async {
     defer { releaseSlot() }
     guard failure == nil else { return }
     if execution.isStarted, execution.streams.remotePID == nil {
@@ -111,8 +111,8 @@ extension SSHSession {
   ///
   /// The PID is needed to kill a command that was abandoned right after it started. `abandonedCommandTimeout` limits
   /// the wait.
-  private func readProcessID(of execution: Execution) async throws(SSHError) {
-    try await drive("get a command's process ID") { _ throws(SSHError) -> Step<Void> in
+  private func readProcessID(of execution: ChannelExecution) async throws(SSHError) {
+    try await pollUntilDone("get a command's process ID") { _ throws(SSHError) -> Step<Void> in
       while execution.streams.remotePID == nil {
         let output = read(execution.channel, stream: 0) { execution.streams.output.take($0) }
         let errors = read(execution.channel, stream: 1) { execution.streams.errors.take($0) }
@@ -123,23 +123,23 @@ extension SSHSession {
     }
   }
 
-  func closeChannel(_ execution: Execution) async throws(SSHError) {
-    try await driveCall("close a channel") { _ in libssh2_channel_close(execution.channel) }
-    try await driveCall("free a channel") { _ in libssh2_channel_free(execution.channel) }
+  func closeChannel(_ execution: ChannelExecution) async throws(SSHError) {
+    try await pollCall("close a channel") { _ in libssh2_channel_close(execution.channel) }
+    try await pollCall("free a channel") { _ in libssh2_channel_free(execution.channel) }
     execution.channel = nil
   }
 
   /// Kills the command's remote processes with a second command, because libssh2 1.10 cannot send signals.
-  private func kill(_ execution: Execution) async {
+  private func kill(_ execution: ChannelExecution) async {
     guard let process = execution.streams.remotePID else { return }
     let script = RemoteScript.killScript(
       of: process, escalation: execution.streams.script.escalation)
     channelCount += 1
     // Ignore errors: if the connection is lost, cleanup is left to the host.
-    try? await runIgnoringOutput(Execution(script, outputLimit: 0))
+    try? await runIgnoringOutput(ChannelExecution(script, outputLimit: 0))
   }
 
-  private func runIgnoringOutput(_ execution: Execution) async throws(SSHError) {
+  private func runIgnoringOutput(_ execution: ChannelExecution) async throws(SSHError) {
     do throws(SSHError) {
       try await serialized { () async throws(SSHError) in try await requestChannel(for: execution) }
       try await start(execution, ahead: [], {}) { _ in }

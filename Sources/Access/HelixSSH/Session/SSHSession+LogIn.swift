@@ -2,7 +2,7 @@ private import CLibSSH2
 import HelixModel
 
 /// A host key that was added to known_hosts during the login.
-struct AcceptedKey: Hashable, Sendable {
+struct AcceptedHostKey: Hashable, Sendable {
   var fingerprint: String
   /// The known_hosts file that the key was added to.
   var file: String
@@ -10,7 +10,7 @@ struct AcceptedKey: Hashable, Sendable {
 
 extension SSHSession {
   /// Performs the handshake, verifies the host key and authenticates, all within the login timeout.
-  func logIn(_ settings: SSHSettings, keyStore: KeyStore) async throws -> AcceptedKey? {
+  func logIn(_ settings: SSHSettings, keyStore: KeyStore) async throws -> AcceptedHostKey? {
     deadline = LoginDeadline(limit: settings.loginTimeout)
     resumeDeadline()
     defer {
@@ -18,8 +18,8 @@ extension SSHSession {
       deadline = nil
     }
     return try await withTaskCancellationHandler {
-      try begin()
-      let check = try await keyStore.check(for: settings)
+      try createLibssh2Session()
+      let check = try await keyStore.hostKeyCheck(for: settings)
       try await exchangeKeys(check, settings)
       let accepted = try await checkHostKey(check, keyStore)
       stage = .logIn
@@ -60,7 +60,7 @@ extension SSHSession {
       clientAlgorithms[purpose] = usable
     }
     let socket = transport.descriptor
-    try await drive("start the session") { handle throws(SSHError) -> Step<Void> in
+    try await pollUntilDone("start the session") { handle throws(SSHError) -> Step<Void> in
       let code = libssh2_session_handshake(handle, socket)
       if transport.greeting.version != nil, stage == .greet { stage = .exchangeKeys }
       switch code {
@@ -92,7 +92,7 @@ extension SSHSession {
 
   private func checkHostKey(
     _ check: HostKeyCheck, _ keyStore: KeyStore
-  ) async throws(SSHError) -> AcceptedKey? {
+  ) async throws(SSHError) -> AcceptedHostKey? {
     var count = 0
     var type: Int32 = 0
     guard let handle, let bytes = libssh2_session_hostkey(handle, &count, &type) else {
@@ -108,7 +108,7 @@ extension SSHSession {
         throw .hostKey(.unknown(key, name: check.name, file: nil))
       }
       try await keyStore.knownHostsCache.append(key, name: check.name, to: file)
-      return AcceptedKey(fingerprint: key.fingerprint, file: file)
+      return AcceptedHostKey(fingerprint: key.fingerprint, file: file)
     }
   }
 }
@@ -167,7 +167,7 @@ struct KeyStore: Sendable {
   init(prompter: any Prompter = TerminalPrompter()) { keyFiles = KeyFiles(prompter: prompter) }
 
   /// Returns the host key check for a host.
-  func check(for settings: SSHSettings) async throws(SSHError) -> HostKeyCheck {
+  func hostKeyCheck(for settings: SSHSettings) async throws(SSHError) -> HostKeyCheck {
     let known = try await knownHostsCache.read(
       settings.userKnownHostsFiles + settings.globalKnownHostsFiles)
     let name = settings.knownHostsName

@@ -6,10 +6,10 @@ import HelixSystem
 /// Confined to the session's actor.
 final class PersistentShell {
   let escalation: PrivilegeEscalation?
-  let execution: Execution
+  let execution: ChannelExecution
   var isBusy = true
 
-  init(escalation: PrivilegeEscalation?, execution: Execution) {
+  init(escalation: PrivilegeEscalation?, execution: ChannelExecution) {
     self.escalation = escalation
     self.execution = execution
   }
@@ -68,7 +68,7 @@ extension SSHSession {
   ///
   /// If the shell has exited since the last query, for example because it was killed, another shell is used.
   func runQuery(
-    _ query: ShellQuery, escalation: PrivilegeEscalation?, _ task: RunTask
+    _ query: ShellQuery, escalation: PrivilegeEscalation?, _ task: CommandRunState
   ) async throws(SSHError) -> RemoteResult {
     while let shell = shells.first(where: { !$0.isBusy && $0.escalation == escalation }) {
       shell.isBusy = true
@@ -82,11 +82,11 @@ extension SSHSession {
   }
 
   private func runQueryInNewShell(
-    _ query: ShellQuery, _ escalation: PrivilegeEscalation?, _ task: RunTask
+    _ query: ShellQuery, _ escalation: PrivilegeEscalation?, _ task: CommandRunState
   ) async throws(SSHError) -> RemoteResult {
     let (script, exchange) = prepareFirstQuery(query, escalation)
     let shell = PersistentShell(
-      escalation: escalation, execution: Execution(script, outputLimit: Self.outputLimit))
+      escalation: escalation, execution: ChannelExecution(script, outputLimit: Self.outputLimit))
     task.begin(shell.execution)
     try await openChannel(for: shell.execution)
     shells.append(shell)
@@ -126,7 +126,8 @@ extension SSHSession {
   ) async throws(SSHError) -> RemoteResult? {
     let execution = shell.execution
     do throws(SSHError) {
-      let result = try await drive("run a query") { _ throws(SSHError) -> Step<RemoteResult?> in
+      let result = try await pollUntilDone("run a query") {
+        _ throws(SSHError) -> Step<RemoteResult?> in
         guard !execution.isAbandoned else { throw .closed }
         var code: Int32 = 1
         while code > 0 || write(exchange, to: execution) {
@@ -151,7 +152,7 @@ extension SSHSession {
   /// Writes the query's pending input, and returns whether any bytes were written.
   ///
   /// Write errors are ignored, because the next read detects a closed shell.
-  private func write(_ exchange: PendingQuery, to execution: Execution) -> Bool {
+  private func write(_ exchange: PendingQuery, to execution: ChannelExecution) -> Bool {
     let bytes = exchange.writableBytes(&execution.streams)
     guard !bytes.isEmpty else { return false }
     let written = write(bytes, to: execution)
@@ -163,7 +164,7 @@ extension SSHSession {
   /// Reads once from each stream; returns a byte count or a libssh2 error code.
   ///
   /// The shell's start marker precedes the output of its first query.
-  private func read(_ exchange: PendingQuery, from execution: Execution) -> Int32 {
+  private func read(_ exchange: PendingQuery, from execution: ChannelExecution) -> Int32 {
     let output = read(execution.channel, stream: 0) { bytes in
       execution.streams.output.take(bytes) { exchange.output.take($0) }
     }

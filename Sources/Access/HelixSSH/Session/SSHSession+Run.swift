@@ -3,10 +3,10 @@ import Glibc
 /// The state of one call to `SSHSession.run`.
 ///
 /// Confined to the session's actor.
-final class RunTask {
+final class CommandRunState {
   let onRequest: @Sendable () -> Void
   /// The execution that currently runs the command.
-  private var execution: Execution?
+  private var execution: ChannelExecution?
   /// Whether the caller has stopped waiting for the result.
   private(set) var isAbandoned = false
   /// Whether the session has finished cleaning up the command.
@@ -16,7 +16,7 @@ final class RunTask {
 
   init(onRequest: @escaping @Sendable () -> Void) { self.onRequest = onRequest }
 
-  func begin(_ execution: Execution) {
+  func begin(_ execution: ChannelExecution) {
     self.execution = execution
     execution.isAbandoned = isAbandoned
   }
@@ -49,7 +49,7 @@ extension SSHSession: RemoteSession {
   ) async throws -> RemoteResult {
     if let failure { throw failure }
     try Task.checkCancellation()
-    let task = RunTask(onRequest: onRequest)
+    let task = CommandRunState(onRequest: onRequest)
     let answer = Promise<RemoteResult>()
     activeOperations += 1
     Task {
@@ -73,7 +73,7 @@ extension SSHSession: RemoteSession {
     }
   }
 
-  private func abandon(_ task: RunTask) {
+  private func abandon(_ task: CommandRunState) {
     guard !task.isCleanedUp else { return }
     task.abandon()
     abandonedCommands.begin()
@@ -86,7 +86,7 @@ extension SSHSession: RemoteSession {
   }
 
   private func perform(
-    _ request: RemoteRequest, _ task: RunTask
+    _ request: RemoteRequest, _ task: CommandRunState
   ) async throws(SSHError) -> RemoteResult {
     switch request.input {
     case .nothing where request.isQuery:
@@ -100,13 +100,13 @@ extension SSHSession: RemoteSession {
 
   /// Runs a command on a dedicated channel.
   private func execute(
-    _ request: RemoteRequest, _ task: RunTask
+    _ request: RemoteRequest, _ task: CommandRunState
   ) async throws(SSHError) -> RemoteResult {
     let script = RemoteScript(request.command, escalation: request.escalation)
     guard script.line.utf8.count <= RemoteScript.lengthLimit else {
       throw .commandTooLong(script.line.utf8.count)
     }
-    let execution = Execution(script, outputLimit: Self.outputLimit)
+    let execution = ChannelExecution(script, outputLimit: Self.outputLimit)
     task.begin(execution)
     let source = try await InputSource(request.input)
     defer { source.close() }
@@ -129,7 +129,7 @@ extension SSHSession: RemoteSession {
 /// The state of a command on a libssh2 channel.
 ///
 /// Confined to the session's actor.
-final class Execution {
+final class ChannelExecution {
   var channel: OpaquePointer?
   var streams: CommandStreams
   /// Whether the server has started the command.

@@ -5,7 +5,7 @@ import HelixSystem
 extension SSHSession {
   /// Writes the command's input while reading its output, and returns its exit status.
   func exchange(
-    _ execution: Execution, _ source: InputSource, initialInput: ArraySlice<UInt8>
+    _ execution: ChannelExecution, _ source: InputSource, initialInput: ArraySlice<UInt8>
   ) async throws(SSHError) -> Int {
     let feeding = Task { await sendInput(execution, source, initialInput: initialInput) }
     do throws(SSHError) {
@@ -23,8 +23,8 @@ extension SSHSession {
     return try await finish(execution)
   }
 
-  func drain(_ execution: Execution) async throws(SSHError) {
-    try await drive("read from a command") { _ throws(SSHError) -> Step<Void> in
+  func drain(_ execution: ChannelExecution) async throws(SSHError) {
+    try await pollUntilDone("read from a command") { _ throws(SSHError) -> Step<Void> in
       guard !execution.isAbandoned else { throw .closed }
       while true {
         let output = read(execution.channel, stream: 0) { execution.streams.output.take($0) }
@@ -70,10 +70,10 @@ extension SSHSession {
   /// Closes the channel and returns the exit status.
   ///
   /// The status is reliable only after the channel has closed.
-  func finish(_ execution: Execution) async throws(SSHError) -> Int {
-    try await driveCall("close a channel") { _ in libssh2_channel_close(execution.channel) }
+  func finish(_ execution: ChannelExecution) async throws(SSHError) -> Int {
+    try await pollCall("close a channel") { _ in libssh2_channel_close(execution.channel) }
     let status = exitStatus(of: execution.channel)
-    try await driveCall("free a channel") { _ in libssh2_channel_free(execution.channel) }
+    try await pollCall("free a channel") { _ in libssh2_channel_free(execution.channel) }
     execution.channel = nil
     releaseSlot()
     return status
@@ -93,7 +93,7 @@ extension SSHSession {
 
 extension SSHSession {
   private func sendInput(
-    _ execution: Execution, _ source: InputSource, initialInput: ArraySlice<UInt8>
+    _ execution: ChannelExecution, _ source: InputSource, initialInput: ArraySlice<UInt8>
   ) async {
     do throws(SSHError) {
       try await waitUntilInputAllowed(execution)
@@ -112,16 +112,17 @@ extension SSHSession {
     }
   }
 
-  func endInput(of execution: Execution) async throws(SSHError) {
-    try await driveCall("close a command's standard input") { _ in
+  func endInput(of execution: ChannelExecution) async throws(SSHError) {
+    try await pollCall("close a command's standard input") { _ in
       execution.isChannelClosed ? 0 : libssh2_channel_send_eof(execution.channel)
     }
   }
 
   /// Answers sudo's password prompt, if any, and waits until the command itself reads stdin.
-  private func waitUntilInputAllowed(_ execution: Execution) async throws(SSHError) {
+  private func waitUntilInputAllowed(_ execution: ChannelExecution) async throws(SSHError) {
     while !execution.streams.mayWriteInput, !execution.isChannelClosed {
-      let password = try await drive("wait for a prompt") { _ throws(SSHError) -> Step<[UInt8]> in
+      let password = try await pollUntilDone("wait for a prompt") {
+        _ throws(SSHError) -> Step<[UInt8]> in
         if execution.isAbandoned { throw .closed }
         if let password = execution.streams.takePassword() { return .done(password) }
         let isDecided =
@@ -134,10 +135,11 @@ extension SSHSession {
     }
   }
 
-  private func writeAll(_ bytes: ArraySlice<UInt8>, to execution: Execution) async throws(SSHError)
+  private func writeAll(_ bytes: ArraySlice<UInt8>, to execution: ChannelExecution)
+    async throws(SSHError)
   {
     var rest = bytes
-    try await drive("write to a command") { _ throws(SSHError) -> Step<Void> in
+    try await pollUntilDone("write to a command") { _ throws(SSHError) -> Step<Void> in
       guard !execution.isAbandoned else { throw .closed }
       if execution.isChannelClosed { return .done(()) }
       let written = write(rest, to: execution)
@@ -148,7 +150,7 @@ extension SSHSession {
   }
 
   /// Writes without blocking; returns the byte count or a libssh2 error code.
-  func write(_ bytes: ArraySlice<UInt8>, to execution: Execution) -> Int {
+  func write(_ bytes: ArraySlice<UInt8>, to execution: ChannelExecution) -> Int {
     bytes.withUnsafeBufferPointer { buffer in
       buffer.withMemoryRebound(to: CChar.self) { buffer in
         var start = 0

@@ -61,7 +61,7 @@ extension SSHSession {
   private func openTunnel(to host: String, port: Int) async throws(SSHError) -> ChannelPointer {
     let target = KnownHosts.name(host: host, port: port)
     return try await serialized { () async throws(SSHError) in
-      try await drive("open a tunnel") { handle throws(SSHError) -> Step<ChannelPointer> in
+      try await pollUntilDone("open a tunnel") { handle throws(SSHError) -> Step<ChannelPointer> in
         let channel = libssh2_channel_direct_tcpip_ex(handle, host, Int32(port), "127.0.0.1", 22)
         if let channel { return .done(ChannelPointer(pointer: channel)) }
         switch libssh2_session_last_errno(handle) {
@@ -77,7 +77,7 @@ extension SSHSession {
   /// Forwards data in both directions until either side closes.
   private func relayTraffic(_ tunnel: Tunnel) async {
     tunnel.watch = loop.watch(tunnel.descriptor) { _ in self.assumeIsolated { $0.wakeAll() } }
-    try? await drive("forward data to the next host") { _ throws(SSHError) -> Step<Void> in
+    try? await pollUntilDone("forward data to the next host") { _ throws(SSHError) -> Step<Void> in
       while true {
         let hasSent = forwardOutbound(tunnel)
         let hasReceived = forwardInbound(tunnel)
@@ -91,8 +91,8 @@ extension SSHSession {
     if let watch = tunnel.watch { loop.unwatch(tunnel.descriptor, watch) }
     Glibc.close(tunnel.descriptor)
     // Ignore errors, because freeing the session also frees its channels.
-    try? await driveCall("close a tunnel") { _ in libssh2_channel_close(tunnel.channel) }
-    try? await driveCall("free a tunnel") { _ in libssh2_channel_free(tunnel.channel) }
+    try? await pollCall("close a tunnel") { _ in libssh2_channel_close(tunnel.channel) }
+    try? await pollCall("free a tunnel") { _ in libssh2_channel_free(tunnel.channel) }
     activeOperations -= 1
   }
 

@@ -17,7 +17,7 @@ actor SSHSession {
   /// The libssh2 session handle, or nil after it is freed.
   private(set) var handle: OpaquePointer?
   /// The algorithms that the client offered, kept for negotiation error messages.
-  var clientAlgorithms: Greeting.Offer = [:]
+  var clientAlgorithms: PeerGreeting.AlgorithmOffer = [:]
   /// The ssh-agent connection used during login.
   ///
   /// It is stored so that pending agent requests can be aborted if the session fails.
@@ -60,7 +60,7 @@ actor SSHSession {
   static let isLibraryReady = libssh2_init(0) == 0
 
   /// Creates the libssh2 session and registers the socket with the event loop.
-  func begin() throws(SSHError) {
+  func createLibssh2Session() throws(SSHError) {
     guard Self.isLibraryReady, let handle = libssh2_session_init_ex(nil, nil, nil, nil) else {
       throw .libssh2(operation: "start libssh2", code: -6, detail: "out of memory")
     }
@@ -97,7 +97,7 @@ extension SSHSession {
   ///
   /// Steps are synchronous, so libssh2 calls never overlap. A step may read packets that belong to another operation,
   /// and that operation then gets no socket event. Therefore, all operations are woken whenever a step receives data.
-  func drive<Value: Sendable>(
+  func pollUntilDone<Value: Sendable>(
     _ operation: String, _ step: (OpaquePointer) throws(SSHError) -> Step<Value>
   ) async throws(SSHError) -> Value {
     while true {
@@ -124,11 +124,11 @@ extension SSHSession {
     }
   }
 
-  /// Calls `drive` for a libssh2 function that returns zero, `EAGAIN` or an error code.
-  func driveCall(
+  /// Calls `pollUntilDone` for a libssh2 function that returns zero, `EAGAIN` or an error code.
+  func pollCall(
     _ operation: String, _ call: (OpaquePointer) -> Int32
   ) async throws(SSHError) {
-    try await drive(operation) { handle throws(SSHError) -> Step<Void> in
+    try await pollUntilDone(operation) { handle throws(SSHError) -> Step<Void> in
       switch call(handle) {
       case 0...: .done(())
       case LIBSSH2_ERROR_EAGAIN: .wouldBlock

@@ -59,6 +59,6 @@ struct CommandStreams: Sendable {
 
   /// The number of password prompts received, or zero once the command has started.
   private var promptCount: Int {
-    output.markerPayload == nil ? errors.count(ofNoise: script.prompt) : 0
+    output.markerPayload == nil ? errors.count(inPreamble: script.prompt) : 0
   }
 }

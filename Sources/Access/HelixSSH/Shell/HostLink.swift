@@ -9,7 +9,7 @@ actor HostLink {
   private let keyStore: KeyStore
   private let limiter: ConnectionLimiter
   /// The persistence settings, or nil if the connection closes at the end of the run.
-  private let persistence: Persistence?
+  private let persistence: PersistenceSettings?
   private let jumpHosts: JumpHostLinkProvider
   private let report: @Sendable (SSHEvent) -> Void
 
@@ -21,7 +21,7 @@ actor HostLink {
 
   init(
     _ settings: SSHSettings, keyStore: KeyStore, limiter: ConnectionLimiter,
-    persistence: Persistence? = nil,
+    persistence: PersistenceSettings? = nil,
     jumpHosts: @escaping JumpHostLinkProvider = { _ in throw SSHError.closed },
     report: @escaping @Sendable (SSHEvent) -> Void
   ) {
@@ -182,7 +182,7 @@ extension HostLink {
     }
   }
 
-  private func reportLogin(at address: String, _ accepted: AcceptedKey?) {
+  private func reportLogin(at address: String, _ accepted: AcceptedHostKey?) {
     report(.connected(settings.host, address: address))
     guard let accepted else { return }
     report(

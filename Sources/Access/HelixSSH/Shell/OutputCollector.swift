@@ -1,16 +1,16 @@
 /// Collects the output that follows a start marker, up to a size limit.
 ///
 /// Login shells and their startup files may print text before a command runs. The command wrapper therefore prints a
-/// marker line first, and everything before that line is treated as noise.
+/// marker line first, and everything before that line is the preamble.
 struct OutputCollector {
   /// The size limit for the output that precedes the marker.
   ///
   /// That output is kept only for error messages.
-  private static let noiseLimit = 64 * 1024
+  private static let preambleLimit = 64 * 1024
 
   private let marker: [UInt8]
   private let limit: Int
-  private var noise: [UInt8] = []
+  private var preamble: [UInt8] = []
   /// The offset at which the marker search resumes, so that small reads do not rescan the whole buffer.
   private var searchOffset = 0
   private var outputBytes: [UInt8] = []
@@ -48,22 +48,23 @@ struct OutputCollector {
 
   /// Searches for the marker line and returns the bytes that follow it.
   private mutating func scanForMarker(_ bytes: UnsafeRawBufferPointer) -> ArraySlice<UInt8> {
-    noise.append(contentsOf: bytes)
-    let start = noise[searchOffset...].firstRange(of: marker)?.lowerBound
-    searchOffset = start ?? max(searchOffset, noise.count - marker.count)
-    guard let start, let end = noise[start...].firstIndex(of: UInt8(ascii: "\n")) else {
-      trimNoise()
+    preamble.append(contentsOf: bytes)
+    let start = preamble[searchOffset...].firstRange(of: marker)?.lowerBound
+    searchOffset = start ?? max(searchOffset, preamble.count - marker.count)
+    guard let start, let end = preamble[start...].firstIndex(of: UInt8(ascii: "\n")) else {
+      trimPreamble()
       return []
     }
-    markerPayload = printable(noise[(start + marker.count)..<end].drop { $0 == UInt8(ascii: " ") })
-    defer { noise = Array(noise[..<start]) }
-    return noise[(end + 1)...]
+    markerPayload = printable(
+      preamble[(start + marker.count)..<end].drop { $0 == UInt8(ascii: " ") })
+    defer { preamble = Array(preamble[..<start]) }
+    return preamble[(end + 1)...]
   }
 
-  private mutating func trimNoise() {
-    guard noise.count > Self.noiseLimit else { return }
-    let surplus = noise.count - Self.noiseLimit / 2
-    noise.removeFirst(surplus)
+  private mutating func trimPreamble() {
+    guard preamble.count > Self.preambleLimit else { return }
+    let surplus = preamble.count - Self.preambleLimit / 2
+    preamble.removeFirst(surplus)
     searchOffset = max(0, searchOffset - surplus)
   }
 
@@ -86,10 +87,10 @@ struct OutputCollector {
   var text: String { String(decoding: outputBytes, as: UTF8.self) }
 
   /// Returns the number of occurrences of `text` before the marker.
-  func count(ofNoise text: String) -> Int {
+  func count(inPreamble text: String) -> Int {
     let pattern = Array(text.utf8)
     var count = 0
-    var rest = noise[...]
+    var rest = preamble[...]
     while let found = rest.firstRange(of: pattern) {
       count += 1
       rest = rest[found.upperBound...]
@@ -98,8 +99,8 @@ struct OutputCollector {
   }
 
   /// The last lines before the marker, or the last lines of the stream if no marker was received.
-  var noiseLines: [String] {
-    noise.split { $0 == UInt8(ascii: "\n") }.suffix(5).map { printableLine($0) }
+  var preambleLines: [String] {
+    preamble.split { $0 == UInt8(ascii: "\n") }.suffix(5).map { printableLine($0) }
   }
 }
 

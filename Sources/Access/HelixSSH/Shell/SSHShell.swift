@@ -101,7 +101,7 @@ struct SSHShell: Shell {
     guard result.output.markerPayload != nil else {
       if result.hasStarted { throw .outputLost }
       throw .notStarted(
-        status: result.status, lines: result.errors.noiseLines + result.output.noiseLines)
+        status: result.status, lines: result.errors.preambleLines + result.output.preambleLines)
     }
     return CommandOutput(
       status: result.status, output: result.output.text, errors: result.errors.text,

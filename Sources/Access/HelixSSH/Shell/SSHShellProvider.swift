@@ -83,18 +83,18 @@ package actor SSHShellProvider: ShellProvider {
   }
 
   /// Returns a host's persistence settings, or nil if its connection closes at the end of the run.
-  private func persistence(of settings: SSHSettings) async throws -> Persistence? {
+  private func persistence(of settings: SSHSettings) async throws -> PersistenceSettings? {
     guard let keepDuration else { return nil }
     let connections = connections
     if let reason = await blocking({
-      Persistence.unsupportedReason(for: settings, connections.environment)
+      PersistenceSettings.unsupportedReason(for: settings, connections.environment)
     }) {
       if !hasReportedNonPersistentHost { report(.notPersistent(settings.host, reason: reason)) }
       hasReportedNonPersistentHost = true
       return nil
     }
     return try await blocking {
-      Result { try Persistence(settings, for: keepDuration, in: connections) }
+      Result { try PersistenceSettings(settings, for: keepDuration, in: connections) }
     }.get()
   }
 
@@ -103,7 +103,8 @@ package actor SSHShellProvider: ShellProvider {
   }
 
   private func link(
-    with settings: SSHSettings, _ persistence: Persistence?, in links: inout [SSHSettings: HostLink]
+    with settings: SSHSettings, _ persistence: PersistenceSettings?,
+    in links: inout [SSHSettings: HostLink]
   ) -> HostLink {
     if let link = links[settings] { return link }
     let link = HostLink(

@@ -17,7 +17,7 @@ struct HostKey: Hashable, Sendable {
   /// The key type encoded in the blob, such as `ssh-ed25519` or `ecdsa-sha2-nistp256`.
   var algorithm: String {
     var reader = WireReader(blob)
-    return reader.text() ?? ""
+    return reader.readUTF8String() ?? ""
   }
 
   /// The `SHA256:…` fingerprint, as printed by `ssh-keygen -l`.
@@ -31,7 +31,9 @@ struct HostKey: Hashable, Sendable {
   /// The size of the RSA modulus in bits; nil for other key types.
   var rsaBits: Int? {
     var reader = WireReader(blob)
-    guard reader.text() == "ssh-rsa", reader.string() != nil, let modulus = reader.string() else {
+    guard reader.readUTF8String() == "ssh-rsa", reader.readByteString() != nil,
+      let modulus = reader.readByteString()
+    else {
       return nil
     }
     let digits = modulus.drop { $0 == 0 }
@@ -76,7 +78,7 @@ extension HostKey {
     var reader = WireReader(blob)
     var count = 0
     while !reader.isAtEnd {
-      guard reader.string() != nil else { return false }
+      guard reader.readByteString() != nil else { return false }
       count += 1
     }
     return count > 1

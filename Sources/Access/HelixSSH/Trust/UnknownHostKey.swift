@@ -44,7 +44,7 @@ extension KeyStore {
   func lacksKnownHostsEntry(for settings: SSHSettings) async -> Bool {
     for hop in settings.jumps + [settings] where hop.hostKeyPolicy == .strict {
       // Ignore an unreadable file here. The error is reported during login.
-      guard hop.pinnedKey == nil, let answer = try? await check(for: hop).knownEntries else {
+      guard hop.pinnedKey == nil, let answer = try? await hostKeyCheck(for: hop).knownEntries else {
         continue
       }
       if answer.keys.isEmpty, answer.authorities.isEmpty { return true }
@@ -56,7 +56,7 @@ extension KeyStore {
   ///
   /// Returns false if the key is trusted, is revoked, or conflicts with a known or pinned key.
   func isUnknown(_ key: HostKey, of settings: SSHSettings) async -> Bool {
-    guard case .refused(.unknown)? = try? await check(for: settings).verdict(on: key) else {
+    guard case .refused(.unknown)? = try? await hostKeyCheck(for: settings).verdict(on: key) else {
       return false
     }
     return true

@@ -65,7 +65,7 @@ struct Upload {
     if state.decompressCommand == nil { level = nil }
     repeat {
       retryPolicy.noteProgress(blocks: block)
-      let feed = PieceFeed(
+      let feed = UploadFeed(
         file, from: block, level: level, mayCompress: state.decompressCommand != nil, meter: meter)
       let reached = try await runReceiveScript(feed, fromBlock: block, state)
       block = reached / SharedFile.blockSize
@@ -85,7 +85,7 @@ struct Upload {
 extension Upload {
   /// Runs the receive script from a given block, and returns the resulting size of the remote file.
   private func runReceiveScript(
-    _ feed: PieceFeed, fromBlock block: Int, _ state: UploadState
+    _ feed: UploadFeed, fromBlock block: Int, _ state: UploadState
   ) async throws -> Int {
     let output: CommandOutput
     do {

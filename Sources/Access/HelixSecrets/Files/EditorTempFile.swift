@@ -65,7 +65,7 @@ package struct EditorTempFile: Sendable {
       do throws(Diagnostic) {
         try NewFile.write(text, to: path)
       } catch {
-        signalGuard.end()
+        signalGuard.restoreHandlers()
         rmdir(folder)
         close(lock)
         throw error
@@ -122,7 +122,7 @@ package struct EditorTempFile: Sendable {
   package func wipe() {
     Self.wipe(folder)
     close(lock)
-    signalGuard.end()
+    signalGuard.restoreHandlers()
   }
 
   private static func wipe(_ folder: String) {
@@ -166,7 +166,7 @@ private struct SignalGuard: Sendable {
     }
   }
 
-  func end() {
+  func restoreHandlers() {
     for (number, action) in previousActions {
       var action = action
       sigaction(number, &action, nil)

@@ -2,7 +2,7 @@ package import HelixModel
 
 /// The settings of ansible.cfg and `ANSIBLE_…` variables: the inventory, logins, roles and vault passwords.
 ///
-/// `ReportedSetting` lists the settings that only cause a warning.
+/// `UnsupportedSetting` lists the settings that only cause a warning.
 package struct AnsibleConfiguration {
   /// The names of a setting, from ansible-core's lib/ansible/config/base.yml and plugins/connection/ssh.py.
   ///
@@ -93,7 +93,7 @@ package struct AnsibleConfiguration {
       resolvePath(String($0), beside: value(Self.rolesPath)?.location.file ?? "")
     }
     inventory = value(Self.hostList).flatMap { Self.paths(in: $0, reader: reader) }
-    warnings = ReportedSetting.all.flatMap { Self.warnings(for: $0, in: lines, reader: reader) }
+    warnings = UnsupportedSetting.all.flatMap { Self.warnings(for: $0, in: lines, reader: reader) }
     let isTrue = { (setting: Setting) in Self.isTrue(value(setting)?.value ?? "") }
     vault.identities = (value(Self.vaultIdentities)?.value ?? "").split(separator: ",")
       .map(\.trimmingWhitespace).filter { !$0.isEmpty }
@@ -121,7 +121,7 @@ package struct AnsibleConfiguration {
 
   /// Returns the warnings for a setting, using its environment variables if set and ansible.cfg otherwise.
   private static func warnings(
-    for setting: ReportedSetting, in lines: [ConfigurationLine], reader: any SourceReader
+    for setting: UnsupportedSetting, in lines: [ConfigurationLine], reader: any SourceReader
   ) -> [Diagnostic] {
     let exported = setting.environment.compactMap { name in
       reader.environment(name).map { (name, Located($0, at: SourceLocation(file: name))) }

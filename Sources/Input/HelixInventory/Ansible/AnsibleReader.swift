@@ -34,7 +34,7 @@ struct AnsibleReader {
 
   /// Returns the hosts and groups, or nil if a hosts file cannot be read.
   mutating func read() -> (hosts: [Host], groups: [HelixSpec.Group])? {
-    var finder = HostsFiles(reader: reader)
+    var finder = HostsFileFinder(reader: reader)
     hostsFiles = finder.paths(of: inventorySource)
     problems += finder.problems
     warnings += finder.warnings
@@ -45,7 +45,7 @@ struct AnsibleReader {
     warnings += draft.warnings
     var (groupFiles, hostFiles): ([[String: FileVariables]], [[String: FileVariables]]) = ([], [])
     for folder in inventorySource.variableFolders + [playbookFolder].compactMap(\.self) {
-      var files = VariableFiles(in: folder, reader: reader)
+      var files = VariableFileLoader(in: folder, reader: reader)
       groupFiles.append(files.variables(in: "group_vars", known: draft.groupNames))
       hostFiles.append(
         files.variables(in: "host_vars", known: draft.hostNames.map(\.rawValue)))

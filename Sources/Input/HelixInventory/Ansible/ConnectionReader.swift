@@ -39,7 +39,7 @@ struct ConnectionReader {
 
   // MARK: - Values
 
-  func entry(_ names: [String]) -> Mapping.Entry? {
+  func firstEntry(_ names: [String]) -> Mapping.Entry? {
     [variables, defaults].lazy.flatMap { table in names.compactMap { table.entry($0) } }
       .first { $0.value.value != .null }
   }
@@ -48,13 +48,13 @@ struct ConnectionReader {
   ///
   /// If the value is a secret, this method stores it under `setting` and returns nil.
   mutating func text(_ names: [String], orSecret setting: SecretSetting) -> String? {
-    guard case .sensitive(let secret)? = entry(names)?.value.value else { return text(names) }
+    guard case .sensitive(let secret)? = firstEntry(names)?.value.value else { return text(names) }
     secrets[setting] = secret
     return nil
   }
 
   mutating func text(_ names: [String]) -> String? {
-    guard let entry = entry(names), let text = plainText(entry) else { return nil }
+    guard let entry = firstEntry(names), let text = plainText(entry) else { return nil }
     guard !text.isEmpty else {
       problems.append(
         Diagnostic(
@@ -83,7 +83,7 @@ struct ConnectionReader {
   }
 
   private mutating func port() -> Int? {
-    guard let entry = entry(["ansible_port", "ansible_ssh_port"]), let text = plainText(entry)
+    guard let entry = firstEntry(["ansible_port", "ansible_ssh_port"]), let text = plainText(entry)
     else { return nil }
     guard let port = Int(text), (1...65535).contains(port) else {
       problems.append(
@@ -96,7 +96,7 @@ struct ConnectionReader {
   }
 
   mutating func boolean(_ name: String) -> Bool? {
-    guard let entry = entry([name]) else { return nil }
+    guard let entry = firstEntry([name]) else { return nil }
     switch entry.value.value {
     case .bool(let boolean): return boolean
     case .integer(let number) where number == 0 || number == 1: return number == 1
@@ -120,7 +120,7 @@ struct ConnectionReader {
 
   /// Returns the ssh arguments for the connection timeout, which Ansible places before the extra arguments.
   private mutating func timeoutArguments() -> [Located<String>] {
-    guard let entry = entry(["ansible_timeout", "ansible_ssh_timeout"]),
+    guard let entry = firstEntry(["ansible_timeout", "ansible_ssh_timeout"]),
       let text = plainText(entry)
     else { return [] }
     return ["-o", "ConnectTimeout=\(text)"].map { Located($0, at: entry.value.location) }
@@ -129,7 +129,7 @@ struct ConnectionReader {
   // MARK: - Transport
 
   private mutating func checkTransport() {
-    if let entry = entry(["ansible_connection"]), let text = plainText(entry) {
+    if let entry = firstEntry(["ansible_connection"]), let text = plainText(entry) {
       let isLocal = text == "local" && host == .controller
       if !isLocal && !["ssh", "smart", "ansible.builtin.ssh"].contains(text) {
         problems.append(
@@ -142,7 +142,7 @@ struct ConnectionReader {
       }
     }
     for name in ["ansible_host_key_checking", "ansible_ssh_host_key_checking"] {
-      guard boolean(name) == false, let entry = entry([name]) else { continue }
+      guard boolean(name) == false, let entry = firstEntry([name]) else { continue }
       warnAboutIgnoredSettings([name], at: entry.value.location)
     }
   }
@@ -178,7 +178,7 @@ struct ConnectionReader {
   /// In that case, `UserKnownHostsFile=/dev/null` must be kept, because it restricts trust to the global file.
   private var restrictsKnownHosts: Bool {
     let options = ["ansible_ssh_args", "ansible_ssh_common_args", "ansible_ssh_extra_args"]
-      .compactMap { entry([$0])?.value.scalarText }
+      .compactMap { firstEntry([$0])?.value.scalarText }
       .flatMap { SSHOption.options(in: ShellWords.split($0) ?? []) }
     return options.contains {
       $0.value(of: "stricthostkeychecking") == "yes"
@@ -187,7 +187,7 @@ struct ConnectionReader {
   }
 
   private mutating func arguments(_ name: String) -> [Located<String>] {
-    guard let entry = entry([name]), let text = plainText(entry) else { return [] }
+    guard let entry = firstEntry([name]), let text = plainText(entry) else { return [] }
     guard let words = ShellWords.split(text) else {
       problems.append(
         Diagnostic(
@@ -269,7 +269,7 @@ extension ConnectionReader {
 
   /// Returns the become method, with the default become user and the become password.
   mutating func becomeMethod() -> BecomeMethod {
-    let method = method()
+    let method = parseBecomeMethod()
     // Do not warn about `sudo.ws`, which is the name of the original sudo on hosts with sudo-rs. Users set it because
     // Ansible needs the original sudo; helix-infra supports both implementations.
     warnAboutUnusedVariable(
@@ -282,8 +282,8 @@ extension ConnectionReader {
       password: password(ConnectionVariables.becomePasswords, .becomePassword))
   }
 
-  private mutating func method() -> BecomeMethod.Method {
-    guard let entry = entry(["ansible_become_method"]), let text = plainText(entry) else {
+  private mutating func parseBecomeMethod() -> BecomeMethod.Method {
+    guard let entry = firstEntry(["ansible_become_method"]), let text = plainText(entry) else {
       return .sudo
     }
     let name = text.split(separator: ".").last.map(String.init) ?? text
@@ -302,7 +302,7 @@ extension ConnectionReader {
   }
 
   private mutating func warnAboutUnusedVariable(_ name: String, unless usual: [String]) {
-    guard let entry = entry([name]), let text = entry.value.scalarText, !text.isEmpty,
+    guard let entry = firstEntry([name]), let text = entry.value.scalarText, !text.isEmpty,
       !usual.contains(text)
     else { return }
     warnings.append(
@@ -315,7 +315,7 @@ extension ConnectionReader {
 
   /// Returns the pinned host key, which is not validated until it is used.
   mutating func hostKey() -> Located<String>? {
-    guard let entry = entry(["host_key"]), text(["host_key"]) != nil,
+    guard let entry = firstEntry(["host_key"]), text(["host_key"]) != nil,
       let key = entry.value.scalarText
     else { return nil }
     return Located(key, at: entry.value.location)
@@ -325,7 +325,7 @@ extension ConnectionReader {
   ///
   /// An unknown value is only a warning, because existing inventories may use this variable for another purpose.
   mutating func transport() -> TransportChoice {
-    guard let entry = entry(["transport"]) else { return .auto }
+    guard let entry = firstEntry(["transport"]) else { return .auto }
     let words = TransportChoice.allCases.map(\.rawValue)
     if let choice = entry.value.scalarText.flatMap(TransportChoice.init) { return choice }
     warnings.append(

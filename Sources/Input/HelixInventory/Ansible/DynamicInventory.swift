@@ -86,7 +86,7 @@ extension DynamicInventory {
       replacingSecrets(secrets, amongVariables: $0.value, path.entry($0.key))
     }
     let top = SourceLocation(file: answer.source)
-    func named(_ names: YAMLNode, _ value: (String) -> YAMLNode?) -> YAMLNode {
+    func mappingByName(_ names: YAMLNode, _ value: (String) -> YAMLNode?) -> YAMLNode {
       let entries = (names.list ?? []).compactMap(\.scalarText).map { name in
         Mapping.Entry(
           key: name, keyLocation: names.location, value: value(name) ?? YAMLNode(.null, at: top))
@@ -98,7 +98,7 @@ extension DynamicInventory {
         entry.key == "vars"
           ? replacingSecrets(
             secrets, amongVariables: entry.value, name.entry(group.key).entry("vars"))
-          : named(entry.value) { entry.key == "hosts" ? hosts[$0] : nil }
+          : mappingByName(entry.value) { entry.key == "hosts" ? hosts[$0] : nil }
       }
       return YAMLNode(.mapping(body), at: group.value.location)
     }

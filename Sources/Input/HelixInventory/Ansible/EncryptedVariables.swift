@@ -61,7 +61,7 @@ package enum EncryptedVariables {
     var variables = Mapping()
     for var entry in document.entries where entry.key != metadataKey {
       let name = SecretName(file).entry(entry.key)
-      guard let value = reading.node(entry.value, name) else { continue }
+      guard let value = reading.replacingCiphertexts(entry.value, name) else { continue }
       entry.value = value
       variables.set(entry)
     }
@@ -73,7 +73,7 @@ package enum EncryptedVariables {
     var problems: [Diagnostic] = []
 
     /// Replaces encrypted values with secret references; returns nil for an encrypted comment in a list.
-    mutating func node(_ node: YAMLNode, _ name: SecretName) -> YAMLNode? {
+    mutating func replacingCiphertexts(_ node: YAMLNode, _ name: SecretName) -> YAMLNode? {
       var named = node
       switch node.value {
       case .text(let text) where text.hasPrefix(ciphertextPrefix):
@@ -82,14 +82,18 @@ package enum EncryptedVariables {
         var elements: [YAMLNode] = []
         for element in nodes {
           // Encrypted comments do not count toward list indexes.
-          guard let value = self.node(element, name.element(elements.count)) else { continue }
+          guard let value = self.replacingCiphertexts(element, name.element(elements.count)) else {
+            continue
+          }
           elements.append(value)
         }
         named.value = .list(elements)
       case .mapping(let mapping):
         var entries = Mapping()
         for var entry in mapping.entries {
-          guard let value = self.node(entry.value, name.entry(entry.key)) else { continue }
+          guard let value = self.replacingCiphertexts(entry.value, name.entry(entry.key)) else {
+            continue
+          }
           entry.value = value
           entries.set(entry)
         }

@@ -213,19 +213,19 @@ struct ClusterChecks {
   private mutating func checkEndpointHost(
     of endpoint: Located<String>, servers: [HostName], agents: [HostName]
   ) {
-    func owner(_ names: [HostName]) -> HostName? {
+    func hostMatchingEndpoint(_ names: [HostName]) -> HostName? {
       names.first {
         $0.rawValue == endpoint.value || hosts[$0]?.connection.address == endpoint.value
       }
     }
-    if let agent = owner(agents) {
+    if let agent = hostMatchingEndpoint(agents) {
       problems.append(
         Diagnostic(
           "the endpoint is the address of the agent \(agent)",
           reason: "agents do not run the Kubernetes API server",
           remedy: "set k3s.endpoint to a virtual IP, a load balancer or a server",
           at: endpoint.location))
-    } else if servers.count > 1, let server = owner(servers) {
+    } else if servers.count > 1, let server = hostMatchingEndpoint(servers) {
       warnings.append(
         Diagnostic(
           "the endpoint is the address of the server \(server)",

@@ -68,7 +68,7 @@ struct ClusterTemplates {
     if Self.containsTemplate(written) {
       let scope = HostScope(host, sharedVariables)
       node = try renderer.render(written, in: scope)
-        .withOctalDigits(from: try? renderer.render(written, in: OctalScope(scope)))
+        .withOctalDigits(from: try? renderer.render(written, in: OctalPreservingScope(scope)))
     }
     guard node.mapping != nil || node.value == .null else {
       throw Diagnostic(
@@ -148,7 +148,8 @@ struct ClusterTemplates {
     }
     guard let first else { return nil }
     return YAMLNode(first.value, at: node.location).withOctalDigits(
-      from: try? renderer.render(node, in: OctalScope(HostScope(first.host, sharedVariables))))
+      from: try? renderer.render(
+        node, in: OctalPreservingScope(HostScope(first.host, sharedVariables))))
   }
 
   private mutating func rejectingTemplates(_ node: YAMLNode) -> YAMLNode {

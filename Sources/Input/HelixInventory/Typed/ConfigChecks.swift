@@ -175,11 +175,13 @@ struct ConfigChecks {
     switch K3sFlags[key]?.check {
     case .components: for one in texts { checkComponents(one) }
     case .flannelBackend:
-      for word in Self.words(entry.value) { checkFlannelBackend(word, at: entry.value.location) }
+      for word in Self.commaSeparatedValues(entry.value) {
+        checkFlannelBackend(word, at: entry.value.location)
+      }
     case .fileMode: checkMode(entry.value)
     case .dataDirectory: checkDataDirectory(entry.value)
-    case .taints: for one in Self.items(texts) { checkTaint(one.value, at: one.location) }
-    case .labels: for one in Self.items(texts) { checkLabel(one.value, at: one.location) }
+    case .taints: for one in Self.labelsOrTaints(texts) { checkTaint(one.value, at: one.location) }
+    case .labels: for one in Self.labelsOrTaints(texts) { checkLabel(one.value, at: one.location) }
     case .schedule: checkSchedule(entry.value)
     case .s3Endpoint: checkS3Endpoint(entry.value)
     case .arguments: for one in texts { checkArgument(one, of: key) }
@@ -244,7 +246,7 @@ struct ConfigChecks {
   /// k3s accepts any name and removes the manifest of that name (pkg/cli/server/server.go,
   /// pkg/deploy/controller.go). Built-in components have their own flags.
   private mutating func checkComponents(_ node: YAMLNode) {
-    for word in Self.words(node) where !K3sFlags.components.contains(word) {
+    for word in Self.commaSeparatedValues(node) where !K3sFlags.components.contains(word) {
       let isFlannel = word == "flannel"
       guard isFlannel || K3sFlags["disable-\(word)"]?.nodes == .servers else {
         warnings.append(
@@ -266,7 +268,7 @@ struct ConfigChecks {
   }
 
   /// Splits a value or list item at commas.
-  private static func words(_ node: YAMLNode) -> [String] {
+  private static func commaSeparatedValues(_ node: YAMLNode) -> [String] {
     (node.scalarText ?? "").split(separator: ",").map(\.trimmingWhitespace)
   }
 
@@ -292,7 +294,7 @@ struct ConfigChecks {
   }
 
   /// Returns the labels or taints in a list, splitting each item at commas.
-  private static func items(_ nodes: [YAMLNode]) -> [Located<String>] {
+  private static func labelsOrTaints(_ nodes: [YAMLNode]) -> [Located<String>] {
     nodes.flatMap { node -> [Located<String>] in
       let parts = node.scalarText?.split(separator: ",", omittingEmptySubsequences: false) ?? []
       return parts.map { Located(String($0), at: node.location) }
@@ -335,7 +337,7 @@ struct ConfigChecks {
     let appended = own["kubelet-arg+"].map { [common, $0] }
     let lists = appended ?? [own["kubelet-arg"] ?? common]
     let arguments = lists.compactMap { $0 }.flatMap { $0.list ?? [$0] }
-    func last(_ name: String) -> Located<Int>? {
+    func lastIntegerArgument(_ name: String) -> Located<Int>? {
       arguments.compactMap { node -> Located<Int>? in
         guard let text = node.scalarText?.trimmingPrefix("--"), text.hasPrefix("\(name)=") else {
           return nil
@@ -343,8 +345,8 @@ struct ConfigChecks {
         return Int(text.dropFirst(name.count + 1)).map { Located($0, at: node.location) }
       }.last
     }
-    let high = last("image-gc-high-threshold")
-    let low = last("image-gc-low-threshold")
+    let high = lastIntegerArgument("image-gc-high-threshold")
+    let low = lastIntegerArgument("image-gc-low-threshold")
     // A kubelet configuration file may set the missing threshold.
     let hasFile = arguments.contains {
       $0.scalarText?.trimmingPrefix("--").hasPrefix("config") == true

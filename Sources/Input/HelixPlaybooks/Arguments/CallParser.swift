@@ -24,7 +24,7 @@ struct CallParser {
     self.context = context
   }
 
-  private var problems: Problems { context.problems }
+  private var problems: ProblemCollector { context.problems }
 
   /// Returns the parsed call, or nil if any argument is invalid.
   func parse() -> ModuleCall? {
@@ -43,7 +43,9 @@ struct CallParser {
         continue
       }
       taken[parameter.name] = entry
-      guard !Coercion(parameter, of: self.entry.key).isOmitted(entry.value) else { continue }
+      guard !ArgumentCoercion(parameter, of: self.entry.key).isOmitted(entry.value) else {
+        continue
+      }
       if let argument = argument(entry, parameter) {
         arguments.append(argument)
       } else {
@@ -112,7 +114,7 @@ struct CallParser {
         ? fileContent(entry, rendered: rendered) : .file(template, rendered: rendered)
     } else if template.isConstant {
       let node = problems.catching { () throws(Diagnostic) in
-        try Coercion(parameter, of: self.entry.key).coerced(entry.value)
+        try ArgumentCoercion(parameter, of: self.entry.key).coerced(entry.value)
       }
       content = (node ?? nil).map(ModuleCall.Content.fixed)
     } else {

@@ -63,7 +63,7 @@ struct ModuleCall {
       if let files = try files(of: argument, in: scope, renderer, sources) {
         source = files
       } else if case .template(let template) = argument.content,
-        let node = try Coercion(argument.parameter, of: writtenName)
+        let node = try ArgumentCoercion(argument.parameter, of: writtenName)
           .coerced(renderer.render(template, in: scope))
       {
         task.arguments.set(Self.entry(argument, node))
@@ -86,7 +86,7 @@ struct ModuleCall {
     case .file(let path, let rendered):
       let node = try renderer.render(path, in: scope)
       if node.value.containsSecret {
-        _ = try Coercion(argument.parameter, of: writtenName).coerced(node)
+        _ = try ArgumentCoercion(argument.parameter, of: writtenName).coerced(node)
       }
       guard node.value != .null, node.text != TaskScope.omitPlaceholder else { return nil }
       let place = node.location
@@ -112,7 +112,7 @@ struct ModuleCall {
     of template: Template, in scope: TaskScope, _ renderer: Renderer, at place: SourceLocation
   ) throws(Diagnostic) -> YAMLNode {
     let result = try renderer.render(template, in: scope.forTemplateFiles)
-    try Coercion.rejectNestedOmit(in: result.value, at: place)
+    try ArgumentCoercion.rejectNestedOmit(in: result.value, at: place)
     // If the template evaluates to `none`, write an empty file, as Ansible does.
     if result.value == .null { return YAMLNode(.text(""), at: place) }
     if case .sensitive = result.value { return YAMLNode(result.value, at: place) }

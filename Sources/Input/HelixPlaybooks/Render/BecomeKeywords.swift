@@ -38,7 +38,7 @@ struct BecomeKeywords {
   private func isEnabled(in scope: TaskScope, _ renderer: Renderer) throws(Diagnostic) -> Bool {
     let name = "ansible_become"
     if let node = try scope.playbookVariable(name, renderer) {
-      guard let flag = Coercion.boolean(node.value) else {
+      guard let flag = ArgumentCoercion.boolean(node.value) else {
         throw KeywordReader.wrongTypeError(of: name, node, wanted: "true or false").delegated()
       }
       return flag

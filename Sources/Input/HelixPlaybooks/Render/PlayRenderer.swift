@@ -17,7 +17,7 @@ struct PlayRenderer {
     renderer = Renderer(sources: context.sources.reader)
   }
 
-  private var problems: Problems { context.problems }
+  private var problems: ProblemCollector { context.problems }
 
   var warnings: [Diagnostic] { renderer.warnings }
 

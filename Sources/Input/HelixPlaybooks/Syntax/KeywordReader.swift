@@ -7,7 +7,7 @@ struct KeywordReader {
   let mapping: Mapping
   let context: PlaybookContext
 
-  private var problems: Problems { context.problems }
+  private var problems: ProblemCollector { context.problems }
 
   /// Parses `become` as a literal boolean; `become_user` must be root and `become_method` must be sudo.
   func become() -> BecomeKeywords {
@@ -19,7 +19,7 @@ struct KeywordReader {
   /// Parses a key as a boolean, accepting Ansible's spellings.
   func boolean(_ key: String) -> Bool? {
     guard let node = mapping[key], node.value != .null else { return nil }
-    if let flag = Coercion.boolean(node.value) { return flag }
+    if let flag = ArgumentCoercion.boolean(node.value) { return flag }
     problems.add(
       Diagnostic(
         "\"\(key)\" must be true or false", reason: "the value is \(node.value.typeName)",
@@ -49,7 +49,7 @@ struct KeywordReader {
             remedy: "use the tag's name", at: element.location))
         continue
       }
-      tags.formUnion(Coercion.splitAtCommas(text))
+      tags.formUnion(ArgumentCoercion.splitAtCommas(text))
     }
     return tags
   }

@@ -16,11 +16,11 @@ struct PlayParser {
 
   private var mapping: Mapping { entry.mapping }
   private var location: SourceLocation { entry.location }
-  private var problems: Problems { context.problems }
+  private var problems: ProblemCollector { context.problems }
 
   /// Returns the parsed play, or nil if `hosts` is missing.
   func parse() -> PlaySyntax? {
-    if let condition = entry.condition { problems.add(condition) }
+    if let conditionProblem = entry.conditionProblem { problems.add(conditionProblem) }
     for entry in mapping.entries {
       if let problem = PlaybookKeywords.play.problem(with: entry) { problems.add(problem) }
     }

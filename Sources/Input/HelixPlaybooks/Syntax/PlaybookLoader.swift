@@ -5,7 +5,7 @@ internal import HelixYAML
 /// An unparsed play, with the settings that it inherits from imports.
 struct PlayEntry {
   /// The diagnostic for an import condition that only Ansible can evaluate.
-  var condition: Diagnostic?
+  var conditionProblem: Diagnostic?
   /// Whether the entry comes at or after an import that only Ansible can resolve.
   var followsUnresolvedImport = false
   var mapping: Mapping
@@ -44,7 +44,7 @@ struct PlaybookLoader {
 
   init(_ context: PlaybookContext) { self.context = context }
 
-  private var problems: Problems { context.problems }
+  private var problems: ProblemCollector { context.problems }
 
   /// Returns the plays of a top-level playbook, in Ansible's order.
   mutating func plays(of path: String) -> [PlayEntry] {
@@ -56,7 +56,7 @@ struct PlaybookLoader {
   private struct Inheritance {
     var tags: Set<String> = []
     var variables = Mapping()
-    var condition: Diagnostic?
+    var conditionProblem: Diagnostic?
   }
 
   private mutating func plays(
@@ -126,7 +126,7 @@ struct PlaybookLoader {
     _ mapping: Mapping, at place: SourceLocation, in path: String, _ inherited: Inheritance
   ) -> PlayEntry {
     PlayEntry(
-      condition: unresolvedImport ?? inherited.condition,
+      conditionProblem: unresolvedImport ?? inherited.conditionProblem,
       followsUnresolvedImport: unresolvedImport != nil, mapping: mapping,
       location: place, file: path, tags: inherited.tags, variables: inherited.variables)
   }
@@ -134,11 +134,11 @@ struct PlaybookLoader {
   private mutating func plays(
     importedBy mapping: Mapping, _ imported: YAMLNode, in path: String, inheriting: Inheritance
   ) -> [PlayEntry] {
-    var condition = inheriting.condition
+    var conditionProblem = inheriting.conditionProblem
     for entry in mapping.entries {
       guard let problem = PlaybookKeywords.importPlaybook.problem(with: entry) else { continue }
       if problem.delegation == .always {
-        condition = condition ?? problem
+        conditionProblem = conditionProblem ?? problem
       } else {
         problems.add(problem)
       }
@@ -146,7 +146,8 @@ struct PlaybookLoader {
     let keywords = KeywordReader(mapping: mapping, context: context)
     let inherited = Inheritance(
       tags: inheriting.tags.union(keywords.tags()),
-      variables: keywords.variables().merging(inheriting.variables), condition: condition)
+      variables: keywords.variables().merging(inheriting.variables),
+      conditionProblem: conditionProblem)
     guard let name = imported.text else {
       problems.add(KeywordReader.wrongTypeError(of: "import_playbook", imported, wanted: "a path"))
       return []

@@ -26,7 +26,7 @@ struct TaskParser {
     keywords = KeywordReader(mapping: mapping, context: context)
   }
 
-  private var problems: Problems { context.problems }
+  private var problems: ProblemCollector { context.problems }
 
   /// Returns the parsed task, or nil if its module is unsupported or its arguments are invalid.
   func parse(inheritedTags: Set<String>) -> TaskSyntax? {

@@ -46,9 +46,9 @@ extension SOPSText {
   ) throws(Diagnostic) -> [UInt8] {
     let index = items.firstIndex { $0.path == [.key("data")] } ?? 0
     if case .tree(let tree) = body, metadata != nil {
-      return try TreeEdit.replacing(self, tree, edits, metadata: metadata)
+      return try TreeFileEditor.replacing(self, tree, edits, metadata: metadata)
     }
-    let bytes = FlatText.text(of: edits[index]?.newValue ?? items[index].value)
+    let bytes = StringValueEncoder.text(of: edits[index]?.newValue ?? items[index].value)
     guard let metadata else { return bytes }
     guard let data = JSONScalarEncoder.encode(.text(bytes)) else {
       throw Diagnostic(

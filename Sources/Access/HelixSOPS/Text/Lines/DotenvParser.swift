@@ -40,7 +40,7 @@ enum DotenvParser {
     }
     let value = (equals + 1)..<line.upperBound
     let name = String(decoding: bytes[line.lowerBound..<equals], as: UTF8.self)
-    let itemPosition = LinesBody.ItemPosition(range: value)
+    let itemPosition = LineBasedFileLayout.ItemPosition(range: value)
     guard bytes[line].starts(with: metadataPrefix) else {
       let text = FlatMetadata.unescaped(String(decoding: bytes[value], as: UTF8.self))
       return try lines.add(Array(text.utf8), key: name, in: nil, at: itemPosition)
@@ -49,10 +49,10 @@ enum DotenvParser {
     // Drop a trailing CR, because a Windows editor may have converted the line endings to CRLF.
     if text.last == 0x0D { text = text.dropLast() }
     try lines.add(
-      LinesBody.Entry(
+      LineBasedFileLayout.Entry(
         name: String(name.dropFirst(metadataPrefix.count)),
         line: line.lowerBound..<min(line.upperBound + 1, bytes.count),
-        value: LinesBody.ItemPosition(range: text.startIndex..<text.endIndex),
+        value: LineBasedFileLayout.ItemPosition(range: text.startIndex..<text.endIndex),
         text: FlatMetadata.unescaped(String(decoding: text, as: UTF8.self))))
   }
 }

@@ -139,7 +139,7 @@ struct INIParser {
     if isInMetadataSection {
       pendingCommentLines = []
       try lines.add(
-        LinesBody.Entry(
+        LineBasedFileLayout.Entry(
           name: name, line: line.lowerBound..<position, value: value,
           text: FlatMetadata.unescaped(String(decoding: content, as: UTF8.self))))
       return
@@ -185,15 +185,15 @@ struct INIParser {
   // MARK: Values
 
   /// Returns the byte range of a value, excluding its quotes.
-  private func unquotedRange(_ itemPosition: LinesBody.ItemPosition) -> Range<Int> {
+  private func unquotedRange(_ itemPosition: LineBasedFileLayout.ItemPosition) -> Range<Int> {
     let width = itemPosition.quote.rawValue.utf8.count
     return (itemPosition.range.lowerBound + width)..<(itemPosition.range.upperBound - width)
   }
 
   private mutating func readValue(
     _ text: Range<Int>, _ line: Range<Int>
-  ) throws(ParseError) -> LinesBody.ItemPosition {
-    for quote in [LinesBody.Quote.triple, .backtick] {
+  ) throws(ParseError) -> LineBasedFileLayout.ItemPosition {
+    for quote in [LineBasedFileLayout.Quote.triple, .backtick] {
       let mark = Array(quote.rawValue.utf8)
       guard text.count > (quote == .triple ? 3 : 0), bytes[text].starts(with: mark) else {
         continue
@@ -216,21 +216,21 @@ struct INIParser {
         at: text.upperBound - 1)
     }
     let range = text.lowerBound..<end
-    for quote in [LinesBody.Quote.double, .single] {
+    for quote in [LineBasedFileLayout.Quote.double, .single] {
       let mark = quote.rawValue.utf8.first ?? 0
       if range.count >= 2, bytes[range.lowerBound] == mark,
         bytes[(range.lowerBound + 1)..<end].firstIndex(of: mark) == end - 1
       {
-        return LinesBody.ItemPosition(range: range, quote: quote)
+        return LineBasedFileLayout.ItemPosition(range: range, quote: quote)
       }
     }
-    return LinesBody.ItemPosition(range: range)
+    return LineBasedFileLayout.ItemPosition(range: range)
   }
 
   /// Parses a value in backticks or triple quotes, which may span lines.
   private mutating func readQuoted(
-    _ text: Range<Int>, _ line: Range<Int>, _ quote: LinesBody.Quote, _ mark: [UInt8]
-  ) throws(ParseError) -> LinesBody.ItemPosition {
+    _ text: Range<Int>, _ line: Range<Int>, _ quote: LineBasedFileLayout.Quote, _ mark: [UInt8]
+  ) throws(ParseError) -> LineBasedFileLayout.ItemPosition {
     let start = text.lowerBound
     var close = lastIndex(of: mark, in: (start + mark.count)..<text.upperBound)
     var lineEnd = text.upperBound
@@ -247,7 +247,7 @@ struct INIParser {
       lines.reportUnsupported(
         "unexpected text after a quoted value", because: Self.droppedReason, at: end)
     }
-    return LinesBody.ItemPosition(range: start..<end, quote: quote)
+    return LineBasedFileLayout.ItemPosition(range: start..<end, quote: quote)
   }
 
   private func lastIndex(of mark: [UInt8], in range: Range<Int>) -> Int? {

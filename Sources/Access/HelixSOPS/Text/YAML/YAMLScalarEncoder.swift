@@ -22,7 +22,7 @@ enum YAMLScalarEncoder {
     switch value {
     case .text(let text): return encode(text, at: position)
     case .integer(let number): return .inline(Array(String(number).utf8))
-    case .number(let number): return .inline(Array(Self.number(number).utf8))
+    case .number(let number): return .inline(Array(Self.formatFloat(number).utf8))
     case .boolean(let flag): return .inline(Array((flag ? "true" : "false").utf8))
     case .null: return .inline(Array("null".utf8))
     case .time(let time):
@@ -35,7 +35,7 @@ enum YAMLScalarEncoder {
   /// Formats a float.
   ///
   /// Whole numbers get no decimal point, because `sops set` stores even integers as floats.
-  static func number(_ number: Double) -> String {
+  static func formatFloat(_ number: Double) -> String {
     if number.isNaN { return ".nan" }
     if number.isInfinite { return number < 0 ? "-.inf" : ".inf" }
     return Int64(exactly: number).map { number.sign == .minus && $0 == 0 ? "-0.0" : String($0) }

@@ -2,7 +2,7 @@ import HelixModel
 import HelixYAML
 
 /// Detects keys, tags and scalars that SOPS cannot represent.
-extension TreeWalk {
+extension TreeWalker {
   private static let coreTagPrefix = "tag:yaml.org,2002:"
 
   /// Returns a key's text, and throws if the key is a map or list.

@@ -2,20 +2,20 @@ import HelixModel
 import HelixYAML
 
 /// Edits YAML and JSON values in place.
-struct TreeEdit {
+struct TreeFileEditor {
   let source: SOPSText
-  let body: TreeBody
+  let body: TreeFileLayout
   let layout: TextLayout
   var splices = Splices()
   /// The replacements by item index, including the replacements that expand aliases.
   private var edits: [Int: Replacement] = [:]
   /// The parent of each node; -1 for a root.
-  private(set) lazy var parents: [Int] = TreeEdit.findParents(in: body.tree)
+  private(set) lazy var parents: [Int] = TreeFileEditor.findParents(in: body.tree)
   private lazy var commentNodes: Set<Int> = nodesReplacedByComments()
   private(set) lazy var indentation = YAMLIndentation.find(
     in: body.tree, metadataKeys: body.metadataKeys)
 
-  init(_ source: SOPSText, _ body: TreeBody) {
+  init(_ source: SOPSText, _ body: TreeFileLayout) {
     self.source = source
     self.body = body
     layout = TextLayout(source.bytes)
@@ -25,9 +25,10 @@ struct TreeEdit {
 
   /// Returns the text with the edits applied and the `sops` blocks set to `metadata`.
   static func replacing(
-    _ source: SOPSText, _ body: TreeBody, _ edits: [Int: Replacement], metadata: MetadataValue?
+    _ source: SOPSText, _ body: TreeFileLayout, _ edits: [Int: Replacement],
+    metadata: MetadataValue?
   ) throws(Diagnostic) -> [UInt8] {
-    var edit = TreeEdit(source, body)
+    var edit = TreeFileEditor(source, body)
     try edit.collectEdits(edits)
     for (index, replacement) in edit.edits.sorted(by: { $0.key < $1.key }) {
       try edit.replace(index, replacement)
@@ -125,7 +126,7 @@ struct TreeEdit {
 
   private mutating func replaceComment(_ index: Int, _ replacement: Replacement) {
     let comment = tree.comments[index]
-    let text = FlatText.text(of: replacement.newValue)
+    let text = StringValueEncoder.text(of: replacement.newValue)
     splices.replace(
       comment.start..<comment.end, with: commentLines(text, column: comment.column))
   }
@@ -168,7 +169,7 @@ struct TreeEdit {
     switch encoded {
     case .inline(let text): replace(node: index, from: start, inline: text)
     case .block(let header, let lines):
-      let head = isBlock ? headerEnd(node.start) : node.end
+      let head = isBlock ? blockScalarHeaderEnd(node.start) : node.end
       splices.replace(start..<head, with: leadingSpace(start, node) + header)
       let indent = Array(
         repeating: UInt8(ascii: " "), count: position(of: index).contentIndent ?? 0)
@@ -184,7 +185,7 @@ struct TreeEdit {
   mutating func replace(node index: Int, from start: Int, inline text: [UInt8]) {
     let node = tree.nodes[index]
     let isBlock = node.style == .literal || node.style == .folded
-    let head = isBlock ? headerEnd(node.start) : node.end
+    let head = isBlock ? blockScalarHeaderEnd(node.start) : node.end
     splices.replace(start..<head, with: leadingSpace(start, node) + text)
     if isBlock, let extras = tree.extras[index], node.end > extras.contentStart {
       splices.replace(layout.offsetBeforeLineBreak(extras.contentStart)..<node.end, with: [])
@@ -207,7 +208,7 @@ struct TreeEdit {
   }
 
   /// Returns the end of a block scalar header, including its chomping and indentation indicators.
-  func headerEnd(_ start: Int) -> Int {
+  func blockScalarHeaderEnd(_ start: Int) -> Int {
     var end = start + 1
     while end < layout.bytes.count, Array("+-0123456789".utf8).contains(layout.bytes[end]) {
       end += 1

@@ -3,7 +3,7 @@ import HelixSpec
 internal import HelixTemplates
 
 /// Converts a value to a parameter's type as Ansible does, but rejects ambiguous conversions.
-struct Coercion {
+struct ArgumentCoercion {
   private let parameter: ModuleSpec.Parameter
   private let module: String
 
@@ -164,7 +164,7 @@ struct Coercion {
   }
 }
 
-extension Coercion {
+extension ArgumentCoercion {
   /// Delegates the play to Ansible if `omit` is nested inside a value.
   ///
   /// Only Ansible can remove omitted elements from lists and mappings.

@@ -2,7 +2,7 @@ import HelixModel
 import HelixYAML
 
 /// Traverses a node tree in SOPS order, collecting items, metadata and any content that prevents encryption.
-struct TreeWalk {
+struct TreeWalker {
   /// The position of an item in the parse tree.
   enum ItemPosition: Hashable, Sendable {
     case node(Int)

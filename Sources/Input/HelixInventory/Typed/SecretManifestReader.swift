@@ -2,7 +2,7 @@ internal import HelixModel
 import HelixSpec
 
 /// Reads the Secret manifests listed under `secrets.bootstrap.secrets` in cluster.yaml.
-struct SecretManifests {
+struct SecretManifestReader {
   private let reader: any SourceReader
   private(set) var problems: [Diagnostic] = []
   private(set) var warnings: [Diagnostic] = []
@@ -73,7 +73,7 @@ struct SecretManifests {
   }
 }
 
-extension SecretManifests {
+extension SecretManifestReader {
   /// Reports Secrets that are declared twice or that appear in the upgrade controller's manifests.
   static func misplacedSecretProblems(in cluster: ClusterSpec) -> [Diagnostic] {
     var problems: [Diagnostic] = []

@@ -2,7 +2,7 @@ import HelixModel
 import HelixSystem
 
 /// The settings for keeping a host's connection open after the run.
-struct Persistence: Sendable {
+struct PersistenceSettings: Sendable {
   /// The environment variables that a master inherits because a login may need them.
   ///
   /// All other variables are dropped, because they may hold secrets and the master outlives the run.
@@ -53,7 +53,7 @@ struct Persistence: Sendable {
       + settings.loginIdentity
     let name = SHA256Sum.of(Array(identity.joined(separator: "\0").utf8)).prefix(16)
     let directory = try connections.prepareDirectory()
-    master = PersistentMaster(record: "\(directory)/\(name)\(PersistentMaster.recordSuffix)")
+    master = PersistentMaster(recordPath: "\(directory)/\(name)\(PersistentMaster.recordSuffix)")
     guard master.socket.utf8.count <= Self.socketPathLimit else {
       throw Diagnostic(
         "the control socket path \(master.socket) is too long",

@@ -3,7 +3,7 @@ import HelixSpec
 internal import HelixYAML
 
 /// Reads the files that have a schema (the "typed files"): cluster.yaml, linode.yaml and aws.yaml.
-struct TypedDocuments {
+struct TypedDocumentReader {
   static let names = ["aws.yaml", "cluster.yaml", "linode.yaml"]
 
   private let inventorySource: InventorySource
@@ -47,7 +47,7 @@ struct TypedDocuments {
       if let part = Fields(document)?.fields("manifests") {
         problems += ManifestsDocument.problems(part)
       }
-      var manifests = SecretManifests(reader: reader)
+      var manifests = SecretManifestReader(reader: reader)
       var objects = ManifestFiles(reader: reader)
       inventory.cluster = ClusterDocument.spec(document, in: inventory) {
         manifests.read($0.map(inventorySource.resolvePath))
@@ -56,7 +56,7 @@ struct TypedDocuments {
       }
       inventory.cluster?.k3s.hostConfig = hostConfigs
       if let k3s = inventory.cluster?.k3s,
-        let warning = InstallerVariables(k3s, variables).warning(used: templates.usedVariables)
+        let warning = InstallerVariableChecks(k3s, variables).warning(used: templates.usedVariables)
       {
         inventory.warnings.append(warning)
       }
@@ -79,8 +79,8 @@ struct TypedDocuments {
             )
           ).first
       }
-      SecretManifests.suggestManifests(in: &problems, of: document)
-      problems += inventory.cluster.map(SecretManifests.misplacedSecretProblems) ?? []
+      SecretManifestReader.suggestManifests(in: &problems, of: document)
+      problems += inventory.cluster.map(SecretManifestReader.misplacedSecretProblems) ?? []
       inventory.warnings += manifests.warnings + objects.warnings
       problems +=
         manifests.problems + objects.problems + objects.kustomizeErrors.dropFirst(unbuilt.count)
@@ -165,7 +165,7 @@ struct TypedDocuments {
     let read = inventory.hostsFiles.filter { $0.hasPrefix("\(folder)/") }.map {
       String($0.dropFirst(folder.count + 1))
     }
-    let expected = Self.names + HostsFiles.names + ["group_vars", "host_vars"] + read
+    let expected = Self.names + HostsFileFinder.names + ["group_vars", "host_vars"] + read
     for name in found
     where !expected.contains(name) && !name.hasPrefix(".") && !name.hasPrefix("hosts-") {
       let place = SourceLocation(file: "\(folder)/\(name)")

@@ -1,16 +1,16 @@
 import Foundation
 
 /// A snapshot of this process's resource usage.
-struct Footprint: Sendable {
+struct ResourceUsage: Sendable {
   var descriptors = 0
   var threads = 0
   /// Memory in use, in bytes.
   var residentBytes = 0
 
-  static var now: Footprint {
+  static var now: ResourceUsage {
     let files = FileManager.default
     let pages = (try? String(contentsOfFile: "/proc/self/statm", encoding: .utf8)) ?? ""
-    return Footprint(
+    return ResourceUsage(
       descriptors: (try? files.contentsOfDirectory(atPath: "/proc/self/fd").count) ?? 0,
       threads: (try? files.contentsOfDirectory(atPath: "/proc/self/task").count) ?? 0,
       residentBytes: (pages.split(separator: " ").dropFirst().first.flatMap { Int($0) } ?? 0)

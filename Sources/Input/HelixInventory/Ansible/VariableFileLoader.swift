@@ -30,7 +30,7 @@ struct UndecryptedFile {
 }
 
 /// Finds and reads the files in group_vars/ and host_vars/, following Ansible and `community.sops`.
-struct VariableFiles {
+struct VariableFileLoader {
   /// The extensions that Ansible tries, in order, if there is no file or directory without an extension.
   private static let extensions = [".yml", ".yaml", ".json"]
   /// The maximum number of individual warnings about files that match no host or group.

@@ -1,9 +1,9 @@
 /// The banner and algorithm lists that a peer sends before encryption starts.
 ///
 /// They are recorded here for handshake error messages, because libssh2 does not retain them.
-struct Greeting {
+struct PeerGreeting {
   /// The algorithms that one side offers, by purpose.
-  typealias Offer = [Algorithms.Purpose: [String]]
+  typealias AlgorithmOffer = [Algorithms.Purpose: [String]]
 
   private enum Stage { case lines, packet, finished }
 
@@ -15,7 +15,7 @@ struct Greeting {
   /// The line that starts with `SSH-`.
   private(set) var version: String?
   /// The peer's algorithms, used only in handshake errors.
-  var offer: Offer?
+  var offer: AlgorithmOffer?
   /// Whether the peer exceeded `lineLimit` without sending an SSH version line.
   private(set) var isNotSSH = false
   private var stage = Stage.lines
@@ -52,15 +52,16 @@ struct Greeting {
   /// Parses a KEXINIT packet: length, padding length, message number 20, cookie and ten name lists.
   private mutating func readPacket() {
     var reader = WireReader(buffer)
-    guard let length = reader.number() else { return }
+    guard let length = reader.readUInt32() else { return }
     guard length < Self.packetLimit else { return finish() }
-    guard let body = reader.bytes(length) else { return }
+    guard let body = reader.readBytes(length) else { return }
     defer { finish() }
     reader = WireReader(body)
-    guard reader.byte() != nil, reader.byte() == 20, reader.bytes(16) != nil,
-      let keyExchange = reader.printableNames(), let hostKey = reader.printableNames(),
-      reader.names() != nil, let cipher = reader.printableNames(),
-      reader.names() != nil, let mac = reader.printableNames()
+    guard reader.readByte() != nil, reader.readByte() == 20, reader.readBytes(16) != nil,
+      let keyExchange = reader.readPrintableNameList(),
+      let hostKey = reader.readPrintableNameList(),
+      reader.readNameList() != nil, let cipher = reader.readPrintableNameList(),
+      reader.readNameList() != nil, let mac = reader.readPrintableNameList()
     else { return }
     offer = [.keyExchange: keyExchange, .hostKey: hostKey, .cipher: cipher, .mac: mac]
   }
@@ -98,7 +99,7 @@ func printable(_ bytes: some Collection<UInt8>) -> String {
 
 extension WireReader {
   /// Reads a name list and sanitizes it for display.
-  fileprivate mutating func printableNames() -> [String]? {
-    names().map { $0.map { printable($0.utf8) } }
+  fileprivate mutating func readPrintableNameList() -> [String]? {
+    readNameList().map { $0.map { printable($0.utf8) } }
   }
 }

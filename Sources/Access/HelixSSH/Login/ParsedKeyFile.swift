@@ -2,7 +2,7 @@ private import CLibSSH2
 import HelixModel
 
 /// A private key file that is parsed but not yet decrypted.
-struct KeyText: Sendable {
+struct ParsedKeyFile: Sendable {
   /// The reason that a key cannot be decrypted or decoded.
   enum DecodingFailure: Error, Hashable {
     case wrongPassphrase
@@ -10,7 +10,7 @@ struct KeyText: Sendable {
   }
 
   private enum Format: Sendable {
-    case openSSH(Container)
+    case openSSH(OpenSSHKeyContainer)
     case pem
   }
 
@@ -28,7 +28,7 @@ struct KeyText: Sendable {
     let body = text.withBytes { text in Self.decodePEMBody(of: text) }
     switch body {
     case .openSSH(let bytes):
-      guard let container = bytes.withBytes({ Container($0) }) else {
+      guard let container = bytes.withBytes({ OpenSSHKeyContainer($0) }) else {
         throw .malformed(path: path)
       }
       (content, format) = (bytes, .openSSH(container))
@@ -64,7 +64,7 @@ struct KeyText: Sendable {
   }
 
   private func decodePrivateKey(
-    _ container: Container, _ passphrase: SecretValue?
+    _ container: OpenSSHKeyContainer, _ passphrase: SecretValue?
   ) throws(DecodingFailure) -> PrivateKey {
     let algorithm = container.publicKey.algorithm
     guard SigningKey.plainKeyTypes.contains(algorithm) else {
@@ -79,10 +79,10 @@ struct KeyText: Sendable {
     guard let plain else { throw .wrongPassphrase }
     let key = plain.withBytes { bytes -> Result<PrivateKey?, DecodingFailure> in
       var reader = SecretReader(bytes)
-      guard let check = reader.number(), check == reader.number() else {
+      guard let check = reader.readUInt32(), check == reader.readUInt32() else {
         return .failure(.wrongPassphrase)
       }
-      return .success(reader.text().flatMap { PrivateKey.read($0, from: &reader) })
+      return .success(reader.readUTF8String().flatMap { PrivateKey.read($0, from: &reader) })
     }
     guard let key = try key.get(), key.publicKey == container.publicKey else {
       throw .problem(.malformed(path: path))
@@ -93,13 +93,13 @@ struct KeyText: Sendable {
 
 // MARK: - File formats
 
-extension KeyText {
-  private enum Body {
+extension ParsedKeyFile {
+  private enum PEMBody {
     case openSSH(SecretBuffer)
     case pem(isLocked: Bool)
   }
 
-  private static func decodePEMBody(of text: UnsafeRawBufferPointer) -> Body? {
+  private static func decodePEMBody(of text: UnsafeRawBufferPointer) -> PEMBody? {
     let lines = text.split { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
     let begin = Array("-----BEGIN ".utf8)
     guard let start = lines.firstIndex(where: { $0.starts(with: begin) }) else { return nil }
@@ -122,7 +122,7 @@ extension KeyText {
         letters.withBytes { Base64.decode($0, into: memory) }
       }
     }
-    return bytes.map(Body.openSSH)
+    return bytes.map(PEMBody.openSSH)
   }
 
   /// A cipher for OpenSSH key files, with its key, IV and tag sizes.
@@ -149,7 +149,7 @@ extension KeyText {
   }
 
   /// The openssh-key-v1 container, whose header is never encrypted.
-  private struct Container: Sendable {
+  private struct OpenSSHKeyContainer: Sendable {
     let cipher: String
     let publicKey: HostKey
     private let kdf: String
@@ -159,14 +159,16 @@ extension KeyText {
 
     init?(_ bytes: UnsafeRawBufferPointer) {
       var reader = SecretReader(bytes)
-      guard let magic = reader.bytes(15), magic.elementsEqual("openssh-key-v1\0".utf8),
-        let cipher = reader.text(), let kdf = reader.text(), let options = reader.string(),
-        reader.number() == 1, let blob = reader.string(), let count = reader.number(),
+      guard let magic = reader.readBytes(15), magic.elementsEqual("openssh-key-v1\0".utf8),
+        let cipher = reader.readUTF8String(), let kdf = reader.readUTF8String(),
+        let options = reader.readByteString(),
+        reader.readUInt32() == 1, let blob = reader.readByteString(),
+        let count = reader.readUInt32(),
         count <= reader.remaining.count
       else { return nil }
       var option = SecretReader(options)
-      salt = option.string().map { Array($0) } ?? []
-      rounds = option.number() ?? 0
+      salt = option.readByteString().map { Array($0) } ?? []
+      rounds = option.readUInt32() ?? 0
       (self.cipher, self.kdf, publicKey) = (cipher, kdf, HostKey(blob: Array(blob)))
       let start = bytes.count - reader.remaining.count
       privateSectionRange = start..<start + count

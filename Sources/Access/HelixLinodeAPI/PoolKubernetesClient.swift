@@ -3,7 +3,7 @@ internal import HelixModel
 internal import HelixSystem
 
 /// Reads and updates the pools' Kubernetes objects through the server's local kubectl.
-struct PoolCluster: Sendable {
+struct PoolKubernetesClient: Sendable {
   /// The environment of child processes.
   let environment: [String: String]
 
@@ -27,7 +27,7 @@ struct PoolCluster: Sendable {
   /// Returns the desired pool sizes, which helix-infra and all servers share.
   func sizes() async throws(NodeGroupError) -> [String: Int] {
     let found = try await get(
-      DataObject<String>.self, "-n", "kube-system", "configmap", PoolSizes.name)
+      ConfigMapOrSecret<String>.self, "-n", "kube-system", "configmap", PoolSizes.name)
     return (found?.data ?? [:]).compactMapValues { Int($0) }
   }
 
@@ -40,7 +40,7 @@ struct PoolCluster: Sendable {
   /// Pools cannot scale up without this ConfigMap.
   func savePriorities(_ text: String) async throws(NodeGroupError) {
     let saved = try await get(
-      DataObject<String>.self, "-n", "kube-system", "configmap", Self.priorityConfigMapName)
+      ConfigMapOrSecret<String>.self, "-n", "kube-system", "configmap", Self.priorityConfigMapName)
     guard saved?.data?["priorities"] != text else { return }
     let object = """
       {
@@ -139,7 +139,7 @@ struct PoolCluster: Sendable {
 // MARK: - Kubernetes objects
 
 /// A ConfigMap with string values, or a Secret with binary values.
-struct DataObject<Value: Decodable>: Decodable {
+struct ConfigMapOrSecret<Value: Decodable>: Decodable {
   let data: [String: Value]?
 }
 
@@ -160,8 +160,8 @@ private struct NodeList: Decodable {
     let spec: Spec?
     let status: Status?
 
-    var node: PoolCluster.Node {
-      PoolCluster.Node(
+    var node: PoolKubernetesClient.Node {
+      PoolKubernetesClient.Node(
         name: metadata.name, providerID: spec?.providerID, pool: metadata.labels?[PoolSizes.label],
         isReady: (status?.conditions ?? []).contains { $0.type == "Ready" && $0.status == "True" },
         isBeingRemoved: metadata.annotations?["helix.infra/cordoned"] == "removal")
@@ -192,7 +192,7 @@ extension LinodePools {
   }
 }
 
-extension PoolCluster {
+extension PoolKubernetesClient {
   fileprivate func certificate(
     orNew new: TLSKeyPair
   ) async throws(NodeGroupError) -> TLSKeyPair {
@@ -210,7 +210,7 @@ extension PoolCluster {
 
   private func certificate() async throws(NodeGroupError) -> TLSKeyPair? {
     let name = AutoscalerCertificate.name
-    let secret = try await get(DataObject<Data>.self, "-n", "kube-system", "secret", name)
+    let secret = try await get(ConfigMapOrSecret<Data>.self, "-n", "kube-system", "secret", name)
     guard let secret else { return nil }
     guard let certificate = secret.data?["tls.crt"], let key = secret.data?["tls.key"] else {
       throw NodeGroupError(

@@ -2,7 +2,7 @@ import HelixModel
 import HelixYAML
 
 /// Edits the `sops` blocks of YAML and JSON files.
-extension TreeEdit {
+extension TreeFileEditor {
   /// Sets the `sops` block of every document, or removes the blocks if `metadata` is nil.
   mutating func setMetadata(_ metadata: MetadataValue?) throws(Diagnostic) {
     for (number, document) in tree.documents.enumerated() {
@@ -19,7 +19,7 @@ extension TreeEdit {
           let start = tree.nodes[key].start
           splices.replace(
             start..<tree.nodes[value].end,
-            with: writer(document).member(Self.metadataField(metadata), level: 1))
+            with: jsonWriter(document).member(Self.metadataField(metadata), level: 1))
         } else {
           let start = layout.lineStart(tree.nodes[key].start)
           let text = yamlMetadataBlock(metadata, document)
@@ -171,7 +171,7 @@ extension TreeEdit {
 
   // MARK: Flow style
 
-  func writer(_ document: TextTree.Document) -> JSONWriter {
+  func jsonWriter(_ document: TextTree.Document) -> JSONWriter {
     let root = tree.nodes[document.root]
     let first = root.next > document.root + 1 ? tree.nodes[document.root + 1].start : root.end - 1
     let inner = layout.bytes[(root.start + 1)..<first]
@@ -188,7 +188,7 @@ extension TreeEdit {
     _ metadata: MetadataValue, _ document: TextTree.Document
   ) {
     let root = tree.nodes[document.root]
-    let writer = writer(document)
+    let writer = jsonWriter(document)
     let member =
       writer.lineBreakAndIndent(1) + writer.member(Self.metadataField(metadata), level: 1)
     guard root.next > document.root + 1 else {

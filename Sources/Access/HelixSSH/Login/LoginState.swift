@@ -1,5 +1,5 @@
 /// The state of a login: the attempts so far, their results, and the remaining credentials.
-struct Login {
+struct LoginState {
   let settings: SSHSettings
   var attempts = LoginAttempts()
   /// The keys that have not been offered yet; nil until the keys are loaded.

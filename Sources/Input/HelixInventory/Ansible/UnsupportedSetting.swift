@@ -3,7 +3,7 @@ internal import HelixModel
 /// An unsupported Ansible setting that causes a warning because it can affect a play's hosts, variables or values.
 ///
 /// Names and defaults are from `ansible-config list -t all` of ansible-core 2.19 and 2.22.
-struct ReportedSetting: Sendable {
+struct UnsupportedSetting: Sendable {
   /// The setting's names in ansible.cfg, as `section.key`.
   let keys: [String]
   let environment: [String]
@@ -30,7 +30,7 @@ struct ReportedSetting: Sendable {
 
   static let all = hosts + variables + sops + templates + tasks + connections
 
-  private static let hosts: [ReportedSetting] = [
+  private static let hosts: [UnsupportedSetting] = [
     .init(
       ["inventory.enable_plugins"], ["ANSIBLE_INVENTORY_ENABLED"],
       "reads both YAML and INI hosts files",
@@ -54,7 +54,7 @@ struct ReportedSetting: Sendable {
       "reads .yml, .yaml and .json files", unless: { $0 == [".yml", ".yaml", ".json"] }),
   ]
 
-  private static let variables: [ReportedSetting] = [
+  private static let variables: [UnsupportedSetting] = [
     .init(
       ["defaults.hash_behaviour"], ["ANSIBLE_HASH_BEHAVIOUR"],
       "replaces mappings instead of merging them", unless: { $0 == ["replace"] }),
@@ -81,7 +81,7 @@ struct ReportedSetting: Sendable {
   ]
 
   /// The options of the vars plugin `community.sops.sops` (plugins/vars/sops.py, plugins/doc_fragments/sops.py).
-  private static let sops: [ReportedSetting] = [
+  private static let sops: [UnsupportedSetting] = [
     .init(
       ["community.sops.valid_extensions"], ["ANSIBLE_VARS_SOPS_PLUGIN_VALID_EXTENSIONS"],
       "decrypts the files that end in .sops.yaml, .sops.yml or .sops.json",
@@ -110,7 +110,7 @@ struct ReportedSetting: Sendable {
       "decrypts only with age and PGP keys"),
   ]
 
-  private static let templates: [ReportedSetting] = [
+  private static let templates: [UnsupportedSetting] = [
     .init(
       ["defaults.ansible_managed"], [], "renders ansible_managed as \"Ansible managed\"",
       unless: { $0 == ["ansible managed"] }),
@@ -130,7 +130,7 @@ struct ReportedSetting: Sendable {
       "does not convert the results of filters"),
   ]
 
-  private static let tasks: [ReportedSetting] = [
+  private static let tasks: [UnsupportedSetting] = [
     .init(["tags.run"], ["ANSIBLE_RUN_TAGS"], "selects tasks only with --tags"),
     .init(["tags.skip"], ["ANSIBLE_SKIP_TAGS"], "skips tasks only with --skip-tags"),
     .init(
@@ -141,7 +141,7 @@ struct ReportedSetting: Sendable {
       unless: { !isTrue($0) }),
   ]
 
-  private static let connections: [ReportedSetting] = [
+  private static let connections: [UnsupportedSetting] = [
     .init(
       ["defaults.transport"], ["ANSIBLE_TRANSPORT"], "connects over SSH",
       unless: { $0 == ["ssh"] || $0 == ["smart"] }),

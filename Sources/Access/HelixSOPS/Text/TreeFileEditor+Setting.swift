@@ -2,11 +2,11 @@ import HelixModel
 import HelixYAML
 
 /// Sets values by path in YAML and JSON files.
-extension TreeEdit {
+extension TreeFileEditor {
   static func setting(
-    _ source: SOPSText, _ body: TreeBody, _ value: SOPSTree, at path: [PathStep]
+    _ source: SOPSText, _ body: TreeFileLayout, _ value: SOPSTree, at path: [PathStep]
   ) throws(Diagnostic) -> [UInt8] {
-    var edit = TreeEdit(source, body)
+    var edit = TreeFileEditor(source, body)
     guard var node = body.tree.documents.first?.root else {
       throw source.makeError("cannot set a value at this path", because: "the file is empty")
     }
@@ -100,7 +100,7 @@ extension TreeEdit {
       lineBreak: layout.lineBreak, baseColumn: column, indentWidth: indentation)
     let text =
       layout.lineBreak + Array(repeating: 0x20, count: column) + writer.serializeInPlace(value)
-    let head = isBlock ? headerEnd(node.start) : node.end
+    let head = isBlock ? blockScalarHeaderEnd(node.start) : node.end
     splices.replace(node.start..<head, with: [])
     let lineEnd = layout.lineEnd(head)
     splices.replace(lineEnd..<max(lineEnd, isBlock ? node.end : 0), with: text)
@@ -206,6 +206,6 @@ extension TreeEdit {
     guard source.format == .json, let document = tree.documents.first else {
       return JSONWriter(indentUnit: nil, lineBreak: layout.lineBreak)
     }
-    return writer(document)
+    return jsonWriter(document)
   }
 }

@@ -2,7 +2,7 @@ internal import HelixModel
 internal import HelixYAML
 
 /// Finds the files of an inventory that list hosts.
-struct HostsFiles {
+struct HostsFileFinder {
   /// The conventional names of a hosts file.
   ///
   /// Files with other names are recognized by their content.
@@ -36,7 +36,7 @@ struct HostsFiles {
   ///
   /// helix-infra's own files and the files that Ansible ignores are excluded.
   private static func isCandidate(_ name: String) -> Bool {
-    !TypedDocuments.names.contains(name) && !["group_vars", "host_vars"].contains(name)
+    !TypedDocumentReader.names.contains(name) && !["group_vars", "host_vars"].contains(name)
       && !name.hasPrefix(".") && !name.hasPrefix("hosts-")
       && !ignoredSuffixes.contains(where: name.hasSuffix)
   }

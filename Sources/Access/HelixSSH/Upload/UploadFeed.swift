@@ -7,7 +7,7 @@ import HelixModel
 /// and sent individually.
 ///
 /// The feed ends at EOF, or earlier if switching to compression would be faster.
-actor PieceFeed: InputFeed {
+actor UploadFeed: InputFeed {
   private let file: SharedFile
   private let level: Int?
   private let mayCompress: Bool
@@ -74,7 +74,7 @@ actor PieceFeed: InputFeed {
     measurementStart = nil
     let time = (ContinuousClock.now - began) / .seconds(1)
     let bandwidth = Double(SharedFile.blockSize / 2) / max(time, 1e-6)
-    nextLevel = Compression.level(
+    nextLevel = Compression.fastestLevel(
       bandwidth: bandwidth, remaining: file.size - position, await samplingTask.value)
     return nextLevel != nil
   }
@@ -154,7 +154,7 @@ enum Compression {
   /// Returns the level that transfers the remaining bytes fastest, or nil if compression is not worthwhile.
   ///
   /// Compression and sending run concurrently, so the slower of the two determines the throughput.
-  static func level(bandwidth: Double, remaining: Int, _ samples: [Sample]) -> Int? {
+  static func fastestLevel(bandwidth: Double, remaining: Int, _ samples: [Sample]) -> Int? {
     guard bandwidth > 0 else { return nil }
     let offers = samples.map { ($0.level, rate: min($0.rate, bandwidth * $0.ratio)) }
     guard let best = offers.max(by: { $0.rate < $1.rate }), best.rate >= bandwidth * minimumSpeedup,

@@ -2,7 +2,7 @@ import HelixModel
 import TestSupport
 
 /// A remote `sleep` command, identifiable by its random duration.
-struct MarkedSleep {
+struct RemoteSleepCommand {
   private let mark = UInt32.random(in: 1_000_000...9_999_999)
 
   var command: String { "sleep \(mark)" }

@@ -2,16 +2,17 @@ import HelixModel
 import HelixYAML
 
 /// Edits dotenv and INI values in place.
-struct LinesEdit {
+struct LineBasedFileEditor {
   private let source: SOPSText
-  private let body: LinesBody
+  private let body: LineBasedFileLayout
   private let layout: TextLayout
   private var splices = Splices()
 
   static func replacing(
-    _ source: SOPSText, _ body: LinesBody, _ edits: [Int: Replacement], metadata: MetadataValue?
+    _ source: SOPSText, _ body: LineBasedFileLayout, _ edits: [Int: Replacement],
+    metadata: MetadataValue?
   ) throws(Diagnostic) -> [UInt8] {
-    var edit = LinesEdit(source: source, body: body, layout: TextLayout(source.bytes))
+    var edit = LineBasedFileEditor(source: source, body: body, layout: TextLayout(source.bytes))
     for (index, replacement) in edits.sorted(by: { $0.key < $1.key }) {
       guard source.items.indices.contains(index) else { continue }
       try edit.replace(index, replacement)
@@ -22,7 +23,7 @@ struct LinesEdit {
 
   /// Sets the value at `path` and returns the updated text.
   static func setting(
-    _ source: SOPSText, _ body: LinesBody, _ value: SOPSTree, at path: [PathStep]
+    _ source: SOPSText, _ body: LineBasedFileLayout, _ value: SOPSTree, at path: [PathStep]
   ) throws(Diagnostic) -> [UInt8] {
     guard case .leaf(let leaf) = value else {
       throw source.makeError(
@@ -31,8 +32,8 @@ struct LinesEdit {
     if let index = source.items.firstIndex(where: { $0.path == path && !$0.isComment }) {
       return try replacing(source, body, [index: .value(leaf)], metadata: source.metadata)
     }
-    var edit = LinesEdit(source: source, body: body, layout: TextLayout(source.bytes))
-    try edit.insert(FlatText.text(of: leaf), at: path)
+    var edit = LineBasedFileEditor(source: source, body: body, layout: TextLayout(source.bytes))
+    try edit.insert(StringValueEncoder.text(of: leaf), at: path)
     return edit.splices.applied(to: source.bytes)
   }
 
@@ -79,7 +80,7 @@ struct LinesEdit {
   private mutating func replace(_ index: Int, _ replacement: Replacement) throws(Diagnostic) {
     let value = replacement.newValue
     let current = source.items[index].value
-    let text = FlatText.text(of: value)
+    let text = StringValueEncoder.text(of: value)
     guard value != current, .text(text) != current else { return }
     let itemPosition = body.itemPositions[index]
     guard UTF8ScalarDecoder.isValid(text) else {
@@ -143,7 +144,7 @@ struct LinesEdit {
     names.count == body.metadata.count && Set(names) == Set(body.metadata.map(\.name))
   }
 
-  private func encodedMetadataValue(_ text: String, _ quote: LinesBody.Quote) -> [UInt8] {
+  private func encodedMetadataValue(_ text: String, _ quote: LineBasedFileLayout.Quote) -> [UInt8] {
     let flat = Array(FlatMetadata.escaped(text).utf8)
     guard source.format == .ini else { return flat }
     return INIScalarEncoder.encode(flat, quote: quote == .triple ? .none : quote) ?? flat
@@ -226,10 +227,10 @@ struct LinesEdit {
 }
 
 /// Converts values to strings, for file formats that support only strings.
-enum FlatText {
+enum StringValueEncoder {
   static func text(of value: SOPSValue) -> [UInt8] {
     switch value {
-    case .number(let number): Array(YAMLScalarEncoder.number(number).utf8)
+    case .number(let number): Array(YAMLScalarEncoder.formatFloat(number).utf8)
     case .boolean(let flag): Array((flag ? "true" : "false").utf8)
     default: value.canonicalBytes ?? []
     }
@@ -239,7 +240,7 @@ enum FlatText {
 /// Quotes INI values so that go-ini parses them back unchanged.
 enum INIScalarEncoder {
   /// Returns the text, quoted if necessary, or nil if no quoting style can represent it.
-  static func encode(_ text: [UInt8], quote: LinesBody.Quote) -> [UInt8]? {
+  static func encode(_ text: [UInt8], quote: LineBasedFileLayout.Quote) -> [UInt8]? {
     let marks = Array("#;".utf8)
     let isSafe =
       !text.contains(where: { marks.contains($0) || $0 == 0x0A || $0 == 0x0D })
@@ -255,11 +256,11 @@ enum INIScalarEncoder {
       text.first.map { $0 > 0x20 && !quotes.contains($0) } ?? true
       && text.last.map { $0 > 0x20 } ?? true
     if quote != .backtick, quote != .triple, isSafe, isTrimmed { return text }
-    if !text.contains(UInt8(ascii: "`")), !text.contains(0x0A) { return wrapped(text, "`") }
-    return text.firstRange(of: Array("\"\"\"".utf8)) == nil ? wrapped(text, "\"\"\"") : nil
+    if !text.contains(UInt8(ascii: "`")), !text.contains(0x0A) { return quoted(text, "`") }
+    return text.firstRange(of: Array("\"\"\"".utf8)) == nil ? quoted(text, "\"\"\"") : nil
   }
 
-  private static func wrapped(_ text: [UInt8], _ quote: String) -> [UInt8] {
+  private static func quoted(_ text: [UInt8], _ quote: String) -> [UInt8] {
     Array(quote.utf8) + text + Array(quote.utf8)
   }
 }

@@ -5,7 +5,7 @@ import TestSupport
 @testable import HelixSSH
 
 /// A TCP proxy that counts the bytes sent to a server, and can throttle or drop connections.
-final class Relay: Sendable {
+final class ThrottlingRelay: Sendable {
   /// The limits for one connection.
   struct Limits: Sendable {
     /// The number of bytes to forward to the server before dropping the connection.

@@ -3,7 +3,7 @@ internal import FoundationNetworking
 internal import HelixModel
 
 /// The diagnostics for downloading release files.
-enum Problem {
+enum ArtifactDiagnostics {
   static func cannotWrite(_ path: String, code: Int32) -> Diagnostic {
     Diagnostic(
       "cannot write \(path) in the artifact cache",
@@ -74,7 +74,7 @@ enum Problem {
   }
 }
 
-extension Problem {
+extension ArtifactDiagnostics {
   /// The message for a failed request.
   static func transferFailed(
     _ failure: TransferFailure, of file: String, from source: RemoteFile, into path: String

@@ -3,7 +3,7 @@ import HelixSpec
 internal import HelixTemplates
 
 /// Finds variables that configure other k3s installers and have no effect in helix-infra.
-struct InstallerVariables {
+struct InstallerVariableChecks {
   /// Each helix-infra setting, with the equivalent variables of other installers.
   ///
   /// Sources: inventory-sample.yml of k3s-io/k3s-ansible, inventory/sample/group_vars/all.yml of
@@ -88,12 +88,12 @@ struct InstallerVariables {
       switch key {
       case "k3s.version": k3s.version.value.description
       case "k3s.endpoint": k3s.endpoint?.value
-      default: Self.flagsByVariable[name].flatMap { setting($0, on: host.name) }
+      default: Self.flagsByVariable[name].flatMap { k3sConfigValue($0, on: host.name) }
       }
     return declared.map(Value.text) != value
   }
 
-  private func setting(_ key: String, on host: HostName) -> String? {
+  private func k3sConfigValue(_ key: String, on host: HostName) -> String? {
     let isServer = K3sFlags[key]?.nodes != .all || k3s.servers.contains(host)
     let role = isServer ? k3s.serverConfig : k3s.agentConfig
     return (k3s.hostConfig[host]?[key] ?? role[key] ?? k3s.config[key])?.scalarText

@@ -2,7 +2,7 @@
 ///
 /// A selection rule that matches `data` is assumed to target only Secrets. For an example, see
 /// https://fluxcd.io/flux/guides/mozilla-sops/.
-struct KubernetesObjects {
+struct KubernetesSecretDetector {
   /// The value of every `kind` field, indexed by document and by the path of the enclosing mapping.
   private var kinds: [Int: [[PathStep]: String]] = [:]
 
@@ -30,14 +30,14 @@ struct KubernetesObjects {
       else { return false }
       // In a Kyverno `generate` rule, `data` holds the entire generated object, so exclude the non-secret fields. See
       // `RawData` in Kyverno's api/kyverno/v1/common_types.go.
-      guard isInPolicy(item), owner.last == .key("generate"),
+      guard isInKyvernoPolicy(item), owner.last == .key("generate"),
         case .key(let field)? = place.dropFirst(index + 1).first
       else { return true }
       return !["apiVersion", "kind", "metadata", "type", "immutable"].contains(field)
     }
   }
 
-  private func isInPolicy(_ item: SOPSItem) -> Bool {
+  private func isInKyvernoPolicy(_ item: SOPSItem) -> Bool {
     ["ClusterPolicy", "Policy"].contains(kind(of: item))
   }
 

@@ -5,7 +5,7 @@ internal import HelixTemplates
 ///
 /// Templates normally render numbers in decimal, but k3s parses file modes as octal
 /// (`strconv.ParseInt(…, 8, 0)` in its pkg/server/server.go).
-struct OctalScope: VariableScope {
+struct OctalPreservingScope: VariableScope {
   private let base: any VariableScope
 
   init(_ base: any VariableScope) { self.base = base }
@@ -17,7 +17,7 @@ struct OctalScope: VariableScope {
   func member(_ name: String) -> Member? {
     switch base.member(name) {
     case .unrendered(let node)?: .unrendered(Self.withOctalText(node))
-    case .scope(let inner)?: .scope(OctalScope(inner))
+    case .scope(let inner)?: .scope(OctalPreservingScope(inner))
     case let other: other
     }
   }
@@ -40,7 +40,7 @@ struct OctalScope: VariableScope {
 }
 
 extension YAMLNode {
-  /// Restores octal notation using `other`, the result of rendering the same template in an `OctalScope`.
+  /// Restores octal notation using `other`, the result of rendering the same template in an `OctalPreservingScope`.
   ///
   /// Types and arithmetic results still come from the normal rendering.
   func withOctalDigits(from other: YAMLNode?) -> YAMLNode {

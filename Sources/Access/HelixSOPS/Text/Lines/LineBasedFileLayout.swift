@@ -2,7 +2,7 @@ import HelixModel
 import HelixYAML
 
 /// The source positions of the items in a dotenv or INI file.
-struct LinesBody: Sendable {
+struct LineBasedFileLayout: Sendable {
   var itemPositions: [ItemPosition] = []
   var metadata: [Entry] = []
   /// The byte range of the `[sops]` section in an INI file.
@@ -39,7 +39,7 @@ struct LinesBody: Sendable {
 struct LineItemCollector {
   private(set) var items: [SOPSItem] = []
   private(set) var unsupportedContent: [Diagnostic] = []
-  var body = LinesBody()
+  var body = LineBasedFileLayout()
   private var commentTexts: [[UInt8]] = []
   private var previousCommentIndices: [Int] = []
   private var activeCommentIndex = -1
@@ -52,7 +52,8 @@ struct LineItemCollector {
   }
 
   mutating func add(
-    _ value: [UInt8], key: String, in section: PathChain?, at itemPosition: LinesBody.ItemPosition
+    _ value: [UInt8], key: String, in section: PathChain?,
+    at itemPosition: LineBasedFileLayout.ItemPosition
   ) throws(ParseError) {
     try checkMemoryLimit(itemPosition.range.lowerBound)
     items.append(
@@ -73,7 +74,7 @@ struct LineItemCollector {
         document: 0, candidateParents: sections, comment: comment,
         activeCommentIndex: activeCommentIndex,
         location: cursor.location(of: range.lowerBound)))
-    body.itemPositions.append(LinesBody.ItemPosition(range: range, isComment: true))
+    body.itemPositions.append(LineBasedFileLayout.ItemPosition(range: range, isComment: true))
     commentTexts.append(comment)
     previousCommentIndices.append(activeCommentIndex)
     activeCommentIndex = commentTexts.count - 1
@@ -88,7 +89,7 @@ struct LineItemCollector {
   }
 
   /// Records a metadata field.
-  mutating func add(_ entry: LinesBody.Entry) throws(ParseError) {
+  mutating func add(_ entry: LineBasedFileLayout.Entry) throws(ParseError) {
     try checkMemoryLimit(entry.line.lowerBound)
     body.metadata.append(entry)
   }

@@ -4,7 +4,7 @@ import HelixYAML
 /// Assigns comments to containers as go-yaml does, and tracks the values that each comment applies to.
 ///
 /// Other YAML parsers may choose a different parent, so each comment lists all possible parents, most likely first.
-extension TreeWalk {
+extension TreeWalker {
   /// Adds the pending comments that start before `offset`.
   ///
   /// `next` is the index of the frame containing the node at `offset`.

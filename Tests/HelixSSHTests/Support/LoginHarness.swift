@@ -4,7 +4,7 @@ import TestSupport
 @testable import HelixSSH
 
 /// Logs in to a test server with custom settings and scripted prompt answers.
-struct LoginBench {
+struct LoginHarness {
   let server: SSHServer
   let keyStore: KeyStore
   private let limiter = ConnectionLimiter()

@@ -3,7 +3,7 @@ import Glibc
 import HelixModel
 
 /// Expands the `%` tokens of ssh_config for one host.
-struct Tokens {
+struct ConfigTokenExpander {
   let local: LocalUser
   /// The destination as given on the command line.
   let originalHost: String
