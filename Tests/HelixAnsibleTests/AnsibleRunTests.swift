@@ -44,11 +44,11 @@ struct AnsibleRunTests {
     let started = try perform(command.start(without: ["a1"], isLast: false))
     #expect(started.status == 0)
     #expect(started.output == "[--inventory][my hosts.yaml][--limit][all,localhost,!a1]\n")
-    #expect(try perform(AnsibleCommand.open("other", isLast: false)).status == 0)
-    #expect(try perform(AnsibleCommand.open("other", isLast: true)).status == 1)
-    let finished = try perform(AnsibleCommand.open("one", isLast: true))
+    #expect(try perform(AnsibleCommand.openGate("other", isLast: false)).status == 0)
+    #expect(try perform(AnsibleCommand.openGate("other", isLast: true)).status == 1)
+    let finished = try perform(AnsibleCommand.openGate("one", isLast: true))
     #expect(finished.status == 2 && finished.all.contains("what\nwhy\n"), "\(finished.all)")
-    #expect(try perform(AnsibleCommand.open("one", isLast: true)).status == 0)
+    #expect(try perform(AnsibleCommand.openGate("one", isLast: true)).status == 0)
   }
 
   @Test("fails if Ansible pauses to stop a server at a point that the plan does not list")

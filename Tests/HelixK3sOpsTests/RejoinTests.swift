@@ -6,10 +6,10 @@ import Testing
 
 @Suite("node rejoin")
 struct RejoinTests {
-  private static let discard = "master-3/k3s-rejoin#discard"
-  private static let forget = "master-3/k3s-member#forget"
-  private static let start = "master-3/k3s-service#start"
-  private static let old = "192.0.2.77"
+  private static let discardStep = "master-3/k3s-rejoin#discard"
+  private static let removeMemberStep = "master-3/k3s-member#forget"
+  private static let startStep = "master-3/k3s-service#start"
+  private static let oldAddress = "192.0.2.77"
 
   /// Returns a three-server scenario with the given etcd members and extra cluster.txt lines.
   private func cluster(
@@ -41,19 +41,19 @@ struct RejoinTests {
 
   @Test("plan refuses a server whose address has changed and suggests `node rejoin`")
   func planRefuses() throws {
-    let refusals = try cluster(nodeIP: Self.old).plan().refusals
+    let refusals = try cluster(nodeIP: Self.oldAddress).plan().refusals
     #expect(refusals.first?.remedy?.hasSuffix(": helix-infra node rejoin master-3") == true)
   }
 
   @Test("rejoins a server with its new address and keeps its Node object")
   func changedAddress() throws {
-    var scenario = try cluster(nodeIP: Self.old, "agent worker-1 agent", "rejoin master-3")
-    try scenario.setConfigFile(of: "worker-1", to: "server: https://\(Self.old):6443\n")
+    var scenario = try cluster(nodeIP: Self.oldAddress, "agent worker-1 agent", "rejoin master-3")
+    try scenario.setConfigFile(of: "worker-1", to: "server: https://\(Self.oldAddress):6443\n")
     let plan = try scenario.plan()
     #expect(plan.refusals.isEmpty && plan.restartedHosts.isEmpty)
-    #expect(try plan.runs("master-3/k3s-config#write", after: Self.discard))
-    #expect(try plan.runs(Self.forget, after: "master-3/k3s-config#write"))
-    #expect(try plan.runs(Self.start, after: Self.forget))
+    #expect(try plan.runs("master-3/k3s-config#write", after: Self.discardStep))
+    #expect(try plan.runs(Self.removeMemberStep, after: "master-3/k3s-config#write"))
+    #expect(try plan.runs(Self.startStep, after: Self.removeMemberStep))
     let config = try scenario.writtenConfig(on: "master-3")
     #expect(config?["node-ip"]?.joinedText == "192.0.2.13")
     #expect(config?["server"]?.joinedText == "https://192.0.2.11:6443")
@@ -67,8 +67,9 @@ struct RejoinTests {
   @Test("a rejoin stops a running server only if etcd can replace its member, and stages no files")
   func runningServer() throws {
     let plan = try cluster(third: "server", "rejoin master-3", "turns before: true").plan()
-    #expect(try plan.requireStep(Self.discard).quorumCost == .membership)
-    #expect(try plan.runs(Self.start, after: Self.forget) && plan.restartedHosts.isEmpty)
+    #expect(try plan.requireStep(Self.discardStep).quorumCost == .membership)
+    #expect(
+      try plan.runs(Self.startStep, after: Self.removeMemberStep) && plan.restartedHosts.isEmpty)
     #expect(plan.warnings.contains { $0.summary.contains("hooks do not run") })
   }
 
@@ -87,15 +88,16 @@ struct RejoinTests {
     }
     let plan = try scenario.plan()
     #expect(plan.changedAddresses.contains("master-3/k3s-artifact") == areOthersNewer)
-    #expect(try !"\(plan.requireStep(Self.start).instructions)".contains("at version"))
+    #expect(try !"\(plan.requireStep(Self.startStep).instructions)".contains("at version"))
   }
 
   @Test("resumes a rejoin that was interrupted after the etcd data and member were removed")
   func interrupted() throws {
-    var scenario = try cluster(members: [1, 2], "rejoin master-3", "node master-3 ip=\(Self.old)")
+    var scenario = try cluster(
+      members: [1, 2], "rejoin master-3", "node master-3 ip=\(Self.oldAddress)")
     scenario.answers["master-3/k3s-state"] = try K3sScenario.profile("stopped-server", "k3s-state")
       .replacing("datastore etcd\n", with: "").replacing("etcd unhealthy\n", with: "")
-    #expect(try scenario.plan().runs(Self.start, after: Self.discard))
+    #expect(try scenario.plan().runs(Self.startStep, after: Self.discardStep))
   }
 
   @Test("refuses a rejoin while the other servers cannot add an etcd member")
@@ -138,7 +140,9 @@ struct RejoinTests {
   @Test("refuses a rejoin before stopping k3s if the server would be unable to join again")
   func cannotJoin() throws {
     let cases = [
-      ("host-config master-3 node-ip \(Self.old)", "its node-ip would be \(Self.old)"),
+      (
+        "host-config master-3 node-ip \(Self.oldAddress)", "its node-ip would be \(Self.oldAddress)"
+      ),
       ("node master-3 unhealthy machine=0123", "registered by another machine"),
     ]
     for (line, reason) in cases {
@@ -159,7 +163,7 @@ struct RejoinTests {
     for file in ["server/db/etcd/member/db", "server/db/snapshots/one", "storage/pvc-1/rows"] {
       try host.write("old", to: "\(data)/\(file)")
     }
-    let step = try cluster("rejoin master-3").plan().requireStep(Self.discard)
+    let step = try cluster("rejoin master-3").plan().requireStep(Self.discardStep)
     for _ in 1...2 { #expect(try (host.apply(step.instructions).status == 0) == stops) }
     let files = try host.files(below: [data]).keys
     #expect(files.count == 3)
@@ -174,11 +178,12 @@ struct RejoinTests {
       "k3s",
       """
       case "$*" in
-      *' get node '*) printf 'InternalIP \(Self.old)\\nExternalIP 203.0.113.3\\nHostname master-3\\n' ;;
+      *' get node '*) printf 'InternalIP \(Self.oldAddress)\\nExternalIP 203.0.113.3\\nHostname master-3\\n' ;;
       *) for patch; do :; done; echo "$patch" ;;
       esac
       """)
-    let step = try cluster(nodeIP: Self.old, "rejoin master-3").plan().requireStep(Self.forget)
+    let step = try cluster(nodeIP: Self.oldAddress, "rejoin master-3").plan().requireStep(
+      Self.removeMemberStep)
     #expect(
       try host.run(#require(step.instructions.last)).output == """
         {"metadata":{"annotations":{"k3s.io/internal-ip":"192.0.2.13"}},"status":{"addresses":[\

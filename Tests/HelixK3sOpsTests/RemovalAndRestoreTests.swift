@@ -84,7 +84,9 @@ struct RemovalAndRestoreTests {
     #expect(try host.read("var/lib/helix-infra/k3s-restore") == "0\n")
   }
 
-  @Test("a server reports the snapshot while its reset is running, but not after a failure")
+  @Test(
+    "a server reports which snapshot it is restoring during the etcd reset, but not after the reset fails"
+  )
   func runningReset() throws {
     let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)
     try host.program(

@@ -102,7 +102,7 @@ struct RemovalVolumeTests {
     #expect(!plan.graph.steps.contains { $0.id.address.host == "worker-1" })
   }
 
-  @Test("removing one of two servers skips the uninstall if k3s uses a mount that blocks it")
+  @Test("removing one of two servers skips the uninstall if a blocking mount is in use by k3s")
   func mountOfOneOfTwoServers() throws {
     let cluster = try K3sCaseCluster(
       "server master-1 server\nserver master-2 server\nremove master-2")

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("plans of etcd restore")
 struct RestorePlanTests {
-  private static let file = "restore backups/on-demand-master-1-1 0123"
+  private static let restoreFromFile = "restore backups/on-demand-master-1-1 0123"
   private static let s3 = "server-config etcd-s3 true\nserver-config etcd-s3-bucket backups"
   private static let keys = """
     server-config etcd-s3-access-key {access}
@@ -29,7 +29,7 @@ struct RestorePlanTests {
   // MARK: - Snapshots in S3
 
   @Test(
-    "refuses a snapshot that no server has if a running k3s cannot list the bucket",
+    "refuses to restore a snapshot that is on no server if k3s is running but cannot list the S3 bucket",
     arguments: [keys, ""])
   func unlistedBucket(keys: String) throws {
     let plan = try K3sScenario(servers("server"), Self.s3, keys, "restore a-1").plan()
@@ -37,7 +37,9 @@ struct RestorePlanTests {
     #expect(plan.graph.steps.isEmpty)
   }
 
-  @Test("without quorum, a download replaces the listing", arguments: [keys, ""])
+  @Test(
+    "when etcd has lost quorum, downloads the snapshot without listing the bucket, which requires S3 keys",
+    arguments: [keys, ""])
   func withoutQuorum(keys: String) throws {
     var scenario = try K3sScenario(servers("stopped-server"), Self.s3, keys, "restore a-1")
     scenario.answers["master-1/k3s-state"] = try K3sScenario.profile("stopped-server", "k3s-state")
@@ -47,7 +49,9 @@ struct RestorePlanTests {
     #expect(plan.refusals.contains { $0.remedy?.hasSuffix("stop k3s") == true } == keys.isEmpty)
   }
 
-  @Test("moves no peer's data before a snapshot from S3 is restored", arguments: [keys, ""])
+  @Test(
+    "moves the other servers' etcd data aside only after a snapshot from S3 is restored",
+    arguments: [keys, ""])
   func movesDataLast(keys: String) throws {
     let plan = try K3sScenario(
       servers("stopped-server", "stopped-server"), Self.s3, keys, "restore a-1"
@@ -64,7 +68,7 @@ struct RestorePlanTests {
     #expect(try plan.runs("cluster/restore#stop-master-2", after: "cluster/restore#check"))
   }
 
-  @Test("downloads a snapshot from the directory in which k3s has listed it")
+  @Test("downloads a snapshot from the S3 directory that k3s reports for it")
   func subdirectory() throws {
     var scenario = try K3sScenario(servers("server"), Self.s3, Self.keys, "restore a-1")
     scenario.answers["master-1/k3s-snapshots"] =
@@ -75,7 +79,7 @@ struct RestorePlanTests {
   }
 
   /// Returns two servers after the stop step of `etcd restore a-1`, with a restore marker on the first.
-  private func interrupted(marker: String?, _ command: String = "") throws -> K3sScenario {
+  private func interruptedRestore(marker: String?, _ command: String = "") throws -> K3sScenario {
     let lines = [servers("stopped-server", "stopped-server"), Self.s3].joined(separator: "\n")
     let stop = try K3sScenario(lines, "restore a-1").plan()
       .requireStep("cluster/restore#stop-master-2")
@@ -94,22 +98,24 @@ struct RestorePlanTests {
     return scenario
   }
 
-  @Test("after an interruption that follows the reset, only the restore continues")
+  @Test(
+    "if a restore is interrupted after the etcd reset, apply is refused and `etcd restore` resumes it"
+  )
   func interruptedAfterReset() throws {
-    let apply = try interrupted(marker: "a-1").plan()
+    let apply = try interruptedRestore(marker: "a-1").plan()
     #expect(apply.refusals.first?.remedy?.hasSuffix("helix-infra etcd restore a-1") == true)
     #expect(apply.graph.steps.isEmpty)
-    let rerun = try interrupted(marker: "a-1", "restore a-1").plan()
+    let rerun = try interruptedRestore(marker: "a-1", "restore a-1").plan()
     #expect(rerun.refusals.isEmpty && stepNames(rerun).contains("move-master-2"))
     let stop = try rerun.requireStep("cluster/restore#stop-master-1").instructions
     #expect(stop.allSatisfy { $0.script?.contains("helix-restored") == false })
   }
 
   @Test(
-    "after a failed reset, apply enables the servers, also with the marker of an earlier restore",
+    "after a failed etcd reset, apply re-enables k3s, even if an earlier restore left a marker file",
     arguments: [nil, "earlier-1"])
   func failedReset(marker: String?) throws {
-    let plan = try interrupted(marker: marker).plan()
+    let plan = try interruptedRestore(marker: marker).plan()
     #expect(plan.refusals.isEmpty)
     let scripts = plan.graph.steps.filter { $0.host == "master-2" }.flatMap(\.instructions)
     #expect(scripts.contains { $0.script?.contains("systemctl enable") == true })
@@ -123,7 +129,7 @@ struct RestorePlanTests {
     }
   }
 
-  @Test("names the claims that are on a lost node, or not known to be older than the snapshot")
+  @Test("lists the PVCs that are on a lost node or may be newer than the snapshot")
   func strandedClaims() throws {
     var scenario = try K3sScenario(
       servers("server", "silent", "server"), "lost master-2", "node master-2 voter",
@@ -147,17 +153,19 @@ struct RestorePlanTests {
 
   @Test("reports the volumes of a stopped cluster as unknown")
   func unknownVolumes() throws {
-    let notes = try volumeNotes(K3sScenario(servers("stopped-server"), Self.file))
+    let notes = try volumeNotes(K3sScenario(servers("stopped-server"), Self.restoreFromFile))
     #expect(notes == ["volumes: unknown, because the Kubernetes API did not list them"])
   }
 
-  // MARK: - Bare hosts
+  // MARK: - Hosts without k3s
 
-  @Test("installs k3s on the first bare server, restores, and fetches the kubeconfig")
+  @Test(
+    "if no server has k3s, installs it on the first server, restores the snapshot and fetches the kubeconfig"
+  )
   func bareHosts() throws {
     let scenario = try K3sScenario(
       servers("fresh", "fresh", "fresh"), "server-config secrets-encryption true",
-      "kubeconfig ~/.kube/helix.yaml", Self.file)
+      "kubeconfig ~/.kube/helix.yaml", Self.restoreFromFile)
     let plan = try scenario.plan()
     #expect(plan.changedAddresses == Self.installation + ["cluster/restore", "cluster/kubeconfig"])
     #expect(stepNames(plan) == ["check", "reset", "start", "forget"])
@@ -171,7 +179,9 @@ struct RestorePlanTests {
     #expect(plan.notes.goals.first?.nextAction?.hasPrefix("To join the other nodes") == true)
   }
 
-  @Test("a server for a SQLite snapshot gets the declared settings, but no etcd and no node-ip")
+  @Test(
+    "restoring a SQLite snapshot onto a new host writes the declared settings, without cluster-init or node-ip"
+  )
   func bareHostWithSQLite() throws {
     let scenario = try K3sScenario(
       servers("fresh"), "server-config disable [traefik]", "restore backups/a-1.sqlite.tar 0123")
@@ -182,9 +192,10 @@ struct RestorePlanTests {
     #expect(config.values.keys.sorted() == ["disable", "node-name", "tls-san", "token-file"])
   }
 
-  @Test("corrects the settings after a failed restore onto a bare host")
+  @Test("updates config.yaml when retrying a failed restore onto a new host")
   func afterFailedRestore() throws {
-    var scenario = try K3sScenario(servers("stopped-server"), "config debug true", Self.file)
+    var scenario = try K3sScenario(
+      servers("stopped-server"), "config debug true", Self.restoreFromFile)
     scenario.answers["master-1/k3s-state"] = "unit k3s inactive disabled\nserver-ca {ca}\n"
     scenario.answers["master-1/k3s-snapshots"] = "keys 1766200000\nasked\n"
     #expect(try scenario.writtenConfig(on: "master-1")?["debug"] != nil)
@@ -193,7 +204,7 @@ struct RestorePlanTests {
 
   @Test("installs nothing while another cluster serves the endpoint")
   func endpointInUse() throws {
-    var scenario = try K3sScenario("endpoint 192.0.2.10", servers("fresh"), Self.file)
+    var scenario = try K3sScenario("endpoint 192.0.2.10", servers("fresh"), Self.restoreFromFile)
     scenario.answers["master-1/k3s-served"] = try K3sScenario.profile("fresh", "k3s-served")
       .replacing("{served}", with: "192.0.2.10:6443 {ca}")
     let plan = try scenario.plan()
@@ -201,9 +212,9 @@ struct RestorePlanTests {
     #expect(plan.refusals.first?.summary.contains("already serves a cluster") == true)
   }
 
-  @Test("restores on a server that has k3s if only the first server is bare")
+  @Test("restores on another server if only the first server lacks k3s")
   func bareFirstServer() throws {
-    let plan = try K3sScenario(servers("fresh", "stopped-server"), Self.file).plan()
+    let plan = try K3sScenario(servers("fresh", "stopped-server"), Self.restoreFromFile).plan()
     #expect(plan.changedAddresses == ["cluster/restore"])
     #expect(plan.graph.steps.allSatisfy { $0.host == "master-2" })
   }
@@ -213,18 +224,20 @@ struct RestorePlanTests {
   @Test("keeps the binary and the settings of a server that has run k3s", arguments: [true, false])
   func installedServer(hasData: Bool) throws {
     var scenario = try K3sScenario(
-      servers("stopped-server"), "runs v1.28.5+k3s1", "config debug true", Self.file)
+      servers("stopped-server"), "runs v1.28.5+k3s1", "config debug true", Self.restoreFromFile)
     if !hasData {
       scenario.answers["master-1/k3s-state"] = "unit k3s inactive enabled\nserver-ca {ca}\n"
     }
     #expect(try scenario.plan().changedAddresses == ["cluster/restore"])
   }
 
-  @Test("warns about a file if the server lacks a setting that the data depends on")
+  @Test(
+    "warns when restoring a local snapshot file if the server lacks a setting that the data depends on"
+  )
   func missingSettings() throws {
     var scenario = try K3sScenario(
       servers("server"), "server-config secrets-encryption true",
-      "server-config disable [traefik]", Self.file)
+      "server-config disable [traefik]", Self.restoreFromFile)
     try scenario.setConfig(of: "master-1")
     #expect(try scenario.plan().refusals.isEmpty)
     #expect(
@@ -235,10 +248,13 @@ struct RestorePlanTests {
     #expect(plan.refusals.isEmpty && plan.warnings.contains { $0.summary.hasSuffix("in disable") })
   }
 
-  @Test("updates the kubeconfig, and only warns if the file has other clusters", arguments: [1, 2])
+  @Test(
+    "updates the kubeconfig, or warns instead if the file contains other clusters",
+    arguments: [1, 2])
   func kubeconfig(clusters: Int) throws {
     var scenario = try K3sScenario(
-      "endpoint 192.0.2.10", servers("server"), "kubeconfig ~/.kube/helix.yaml", Self.file)
+      "endpoint 192.0.2.10", servers("server"), "kubeconfig ~/.kube/helix.yaml",
+      Self.restoreFromFile)
     scenario.answers["\(HostName.controller)/kubeconfig"] = try K3sScenario.profile(
       "controller", "kubeconfig"
     ).replacing("clusters 1", with: "clusters \(clusters)")

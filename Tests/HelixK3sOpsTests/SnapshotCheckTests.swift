@@ -173,7 +173,7 @@ struct SnapshotCheckTests {
   }
 
   @Test(
-    "a restore refuses a missing or undecryptable snapshot, and keeps no download",
+    "a restore refuses a missing or undecryptable snapshot, and deletes the downloaded file",
     arguments: [("missing", "does not exist"), ("plain", "a token that differs")])
   func restoreRefuses(name: String, message: String) throws {
     try fillBucket(password: "older")
@@ -183,7 +183,7 @@ struct SnapshotCheckTests {
   }
 
   @Test(
-    "a restore warns and lets k3s download a snapshot that curl cannot",
+    "if curl cannot download the snapshot, a restore warns and lets k3s download it",
     arguments: [
       ("printf 403; exit 22", false), ("echo moved >\"$4\"; printf 301", false),
       ("printf 404; exit 22", true),
@@ -196,7 +196,7 @@ struct SnapshotCheckTests {
   }
 
   @Test(
-    "refuses encrypted Secrets only on a server without encryption",
+    "refuses a snapshot with encrypted Secrets only if the server has encryption disabled",
     arguments: [
       ("secrets", "debug: true", true), ("secrets", "secrets-encryption: false", true),
       ("secrets", "secrets-encryption: true", false), ("configmaps", "debug: true", false),
@@ -217,7 +217,7 @@ struct SnapshotCheckTests {
     #expect(result.errors.contains("encrypted Secrets") == isRefused)
   }
 
-  @Test("data from a newer k3s version causes a warning in a restore, and none in a failover")
+  @Test("data from a newer k3s version causes a warning in a restore, but not in a failover")
   func newerVersion() throws {
     try fillBucket(password: "k3s-token-value")
     try host.output(of: #"printf ':\014v1.30.3+k3s1B' >>"$ROOT/bucket/plain""#)

@@ -93,7 +93,7 @@ struct SnapshotS3Tests {
   }
 
   @Test(
-    "a safety snapshot fails if etcd cannot be saved, and is retried only with S3",
+    "a safety snapshot fails if etcd cannot be saved, and is retried only if S3 is enabled",
     arguments: [(bucket, 2), ("etcd-s3: false\n", 1)])
   func otherFailure(config: String, count: Int) throws {
     let result = try save(SafetySnapshot(), config: config, files: ["broken"])

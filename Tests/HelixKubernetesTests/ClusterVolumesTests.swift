@@ -38,7 +38,7 @@ struct ClusterVolumesTests {
     #expect(try parseVolumes(pinned).entries.map(\.storage) == [.nodeLocal("worker-1")])
   }
 
-  @Test("resolves the ID and the domain name of a node")
+  @Test("recognizes a node that a volume refers to by ID or domain name")
   func nodeAliases() throws {
     func pinned(to id: String) -> ListedVolume {
       let selector =

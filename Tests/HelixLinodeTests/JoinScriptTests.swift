@@ -76,7 +76,7 @@ struct JoinScriptTests {
     "keeps the minified user data scripts valid and within their size limit")
   func scriptsFitSizeLimit() throws {
     let scripts =
-      [NodeScripts.kill, MetadataRules.text].map(JoinScript.compact) + [
+      [NodeScripts.kill, MetadataRules.text].map(JoinScript.minified) + [
         try makeJoinScript().program
       ]
     #expect(try syntaxErrors(scripts) == "")

@@ -211,11 +211,11 @@ extension RealObjectsTests {
     guard case .wait(let wait)? = try api.plan([gate]).graph.steps.first?.instructions.first else {
       throw Diagnostic("the phase does not wait")
     }
-    let reopen = try #require(PhaseRecord.reopen(api.namespace).script)
-    #expect(try api.server.perform(reopen).status == 0)
+    let markInProgress = try #require(PhaseRecord.markInProgress(api.namespace).script)
+    #expect(try api.server.perform(markInProgress).status == 0)
     #expect(try api.server.perform(wait.script, stopping: false).status != 0)
     let end = try #require(PhaseRecord.markReady(api.namespace).script)
-    #expect(try api.server.perform("\(end)\n\(reopen)").status == 0)
+    #expect(try api.server.perform("\(end)\n\(markInProgress)").status == 0)
     #expect(try api.plan([gate]).pendingChanges.count == 1)
     #expect(try api.server.perform(wait.script, stopping: false).status == 0)
   }

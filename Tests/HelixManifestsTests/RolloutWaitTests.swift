@@ -79,7 +79,7 @@ struct RolloutWaitTests {
   @Test("includes completed Jobs in the state that is used to detect a stale saved plan")
   func summary() {
     #expect(
-      PhaseRecord.fact.summary(PhaseRecord(ready: ["a"], handedOverKeys: ["b"]))
+      PhaseRecord.fact.summary(PhaseRecord(readyPhases: ["a"], handedOverKeys: ["b"]))
         == "handed over b, ready a")
     #expect(PhaseRecord.fact.summary(PhaseRecord(completedJobs: ["job 1"])) == "done job 1")
   }

@@ -252,7 +252,7 @@ extension StatusFactsTests {
   @Test("reports the failing checks of an unready API, and stops querying it", arguments: shells)
   func reportsUnreadyAPI(shell: String) throws {
     let fact = Fact(
-      "state", command: K3sHostState.requestWithoutUpgrades.command,
+      "state", command: K3sHostState.requestWithoutUpgradingNodes.command,
       parse: K3sHostState.fact.parse, summary: K3sHostState.fact.summary)
     try stubK3s(
       """
@@ -272,7 +272,7 @@ extension StatusFactsTests {
     #expect(try readFact(fact, in: shell).apiIsReady)
   }
 
-  @Test("answers several facts from the output of a single node query", arguments: shells)
+  @Test("derives several facts from a single node query", arguments: shells)
   func splitsSharedNodeQuery(shell: String) throws {
     let requests = ["a", "b", "c"].map {
       FactRequest(id: FactID($0), command: "{.\($0)}", batchScript: NodeQuery.program)

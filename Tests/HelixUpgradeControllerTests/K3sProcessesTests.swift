@@ -42,11 +42,11 @@ struct K3sProcessesTests {
     try addProcess(701, "/bin/sh|-c|journalctl -u k3s|", cgroup: "0::/user.slice/session-1.scope")
     try addProcess(702, "grep|k3s server|")
     try addProcess(703, "/usr/bin/vim|/etc/rancher/k3s/config.yaml|")
-    #expect(try findProcesses().found.isEmpty)
+    #expect(try findProcesses().allProcesses.isEmpty)
     try addProcess(1, "/sbin/init|")
     try addProcess(812, "/bin/k3s server||")
     #expect(throws: Never.self) {
-      let k3s = try findProcesses().found
+      let k3s = try findProcesses().allProcesses
       #expect(k3s.map(\.program) == ["/bin/k3s"] && k3s.map(\.unit) == ["k3s.service"])
       #expect(k3s.map(\.isOnHost) == [true] && k3s.map(\.pid) == [812])
     }
@@ -64,7 +64,7 @@ struct K3sProcessesTests {
     try addProcess(900, "/bin/sh/k3s agent|", namespace: "pid:[9]", cgroup: "0::/docker/abc")
     try addProcess(812, "/bin/k3s agent|", cgroup: "1:name=systemd:/system.slice/k3s-agent.service")
     let both = try findProcesses()
-    #expect(both.found.count == 2 && both.selectedProcesses.map(\.pid) == [812])
+    #expect(both.allProcesses.count == 2 && both.selectedProcesses.map(\.pid) == [812])
     #expect(both.selectedProcesses.map(\.unit) == ["k3s-agent.service"])
   }
 

@@ -165,7 +165,7 @@ struct UpgradeBlockersTests {
         role: .server, target: .channel("https://example.org/v1.30"),
         spec: .init(location: location),
         registry: nil, release: nil, taints: []))
-    #expect(scripts.untilProcessed.subject == ["server-plan"])
+    #expect(scripts.untilPlanIsProcessed.subject == ["server-plan"])
     #expect(scripts.untilUpgraded("master-1", within: 9).subject == ["server-plan", "master-1"])
     #expect(scripts.untilDone("master-1").subject == ["server-plan", "master-1"])
     #expect(scripts.untilAgentIsDone("worker-1", within: 9).subject == ["server-plan", "worker-1"])

@@ -98,7 +98,7 @@ struct UpgradeChannelTests {
         == (1...2).map {
           "label node master-\($0) --overwrite plan.upgrade.cattle.io/server-plan=disabled"
         })
-    #expect(try host.run(.wait(scripts().untilProcessed)).status == 1)
+    #expect(try host.run(.wait(scripts().untilPlanIsProcessed)).status == 1)
     #expect(try host.run(.wait(scripts().untilUpgraded("master-1", within: 9))).status == 1)
     #expect(try host.run(scripts().checkChannel).status == 1)
   }
@@ -115,7 +115,7 @@ struct UpgradeChannelTests {
         'master-2|v1.29.1+k3s2|disabled|server-plan|True|master-2||' ;;
       esac
       """)
-    #expect(try host.run(.wait(scripts().untilProcessed)).status == 0)
+    #expect(try host.run(.wait(scripts().untilPlanIsProcessed)).status == 0)
     let calls = try mutatingCalls(scripts().labelNodes)
     #expect(calls.count == 2, "\(calls)")
     #expect(calls.first?.hasPrefix("label node master-1 --overwrite") == true)

@@ -91,9 +91,10 @@ struct UpgradeNodeLabelTests {
   @Test("sets a node's UpgradePlan label to 'due' so that the controller starts its upgrade")
   func releasesNode() throws {
     #expect(
-      try labelAndAnnotateCalls(UpgradeScripts(plan: plan(.agent)).release("worker-1"), []) == [
-        "label node worker-1 --overwrite agent-plan=due", "annotate node worker-1 holds-plan-",
-      ])
+      try labelAndAnnotateCalls(UpgradeScripts(plan: plan(.agent)).allowUpgrade("worker-1"), [])
+        == [
+          "label node worker-1 --overwrite agent-plan=due", "annotate node worker-1 holds-plan-",
+        ])
   }
 
   @Test("pauses all agent upgrades until the release channel is resolved to a version")

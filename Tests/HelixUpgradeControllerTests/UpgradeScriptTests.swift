@@ -129,7 +129,7 @@ struct UpgradeScriptTests {
   @Test("deletes a server's failed Job before retrying the server's upgrade")
   func releasesAfterFailure() throws {
     try stubKubectl(jobs: "apply-m1|True\napply-m1-old|", node: "server-plan||")
-    let calls = try mutatingCalls(scripts(.server).release("master-1"))
+    let calls = try mutatingCalls(scripts(.server).allowUpgrade("master-1"))
     let words = ["delete job", "server-plan=due", "holds-plan-", "helix.infra/retried="]
     let indices = words.map { word in calls.firstIndex { $0.contains(word) } }
     #expect(!indices.contains(nil), "\(calls)")
@@ -145,7 +145,7 @@ struct UpgradeScriptTests {
     ])
   func recordsServerCordon(_ node: String, _ note: String?) throws {
     try stubKubectl(node: node)
-    let notes = try mutatingCalls(scripts(.server).release("master-1")).filter {
+    let notes = try mutatingCalls(scripts(.server).allowUpgrade("master-1")).filter {
       $0.contains("before-upgrade")
     }
     #expect(
@@ -266,7 +266,7 @@ struct UpgradeScriptTests {
       nodes: "worker-2|v1.29.1+k3s2|disabled|agent-plan|True|worker-2||", node: "agent-plan||")
     #expect(try !mutatingCalls(scripts(.agent).labelNodes).contains { $0.contains("=due") })
     #expect(
-      try mutatingCalls(scripts(.agent).release("worker-2")).suffix(2) == [
+      try mutatingCalls(scripts(.agent).allowUpgrade("worker-2")).suffix(2) == [
         "label node worker-2 --overwrite plan.upgrade.cattle.io/agent-plan=due",
         "annotate node worker-2 helix.infra/holds-plan-",
       ])

@@ -52,9 +52,9 @@ package struct AutoscalerObjects: Sendable {
     [
       ManifestValue.fields([]).object(
         "v1", "ServiceAccount", name, in: Self.namespace, at: location),
-      rules("ClusterRole", nil, clusterRules),
+      roleObject("ClusterRole", nil, clusterRules),
       roleBinding("ClusterRoleBinding", "ClusterRole", nil),
-      rules("Role", Self.namespace, namespaceRules),
+      roleObject("Role", Self.namespace, namespaceRules),
       roleBinding("RoleBinding", "Role", Self.namespace),
     ] + configuration + [deployment]
   }
@@ -167,7 +167,7 @@ extension AutoscalerObjects {
     ]
   }
 
-  private func rules(
+  private func roleObject(
     _ kind: String, _ namespace: String?, _ rules: [ManifestValue]
   ) -> ManifestObject {
     ManifestValue.fields([("rules", .list(rules))]).object(

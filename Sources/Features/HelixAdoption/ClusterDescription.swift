@@ -48,7 +48,7 @@ package struct ClusterDescription {
       ("agent-config", settings.agents),
     ]
     for (key, section) in sections where !section.values.isEmpty {
-      lines += ["  \(key):"] + Self.lines(of: section).map { "    \($0)" }
+      lines += ["  \(key):"] + Self.yamlLines(of: section).map { "    \($0)" }
     }
     return lines.map { "\($0)\n" }.joined()
   }
@@ -74,7 +74,7 @@ package struct ClusterDescription {
       }
       return HostVariable(
         host: node.host.name, keys: entries.map(\.key),
-        text: "k3s_config:\n" + Self.lines(of: hostSettings).map { "  \($0)\n" }.joined(),
+        text: "k3s_config:\n" + Self.yamlLines(of: hostSettings).map { "  \($0)\n" }.joined(),
         inlineText: "k3s_config: { \(inline.joined(separator: ", ")) }")
     }
   }
@@ -98,7 +98,7 @@ package struct ClusterDescription {
     return yamlText(terms.joined(separator: ","))
   }
 
-  private static func lines(of settings: K3sSettings) -> [String] {
+  private static func yamlLines(of settings: K3sSettings) -> [String] {
     settings.values.sorted { $0.key < $1.key }.flatMap { key, value -> [String] in
       let words = value.words.map(text)
       if words.isEmpty { return ["\(yamlText(key)): []"] }

@@ -144,7 +144,7 @@ extension AnsibleCommand {
   /// Resumes a paused `ansible-playbook` process, allowing it to stop a server.
   ///
   /// The instruction streams the output until the process pauses at the next gate or exits.
-  static func open(_ gate: String, isLast: Bool) -> Instruction {
+  static func openGate(_ gate: String, isLast: Bool) -> Instruction {
     .run(
       titled: "continue ansible-playbook",
       renderScript(

@@ -96,7 +96,7 @@ package struct AnsiblePlays: Resource {
         step(
           gate.name, "run \(gate.play) on \(gate.host) with Ansible", on: .ansible,
           after: steps.suffix(1).map(\.id),
-          [AnsibleCommand.open(gate.name, isLast: number == gates.count - 1)],
+          [AnsibleCommand.openGate(gate.name, isLast: number == gates.count - 1)],
           quorumCost: .voter(gate.host), healthyVoterOnSuccess: gate.host, timeout: Self.timeout))
       steps.append(
         step(

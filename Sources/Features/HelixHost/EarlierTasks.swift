@@ -41,7 +41,7 @@ extension FactReader {
   }
 
   /// Returns an earlier change that may provide a unit: a package, or the unit's file.
-  func provider(ofUnit unit: String, on host: HostName) -> ResourceAddress? {
+  func earlierChange(providingUnit unit: String, on host: HostName) -> ResourceAddress? {
     let name = unit.split(separator: ".").dropLast().joined(separator: ".")
     let template = name.split(separator: "@").first.map { "/\($0)@." } ?? unit
     return earlierPackageInstallation(on: host)

@@ -134,7 +134,7 @@ package struct ServiceResource: TaskResource {
   private var fact: Fact<UnitState> { UnitState.fact(of: unit, checksDefinition: reloadsSystemd) }
 
   /// The fact that lists the files modified since the unit last loaded them; nil if the task ignores files.
-  private var newerFiles: Fact<[String]>? {
+  private var newerFilesFact: Fact<[String]>? {
     files.isEmpty ? nil : refresh?.newerFiles(among: files, of: unit)
   }
 
@@ -149,7 +149,7 @@ package struct ServiceResource: TaskResource {
   }
 
   package var requiredFacts: [FactQuery] {
-    [FactQuery(fact, on: host)] + (newerFiles.map { [FactQuery($0, on: host)] } ?? [])
+    [FactQuery(fact, on: host)] + (newerFilesFact.map { [FactQuery($0, on: host)] } ?? [])
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -158,7 +158,7 @@ package struct ServiceResource: TaskResource {
       return .refused(Self.managedByRoleError(observed.id, at: .resource(address)))
     }
     if let masked = maskError(observed) { return .refused(masked) }
-    let provider = observed.isMissing ? facts.provider(ofUnit: unit, on: host) : nil
+    let provider = observed.isMissing ? facts.earlierChange(providingUnit: unit, on: host) : nil
     guard !observed.isMissing || provider != nil || (mustRun == nil && mustBeEnabled == nil) else {
       return .refused(missingUnitError)
     }
@@ -251,7 +251,7 @@ package struct ServiceResource: TaskResource {
   {
     guard refresh != nil, observed.isActive || observed.hasCompleted else { return nil }
     var newer: [String] = []
-    if let newerFiles { newer = try facts.read(newerFiles, on: host) }
+    if let newerFilesFact { newer = try facts.read(newerFilesFact, on: host) }
     let changed = files.filter {
       facts.changing(ResourceAddress(host: host, kind: "file", name: $0)) != nil
         || newer.contains($0)

@@ -110,7 +110,7 @@ package struct JoinScript {
   }
 
   /// Removes comments and indentation from a bundled script, because user data has a size limit.
-  static func compact(_ script: String) -> String {
+  static func minified(_ script: String) -> String {
     script.split(separator: "\n").map { String($0.drop { $0 == " " }) }
       .filter { !$0.hasPrefix("# ") || $0.contains(GeneratedFile.marker) }.map { "\($0)\n" }
       .joined()
@@ -129,7 +129,7 @@ package struct JoinScript {
       + (unitFiles + group.files).map { file in
         var file = file
         if file.mode == "0755" {
-          file.content = TemplateText(Self.compact(file.content.displayText))
+          file.content = TemplateText(Self.minified(file.content.displayText))
         }
         return file
       }

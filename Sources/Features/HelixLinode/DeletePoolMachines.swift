@@ -40,11 +40,11 @@ struct StrandedMachines: Resource {
   let pools: [String]
 
   var address: ResourceAddress { ResourceAddress(.provider("linode"), kind: "machines") }
-  private var machines: Fact<PoolMachines> {
+  private var machinesFact: Fact<PoolMachines> {
     PoolMachines.fact(cluster: api.cluster.name, pools: pools)
   }
   var requiredFacts: [FactQuery] {
-    api.requiredFacts + api.cluster.volumeQueries + [FactQuery(machines, on: .linode)]
+    api.requiredFacts + api.cluster.volumeQueries + [FactQuery(machinesFact, on: .linode)]
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -54,7 +54,7 @@ struct StrandedMachines: Resource {
     guard let identity = clusterState.identity, let server = clusterState.runningServers.first
     else { return .refused(noServerError) }
     let clusterTag = LinodeMachine.caHashPrefix(identity)
-    let clusterMachines = try facts.read(machines, on: .linode).machines
+    let clusterMachines = try facts.read(machinesFact, on: .linode).machines
       .filter { $0.cluster == clusterTag && !$0.isLeaving }.sorted { $0.name < $1.name }
     let nodes = clusterState.nodes.filter { _, node in
       node.pool != nil && node.providerID?.hasPrefix("linode://") == true

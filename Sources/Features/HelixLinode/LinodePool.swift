@@ -42,10 +42,10 @@ package struct LinodePool: Resource {
     Dependency.on(after) + Dependency.on(api.serverServices, .selected)
   }
 
-  private var machines: Fact<PoolMachines> {
+  private var machinesFact: Fact<PoolMachines> {
     PoolMachines.fact(cluster: cluster.name, pools: spec.pools.map(\.name.value))
   }
-  private var type: Fact<LinodeType> {
+  private var typeFact: Fact<LinodeType> {
     LinodeType.fact(pool.type.value, region: pool.region.value)
   }
 
@@ -53,7 +53,7 @@ package struct LinodePool: Resource {
     api.requiredFacts + cluster.servers.map { FactQuery(ClockReading.fact, on: $0.host) }
       + cluster.volumeQueries
       + [
-        FactQuery(machines, on: .linode), FactQuery(type, on: .linode),
+        FactQuery(machinesFact, on: .linode), FactQuery(typeFact, on: .linode),
         FactQuery(imageFact, on: .linode),
       ]
   }
@@ -85,8 +85,8 @@ package struct LinodePool: Resource {
     guard clusterState.isNew || !clusterState.runningServers.isEmpty else {
       return .deferred(Self.nodeListUnavailable(of: cluster))
     }
-    let all = try facts.read(machines, on: .linode)
-    let type = try facts.read(type, on: .linode)
+    let all = try facts.read(machinesFact, on: .linode)
+    let type = try facts.read(typeFact, on: .linode)
     let template = try template(&facts)
     let clusterTag = clusterState.identity.map(LinodeMachine.caHashPrefix)
     let clusterMachines = all.machines.filter { $0.cluster == clusterTag }
@@ -111,7 +111,8 @@ package struct LinodePool: Resource {
     let volumes = state.removedNodes.isEmpty ? nil : try clusterState.volumes(&facts)
     state.preferKeeping(volumes?.nodesWithData ?? [])
     // If listing the volumes fails, an unattended run must not delete the machines that earlier runs deferred.
-    state.select(approvalStage, withVolumes: volumes?.nodesWithData ?? Set(state.removedNodes))
+    state.restrictToStage(
+      approvalStage, withVolumes: volumes?.nodesWithData ?? Set(state.removedNodes))
     let warnings = [
       problem, others.isEmpty ? nil : otherClusterWarning(others),
       commaInLabelWarning(template, clusterMachines),
@@ -127,7 +128,7 @@ package struct LinodePool: Resource {
           ?? "\(learned: JoinPoint.Identity.name)",
         userData: template.script.userData(of: pool)), on: host)
     change.warnings = warnings
-    addVolumes(volumes, of: state, to: &change)
+    addVolumeImpact(volumes, of: state, to: &change)
     return .change(change)
   }
 

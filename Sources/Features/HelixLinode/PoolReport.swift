@@ -52,7 +52,7 @@ package struct PoolQuery: Sendable {
     self.spec = spec
   }
 
-  private var machines: Fact<PoolMachines> {
+  private var machinesFact: Fact<PoolMachines> {
     PoolMachines.fact(cluster: cluster.name, pools: spec.pools.map(\.name.value))
   }
 
@@ -65,12 +65,12 @@ package struct PoolQuery: Sendable {
   }
 
   package var requestsToLinode: [FactRequest] {
-    [machines.request] + spec.pools.map { typeFact($0).request }
+    [machinesFact.request] + spec.pools.map { typeFact($0).request }
   }
 
   /// Returns the report, or throws if Linode's API did not respond.
   package func report(_ observation: Observation) throws(Diagnostic) -> PoolReport {
-    let all = try machines.value(in: observation, of: .linode).machines
+    let all = try machinesFact.value(in: observation, of: .linode).machines
     let nodes = cluster.servers.lazy.compactMap { server -> NodeList? in
       observation.value(of: NodeList.fact, on: server.host) ?? nil
     }.first?.nodes

@@ -122,7 +122,7 @@ struct PoolState: Sendable {
   /// Keeps only the creations and removals of one approval stage; `names` are the nodes with local volumes.
   ///
   /// A machine and its replacement are in the same stage. Otherwise each run that defers the machine would grow the pool.
-  mutating func select(_ stage: ApprovalStage, withVolumes names: Set<String>) {
+  mutating func restrictToStage(_ stage: ApprovalStage, withVolumes names: Set<String>) {
     let later = removals.filter { $0.reason == .outdated && names.contains($0.machine.name) }
     switch stage {
     case .main:

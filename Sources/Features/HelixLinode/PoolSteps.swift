@@ -24,8 +24,9 @@ extension LinodePool {
   }
 
   /// Adds the PersistentVolumeClaims whose data is lost when the machines are removed.
-  func addVolumes(_ volumes: ClusterVolumes?, of state: PoolState, to change: inout ResourceChange)
-  {
+  func addVolumeImpact(
+    _ volumes: ClusterVolumes?, of state: PoolState, to change: inout ResourceChange
+  ) {
     let nodes = state.removedNodes
     guard !nodes.isEmpty else { return }
     let impact = VolumeImpact(ofRemoving: nodes, disk: .deleted, from: volumes)
@@ -35,7 +36,7 @@ extension LinodePool {
     guard approvalStage == .machinesWithVolumes else { return }
     change.confirmationReason = Diagnostic(
       "replacing \(nodes.joined(separator: ", ")) \(volumes == nil ? "can delete" : "deletes") local volumes",
-      reason: impact.localClaims,
+      reason: impact.localClaimsDescription,
       remedy: "copy or back up the data, then approve the plan in a terminal or apply a saved plan",
       at: pool.name.location, severity: .warning)
   }

@@ -299,7 +299,7 @@ extension ClusterObject {
   }
 
   /// The instructions that wait until the object is ready; empty if it has no `rollout`.
-  var untilReady: [Instruction] {
+  var readinessInstructions: [Instruction] {
     guard let rollout else { return [] }
     return expiringJob.map { [$0.requireCompletion] }
       ?? rollout.instructions(title, within: timeout)
@@ -350,7 +350,7 @@ extension ClusterObject {
     var instructions: [Instruction] = []
     if waitsForKind { instructions.append(.wait(waitForKindToBeServed)) }
     if let name = phase?.name, self.rollout != nil, !waitsAgain {
-      instructions.append(PhaseRecord.reopen(name))
+      instructions.append(PhaseRecord.markInProgress(name))
     }
     // If the object already matches its manifest, skip the apply and only wait.
     let differs = action == .create || live != nil

@@ -27,7 +27,7 @@ struct ManifestSecret: PhaseMember {
     Dependency.on(after) + Dependency.on(secret.api.serverServices, .selected)
   }
   var defersOnRefusal: Bool { true }
-  var untilReady: [Instruction] { [] }
+  var readinessInstructions: [Instruction] { [] }
   var requiredFacts: [FactQuery] {
     secret.requiredFacts
       + secret.api.cluster.servers.map { FactQuery(PhaseRecord.fact, on: $0.host) }

@@ -7,7 +7,7 @@ import HelixSpec
 /// A resource that belongs to a manifest phase.
 protocol PhaseMember: Resource {
   /// The instructions that wait until the object is ready.
-  var untilReady: [Instruction] { get }
+  var readinessInstructions: [Instruction] { get }
   /// Returns whether helix-infra has stopped managing the object and handed it over to another manager.
   ///
   /// An object in a `once` phase also counts as handed over if another manager has already installed it.
@@ -53,7 +53,7 @@ struct PhaseGate: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     switch try api.availability(&facts) {
     case .unavailable(let diagnostic): return .deferred(diagnostic)
-    case .starting(let host): return .change(untilReady(objects, on: host))
+    case .starting(let host): return .change(readinessChange(objects, on: host))
     case .available(let host):
       var managed: [any PhaseMember] = []
       for object in objects where try !object.isHandedOver(&facts, on: host) {
@@ -61,9 +61,9 @@ struct PhaseGate: Resource {
       }
       // Run the gate again if a ready `once` phase has new objects, because they must also be handed over to other
       // managers.
-      guard try facts.read(PhaseRecord.fact, on: host).ready.contains(name),
+      guard try facts.read(PhaseRecord.fact, on: host).readyPhases.contains(name),
         !phase.isAppliedOnce || managed.isEmpty
-      else { return .change(untilReady(managed, on: host)) }
+      else { return .change(readinessChange(managed, on: host)) }
       for object in managed {
         if case .change = try object.compare(&facts) { return .change(orderingChange(on: host)) }
       }
@@ -71,7 +71,7 @@ struct PhaseGate: Resource {
     }
   }
 
-  private func untilReady(_ managed: [any PhaseMember], on host: HostName) -> ResourceChange {
+  private func readinessChange(_ managed: [any PhaseMember], on host: HostName) -> ResourceChange {
     let handoverNote =
       phase.isAppliedOnce ? "; its objects are then handed over to other managers" : ""
     var change = ResourceChange(
@@ -80,9 +80,10 @@ struct PhaseGate: Resource {
       steps: [
         Step(
           StepID(address, "ready"), title: "wait until phase \(name) is ready", host: host,
-          instructions: managed.flatMap(\.untilReady) + phase.checks.flatMap(waitInstructions) + [
-            PhaseRecord.markReady(name, leaving: phase.isAppliedOnce ? phase.objects : [])
-          ],
+          instructions: managed.flatMap(\.readinessInstructions)
+            + phase.checks.flatMap(waitInstructions) + [
+              PhaseRecord.markReady(name, leaving: phase.isAppliedOnce ? phase.objects : [])
+            ],
           timeout: phase.timeout + 120)
       ])
     change.dependencies += Dependency.on(objects.map(\.address), .succeededIfDetached)

@@ -6,13 +6,13 @@ import HelixSpec
 /// The state of the manifest phases, stored in the ConfigMap `kube-system/helix-infra-phases`.
 struct PhaseRecord: Sendable, Hashable {
   /// The names of phases that became ready after their last change.
-  var ready: Set<String> = []
+  var readyPhases: Set<String> = []
   /// The keys of objects that a `once` phase has handed over to other managers.
   var handedOverKeys: Set<String> = []
   /// The completion records of Jobs with a TTL; see `ExpiringJob`.
   var completedJobs: Set<String> = []
   /// The deployed Helm releases, as `namespace/name`.
-  var releases: Set<String> = []
+  var deployedHelmReleases: Set<String> = []
 
   func isHandedOver(_ object: ManifestObject) -> Bool {
     handedOverKeys.contains(AppliedObjects.key(of: object))
@@ -22,7 +22,7 @@ struct PhaseRecord: Sendable, Hashable {
   func isInstalled(_ object: ManifestObject) -> Bool {
     guard object.kind == "HelmChart" else { return false }
     let namespace = object.targetNamespace ?? object.namespace ?? ""
-    return releases.contains("\(namespace)/\(object.name)")
+    return deployedHelmReleases.contains("\(namespace)/\(object.name)")
   }
 
   static let fact = Fact<PhaseRecord>(
@@ -32,12 +32,12 @@ struct PhaseRecord: Sendable, Hashable {
       let lines = FactLines(answer.output)
       guard lines.has("whole") else { throw LiveObject.incompleteResponseError }
       return PhaseRecord(
-        ready: Set(lines.all("ready")), handedOverKeys: Set(lines.all("left")),
+        readyPhases: Set(lines.all("ready")), handedOverKeys: Set(lines.all("left")),
         completedJobs: Set(lines.all("done")),
-        releases: Set(lines.all("release")))
+        deployedHelmReleases: Set(lines.all("release")))
     },
     summary: { record in
-      (record.ready.map { "ready \($0)" } + record.handedOverKeys.map { "handed over \($0)" }
+      (record.readyPhases.map { "ready \($0)" } + record.handedOverKeys.map { "handed over \($0)" }
         + record.completedJobs.map { "done \($0)" }).sorted()
         .joined(separator: ", ")
     })
@@ -74,7 +74,7 @@ struct PhaseRecord: Sendable, Hashable {
   }
 
   /// Marks a ready phase as in progress, and records that it was ready before.
-  static func reopen(_ phase: String) -> Instruction {
+  static func markInProgress(_ phase: String) -> Instruction {
     let patch = patch([("ready.\(phase)", nil), ("was-ready.\(phase)", phase)])
     return .run(
       titled: "mark phase \(phase) as in progress",

@@ -41,7 +41,7 @@ package struct OSUpdate: K3sResource {
     return [FactQuery(PendingPackages.fact, on: node.host)] + evictions
   }
 
-  package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+  package func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     guard let packages = try facts.read(PendingPackages.fact, on: node.host) else {
       return .refused(aptMissingError)
     }

@@ -10,7 +10,7 @@ extension HealthChecks {
 
   /// The backup warnings, at most one for each Velero Schedule.
   var backupWarnings: [Diagnostic] {
-    guard let messages = reading.apiFacts else { return [] }
+    guard let messages = statusFacts.apiFacts else { return [] }
     if let error = messages.backupListError {
       return [
         Diagnostic(

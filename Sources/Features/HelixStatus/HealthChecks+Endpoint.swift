@@ -6,8 +6,8 @@ extension HealthChecks {
   ///
   /// Returns nil if no server is ready. In that case the servers are the cause, and other checks report them.
   func endpointAPIError(_ address: String) -> Diagnostic? {
-    let ready = reading.cluster.servers.map(\.host).filter { host in
-      reading.hosts[host]?.state.map { $0.unit(.server).isActive && $0.apiIsReady } == true
+    let ready = statusFacts.cluster.servers.map(\.host).filter { host in
+      statusFacts.hosts[host]?.state.map { $0.unit(.server).isActive && $0.apiIsReady } == true
     }
     guard !ready.isEmpty else { return nil }
     return Diagnostic(

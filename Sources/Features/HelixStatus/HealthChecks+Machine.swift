@@ -63,7 +63,7 @@ extension HealthChecks {
   }
 
   private func diskRemedy(_ node: StatusReport.Node) -> String {
-    let mount = shellQuoted(reading.hosts[host(of: node)]?.vitals?.mountPoint ?? "/")
+    let mount = shellQuoted(statusFacts.hosts[host(of: node)]?.vitals?.mountPoint ?? "/")
     return "free up space for the k3s data, or enlarge its file system; to see what uses it, run: "
       + FixCommand.asRoot("du -ahx -d 4 \(mount) | sort -h | tail -n 20", on: host(of: node))
   }
@@ -81,7 +81,7 @@ extension HealthChecks {
 
   private func cordonWarning(_ node: StatusReport.Node) -> Diagnostic? {
     guard node.cordoned else { return nil }
-    let isOurs = reading.apiFacts?.conditions?[node.name]?.cordonPurpose != nil
+    let isOurs = statusFacts.apiFacts?.conditions?[node.name]?.cordonPurpose != nil
     return Diagnostic(
       "\(node.name) is cordoned",
       reason: "it was cordoned by \(node.cordonedBy ?? "a user or another tool")",

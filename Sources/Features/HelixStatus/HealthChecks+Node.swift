@@ -7,7 +7,7 @@ import HelixSpec
 extension HealthChecks {
   /// Returns whether the node is left over from a paused pool whose machines were deleted.
   func isInPausedPool(_ node: StatusReport.Node) -> Bool {
-    reading.query.activeTarget != nil && node.pool != nil && node.ready != true
+    statusFacts.query.activeTarget != nil && node.pool != nil && node.ready != true
   }
 
   func nodeProblems(_ node: StatusReport.Node) -> [Diagnostic] {
@@ -33,10 +33,10 @@ extension HealthChecks {
   /// Further problems are omitted, because they would only be symptoms of the first.
   private func membershipProblem(_ node: StatusReport.Node) -> Diagnostic? {
     // Check for a crash loop even in a new cluster, because the first server may crash before it writes any data.
-    if let crashLoop = crashLoop(node) { return crashLoop }
+    if let crashLoop = crashLoopProblem(node) { return crashLoop }
     guard report.status != .new else { return nil }
     // Report a name mismatch only once, for the inventory host.
-    if let mismatch = reading.clusterState?.nameMismatch(node.name) {
+    if let mismatch = statusFacts.clusterState?.nameMismatch(node.name) {
       return node.declared ? mismatch : nil
     }
     if let service = node.service, service.state != "active" {
@@ -58,25 +58,26 @@ extension HealthChecks {
   }
 
   private func changedAddressProblem(_ node: StatusReport.Node) -> Diagnostic? {
-    guard node.role == .server, let member = member(node), let host = reading.hosts[member.host],
+    guard node.role == .server, let member = member(node),
+      let host = statusFacts.hosts[member.host],
       let machine = host.machine,
-      let old = host.state?.lostEtcdAddress(machine, node: reading.liveNodes[node.name])
+      let old = host.state?.lostEtcdAddress(machine, node: statusFacts.liveNodes[node.name])
     else { return nil }
-    return reading.cluster.changedAddressError(of: member, from: old)
+    return statusFacts.cluster.changedAddressError(of: member, from: old)
   }
 
   private func nodeIPProblem(_ node: StatusReport.Node) -> Diagnostic? {
-    guard let member = member(node), let host = reading.hosts[member.host],
+    guard let member = member(node), let host = statusFacts.hosts[member.host],
       let machine = host.machine
     else { return nil }
     return host.state?.missingNodeIP(of: member, node.role == .server ? .server : .agent, machine)
   }
 
-  private func crashLoop(_ node: StatusReport.Node) -> Diagnostic? {
+  private func crashLoopProblem(_ node: StatusReport.Node) -> Diagnostic? {
     guard let member = member(node) else { return nil }
     let role: K3sNodeRole = node.role == .server ? .server : .agent
-    return reading.hosts[member.host]?.state?.unit(role).crashLoop?
-      .diagnostic(on: member, role, in: reading.cluster)
+    return statusFacts.hosts[member.host]?.state?.unit(role).crashLoop?
+      .diagnostic(on: member, role, in: statusFacts.cluster)
   }
 
   private func inactiveServiceProblem(
@@ -119,7 +120,7 @@ extension HealthChecks {
           : "check that a quorum of servers is running and that they can reach each other on"
             + " 2379-2380/tcp; to check their firewall rules, run: helix-infra plan")
     }
-    guard node.role == .server, report.etcd != nil, let live = reading.liveNodes[node.name],
+    guard node.role == .server, report.etcd != nil, let live = statusFacts.liveNodes[node.name],
       live.isVoter != true
     else { return nil }
     return Diagnostic(
@@ -130,8 +131,8 @@ extension HealthChecks {
 
   private func apiProblem(_ node: StatusReport.Node) -> Diagnostic? {
     guard node.declared, node.role == .server,
-      let server = reading.cluster.servers.first(where: { $0.nodeName == node.name }),
-      let state = reading.hosts[server.host]?.state, !state.apiIsReady
+      let server = statusFacts.cluster.servers.first(where: { $0.nodeName == node.name }),
+      let state = statusFacts.hosts[server.host]?.state, !state.apiIsReady
     else { return nil }
     let remedy = logsRemedy(node)
     guard state.failingChecks.isEmpty else {
@@ -145,7 +146,7 @@ extension HealthChecks {
   }
 
   private func member(_ node: StatusReport.Node) -> K3sCluster.Member? {
-    reading.cluster.members.first { $0.nodeName == node.name }
+    statusFacts.cluster.members.first { $0.nodeName == node.name }
   }
 
   private func place(_ node: StatusReport.Node) -> Diagnostic.Place? { member(node)?.place }

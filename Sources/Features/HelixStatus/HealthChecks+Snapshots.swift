@@ -15,11 +15,11 @@ extension HealthChecks {
   /// expect a snapshot, even if others are unreachable. k3s schedules no snapshots of SQLite.
   var snapshotScheduleWarnings: [Diagnostic] {
     guard report.status == .running else { return [] }
-    return Array(reading.cluster.servers.compactMap(missedSnapshotWarning).prefix(1))
+    return Array(statusFacts.cluster.servers.compactMap(missedSnapshotWarning).prefix(1))
   }
 
   private func missedSnapshotWarning(on server: K3sCluster.Member) -> Diagnostic? {
-    guard let host = reading.hosts[server.host], host.state?.datastore == .etcd,
+    guard let host = statusFacts.hosts[server.host], host.state?.datastore == .etcd,
       host.state?.unit(.server).isActive == true, let expression = host.snapshotSchedule?.expression
     else { return nil }
     let schedule = "\"\(expression.prefix(100))\""
@@ -32,7 +32,7 @@ extension HealthChecks {
     }
     // Give a new or restored etcd member one full schedule interval to save its first snapshot.
     let memberAge = host.snapshotSchedule?.memberSince.map {
-      reading.time(on: server.host, now: now) - $0
+      statusFacts.time(on: server.host, now: now) - $0
     }
     let age = report.latestSnapshot?.age
     guard let waited = [age, memberAge].compactMap(\.self).min(),
@@ -48,12 +48,12 @@ extension HealthChecks {
   }
 
   /// Reports the newest failed upload to S3, unless a later upload succeeded.
-  var failedUploads: [Diagnostic] {
-    let failures = reading.cluster.servers.compactMap {
-      reading.hosts[$0.host]?.copiedSnapshot?.failure
+  var failedUploadWarnings: [Diagnostic] {
+    let failures = statusFacts.cluster.servers.compactMap {
+      statusFacts.hosts[$0.host]?.snapshotUpload?.failure
     }
     guard let newest = failures.max(by: { $0.time < $1.time }),
-      newest.time >= reading.latestUploadedSnapshotTime ?? 0
+      newest.time >= statusFacts.latestUploadedSnapshotTime ?? 0
     else { return [] }
     return [
       Diagnostic(

@@ -8,7 +8,9 @@ extension HealthChecks {
   ///
   /// There are no warnings while a run holds the lock, because that run may still finish the work.
   var unfinishedWorkWarnings: [Diagnostic] {
-    guard report.lock?.state != .live, let clusterState = reading.clusterState else { return [] }
+    guard report.lock?.state != .live, let clusterState = statusFacts.clusterState else {
+      return []
+    }
     return [
       clusterState.unfinishedCARotation ?? outdatedAgentCAWarning(clusterState),
       clusterState.unfinishedSecretsKeyRotation,
@@ -18,8 +20,8 @@ extension HealthChecks {
 
   /// Returns a warning for agents that keep using the replaced CA until they restart.
   private func outdatedAgentCAWarning(_ clusterState: ClusterState) -> Diagnostic? {
-    let agents = reading.cluster.agents.map(\.host).filter {
-      clusterState.isFormerCA(reading.hosts[$0]?.state?.agentCA)
+    let agents = statusFacts.cluster.agents.map(\.host).filter {
+      clusterState.isFormerCA(statusFacts.hosts[$0]?.state?.agentCA)
     }
     guard !agents.isEmpty else { return nil }
     return Diagnostic(
@@ -29,7 +31,7 @@ extension HealthChecks {
   }
 
   private var pendingAfterHooksWarning: Diagnostic? {
-    let nodes = reading.liveNodes.filter { $0.value.pendingHooks != nil }.keys.sorted()
+    let nodes = statusFacts.liveNodes.filter { $0.value.pendingHooks != nil }.keys.sorted()
     guard !nodes.isEmpty else { return nil }
     return Diagnostic(
       "rollout.hooks.after has not run yet for \(nodes.joined(separator: ", "))",
@@ -38,7 +40,7 @@ extension HealthChecks {
   }
 
   private var pendingAfterAllHookWarning: Diagnostic? {
-    let nodes = reading.liveNodes.filter(\.value.hasPendingAfterAll).keys.sorted()
+    let nodes = statusFacts.liveNodes.filter(\.value.hasPendingAfterAll).keys.sorted()
     guard !nodes.isEmpty else { return nil }
     return Diagnostic(
       "rollout.hooks.after-all has not run yet",
@@ -47,7 +49,7 @@ extension HealthChecks {
   }
 
   private func remedy(_ mark: HookAnnotation, on nodes: [String]) -> String {
-    reading.cluster.rollout.hasHooks
+    statusFacts.cluster.rollout.hasHooks
       ? "run helix-infra apply with the same playbooks; the hook runs when all nodes are ready"
       : "cluster.yaml no longer defines the hook; run its commands manually, then run: "
         + kubectl("annotate node \(nodes.joined(separator: " ")) \(mark.rawValue)-")

@@ -6,13 +6,13 @@ extension HealthChecks {
   ///
   /// Without these diagnostics, checks that depend on a missing list would pass silently.
   var failedListRequestProblems: [Diagnostic] {
-    let servers = reading.cluster.servers.compactMap { reading.hosts[$0.host] }
+    let servers = statusFacts.cluster.servers.compactMap { statusFacts.hosts[$0.host] }
     guard report.status == .running, servers.contains(where: { $0.state?.apiIsReady == true })
     else { return [] }
     let check = { (arguments: String) in
       "check the API: \(kubectl(arguments))"
     }
-    guard let messages = reading.apiFacts else {
+    guard let messages = statusFacts.apiFacts else {
       return [
         Diagnostic(
           "cannot read the cluster's objects",
@@ -36,7 +36,7 @@ extension HealthChecks {
             "run helix-infra status again; if the error remains, fix the API or webhook that it names",
           severity: .warning))
     }
-    if reading.query.readsSnapshotUploads, !reading.hasListedSnapshots {
+    if statusFacts.query.readsSnapshotUploads, !statusFacts.hasListedSnapshots {
       problems.append(
         Diagnostic(
           "cannot list the snapshots in S3", reason: "the age of the latest snapshot is unknown",

@@ -11,7 +11,7 @@ struct HealthChecks {
   /// A slow start alone can cause one or two restarts.
   static let restartWarningThreshold = 3
 
-  let reading: StatusFacts
+  let statusFacts: StatusFacts
   let report: StatusReport
   /// The current time, in seconds since 1970.
   let now: Int
@@ -32,8 +32,8 @@ struct HealthChecks {
   ///
   /// A parse error is omitted if it is already reported as the reason that a host is unreachable.
   private var parseErrors: [Diagnostic] {
-    let reported = Set(reading.unreachableReasons.values)
-    return reading.parseErrors.filter { !reported.contains($0) }.map(\.asWarning)
+    let reported = Set(statusFacts.unreachableReasons.values)
+    return statusFacts.parseErrors.filter { !reported.contains($0) }.map(\.asWarning)
   }
 }
 
@@ -41,7 +41,7 @@ struct HealthChecks {
 
 extension HealthChecks {
   private var clusterStatusProblem: Diagnostic? {
-    switch reading.clusterState?.status {
+    switch statusFacts.clusterState?.status {
     case .running: nil
     case .new:
       Diagnostic(
@@ -49,17 +49,17 @@ extension HealthChecks {
         reason: "no server has cluster data or is running the API",
         remedy: "run helix-infra plan, then helix-infra apply")
     case .stopped:
-      reading.clusterState?.quorumLoss
+      statusFacts.clusterState?.quorumLoss
         ?? Diagnostic(
           "the cluster is not running",
-          reason: reading.clusterState?.usesSQLite == true
+          reason: statusFacts.clusterState?.usesSQLite == true
             ? "the server has cluster data, but its API is not responding"
             : "the servers have cluster data, but none has a responding API with etcd quorum",
           remedy:
             "fix the errors of the servers, if any, and start k3s where it is stopped: helix-infra apply"
         )
     case .undetermined
-    where reading.cluster.servers.allSatisfy { reading.unreachableReasons[$0.host] != nil }:
+    where statusFacts.cluster.servers.allSatisfy { statusFacts.unreachableReasons[$0.host] != nil }:
       nil
     case .undetermined:
       Diagnostic(
@@ -70,18 +70,18 @@ extension HealthChecks {
     case nil:
       Diagnostic(
         "the servers report conflicting cluster states",
-        reason: reading.parseErrors.first?.summary)
+        reason: statusFacts.parseErrors.first?.summary)
     }
   }
 
   private var unreachableServers: String {
-    reading.cluster.servers.map(\.host).filter { reading.unreachableReasons[$0] != nil }
+    statusFacts.cluster.servers.map(\.host).filter { statusFacts.unreachableReasons[$0] != nil }
       .map(\.rawValue).joined(separator: ", ")
   }
 
   private var orphanedMemberProblems: [Diagnostic] {
-    (reading.clusterState?.orphanedMembers ?? []).map { name in
-      let isDeclared = reading.cluster.servers.contains { $0.nodeName == name }
+    (statusFacts.clusterState?.orphanedMembers ?? []).map { name in
+      let isDeclared = statusFacts.cluster.servers.contains { $0.nodeName == name }
       return Diagnostic(
         "etcd member \(name) has no matching node in the cluster",
         reason: "etcd counts it as an unreachable voting member",
@@ -93,7 +93,7 @@ extension HealthChecks {
 
   private var quorumProblem: Diagnostic? {
     guard let etcd = report.etcd else { return nil }
-    if let quorum = reading.clusterState?.tracker, quorum.votes.isCorrupt {
+    if let quorum = statusFacts.clusterState?.tracker, quorum.votes.isCorrupt {
       return Diagnostic(
         "the etcd members have inconsistent data",
         reason:
@@ -103,12 +103,12 @@ extension HealthChecks {
     let counted =
       "\(etcd.well) of \(etcd.voters) voting members \(etcd.well == 1 ? "is" : "are") healthy"
     // Do not suggest --lost for a server that denies access, because that server is still running.
-    let unreachable = reading.cluster.servers
-      .filter { reading.unreachableReasons[$0.host]?.isAccessDenied == false }
+    let unreachable = statusFacts.cluster.servers
+      .filter { statusFacts.unreachableReasons[$0.host]?.isAccessDenied == false }
       .map(\.nodeName)
     if etcd.spare < 0 {
       // The cluster status check already reports the quorum loss and how to recover.
-      guard reading.clusterState?.quorumLoss == nil else { return nil }
+      guard statusFacts.clusterState?.quorumLoss == nil else { return nil }
       // Suggest recovery only if the cluster is down. If it is running, the servers may be unreachable only over SSH.
       let isMajorityUnreachable = report.status != .running && unreachable.count * 2 >= etcd.voters
       return Diagnostic(
@@ -130,7 +130,7 @@ extension HealthChecks {
         remedy: "start the servers that are down; \(LostServers.removalRemedy(of: unreachable))",
         severity: .warning)
     }
-    guard etcd.voters == 2, reading.cluster.servers.count == 2 else { return nil }
+    guard etcd.voters == 2, statusFacts.cluster.servers.count == 2 else { return nil }
     return Diagnostic(
       "an etcd cluster with two members cannot tolerate a failure",
       reason: "quorum requires both members",
@@ -147,8 +147,8 @@ extension HealthChecks {
   ///
   /// Such a server could start k3s even after a failover.
   private var activeSiteWarnings: [Diagnostic] {
-    reading.cluster.servers.compactMap { server in
-      guard let check = reading.hosts[server.host]?.siteCheck else { return nil }
+    statusFacts.cluster.servers.compactMap { server in
+      guard let check = statusFacts.hosts[server.host]?.siteCheck else { return nil }
       let (reason, remedy): (String, String)
       if !check.canSignS3Requests {
         (reason, remedy) = (
@@ -180,14 +180,14 @@ extension HealthChecks {
 
   /// Warnings about the data that a failover would lose.
   private var recoveryPointWarnings: [Diagnostic] {
-    guard report.status == .running, reading.hasListedSnapshots else { return [] }
-    return failedUploads
-      + reading.query.targets.compactMap { target in
+    guard report.status == .running, statusFacts.hasListedSnapshots else { return [] }
+    return failedUploadWarnings
+      + statusFacts.query.targets.compactMap { target in
         let name = target.name.value
         let remedy = "check that k3s uploads snapshots to S3: helix-infra etcd list"
         guard let age = report.snapshot?.age else {
           // If k3s is not configured to upload snapshots, the failover target is not enabled yet.
-          guard reading.cluster.serverSettings["etcd-s3"] != nil else { return nil }
+          guard statusFacts.cluster.serverSettings["etcd-s3"] != nil else { return nil }
           return Diagnostic(
             "no snapshot found in S3 for target \(name)",
             reason: "a failover needs a snapshot to restore",
@@ -204,7 +204,7 @@ extension HealthChecks {
 
   private var endpointProblem: Diagnostic? {
     guard let endpoint = report.endpoint, endpoint.answers == false else { return nil }
-    if reading.clusterState?.isEndpointServing == true {
+    if statusFacts.clusterState?.isEndpointServing == true {
       return endpointAPIError(endpoint.address)
     }
     return Diagnostic(
@@ -229,7 +229,7 @@ extension HealthChecks {
 
   /// Returns a command that runs kubectl on a server, preferring a running server.
   func kubectl(_ arguments: String) -> String {
-    let servers = (reading.clusterState?.runningServers ?? []) + reading.cluster.servers
+    let servers = (statusFacts.clusterState?.runningServers ?? []) + statusFacts.cluster.servers
     return servers.first.map { FixCommand.kubectl(arguments, on: $0.host) }
       ?? "kubectl \(arguments)"
   }

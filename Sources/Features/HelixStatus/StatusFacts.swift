@@ -16,7 +16,7 @@ struct StatusFacts: Sendable {
     var metrics: EtcdMetrics?
     var apiFacts: ClusterAPIFacts?
     var lock: ServerLock?
-    var copiedSnapshot: SnapshotUploadStatus?
+    var snapshotUpload: SnapshotUploadStatus?
     var snapshotSchedule: SnapshotSchedule?
     var siteCheck: InstalledSiteCheck?
     var endpoint: EndpointRequest?
@@ -90,7 +90,7 @@ struct StatusFacts: Sendable {
       metrics: isServer ? parseFact(EtcdMetrics.fact) ?? nil : nil,
       apiFacts: parseIfRequested(ClusterAPIFacts.fact),
       lock: isServer ? parseFact(LockQuery.fact) : nil,
-      copiedSnapshot: parseIfRequested(SnapshotUploadStatus.fact),
+      snapshotUpload: parseIfRequested(SnapshotUploadStatus.fact),
       snapshotSchedule: parseIfRequested(SnapshotSchedule.fact),
       siteCheck: isServer && query.readsActiveSite ? parseFact(InstalledSiteCheck.fact) : nil,
       endpoint: EndpointRequest.fact(of: cluster, on: member.host).flatMap { parseIfRequested($0) },
@@ -99,7 +99,7 @@ struct StatusFacts: Sendable {
 
   /// The time of the newest S3 snapshot reported by any server.
   var latestUploadedSnapshotTime: Int? {
-    hosts.values.compactMap { $0.copiedSnapshot?.savedAt }.max()
+    hosts.values.compactMap { $0.snapshotUpload?.savedAt }.max()
   }
 
   /// Returns the newest snapshot on a reachable server or in S3.
@@ -119,7 +119,7 @@ struct StatusFacts: Sendable {
   func time(on host: HostName, now: Int) -> Int { hosts[host]?.clock?.hostTime ?? now }
 
   /// Whether a server could list the snapshots in S3.
-  var hasListedSnapshots: Bool { hosts.values.contains { $0.copiedSnapshot?.isListed == true } }
+  var hasListedSnapshots: Bool { hosts.values.contains { $0.snapshotUpload?.isListed == true } }
 
   /// Returns the cluster's state; a server whose responses cannot be parsed is treated as unreachable.
   private mutating func readClusterState(_ observation: Observation) -> ClusterState? {
@@ -218,7 +218,8 @@ package struct StatusQuery: Sendable {
   }
 
   private static let commonRequests = [
-    ClockReading.fact.request, K3sHostState.requestWithoutUpgrades, InstalledBinary.fact.request,
+    ClockReading.fact.request, K3sHostState.requestWithoutUpgradingNodes,
+    InstalledBinary.fact.request,
     HostVitals.fact.request, CertificateExpiries.fact.request, MachineFacts.fact.request,
   ]
 
@@ -259,7 +260,7 @@ package struct StatusQuery: Sendable {
     for member in cluster.members where member.nodeName != member.host.rawValue {
       report.nodeNames[member.host] = member.nodeName
     }
-    report.problems = HealthChecks(reading: reading, report: report, now: now).problems
+    report.problems = HealthChecks(statusFacts: reading, report: report, now: now).problems
     let hidden = Set(cluster.servers.filter { !selectedHosts.contains($0.host) }.map(\.nodeName))
     report.nodes.removeAll { hidden.contains($0.name) }
     return report

@@ -27,7 +27,7 @@ struct ControllerObjects: Sendable {
 
   var all: [ManifestObject] {
     ([namespaceObject, accountObject] + ControllerRBAC(release: release, location: location).all
-      + [environmentObject, deployment]).map(forcingConflicts)
+      + [configMapObject, deployment]).map(forcingConflicts)
   }
 
   /// Adds the force-conflicts annotation, so that a manually installed controller is adopted.
@@ -73,7 +73,7 @@ struct ControllerObjects: Sendable {
     ]
   }
 
-  private var environmentObject: ManifestObject {
+  private var configMapObject: ManifestObject {
     ManifestValue.fields([("data", configMapData)]).object(
       "v1", "ConfigMap", Self.configMapName, in: Self.namespace, at: location)
   }
@@ -179,9 +179,9 @@ struct ControllerRBAC: Sendable {
 
   var all: [ManifestObject] {
     [
-      rules("ClusterRole", ControllerObjects.name, clusterRules),
-      rules("Role", ControllerObjects.name, namespaceRules),
-      rules("ClusterRole", Self.drainerRoleName, drainRules),
+      roleObject("ClusterRole", ControllerObjects.name, clusterRules),
+      roleObject("Role", ControllerObjects.name, namespaceRules),
+      roleObject("ClusterRole", Self.drainerRoleName, drainRules),
       binding("ClusterRoleBinding", "system-upgrade", to: "ClusterRole", ControllerObjects.name),
       binding(
         "ClusterRoleBinding", "system-upgrade-drainer", to: "ClusterRole", Self.drainerRoleName),
@@ -239,7 +239,9 @@ struct ControllerRBAC: Sendable {
     ]
   }
 
-  private func rules(_ kind: String, _ name: String, _ rules: [ManifestValue]) -> ManifestObject {
+  private func roleObject(_ kind: String, _ name: String, _ rules: [ManifestValue])
+    -> ManifestObject
+  {
     ManifestValue.fields([("rules", .list(rules))]).object(
       "\(Self.group)/v1", kind, name,
       in: kind == "Role" ? ControllerObjects.namespace : nil, at: location)

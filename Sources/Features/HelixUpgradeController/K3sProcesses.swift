@@ -15,12 +15,14 @@ struct K3sProcesses: Sendable, Hashable {
     var unit: String?
   }
 
-  var found: [ProcessEntry]
+  var allProcesses: [ProcessEntry]
 
   /// The processes that k3s-upgrade would select.
   ///
   /// If k3s-upgrade finds several processes, it excludes those that run in containers.
-  var selectedProcesses: [ProcessEntry] { found.count == 1 ? found : found.filter(\.isOnHost) }
+  var selectedProcesses: [ProcessEntry] {
+    allProcesses.count == 1 ? allProcesses : allProcesses.filter(\.isOnHost)
+  }
 
   static let fact = Fact<K3sProcesses>(
     "k3s-processes",
@@ -32,7 +34,7 @@ struct K3sProcesses: Sendable, Hashable {
           "cannot list the k3s processes on the host", reason: "the output is incomplete")
       }
       return K3sProcesses(
-        found: lines.all("k3s").compactMap { line in
+        allProcesses: lines.all("k3s").compactMap { line in
           let cells = words(of: line)
           guard cells.count >= 4, let pid = Int(cells[0]) else { return nil }
           return ProcessEntry(

@@ -188,7 +188,7 @@ extension NodeUpgrades {
     var instructions: [Instruction] =
       usesSQLite ? [] : [.run(script: EtcdLeadership.transferScript)]
     instructions += [
-      scripts.release(node.name),
+      scripts.allowUpgrade(node.name),
       .wait(scripts.untilUpgraded(node.name, within: scripts.plan.deadline + 120)),
     ]
     instructions += gate.localChecks.map { .wait($0) } + [.wait(scripts.untilDone(node.name))]
@@ -205,7 +205,7 @@ extension NodeUpgrades {
   /// The step runs on a server, because the agent may not be in the inventory.
   private func upgradeAgent(_ node: UpgradeNode) -> Step {
     let wait = scripts.untilAgentIsDone(node.name, within: scripts.plan.deadline + 600)
-    var instructions: [Instruction] = [scripts.release(node.name), .wait(wait)]
+    var instructions: [Instruction] = [scripts.allowUpgrade(node.name), .wait(wait)]
     if scripts.plan.uncordonsNodes { instructions.append(scripts.restoreCordons(of: [node.name])) }
     return Step(
       stepID(node, "upgrade"), title: "upgrade \(node.name) to \(scripts.targetDescription)",

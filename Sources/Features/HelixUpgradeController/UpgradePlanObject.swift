@@ -72,9 +72,9 @@ struct UpgradePlanObject: Sendable, Hashable {
   ///
   /// Most of the time is spent on drains and image pulls. The `prepare` container exits quickly, because agent Jobs
   /// start only after the servers are upgraded.
-  var deadline: Int { spec.deadline ?? max(ControllerObjects.jobDeadline, drainTime + 1800) }
+  var deadline: Int { spec.deadline ?? max(ControllerObjects.jobDeadline, drainTimeout + 1800) }
 
-  private var drainTime: Int { spec.drain?.timeout ?? 0 }
+  private var drainTimeout: Int { spec.drain?.timeout ?? 0 }
 }
 
 // MARK: - Spec

@@ -263,9 +263,9 @@ extension UpgradePlanSteps {
 
   /// Waits for the controller, then removes the hold from servers that already run the channel's version.
   private static func awaitController(_ scripts: UpgradeScripts) -> [Instruction] {
-    guard scripts.plan.followsChannel else { return [.wait(scripts.untilProcessed)] }
+    guard scripts.plan.followsChannel else { return [.wait(scripts.untilPlanIsProcessed)] }
     let again = scripts.plan.role == .server ? [scripts.labelNodes] : []
-    return [.wait(scripts.untilProcessed), scripts.checkChannel] + again
+    return [.wait(scripts.untilPlanIsProcessed), scripts.checkChannel] + again
   }
 
   /// The step that deletes obsolete Jobs.

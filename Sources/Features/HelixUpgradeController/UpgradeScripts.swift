@@ -60,7 +60,7 @@ struct UpgradeScripts: Sendable {
   }
 
   /// Deletes a node's failed Job, and lets the controller upgrade the node.
-  func release(_ node: String) -> Instruction {
+  func allowUpgrade(_ node: String) -> Instruction {
     .run(
       titled: "let the controller upgrade \(node)",
       renderScript(PackageResources.release_node_sh, ["node": node], using: [nodesLibrary]))

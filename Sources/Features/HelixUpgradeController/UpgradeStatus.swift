@@ -56,7 +56,8 @@ package struct UpgradeStatus: Sendable, Equatable, Encodable {
 
   /// The facts to read from a server.
   package static let requests = [
-    UpgradeObjects.fact.request, UpgradeBlockers.fact.request, K3sHostState.requestWithoutUpgrades,
+    UpgradeObjects.fact.request, UpgradeBlockers.fact.request,
+    K3sHostState.requestWithoutUpgradingNodes,
   ]
 }
 

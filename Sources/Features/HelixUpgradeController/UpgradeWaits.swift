@@ -4,7 +4,7 @@ import HelixPlan
 /// The wait conditions for an UpgradePlan and its nodes.
 extension UpgradeScripts {
   /// Waits until the controller has processed the UpgradePlan.
-  var untilProcessed: Wait {
+  var untilPlanIsProcessed: Wait {
     switch plan.target {
     case .release:
       Wait(

@@ -33,7 +33,9 @@ struct ReleasedClusterTests {
     return scenario
   }
 
-  @Test("plans no restart and writes neither config nor token", arguments: fixtureNames)
+  @Test(
+    "plans no changes for a cluster installed by an earlier helix-infra version",
+    arguments: fixtureNames)
   func noRestart(name: String) throws {
     let plan = try scenario(name).plan()
     #expect(plan.refusals == [] && plan.restartedHosts == [])

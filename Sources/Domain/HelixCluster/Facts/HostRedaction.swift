@@ -7,21 +7,23 @@ struct HostRedaction: Sendable {
   /// The default redaction, which needs no inventory.
   ///
   /// It hides recognizable secrets, and component arguments that another tool configured.
-  static let standard = HostRedaction(form: "settings", declaredKeys: [])
+  static let standard = HostRedaction(mode: "settings", declaredKeys: [])
   /// No redaction, used only by the `init` command to import credentials.
-  static let disabled = HostRedaction(form: "everything", declaredKeys: [])
+  static let disabled = HostRedaction(mode: "everything", declaredKeys: [])
 
-  private let form: String
+  private let mode: String
   private let declaredKeys: Set<String>
   /// The config.yaml lines for keys that are always secret, with each value replaced by the secret's name.
   private(set) var secretLines: String = ""
 
   /// The value of redact.awk's `declared` input, a space-separated list of `declaredKeys`.
-  var declaredWords: String {
+  var declaredKeysText: String {
     declaredKeys.filter { isPlain($0, and: "-_=") }.sorted().joined(separator: " ")
   }
 
-  var inputs: [String: any ScriptInput] { ["helix_form": form, "helix_declared": declaredWords] }
+  var inputs: [String: any ScriptInput] {
+    ["helix_form": mode, "helix_declared": declaredKeysText]
+  }
 }
 
 extension HostRedaction {
@@ -39,7 +41,7 @@ extension HostRedaction {
     let secrets = agents.overlaid(by: servers).values
       .filter { K3sFlags[$0.key]?.secrecy == .always && !$0.value.isList && $0.value.texts.isEmpty }
     self.init(
-      form: "settings", declaredKeys: declared, secretLines: K3sSettings(secrets).displayText)
+      mode: "settings", declaredKeys: declared, secretLines: K3sSettings(secrets).displayText)
   }
 }
 

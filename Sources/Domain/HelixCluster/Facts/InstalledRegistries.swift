@@ -20,7 +20,7 @@ package struct InstalledRegistries: Sendable, Hashable {
         if [ -f \(K3sPaths.registries) ]; then
           stat -c 'mode %a %U' \(K3sPaths.registries)
           printf 'fingerprint %s\\n' "$(helix_fingerprint <\(K3sPaths.registries))"
-          helix_redact registries \(shellQuoted(redaction.declaredWords)) <\(K3sPaths.registries)
+          helix_redact registries \(shellQuoted(redaction.declaredKeysText)) <\(K3sPaths.registries)
           echo end
         else echo absent; fi
         """,

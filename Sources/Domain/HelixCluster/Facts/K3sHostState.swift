@@ -114,7 +114,7 @@ extension K3sHostState {
   /// A variant of the request that omits `upgradingNodes` to save a kubectl call.
   ///
   /// Do not use it for plans, which must know about upgrade jobs before they restart a server.
-  package static let requestWithoutUpgrades = FactRequest(
+  package static let requestWithoutUpgradingNodes = FactRequest(
     id: fact.request.id, command: command(listingUpgrades: false), setup: unitCache)
 
   private static func command(listingUpgrades: Bool) -> String {

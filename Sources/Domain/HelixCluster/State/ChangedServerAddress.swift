@@ -4,7 +4,7 @@ import HelixSpec
 extension K3sHostState {
   /// Returns the address of the server's etcd member if that address is no longer assigned to the host.
   ///
-  /// The member's address is the first of `node-ip`. Without that setting, k3s chose the address that the Node has
+  /// The member uses the first address in `node-ip`. Without that setting, it uses the Node's address
   /// (k3s pkg/cli/server/server.go, `PrivateIP`).
   package func lostEtcdAddress(_ machine: MachineFacts, node: LiveNode?) -> String? {
     guard datastore == .etcd else { return nil }
@@ -16,7 +16,7 @@ extension K3sHostState {
 }
 
 extension K3sCluster {
-  /// The documentation of address changes, including clusters with fewer than three servers.
+  /// The guide to changing a server's address, which also covers clusters with fewer than three servers.
   package static let addressChangeGuide =
     "docs/guides/add-and-remove-nodes.md#change-a-servers-address"
 

@@ -55,7 +55,7 @@ struct ClusterStateReader {
     var endpointServes = false
     if case .running(let ca) = status {
       runningServers = self.runningServers(ca)
-      endpointServes = cluster.endpoint.map { serves($0, ca) } ?? false
+      endpointServes = cluster.endpoint.map { servesCluster($0, ca) } ?? false
     }
     let nodes = runningServers.first.flatMap { nodeLists[$0.host] }?.nodes ?? [:]
     return ClusterState(
@@ -86,7 +86,7 @@ struct ClusterStateReader {
     return votes
   }
 
-  private func serves(_ address: String, _ ca: String) -> Bool {
+  private func servesCluster(_ address: String, _ ca: String) -> Bool {
     guard case .cluster(let other) = probes[cluster.hostAndPort(address)] else { return false }
     return isSameCluster(other, ca)
   }
@@ -179,7 +179,7 @@ extension ClusterStateReader {
 
   /// The error for an unreachable server, which may hold the cluster's data; nil if all are reachable.
   private var unreachableServerError: Diagnostic? {
-    unreachableServers.min { $0.key < $1.key }.map(unreachableServer)
+    unreachableServers.min { $0.key < $1.key }.map(unreachableServerDiagnostic)
   }
 
   private func statusWithoutCA(
@@ -334,7 +334,7 @@ extension ClusterStateReader {
       at: server.place)
   }
 
-  private func unreachableServer(_ host: HostName, _ failure: Diagnostic) -> Diagnostic {
+  private func unreachableServerDiagnostic(_ host: HostName, _ failure: Diagnostic) -> Diagnostic {
     let place = Diagnostic.Place.host(
       host, address: cluster.servers.first { $0.host == host }?.address)
     guard !failure.isAccessDenied else {

@@ -5,13 +5,13 @@ helix_volume_template=${helix_volume_template?}
 
 . kubectl.sh
 
-# `helix_list_volumes` prints those rows, and `backup CLAIM_UID START` for each claim's newest backup, and `now SECONDS`.
+# `helix_list_volumes` prints those rows, `backup CLAIM_UID START` for each claim's newest backup, and `now SECONDS`.
 # It fails if the API does not return the rows. Without Velero, it prints no backups.
 #
 # Velero labels a PodVolumeBackup with the UID of its claim, and makes the Backup its owner (vmware-tanzu/velero
 # pkg/podvolume/backupper.go, `newPodVolumeBackup`). Only a completed or partially failed Backup can be restored.
 #
-# The calls have a total time limit, because kubectl would wait for each resource type of an API that hangs.
+# The calls have a total time limit, because kubectl waits once per resource type if the API hangs.
 helix_list_volumes() {
   helix_rows=$(helix_kubectl_within 20 --request-timeout=20s get persistentvolumes,persistentvolumeclaims,nodes,services -A \
     -o jsonpath="$helix_volume_template") || return

@@ -32,7 +32,7 @@ package struct ClusterVolumes: Sendable, Hashable {
   /// The nodes that are known to have local volumes.
   package var nodesWithData: Set<String> { Set(entries.compactMap(\.node)) }
 
-  /// The list, or nil if the API does not return it.
+  /// The fact that lists the volumes; its value is nil if the API does not return them.
   package static let fact = Fact<ClusterVolumes?>(
     "k3s-volumes",
     command:
@@ -44,12 +44,12 @@ package struct ClusterVolumes: Sendable, Hashable {
   /// The JSONPath template for a list of volumes, claims, nodes and Services.
   package static var template: String {
     ObjectRow<PersistentVolume.Column>.template + ObjectRow<ClaimOwners.Column>.template
-      + ObjectRow<ClusterEndpoints.Column>.template
+      + ObjectRow<InClusterHosts.Column>.template
   }
 
   /// Parses the output of `helix_list_volumes`, and ignores other lines.
   package init(_ output: String) throws(Diagnostic) {
-    let endpoints = try ClusterEndpoints(output)
+    let clusterHosts = try InClusterHosts(output)
     let ages = Self.backupAges(in: FactLines(output))
     let owners = try ObjectRow<ClaimOwners.Column>.all(in: output).reduce(
       into: [ObjectName: ClaimOwners]()
@@ -59,7 +59,7 @@ package struct ClusterVolumes: Sendable, Hashable {
     let volumes = try ObjectRow<PersistentVolume.Column>.all(in: output).map(PersistentVolume.init)
     entries = volumes.map { volume in
       Entry(
-        volume: volume, storage: VolumeStorage(of: volume, endpoints),
+        volume: volume, storage: VolumeStorage(of: volume, clusterHosts),
         owners: owners[volume.claim] ?? ClaimOwners(), backupAge: ages[volume.claimUID])
     }.filter(\.hasPersistentData)
       .sorted { ($0.volume.claim, $0.volume.name) < ($1.volume.claim, $1.volume.name) }

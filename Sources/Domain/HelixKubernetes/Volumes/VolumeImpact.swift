@@ -36,8 +36,8 @@ package struct VolumeImpact: Sendable {
     return parts.isEmpty ? nil : parts.joined(separator: ", ")
   }
 
-  /// Each volume that is pinned to a removed node, with its newest backup.
-  package var localClaims: String {
+  /// A description of each volume that is pinned to a removed node, with its newest backup.
+  package var localClaimsDescription: String {
     guard losses != nil else { return "the Kubernetes API did not list the volumes" }
     return localEntries.map { "\($0.title) (\($0.backupDescription))" }.joined(separator: "; ")
   }

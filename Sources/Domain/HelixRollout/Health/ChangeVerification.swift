@@ -16,7 +16,7 @@ package struct ChangeVerification {
     self.watch = watch
   }
 
-  private static let workloads = ScriptLibrary(
+  private static let workloadsLibrary = ScriptLibrary(
     "workloads.sh", PackageResources.workloads_sh,
     [
       "helix_baseline_program": renderScript(PackageResources.workload_baseline_awk),
@@ -29,7 +29,7 @@ package struct ChangeVerification {
   package var library: ScriptLibrary {
     ScriptLibrary(
       "verify-change.sh", PackageResources.verify_change_sh,
-      using: [Self.workloads, checks.library])
+      using: [Self.workloadsLibrary, checks.library])
   }
 
   /// The timeout in seconds for the shell functions in `library`.

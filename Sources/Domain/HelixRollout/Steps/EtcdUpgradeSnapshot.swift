@@ -2,7 +2,7 @@ package import HelixCluster
 package import HelixModel
 package import HelixPlan
 
-/// The etcd snapshot of an upgrade, with a second copy that survives the loss of the server that saved it.
+/// The etcd snapshot saved for an upgrade, with a second copy that survives the loss of the server that saved it.
 package struct EtcdUpgradeSnapshot {
   /// The timeout for copying the snapshot, in seconds.
   ///

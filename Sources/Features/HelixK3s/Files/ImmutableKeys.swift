@@ -9,7 +9,7 @@ struct ImmutableKeys {
   private let machine: MachineFacts
 
   /// The node's Node object; nil if the node is not registered.
-  private let known: LiveNode?
+  private let liveNode: LiveNode?
 
   private let state: K3sHostState
   /// The fingerprint of the token in the declared `agent-token-file`.
@@ -22,7 +22,7 @@ struct ImmutableKeys {
   ) throws(Diagnostic) {
     self.node = node
     machine = try facts.read(MachineFacts.fact, on: node.host)
-    known = clusterState.nodes[node.name]
+    liveNode = clusterState.nodes[node.name]
     self.state = state
     if let fact = Self.agentTokenFileFact(of: node) {
       agentTokenFileFingerprint = try facts.read(fact, on: node.host)
@@ -82,7 +82,7 @@ struct ImmutableKeys {
   private func addressChangeRefusal(
     from installed: K3sSettings, to wanted: K3sSettings
   ) -> Diagnostic? {
-    let chosen = known?.etcd == nil ? nil : known?.addresses.first
+    let chosen = liveNode?.etcd == nil ? nil : liveNode?.addresses.first
     guard state.datastore == .etcd, let before = installed["node-ip"]?.items.first ?? chosen,
       let after = wanted["node-ip"]?.items.first, before != after
     else { return nil }
@@ -123,7 +123,7 @@ struct ImmutableKeys {
   private func nameChangeRefusal(from installed: K3sSettings) -> Diagnostic? {
     // If the config has no node name, or k3s appends an ID to the name, identify the node by its machine ID.
     let isDerived = installed["node-name"] == nil || installed["with-node-id"]?.texts == ["true"]
-    if isDerived, let known, known.machineID == machine.machineID { return nil }
+    if isDerived, let liveNode, liveNode.machineID == machine.machineID { return nil }
     let old = (installed["node-name"]?.texts.first ?? machine.hostname).lowercased()
     guard old != node.name, !old.isEmpty else { return nil }
     return node.cluster.nameMismatch(of: node.member, registeredAs: old)

@@ -24,7 +24,7 @@ struct K3sArtifact: ServicePart {
     return [ArtifactReference.k3s(round.target, machine: machine)].compactMap(\.self)
   }
 
-  func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
+  func comparePartUncached(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
     if let outcome = try versionChecks.upgradeControllerOutcome(&facts) {
       return PartOutcome(outcome)
     }

@@ -35,7 +35,7 @@ struct K3sEnvironment: ServicePart {
     [FactQuery(InstalledEnvironment.fact, on: node.host)] + NodeSettings.facts(of: node)
   }
 
-  func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
+  func comparePartUncached(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
     let installed = try facts.read(InstalledEnvironment.fact, on: node.host)
     let bypass = ProxyBypass(
       node, declaredEnvironment, try facts.read(MachineFacts.fact, on: node.host))

@@ -30,7 +30,7 @@ struct K3sImages: ServicePart {
     return ArtifactReference.images(round.target, machine: machine, more: more)
   }
 
-  func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
+  func comparePartUncached(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
     let installed = try facts.read(archivesFact, on: node.host)
     var installs: [ArtifactInstall] = []
     for artifact in artifacts(&facts) {

@@ -16,7 +16,7 @@ struct K3sRegistries: ServicePart {
 
   var ownFacts: [FactQuery] { [FactQuery(node.cluster.facts.settings.registries, on: node.host)] }
 
-  func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
+  func comparePartUncached(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
     let installed = try facts.read(InstalledRegistries.fact, on: node.host)
     guard let wanted = node.cluster.registries else {
       return PartOutcome(.unchanged(reason: "not managed by helix-infra"))

@@ -52,7 +52,7 @@ package struct K3sToken: CorrectableResource {
     return try node.compareInCluster(&facts) {
       [nodeCredentials] (facts, context) throws(Diagnostic) in
       if !self.isRotatingToken,
-        let other = context.clusterState.holder(ofAnotherTokenThan: server.fingerprint)
+        let other = context.clusterState.server(withTokenOtherThan: server.fingerprint)
       {
         return PartOutcome(.refused(self.tokenMismatchError(other)))
       }
@@ -285,7 +285,7 @@ extension ClusterState {
   ///
   /// If any tokens were verified against etcd, only those tokens are compared. A server's token file can be stale until
   /// the server restarts.
-  package func holder(ofAnotherTokenThan password: String?) -> K3sCluster.Member? {
+  package func server(withTokenOtherThan password: String?) -> K3sCluster.Member? {
     guard let password else { return nil }
     let candidates = serversWithData.filter { states[$0.host]?.tokenPasswordFingerprint != nil }
     let verified = candidates.filter { states[$0.host]?.isTokenVerified == true }

@@ -9,9 +9,9 @@ import HelixSpec
 /// Until k3s commit 11cf25006, the network policy controller reads the Node before the kubelet has updated it, and k3s
 /// exits if the address is on no interface (k3s issue 12844). Once it runs, k3s sets the addresses itself.
 struct NodeAddressUpdate {
-  private let name: String
-  private let old: [String]
-  private let new: [String]
+  private let nodeName: String
+  private let oldAddresses: [String]
+  private let newAddresses: [String]
 
   /// Returns nil if the host has all the addresses of the Node.
   init?(_ node: K3sNode, _ live: LiveNode, _ machine: MachineFacts) {
@@ -22,23 +22,25 @@ struct NodeAddressUpdate {
         machine.addresses.filter { IPAddress($0).map(interface.network.contains) == true }
       }
     let candidates = (declared + [node.member.address] + routed).filter(machine.addresses.contains)
-    name = node.name
-    old = live.addresses
-    new = old.compactMap { address in
+    nodeName = node.name
+    oldAddresses = live.addresses
+    newAddresses = oldAddresses.compactMap { address in
       guard machine.lacksAddress(address) else { return address }
       return candidates.first { IPAddress($0)?.family == IPAddress(address)?.family }
     }.uniqued()
   }
 
   var field: FieldChange {
-    FieldChange("InternalIP", before: old.joined(separator: ","), after: new.joined(separator: ","))
+    FieldChange(
+      "InternalIP", before: oldAddresses.joined(separator: ","),
+      after: newAddresses.joined(separator: ","))
   }
 
   var instruction: Instruction {
     .run(
-      titled: "set the addresses of node \(name)",
+      titled: "set the addresses of node \(nodeName)",
       renderScript(
         PackageResources.set_node_addresses_sh,
-        ["node": name, "addresses": new.joined(separator: ",")], using: [.kubectl]))
+        ["node": nodeName, "addresses": newAddresses.joined(separator: ",")], using: [.kubectl]))
   }
 }

@@ -2,7 +2,8 @@
 
 . own-data.sh
 
-# `mounts_below DIRECTORY…` prints the mount points that `rm -r` would enter. The stored scripts have a copy.
+# `mounts_below DIRECTORY…` prints the mount points that `rm -r` would enter.
+# The scripts installed on hosts contain a copy of this function.
 #
 # A directory that is itself a mount does not count: that is a disk for k3s, or the kubelet's own bind mount.
 # `rm --one-file-system` is no substitute, since it enters a bind mount of the same file system.

@@ -16,7 +16,7 @@ struct ComponentBaseline: K3sResource {
 
   var ownFacts: [FactQuery] { K3sService(node: node).ownFacts }
 
-  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+  func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let round = try UpgradeRound.read(node.cluster, &facts)
     guard let from = round.changes[node.host],
       case .change(let restart) = try K3sService(node: node).compare(&facts)
@@ -56,7 +56,7 @@ struct ComponentCheck: K3sResource {
   var dependencies: [Dependency] { dependencies(on: [baseline.address]) }
   var ownFacts: [FactQuery] { baseline.ownFacts }
 
-  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+  func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     if case .change(let recording) = try baseline.compare(&facts) {
       // Run the check even after a rollback, because a rollback also replaces the components.
       var change = self.checkChange(

@@ -16,7 +16,7 @@ extension CorrectableResource {
       + K3sService(node: node).ownFacts
   }
 
-  package func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
+  package func comparePartUncached(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
     let corrected = try outcome(.written, &facts)
     if case .unchanged = corrected.comparison { return corrected }
     guard try K3sService(node: node).postponesCorrections(&facts) else { return corrected }

@@ -24,7 +24,7 @@ struct K3sDrain: K3sResource {
     return K3sService(node: node).ownFacts + evictions
   }
 
-  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+  func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let round = try UpgradeRound.read(node.cluster, &facts)
     guard round.changes[node.host] != nil else {
       return .unchanged(reason: "k3s version is unchanged")
@@ -90,7 +90,7 @@ struct K3sUncordon: K3sResource {
 
   var ownFacts: [FactQuery] { K3sDrain(node: node).ownFacts }
 
-  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+  func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     var drains = false
     if case .change = try K3sDrain(node: node).compare(&facts) { drains = true }
     return try node.compareInCluster(&facts) { [drains] (facts, context) throws(Diagnostic) in

@@ -22,19 +22,19 @@ extension K3sNode {
   }
 
   /// The resources that install k3s's binary and images.
-  package var releaseResources: [any Resource] {
-    K3sService(node: self).parts.filter(Self.isRelease)
+  package var binaryAndImageResources: [any Resource] {
+    K3sService(node: self).parts.filter(Self.installsBinaryOrImages)
   }
 
   /// The resources that join an installed server to etcd, in order.
   package var joinResources: [any Resource] {
     let service = K3sService(node: self)
     let labels = K3sLabelsAndTaints(node: self, fact: K3sLabelsAndTaints.fact(of: cluster))
-    let files: [any Resource] = service.parts.filter { !Self.isRelease($0) }
+    let files: [any Resource] = service.parts.filter { !Self.installsBinaryOrImages($0) }
     return files + [K3sStaleNode(node: self), service, labels]
   }
 
-  private static func isRelease(_ part: any ServicePart) -> Bool {
+  private static func installsBinaryOrImages(_ part: any ServicePart) -> Bool {
     part is K3sArtifact || part is K3sImages
   }
 }

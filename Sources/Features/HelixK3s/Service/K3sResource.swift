@@ -10,7 +10,7 @@ import HelixSpec
 /// Its changes automatically wait for any required taint updates and component checks.
 package protocol K3sResource: NodeResource {
   /// Compares the resource. Callers use `compare`, which caches the result.
-  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome
+  func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome
 }
 
 extension K3sResource {
@@ -19,7 +19,7 @@ extension K3sResource {
   /// The service reuses the outcomes of its parts. The drain reuses the outcomes of the service and its parts.
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     try facts.sharedView(ComparisonOutcome.self, for: address) { (facts) throws(Diagnostic) in
-      let outcome = try self.decide(&facts)
+      let outcome = try self.compareUncached(&facts)
       guard case .change(var change) = outcome else { return outcome }
       change.dependencies += K3sLabelsAndTaints.taintUpdateDependencies(before: self.node, &facts)
       let checks = try ComponentCheck.requiredChecks(by: change, of: self.node, &facts)

@@ -51,7 +51,7 @@ package struct K3sService: K3sResource {
     K3sArtifact(node: node).artifacts(&facts)
   }
 
-  package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+  package func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let changes = try changes(&facts)
     let restartReasons = changes.map(\.reason) + (try otherRestartReasons(&facts))
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in

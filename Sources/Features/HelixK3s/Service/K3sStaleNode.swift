@@ -21,7 +21,7 @@ struct K3sStaleNode: K3sResource {
 
   var ownFacts: [FactQuery] { [FactQuery(MachineFacts.fact, on: node.host)] }
 
-  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+  func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let machine = try facts.read(MachineFacts.fact, on: node.host)
     return try node.compareInCluster(&facts) { (_, context) throws(Diagnostic) in
       if context.membership.isMember { return self.compareMember(context, machine) }

@@ -85,7 +85,7 @@ package struct BeforeHook: K3sResource {
     HookStep.markerStepID(of: purpose.beforeHookAddress(on: node))
   }
 
-  package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+  package func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(node.cluster, &facts)
     guard let nodeChange = try hooks.change(&facts), let server = kubectlHost(clusterState) else {
       guard case .change(let change) = try hooks.resource.compare(&facts),
@@ -134,7 +134,7 @@ package struct AfterHook: K3sResource {
     Dependency.on(hooks.resource.dependencies.targets(.selected) + hooks.lastResources, .selected)
   }
 
-  package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+  package func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(node.cluster, &facts)
     let nodeChange = try hooks.change(&facts)
     let isPending = hooks.isPending(clusterState)

@@ -10,17 +10,17 @@ import HelixSpec
 /// `K3sService` activates the staged files when the rollout restarts the node.
 package protocol ServicePart: K3sResource {
   /// Compares the files. Callers use `partOutcome`, which caches the result.
-  func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome
+  func comparePartUncached(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome
 }
 
 extension ServicePart {
-  package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+  package func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     try partOutcome(&facts).comparison
   }
 
   func partOutcome(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
     try facts.sharedView(PartOutcome.self, for: address) { (facts) throws(Diagnostic) in
-      try self.decidePart(&facts)
+      try self.comparePartUncached(&facts)
     }
   }
 

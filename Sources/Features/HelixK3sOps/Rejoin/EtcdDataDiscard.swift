@@ -11,7 +11,7 @@ struct EtcdDataDiscard: NodeResource {
 
   var ownFacts: [FactQuery] { NodeSettings.facts(of: node) }
 
-  private var keptData: String { "\(node.dataDirectory.etcd)-before-rejoin-TIME" }
+  private var backupPath: String { "\(node.dataDirectory.etcd)-before-rejoin-TIME" }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(node.cluster, &facts)
@@ -27,7 +27,7 @@ struct EtcdDataDiscard: NodeResource {
         fields: [
           state.datastore == nil
             ? FieldChange("etcd data", note: "is already absent")
-            : FieldChange("etcd data", before: node.dataDirectory.etcd, after: keptData)
+            : FieldChange("etcd data", before: node.dataDirectory.etcd, after: backupPath)
         ],
         reason: former.map { "\(node.host) no longer has the address \($0)" } ?? "requested",
         disruption: "stops k3s on \(node.host) until it has copied the data of the other servers;"
@@ -71,7 +71,7 @@ struct EtcdDataDiscard: NodeResource {
     return Goal(
       resources: [address, ClusterState.service(node.host)],
       reached: "\(node.host) has rejoined etcd.",
-      next: hasData ? "Its old etcd data is in \(keptData), which you can delete." : nil,
+      next: hasData ? "Its old etcd data is in \(backupPath), which you can delete." : nil,
       incomplete: "The rejoin of \(node.host) did not complete. To continue, run: "
         + FixCommand.rejoin(node.host))
   }

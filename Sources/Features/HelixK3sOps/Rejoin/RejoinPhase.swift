@@ -37,7 +37,7 @@ struct RejoinPhase: Resource {
     guard server.isRejoining(facts) else {
       return .unchanged(reason: "\(server.host) does not rejoin")
     }
-    if server.releaseResources.contains(where: { $0.address == address }),
+    if server.binaryAndImageResources.contains(where: { $0.address == address }),
       keepsInstalledVersion(&facts)
     {
       return .unchanged(reason: "\(server.host) keeps its k3s version")

@@ -25,11 +25,11 @@ package struct RejoinServer: ClusterOperation {
     let checkHost = K3sPreflight(node: node)
     let discardData = EtcdDataDiscard(node: node)
     let repointOtherNodes = cluster.nodes(at: node.location).filter { $0.host != node.host }
-      .map { FormerJoinAddress(node: $0, server: node) }
+      .map { JoinAddressUpdate(node: $0, server: node) }
     let phases: [[any Resource]] = [
       repointOtherNodes,
       cluster.virtualIPResources,
-      node.releaseResources,  // only if the other servers have been upgraded
+      node.binaryAndImageResources,  // only if the other servers have been upgraded
       node.joinResources,  // write the config, remove the etcd member, start k3s
       cluster.kubeconfigResources,
     ]

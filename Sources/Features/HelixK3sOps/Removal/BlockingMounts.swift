@@ -4,7 +4,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The mounts whose contents uninstalling k3s would delete.
+/// The mounts that block uninstalling k3s, because the uninstall would delete their contents.
 struct BlockingMounts {
   private let node: K3sNode
   private let paths: [String]

@@ -40,7 +40,7 @@ extension SnapshotRestore {
 extension QuorumRecovery {
   func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal? {
     guard case .change(let change) = outcome,
-      let server = change.steps.first(where: { $0.id.name == SnapshotRestore.resetStep })?.host
+      let server = change.steps.first(where: { $0.id.name == SnapshotRestore.resetStepName })?.host
     else { return nil }
     return Goal(
       resources: [address], reached: "Quorum is restored on \(server).",

@@ -4,7 +4,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The local kubeconfig after a restore, which may have replaced the cluster's CAs.
+/// Updates the local kubeconfig after a restore, which may have replaced the cluster's CAs.
 struct RestoredKubeconfig: Resource {
   private let restore: SnapshotRestore
   private let kubeconfig: ClusterKubeconfig
@@ -27,7 +27,7 @@ struct RestoredKubeconfig: Resource {
     }
     do throws(Diagnostic) {
       var change = try kubeconfig.changeAfterRestore(on: source.server.host, &facts)
-      let start = StepID(restore.address, SnapshotRestore.startStep)
+      let start = StepID(restore.address, SnapshotRestore.startStepName)
       for index in change.steps.indices { change.steps[index].after.append(start) }
       return .change(change)
     } catch {

@@ -2,40 +2,42 @@ import HelixCluster
 import HelixModel
 import HelixPlan
 
-/// The check of a snapshot on a server, which a restore and a failover run before they stop anything.
+/// The script that validates a snapshot on a server before a restore or a failover stops k3s.
 struct SnapshotCheckScript {
   /// The download of a snapshot from S3.
   struct Download {
-    /// The cases in which a failed download fails the check; in the others, it causes a warning.
-    enum Failure: String {
+    /// Determines when a failed download is an error instead of a warning.
+    enum FailurePolicy: String {
       case always, never
       case ifMissing = "if-missing"
     }
 
     let url: String
-    let request: TemplateText
-    let fails: Failure
+    let curlConfig: TemplateText
+    let fails: FailurePolicy
 
-    init(_ name: String, in folder: String, of bucket: SnapshotBucket, fails: Failure) {
+    init(_ name: String, in folder: String, of bucket: SnapshotBucket, fails: FailurePolicy) {
       let key = (folder.split(separator: "/").map(String.init) + [name]).joined(separator: "/")
       url = "s3://\(bucket.name)/\(key)"
-      request = bucket.curlConfig(
+      curlConfig = bucket.curlConfig(
         for: key,
         options: ["fail", "connect-timeout = 30", "retry = 3", #"write-out = "%{http_code}""#])
       self.fails = fails
     }
   }
 
-  /// The response to data that a k3s version newer than the installed one has written.
-  enum NewerVersion: String { case refuse, warn, allow }
+  /// How to handle a snapshot written by a k3s version newer than the installed one.
+  enum NewerVersionPolicy: String { case refuse, warn, allow }
 
   let token: SecretName
-  /// The path of the snapshot on the server, or its name if it is downloaded.
+  /// The snapshot's path on the server, or its name if it is downloaded from S3.
   let path: String
   var download: Download?
   var keepsDownload = false
-  let newerVersion: NewerVersion
-  /// Whether to refuse encrypted Secrets on a server without encryption; for data from another installation.
+  let newerVersion: NewerVersionPolicy
+  /// Whether to refuse encrypted Secrets on a server without encryption.
+  ///
+  /// This is set if the snapshot may come from another installation.
   var checksEncryption = false
 
   func instruction(titled title: String) -> Instruction {
@@ -48,8 +50,8 @@ struct SnapshotCheckScript {
         "checks_encryption": checksEncryption,
         "is_sqlite": path.hasSuffix(SQLiteServer.snapshotSuffix), "note_prefix": Command.notePrefix,
       ], using: [.tokenKey, .hostSettings, .k3sEnvironment])
-    let request: TemplateText = download?.request ?? ""
+    let curlConfig: TemplateText = download?.curlConfig ?? ""
     return .feed(
-      StdinScript(title, script: script, input: "\(secret: token.coded(.trimmed))\n\(request)"))
+      StdinScript(title, script: script, input: "\(secret: token.coded(.trimmed))\n\(curlConfig)"))
   }
 }

@@ -5,8 +5,10 @@ import HelixSpec
 
 /// Compares cluster.yaml with the settings that the restored server starts with.
 extension SnapshotRestore {
-  /// The procedures of the settings that the data depends on, and that `apply` refuses to change.
-  private static let fixedByData: [K3sFlag.ChangeProcedure] = [
+  /// The change procedures that identify settings on which the stored data depends.
+  ///
+  /// `apply` refuses to change those settings.
+  private static let dataDependentProcedures: [K3sFlag.ChangeProcedure] = [
     .rebuild, .networkMigration, .reencryption,
   ]
 
@@ -14,24 +16,26 @@ extension SnapshotRestore {
   ///
   /// Such a file may come from another installation. k3s then cannot read its Secrets without `secrets-encryption`
   /// (pkg/daemons/control/server.go), and installs every packaged component that the server does not disable.
-  /// The file may as well come from this server, so only `SnapshotCheckScript`, which reads the data, refuses it.
-  func settingsMismatch(_ source: Source, _ facts: inout FactReader) throws(Diagnostic)
+  /// This is only a warning, because the file may also come from this server. `SnapshotCheckScript` reads the data
+  /// and can refuse it.
+  func settingsMismatchWarning(_ source: Source, _ facts: inout FactReader) throws(Diagnostic)
     -> Diagnostic?
   {
     guard sha256 != nil, !source.installsK3s,
       let effective = try EffectiveSettings.read(node(source.server), &facts)
     else { return nil }
     let declared = cluster.settings(of: source.server.host, .server)
-    let compared = declared.values.filter { key, _ in key == "disable" || isFixedByData(key) }
+    let compared = declared.values.filter { key, _ in key == "disable" || dataDependsOnSetting(key)
+    }
     let keys = try effective.changedKeys(
       for: K3sSettings(compared), in: cluster.version.value, facts.fingerprints
     ).filter { compared[$0] != nil }
     guard !keys.isEmpty else { return nil }
-    let isFixed = keys.contains(where: isFixedByData)
+    let isImmutable = keys.contains(where: dataDependsOnSetting)
     return Diagnostic(
       "k3s on \(source.server.host) differs from cluster.yaml in \(keys.joined(separator: ", "))",
       reason: "the restored cluster starts with the server's current settings, and "
-        + (isFixed
+        + (isImmutable
           ? "apply cannot change them afterwards"
           : "k3s installs every packaged component that they do not disable"),
       remedy: "if the snapshot's cluster had other values than this server, first set them in"
@@ -40,7 +44,7 @@ extension SnapshotRestore {
       at: source.server.place, severity: .warning)
   }
 
-  private func isFixedByData(_ key: String) -> Bool {
-    K3sFlags[key]?.procedure.map(Self.fixedByData.contains) ?? false
+  private func dataDependsOnSetting(_ key: String) -> Bool {
+    K3sFlags[key]?.procedure.map(Self.dataDependentProcedures.contains) ?? false
   }
 }

@@ -18,7 +18,7 @@ extension SnapshotRestore {
     var download: SnapshotCheckScript.Download?
     /// Whether the servers' keys are newer than the snapshot.
     var hasOldKeys = false
-    /// Whether the server is a bare host, on which this run installs k3s.
+    /// Whether this run installs k3s on the server before the restore.
     var installsK3s = false
     /// Whether one server has restored data, while others still have the data that it replaces.
     var continuesRestore = false
@@ -53,13 +53,13 @@ extension SnapshotRestore {
   /// - Throws: the reason to refuse the restore.
   func source(_ facts: inout FactReader) throws(Diagnostic) -> Source {
     let clusterState = try restorableState(&facts)
-    let bare = try bareFirstServer(clusterState)
+    let serverToInstall = try firstServerNeedingInstallation(clusterState)
     let installed = cluster.servers.first { clusterState.versions[$0.host] != nil }
-    guard let server = bare ?? installed ?? cluster.servers.first else {
+    guard let server = serverToInstall ?? installed ?? cluster.servers.first else {
       throw unknownSnapshotError([])
     }
     var source = try findSnapshot(for: server, clusterState, &facts)
-    source.installsK3s = source.server == bare
+    source.installsK3s = source.server == serverToInstall
     let states = clusterState.states.values
     source.continuesRestore = states.contains { restored in
       states.contains { $0.hasDataReplaced(by: restored) }
@@ -76,11 +76,11 @@ extension SnapshotRestore {
 
   /// Returns the first server if it needs k3s installed, and no server has cluster data.
   ///
-  /// A restore enables the unit only after the data is restored, so an interrupted installation still counts as bare.
+  /// A restore enables the unit only after the data is restored, so an interrupted installation is resumed.
   ///
   /// - Throws: a `Diagnostic` if `apply` would not create a cluster either, as when the old one serves the endpoint.
-  private func bareFirstServer(_ clusterState: ClusterState) throws(Diagnostic) -> K3sCluster
-    .Member?
+  private func firstServerNeedingInstallation(_ clusterState: ClusterState) throws(Diagnostic)
+    -> K3sCluster.Member?
   {
     guard clusterState.serversWithData.isEmpty, let first = cluster.servers.first,
       let state = clusterState.states[first.host], !state.unit(.server).isRunning,
@@ -138,11 +138,11 @@ extension SnapshotRestore {
     guard !includesS3, !isSQLite, cluster.serverSettings["etcd-s3"]?.texts == ["true"] else {
       throw unknownSnapshotError(all.map(\.snapshot.name))
     }
-    return try unlistedSource(on: server, clusterState)
+    return try sourceForUnlistedSnapshot(on: server, clusterState)
   }
 
   /// Returns the source for a snapshot that may be in S3, which k3s lists only while it runs.
-  private func unlistedSource(on server: K3sCluster.Member, _ clusterState: ClusterState)
+  private func sourceForUnlistedSnapshot(on server: K3sCluster.Member, _ clusterState: ClusterState)
     throws(Diagnostic) -> Source
   {
     let source = sourceInS3(on: server, fails: .ifMissing)
@@ -156,7 +156,8 @@ extension SnapshotRestore {
   }
 
   private func sourceInS3(
-    on server: K3sCluster.Member, folder: String? = nil, fails: SnapshotCheckScript.Download.Failure
+    on server: K3sCluster.Member, folder: String? = nil,
+    fails: SnapshotCheckScript.Download.FailurePolicy
   ) -> Source {
     var source = Source(server: server, path: name, isRemote: true)
     let settings = cluster.settings(of: server.host, .server)

@@ -30,14 +30,14 @@ extension SnapshotRestore {
   /// Moving the data before the reset prevents those servers from restarting the old cluster after an interruption.
   /// A snapshot in S3 may still be unchecked when k3s downloads it, so the data then stays until the reset succeeds.
   func replaceEtcd(with source: Source, _ peers: Peers) -> [[Step]] {
-    let servers = cluster.servers.map(\.host).filter { !peers.bareServers.contains($0) }
-    let stop = source.continuesRestore ? stopKeepingMarker : stopK3s
+    let servers = cluster.servers.map(\.host).filter { !peers.serversWithoutK3s.contains($0) }
+    let stop = source.continuesRestore ? stopK3sKeepingMarker : stopK3s
     let stops = servers.map { host in
       let (action, instructions) =
         if host == source.server.host {
           ("stop k3s", [stop])
         } else if movesDataLast(source) {
-          ("stop and disable k3s", [holdData, stop])
+          ("stop and disable k3s", [disableK3sAndMarkData, stop])
         } else {
           ("stop k3s and move the etcd data aside", [stop, moveDataAside])
         }
@@ -59,24 +59,24 @@ extension SnapshotRestore {
   private func movesDataLast(_ source: Source) -> Bool { source.isRemote && part == .whole }
 
   /// The line that identifies the snapshot in the marker files.
-  private var marker: String { "\(name) \(sha256 ?? "")" }
+  private var markerLine: String { "\(name) \(sha256 ?? "")" }
 
   /// Keeps a server from starting with its data after a reboot, or during an apply once the reset has succeeded.
   ///
   /// The reset completes in the background even if the run is interrupted. `ClusterState` then finds both markers.
-  private var holdData: Instruction {
+  private var disableK3sAndMarkData: Instruction {
     .run(
       script: """
         # disable k3s and mark the etcd data
         \(ScriptLibrary.dataDir)
         ! systemctl cat k3s.service >/dev/null 2>&1 || systemctl disable --quiet k3s.service || exit
         etcd=\(K3sDataDirectory.shellVariable.etcd)
-        [ ! -d "$etcd" ] || printf '%s\\n' \(shellQuoted(marker)) >>"$etcd/helix-stopped-for" || exit
+        [ ! -d "$etcd" ] || printf '%s\\n' \(shellQuoted(markerLine)) >>"$etcd/helix-stopped-for" || exit
         sync "$etcd/helix-stopped-for" "$etcd" /etc/systemd/system/*.wants 2>/dev/null || :
         """)
   }
 
-  /// Stops k3s; if it is running, a restore marker is left over from a completed restore.
+  /// Stops k3s; if k3s is running, first deletes any marker left by a completed restore.
   private var stopK3s: Instruction {
     .run(
       script: """
@@ -88,7 +88,7 @@ extension SnapshotRestore {
   }
 
   /// Stops k3s and keeps the marker of an unfinished restore, whose server may be running after a reboot.
-  private var stopKeepingMarker: Instruction { .run(titled: "stop k3s", Self.stopCommand) }
+  private var stopK3sKeepingMarker: Instruction { .run(titled: "stop k3s", Self.stopCommand) }
 
   private static let stopCommand =
     "! systemctl cat k3s.service >/dev/null 2>&1 || systemctl stop k3s.service"
@@ -108,8 +108,8 @@ extension SnapshotRestore {
         """)
   }
 
-  static let resetStep = "reset"
-  static let startStep = "start"
+  static let resetStepName = "reset"
+  static let startStepName = "start"
 
   /// Runs `k3s server --cluster-reset` in the background.
   func resetEtcd(to source: Source) -> [Step] {
@@ -118,14 +118,14 @@ extension SnapshotRestore {
     let script = renderScript(
       PackageResources.restore_reset_sh,
       [
-        "marker": marker, "snapshot": source.path ?? "",
+        "marker": markerLine, "snapshot": source.path ?? "",
         "is_remote": source.isRemote, "prefers_download": source.download != nil,
         "deletes_download": movesDataLast(source), "uses_own_data": source.path == nil,
         "directory": SnapshotList.directory(of: cluster, on: host), "s3_flag": s3Flag(source),
       ], using: [.dataDir, .k3sEnvironment, .redact, .restoreRecord])
     return [
       step(
-        Self.resetStep, "restore etcd from \(origin) on \(host)", on: host,
+        Self.resetStepName, "restore etcd from \(origin) on \(host)", on: host,
         [
           .write(FileWrite(path: K3sPaths.token, content: tokenLine, mode: "0600")),
           .launch(BackgroundScript("restore etcd from \(origin)", script: script, timeout: 3600)),
@@ -161,7 +161,7 @@ extension SnapshotRestore {
     ]
     return [
       step(
-        Self.startStep, "start cluster \(cluster.name) on \(server.host)", on: server.host,
+        Self.startStepName, "start cluster \(cluster.name) on \(server.host)", on: server.host,
         start + gate.localChecks.map { .wait($0) } + recordCA)
     ]
   }
@@ -199,7 +199,7 @@ extension SnapshotRestore {
         timeout: 300)
     }
     let servers = cluster.servers.map(\.host).filter {
-      $0 != restored && !peers.bareServers.contains($0)
+      $0 != restored && !peers.serversWithoutK3s.contains($0)
     }
     return servers.map { prepare($0, .server, title: "prepare \($0) to rejoin the cluster") }
       + peers.agents.map { prepare($0, .agent, title: "prepare \($0) to register again") }

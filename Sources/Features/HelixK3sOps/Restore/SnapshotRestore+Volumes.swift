@@ -5,10 +5,10 @@ import HelixPlan
 import HelixRollout
 import HelixSpec
 
-/// Names the claims whose data the restored cluster can no longer use.
+/// Reports in the plan the claims whose data the restored cluster can no longer use.
 extension SnapshotRestore {
-  /// Adds the claims that are on a dropped node or newer than the snapshot.
-  func addVolumes(
+  /// Adds the claims that are newer than the snapshot, or on a node that the restore deletes.
+  func addVolumeImpact(
     to change: inout ResourceChange, _ peers: Peers, _ clusterState: ClusterState,
     _ facts: inout FactReader
   ) throws(Diagnostic) {
@@ -20,7 +20,7 @@ extension SnapshotRestore {
       change.disruption = impact.disruption(after: change.disruption)
     }
     guard let volumes else { return }
-    let newer = volumes.entries.compactMap(fieldIfNewer)
+    let newer = volumes.entries.compactMap(fieldIfNewerThanSnapshot)
     guard !newer.isEmpty else { return }
     change.fields += newer
     let claims = shortList(newer.map(\.name))
@@ -40,8 +40,8 @@ extension SnapshotRestore {
     return dropped.keys.sorted()
   }
 
-  /// Returns nil only if the volume is known to be older than the snapshot.
-  private func fieldIfNewer(_ entry: ClusterVolumes.Entry) -> FieldChange? {
+  /// Returns a plan field for the volume, or nil if the volume is known to be older than the snapshot.
+  private func fieldIfNewerThanSnapshot(_ entry: ClusterVolumes.Entry) -> FieldChange? {
     var cause = "if it is newer than the snapshot,"
     if let createdAt = entry.volume.createdAt, let savedAt = EtcdSnapshot.time(inName: name) {
       guard createdAt >= savedAt else { return nil }

@@ -49,7 +49,7 @@ package struct SnapshotRestore: Resource {
     /// The machine ID of every other reachable node, by the name of the node.
     var machines: [(name: String, id: String)] = []
     /// The servers that have neither k3s nor its data, and so need no steps.
-    var bareServers: Set<HostName> = []
+    var serversWithoutK3s: Set<HostName> = []
     /// The servers that an interrupted `etcd restore` has left with the replaced data.
     var staleServers: [HostName] = []
   }
@@ -105,7 +105,7 @@ package struct SnapshotRestore: Resource {
     let clusterState = try restorableState(&facts)
     let source: Source
     switch part {
-    case .whole: return try compareWhole(clusterState, &facts)
+    case .whole: return try compareWholeRestore(clusterState, &facts)
     case .data:
       guard let first = cluster.servers.first else { return .refused(unknownSnapshotError([])) }
       if usesS3ConfigSecret { return .refused(s3ConfigSecretRefusal) }
@@ -127,20 +127,20 @@ package struct SnapshotRestore: Resource {
     return .change(change(from: source, others))
   }
 
-  private func compareWhole(_ clusterState: ClusterState, _ facts: inout FactReader)
+  private func compareWholeRestore(_ clusterState: ClusterState, _ facts: inout FactReader)
     throws(Diagnostic) -> ComparisonOutcome
   {
     let source = try source(&facts)
-    let mismatch = try settingsMismatch(source, &facts)
+    let mismatch = try settingsMismatchWarning(source, &facts)
     var peers = try peers(of: source.server.host, &facts)
-    peers.bareServers = Set(cluster.servers.map(\.host))
+    peers.serversWithoutK3s = Set(cluster.servers.map(\.host))
       .subtracting(clusterState.versions.keys)
       .filter { host in
         guard let state = clusterState.states[host] else { return false }
         return state.serverCA == nil && state.datastore == nil && !state.unit(.server).isRunning
       }
     var restore = change(from: source, peers)
-    try addVolumes(to: &restore, peers, clusterState, &facts)
+    try addVolumeImpact(to: &restore, peers, clusterState, &facts)
     restore.warnings += [mismatch, clusterState.manualContainerRestartWarning].compactMap(\.self)
     if source.installsK3s {
       restore.dependencies = Dependency.on(

@@ -14,7 +14,7 @@ struct RotationChecks {
   /// Extra text to append when an error message suggests running `apply` first.
   var remedySuffix = ""
 
-  /// Returns an error if any server is not running; otherwise returns the result of `conflict`.
+  /// Returns an error if any server is not running; otherwise returns the result of `conflictError`.
   func refusal(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     let clusterState = try ClusterState.read(cluster, &facts)
     let running = Set(clusterState.runningServers.map(\.host))
@@ -27,13 +27,13 @@ struct RotationChecks {
         remedy: "start the missing servers, or remove them and their data: helix-infra node remove "
           + others.map { shellQuoted($0.nodeName) }.joined(separator: " "), at: place)
     }
-    return try conflict(&facts)
+    return try conflictError(&facts)
   }
 
   /// Returns an error if another change is in progress, or if the cluster has no etcd to snapshot.
   ///
   /// This is the only check for rotations that an unreachable server can complete later.
-  func conflict(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+  func conflictError(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     let clusterState = try ClusterState.read(cluster, &facts)
     if cluster.rotation?.subject != .secretsKey,
       let diagnostic = clusterState.unfinishedSecretsKeyRotation

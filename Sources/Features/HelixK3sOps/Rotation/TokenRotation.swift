@@ -32,7 +32,7 @@ struct TokenRotation: Resource {
     let clusterState = try ClusterState.read(cluster, &facts)
     let token: TemplateText = "\(secret: try facts.fingerprints.trimmed(cluster.token))"
     let new = try facts.fingerprints.fingerprint(of: token)
-    guard clusterState.holder(ofAnotherTokenThan: new) != nil else {
+    guard clusterState.server(withTokenOtherThan: new) != nil else {
       return .unchanged(
         reason: "the cluster token already matches the secret \(cluster.token.rawValue)")
     }

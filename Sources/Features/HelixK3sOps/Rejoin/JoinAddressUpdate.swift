@@ -3,7 +3,7 @@ import HelixModel
 import HelixPlan
 
 /// Updates a node's join address if it is the previous address of a rejoining server.
-struct FormerJoinAddress: Resource {
+struct JoinAddressUpdate: Resource {
   let node: K3sNode
   let server: K3sNode
 

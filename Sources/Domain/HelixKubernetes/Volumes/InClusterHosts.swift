@@ -1,7 +1,7 @@
 import HelixModel
 
 /// The names and addresses by which a volume can refer to a node or a Service of the cluster.
-struct ClusterEndpoints {
+struct InClusterHosts {
   /// Maps both the name and the ID of each node to the node's name.
   private(set) var nodeNames: [String: String] = [:]
   private var hosts: Set<String> = ["localhost", "127.0.0.1", "::1"]
