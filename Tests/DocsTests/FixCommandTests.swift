@@ -52,7 +52,7 @@ struct FixCommandTests {
     }
   }
 
-  @Test("suggested node commands always specify the node")
+  @Test("a suggested systemctl, journalctl or kubectl command always names the node to run on")
   func bareCommands() {
     let bare =
       /(: |run |with |check )(sudo )?(journalctl|systemctl|k3s kubectl|kubectl) (?!--context)/

@@ -127,7 +127,8 @@ struct ClusterDescriptionTests {
       ])
   }
 
-  @Test("refuses an unsupported data-dir unless it is also mounted at the default path")
+  @Test(
+    "accepts an unsupported data-dir only if that directory is also mounted at the default path")
   func refusesUnsupportedDataDirectory() throws {
     var server = ObservedHost("m1", "server --data-dir /srv/k3s+data")
     server.state = ["data-dir /srv/k3s+data"]
@@ -187,7 +188,7 @@ struct ClusterDescriptionTests {
   }
 
   @Test(
-    "imports the address that nodes join through as the endpoint only if it is valid for all servers",
+    "the nodes' join address becomes the endpoint only if it is valid for all servers",
     arguments: [
       ("https://[FD00::10]:6443/", "fd00::10", 0),
       ("https://lb.example.org:6443", "lb.example.org", 0),
@@ -204,7 +205,7 @@ struct ClusterDescriptionTests {
     #expect(result.notes.count == notes)
   }
 
-  @Test("normalizes unusual settings and reports the omitted settings")
+  @Test("normalizes unusually written values and reports each setting that is not imported")
   func unusualSettings() throws {
     let result = try ObservedCluster(
       inventory: twoNodeInventory,
@@ -246,7 +247,7 @@ struct ClusterDescriptionTests {
     #expect(result.cluster.serverSettings["disable"]?.items == ["traefik", "coredns"])
   }
 
-  @Test("matches a node by machine ID, unless several hosts share the ID")
+  @Test("matches a host to its Node by machine ID only if the ID is unique")
   func matchesByMachineID() throws {
     let server = ObservedHost("m1", "server")
     let renamed = try ObservedCluster(

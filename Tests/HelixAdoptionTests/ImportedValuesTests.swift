@@ -11,7 +11,7 @@ struct ImportedValuesTests {
     return try ObservedCluster(inventory: lines.joined(separator: "\n"), hosts)
   }
 
-  @Test("does not add node-name for an uppercase host name")
+  @Test("a host name with uppercase letters does not need a node-name setting")
   func uppercaseHostName() throws {
     let result = try observe(ObservedHost("Master-1", "server"))
     #expect(result.cluster.nodeName(of: "Master-1") == "master-1" && result.hostVariables == [])
@@ -32,7 +32,7 @@ struct ImportedValuesTests {
     #expect(declared.sorted() == flags.split(separator: " ").map { String($0) }.sorted())
   }
 
-  @Test("preserves allowed differences between servers without planning a restart")
+  @Test("imports settings that differ between servers as host variables, so no restart is planned")
   func differingServers() throws {
     let commands = ["server --disable traefik --cluster-cidr 10.42.0.0/16", "server"]
     let result = try observe(ObservedHost("m1", commands[0]), ObservedHost("m2", commands[1]))
@@ -51,7 +51,7 @@ struct ImportedValuesTests {
     #expect(try scenario.plan().changedAddresses == [])
   }
 
-  @Test("accepts and omits settings that have no effect on the node")
+  @Test("does not import settings that have no effect on the node")
   func omitsIneffectiveSettings() throws {
     let result = try observe(
       ObservedHost("m1", "server --datastore-cafile /etc/ca.pem"),
@@ -87,13 +87,13 @@ struct ImportedValuesTests {
     #expect(result.cluster.serverSettings[key]?.joinedText == expected)
   }
 
-  @Test("imports a number-like secret verbatim, so that it matches its fingerprint")
+  @Test("imports a secret that looks like a number without converting it")
   func numericSecret() throws {
     let server = ObservedHost("m1", "server").with { $0.config = "etcd-s3-secret-key: 12345e67" }
     #expect(try observe(server).secrets.contains("etcd-s3-secret-key=12345e67"))
   }
 
-  @Test("does not import a join address that is not a valid endpoint")
+  @Test("skips a join address that would be invalid as an endpoint")
   func skipsInvalidEndpoint() throws {
     let result = try observe(
       ObservedHost("m1", "server --tls-san k3s_api"),
@@ -101,7 +101,7 @@ struct ImportedValuesTests {
     #expect(result.notes == ["nodes join through k3s_api, which is not imported as k3s.endpoint"])
   }
 
-  @Test("refuses a password in a non-secret setting and does not print the password")
+  @Test("refuses to import an ordinary setting that contains a password, and hides the password")
   func passwordInAddress() {
     let refusal = #expect(throws: RunningCluster.Refusal.self) {
       try observe(ObservedHost("m1", "server --system-default-registry me:canary@example.org"))

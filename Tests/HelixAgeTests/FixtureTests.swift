@@ -54,7 +54,7 @@ struct FixtureTests {
     #expect(plain == (try fixture("greeting")))
   }
 
-  @Test("does not prompt for a key's passphrase if the key is not needed")
+  @Test("does not prompt for the passphrase of an unused key")
   func skipsUnneededPrompt() throws {
     let prompt = ScriptedPrompt("open sesame")
     let locked = try prompt.keys.identities("ed25519-locked")
@@ -79,7 +79,7 @@ struct FixtureTests {
     #expect(prompt.callCount == 3)
   }
 
-  @Test("decryption fails without prompting again if no passphrase is entered")
+  @Test("an unanswered passphrase prompt fails the decryption and is not repeated")
   func failsWithoutPassphrase() throws {
     let prompt = ScriptedPrompt(nil)
     let identities = try prompt.keys.identities("ed25519-locked")

@@ -65,7 +65,7 @@ struct AnsibleCheckTests {
     return result.output
   }
 
-  @Test("skips sudo after a rejected password, and detects a sudo prompt timeout")
+  @Test("reports a rejected sudo password or an unrecognized sudo prompt without retrying sudo")
   func sudo() throws {
     // Like sudo-rs, the stub prints a prompt that Ansible does not recognize.
     try folder.program(
@@ -114,7 +114,7 @@ struct AnsibleCheckTests {
   }
 
   @Test(
-    "treats a changed_when: false command as read-only, unless it stops the host or k3s", .long)
+    "the plan runs changed_when: false commands, except those that stop the host or k3s", .long)
   func unchangedCommands() throws {
     let reads = [
       "test -f /run/reboot-required || echo reboot not needed", "last reboot",
@@ -214,7 +214,7 @@ struct AnsibleCheckTests {
     return "    - copy: { content: \(content), dest: \"\(folder.path)/new\" }\n"
   }
 
-  @Test("masks a secret with special characters after each encoding filter")
+  @Test("masks a secret with special characters in the output of each Jinja encoding filter")
   func masksEncodedSecrets() throws {
     let texts = awkwardTexts(tries(60), seed: 5, without: ["\r", "\n", "\u{85}", "\u{2028}"])
     let secrets = Dictionary(
@@ -350,7 +350,7 @@ struct AnsibleCheckTests {
     #expect(!FileManager.default.fileExists(atPath: folder.file("changed")))
   }
 
-  @Test("skips hosts without Python, unless an earlier task installs Python", .long)
+  @Test("a host without Python is usable only if an earlier task installs Python", .long)
   func python() throws {
     let missingInterpreter = "{ ansible_python_interpreter: /nowhere/python3 }"
     let copy = "copy: { content: a, dest: /nowhere }"

@@ -31,7 +31,7 @@ struct AnsibleRunTests {
     return try run(script: script, in: "sh")
   }
 
-  @Test("Ansible pauses before stopping a server, and its exit status is returned after it resumes")
+  @Test("a paused Ansible run can be resumed and then returns its exit status")
   func gate() throws {
     try stubAnsiblePlaybook(
       """
@@ -51,7 +51,7 @@ struct AnsibleRunTests {
     #expect(try perform(AnsibleCommand.openGate("one", isLast: true)).status == 0)
   }
 
-  @Test("fails if Ansible pauses to stop a server at a point that the plan does not list")
+  @Test("a step fails if Ansible is about to stop a server unexpectedly")
   func unplannedGate() throws {
     try stubAnsiblePlaybook("echo helix-gate one")
     let result = try perform(command.start(without: [], isLast: true))

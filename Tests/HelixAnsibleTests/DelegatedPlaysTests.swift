@@ -133,7 +133,7 @@ struct DelegatedPlaysTests {
     #expect(result.all.contains("2 deferred"), "\(result.all)")
   }
 
-  @Test("refuses a delegated play if Ansible is missing, and explains how to install it")
+  @Test("explains how to install Ansible if a play needs it and it is missing")
   func missingAnsible() throws {
     // A shell exits with 127 if a command is not found.
     try folder.write("#!/bin/sh\nexit 127\n", to: "bin/ansible-playbook", mode: 0o755)

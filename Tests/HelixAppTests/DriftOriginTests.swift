@@ -32,7 +32,7 @@ struct DriftOriginTests {
     #expect(!upgrade.isEmpty && upgrade.allSatisfy { $0.hasSuffix("/k3s-artifact") }, "\(upgrade)")
   }
 
-  @Test("counts pending hooks and restarts as drift if no file changed")
+  @Test("counts pending hooks and restarts as drift if they are the only changes")
   func pendingHooksAndRestarts() throws {
     #expect(
       driftLines(try fixturePlan("turns-owed")) == ["worker-1/after:restart", "cluster/after-all"])
@@ -130,7 +130,7 @@ struct DriftOriginTests {
   }
 
   @Test(
-    "attributes drift in a resource without applied state to the host only if the helix-infra build is unchanged"
+    "drift in an unrecorded resource is attributed to the host only if helix-infra is unchanged"
   )
   func noRecord() throws {
     let added = try filePlan("one", over: "", asDiff: true)

@@ -169,7 +169,7 @@ struct ReleaseArtifactStoreTests {
     #expect(try String(contentsOfFile: path, encoding: .utf8) == binary)
   }
 
-  @Test("a slow server does not time out while it sends data")
+  @Test("a slow download does not time out while data keeps arriving")
   func slowServer() async throws {
     let text = String(repeating: "slow", count: 20)
     let server = try ScratchServer { request in

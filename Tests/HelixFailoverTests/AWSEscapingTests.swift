@@ -68,7 +68,7 @@ struct AWSEscapingTests {
   }
 
   @Test(
-    "reads node names and host keys from EC2 tags, and missing host keys from the console output")
+    "reads node names and host keys from EC2 tags, and falls back to the console output for keys")
   func namesAndKeys() throws {
     let found = try machines(
       tags: #"{"Key": "helix-node", "Value": "pilot-server-1"}, "#
@@ -80,7 +80,7 @@ struct AWSEscapingTests {
   }
 
   @Test(
-    "counts a stopping, stopped or pending machine as stopped if it has a node name tag",
+    "a node's EC2 instance counts as stopped in the states stopping, stopped and pending",
     arguments: ["stopping", "stopped", "pending"])
   func countsStoppedMachines(state: String) throws {
     let found = try machines(tags: #"{"Key": "helix-node", "Value": "s-1"}"#, state: state)
@@ -88,7 +88,7 @@ struct AWSEscapingTests {
     #expect(found.countsByRole == [.server: 1, .agent: 1])
   }
 
-  @Test("treats an empty host key tag as missing, and keeps the node name when retagging")
+  @Test("an instance with an empty host key tag is tagged again and keeps its node name")
   func emptyHostKey() throws {
     var found = try machines(
       tags: #"{"Key": "helix-node", "Value": "pilot-server-7"}, "#

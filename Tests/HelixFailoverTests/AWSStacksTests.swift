@@ -170,7 +170,7 @@ struct AWSStacksTests {
     *describe-stacks*--query*Tags* | *describe-auto-scaling-groups*) echo '[]' ;;
     """
 
-  @Test("shows the replacements in a change set, and deletes the change set")
+  @Test("plan lists the resources that CloudFormation would replace, then deletes its change set")
   func showsReplacements() throws {
     let result = try plan(
       """
@@ -248,7 +248,7 @@ struct AWSStacksTests {
   }
 
   @Test(
-    "keeps a removed target's stack if an ECS query fails, unless only ListClusters is denied",
+    "any ECS error except a denied ListClusters blocks the deletion of a removed target's stack",
     arguments: [
       ("list-clusters", "ThrottlingException", false),
       ("describe-clusters", "ThrottlingException", false),

@@ -96,7 +96,9 @@ struct ClaimReplacementTests {
     #expect(try WorkloadPause(objects: cluster.objects()).resume(.all) == nil)
   }
 
-  @Test("pauses VolSync and K8up for Velero, and stops them after a drill's restore command", .long)
+  @Test(
+    "VolSync and K8up are paused for a Velero restore, and stopped after a custom restore in a drill",
+    .long)
   func backupOperators() throws {
     try cluster.create(
       Self.workloadManifest(

@@ -8,7 +8,7 @@ import Testing
 @Suite("cluster failover and failback")
 struct ClusterMoveTests {
   @Test(
-    "keeps one site serving and never deletes a volume's only copy, despite random commands, crashes and outages",
+    "random commands, crashes and outages leave one site serving and a copy of every volume",
     arguments: 0..<tries(2000))
   func randomSequence(_ seed: Int) async throws {
     let simulation = MoveSimulation(
@@ -106,7 +106,7 @@ struct ClusterMoveTests {
   }
 
   @Test(
-    "terminates a leftover drill's machines before a move without affecting other targets"
+    "a failover terminates machines left over from a drill, but keeps other targets' data"
   )
   func leftoverDrill() async throws {
     let simulation = MoveSimulation(seed: 1, restoresVolumes: true)

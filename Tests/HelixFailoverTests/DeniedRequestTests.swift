@@ -80,7 +80,7 @@ struct DeniedRequestTests: AWSShell {
       after: [], location: nil)
   }
 
-  @Test("lists machines when console access is denied, but refuses to wait for host keys")
+  @Test("a denied GetConsoleOutput blocks waiting for host keys, but not listing machines")
   func deniedConsoleAccess() throws {
     try stubAWSError("get-console-output", "GetConsoleOutput", code: "UnauthorizedOperation")
     let fact = target.machinesFact
@@ -107,7 +107,7 @@ struct DeniedRequestTests: AWSShell {
   }
 
   @Test(
-    "aborts a wait on a denied DescribeInstances, but tolerates a denied DescribeScalingActivities")
+    "waiting for machines requires access to DescribeInstances, but not DescribeScalingActivities")
   func groupWait() throws {
     try stubAWSError(
       "describe-scaling-activities", "DescribeScalingActivities", code: "AccessDenied")
@@ -117,7 +117,7 @@ struct DeniedRequestTests: AWSShell {
     #expect(try diagnosedCause(of: wait)?.isFatal == true)
   }
 
-  @Test("suggests running failover policy only when AWS denies access")
+  @Test("suggests the 'failover policy' command only when AWS denies access")
   func suggestsPolicyOnDeniedStep() throws {
     let record = DNSRecord(
       zone: "Z1", name: "example.org", addresses: ["192.0.2.1"], region: Self.region, location: nil)
@@ -130,7 +130,7 @@ struct DeniedRequestTests: AWSShell {
     }
   }
 
-  @Test("suggests running failover policy if CloudFormation lacks permission to create a resource")
+  @Test("suggests the 'failover policy' command if CloudFormation lacks a permission")
   func suggestsPolicyOnDeniedDeployment() throws {
     try stubAWSError("--no-fail-on-empty-changeset", "Deploy", code: "Failed")
     let stack = CloudStack(

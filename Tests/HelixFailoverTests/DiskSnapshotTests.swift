@@ -47,7 +47,7 @@ struct DiskSnapshotTests: AWSShell {
     }
   }
 
-  @Test("waits for a missing or pending snapshot, but not after a permanent error")
+  @Test("waits for a disk snapshot until it completes or a permanent error occurs")
   func waiting() throws {
     guard case .wait(let wait)? = batch.phase.instructions.last else {
       throw Diagnostic("the phase does not wait")

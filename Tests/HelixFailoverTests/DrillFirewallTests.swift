@@ -77,7 +77,7 @@ struct DrillFirewallTests {
   }
 
   @Test(
-    "exempts only running CoreDNS, Velero and restore pods, and nothing if pods cannot be listed")
+    "only pods confirmed to run CoreDNS, Velero or a restore may bypass the firewall")
   func exemptions() throws {
     let result = try runOnNode(
       """

@@ -34,7 +34,7 @@ struct DrillTemplateTests {
   }
 
   @Test(
-    "only a failover plans to reopen the ports that a drill has restricted",
+    "ports that a drill has restricted are reopened by a failover, but not by an ordinary plan",
     arguments: [true, false])
   func drift(isFailover: Bool) throws {
     let folder = try ScratchFolder()

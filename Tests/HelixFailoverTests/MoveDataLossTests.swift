@@ -23,7 +23,7 @@ struct MoveDataLossTests {
   }
 
   @Test(
-    "takes snapshots of disks that production has used, but not after a drill or a failed restore")
+    "takes snapshots of a target's disks only if the target has served production")
   func snapshotsServedDisks() async throws {
     let simulation = await newSimulation([.local, .excluded])
     await simulation.save(at: .home)
@@ -62,7 +62,7 @@ struct MoveDataLossTests {
   }
 
   @Test(
-    "--discard-target keeps the primary site's volumes, even if the failback resumes without the flag",
+    "a resumed failback remembers --discard-target and keeps the primary site's volumes",
     arguments: [nil, "a"] as [SiteName?])
   func discardTarget(eks: SiteName?) async throws {
     let simulation = await newSimulation(eks: eks)
@@ -82,7 +82,7 @@ struct MoveDataLossTests {
   }
 
   @Test(
-    "forgets --discard-target if the failback stops early, and refuses it once the primary site is overwritten"
+    "--discard-target has no effect after an early abort or once the primary site is overwritten"
   )
   func discardIsNotRemembered() async throws {
     let simulation = await newSimulation()
@@ -97,7 +97,7 @@ struct MoveDataLossTests {
   }
 
   @Test(
-    "keeps the active site's volumes if a --snapshot restore is interrupted before it replaces the etcd data"
+    "a --snapshot restore that is interrupted before etcd is replaced keeps the site's volumes"
   )
   func interruptedSnapshot() async throws {
     let simulation = await newSimulation()
@@ -111,7 +111,7 @@ struct MoveDataLossTests {
     #expect(await simulation.problems == [])
   }
 
-  @Test("keeps the primary site running if the backup for EKS is not approved")
+  @Test("the primary site keeps running if the user declines the data loss of a failover to EKS")
   func declinedBackup() async {
     let simulation = await newSimulation(eks: "a")
     await interrupt(simulation, at: "approve the loss at a") { try await simulation.move(to: "a") }

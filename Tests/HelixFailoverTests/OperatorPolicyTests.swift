@@ -64,7 +64,8 @@ struct OperatorPolicyTests {
     #expect(small.text.contains("\"arn:aws:cloudformation:*:*:stack/helix-home-*\""))
   }
 
-  @Test("fits the managed policy size limit with all platforms, and warns about a larger policy")
+  @Test(
+    "the policy for all platforms fits IAM's size limit, and an oversized policy causes a warning")
   func respectsSizeLimit() throws {
     let full = policy(AWSSpec.Platform.allCases)
     let ids: [String] = OperatorPolicy.Scope.allCases.map(\.statementID).uniqued()

@@ -29,7 +29,7 @@ struct ResticRecipeTests {
       ])
   }
 
-  @Test("backs up optional claims, and treats a missing CronJob or a failed Job as a warning")
+  @Test("a missing or failed backup of an optional claim is only a warning")
   func optionalClaims() throws {
     let result = try runRecipe("backup", claims: "", optional: "shop/none shop/bad shop/good")
     #expect(result.status == 0 && result.errors.hasSuffix("completed\n"), "\(result.all)")

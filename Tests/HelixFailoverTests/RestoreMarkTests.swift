@@ -9,7 +9,7 @@ struct RestoreMarkTests {
   private static let etcd = "/var/lib/rancher/k3s/server/db/etcd"
 
   @Test(
-    "reports a pending volume restore unless the server still has its original etcd data",
+    "a volume restore becomes pending once the server's original etcd data is gone",
     arguments: [
       (":", ":", RestoreMark.intended), (":", "mv \(etcd) \(etcd)-old; mkdir \(etcd)", .unpaused),
       ("rm -r \(etcd)", ":", .unpaused), ("touch \(etcd)/helix-restored", ":", .unpaused),

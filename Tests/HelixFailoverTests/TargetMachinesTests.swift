@@ -169,7 +169,7 @@ struct TargetMachinesTests: AWSShell {
     Issue.record("the smaller group would terminate a stopped server")
   }
 
-  @Test("prints a command that replaces a terminated server instead of replacing it automatically")
+  @Test("a terminated server is replaced only after the user runs the suggested command")
   func terminatedServer() throws {
     let lost = try startServers()[1].id
     let aws = "STRICT_AWS_POLICY= aws --region \(Self.region)"

@@ -195,7 +195,7 @@ struct VeleroRestoreTests {
   }
 
   @Test(
-    "gives the restore pod of a DaemonSet the node affinity of its template", .long,
+    "a restored DaemonSet pod gets its node affinity from the DaemonSet's pod template", .long,
     arguments: ["", "ssd"])
   func daemonSetPod(label: String) throws {
     func affinity(_ term: String) -> String {

@@ -68,7 +68,7 @@ struct VolumeCoverageTests {
   }
 
   @Test(
-    "lists claims on replicated or unknown storage without replacing them or refusing the failover")
+    "a failover warns about claims on replicated or unknown storage and leaves them unchanged")
   func replicatedClaims() throws {
     let objects = try parseObjects(
       mixedClaims + [backupRows(day: 1, ["db", "longhorn"]), backupRows(day: 2, ["db"])])
@@ -82,7 +82,7 @@ struct VolumeCoverageTests {
     #expect(objects.optionalClaims(for: restore).map(\.name) == ["longhorn", "other"])
   }
 
-  @Test("a backup covers a site only if it has every claim that may have data on the site's disks")
+  @Test("a backup counts as complete only if it includes every claim that may use the site's disks")
   func everyClaim() throws {
     let all = ["db", "longhorn", "other"]
     let backups = [
@@ -101,7 +101,7 @@ struct VolumeCoverageTests {
   }
 
   @Test(
-    "selects a partially failed backup only if it has every claim, and warns",
+    "uses a partially failed backup, with a warning, only if the backup includes every claim",
     arguments: [false, true])
   func partialBackup(atEKS: Bool) throws {
     let backups = [
@@ -124,7 +124,7 @@ struct VolumeCoverageTests {
   }
 
   @Test(
-    "uses the older of the snapshot and the backup as the recovery point, and warns if the backup's age exceeds the RPO"
+    "the recovery point is the time of the etcd snapshot or the volume backup, whichever is older"
   )
   func recoveryPoint() throws {
     let coverage = try VolumeCoverage(
@@ -143,7 +143,7 @@ struct VolumeCoverageTests {
   }
 
   @Test(
-    "asks for approval again if the first prompt did not list the backup or a claim that loses data"
+    "asks for approval again if there is data loss that the first prompt did not show"
   )
   func secondApproval() throws {
     let objects = try parseObjects(

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("the --limit that apply suggests when some hosts have refused changes")
 struct LimitAdviceTests {
-  @Test("suggests excluding the refused hosts only if other hosts can still be changed")
+  @Test("suggests a --limit without the refused hosts only if other hosts have changes to apply")
   func limit() {
     func change(_ host: String?, refused: Bool) -> Change {
       let scope = host.map { ResourceAddress.Scope.host(HostName($0)) } ?? .cluster

@@ -31,7 +31,7 @@ struct RunEstimateTests {
   }
 
   @Test(
-    "uses the critical path, the newest run's step times and the parallelism limit"
+    "the estimate is based on the critical path, the latest step times and the parallelism limit"
   )
   func earlierRuns() throws {
     let record = try ExampleRollout.record(rollout.events())

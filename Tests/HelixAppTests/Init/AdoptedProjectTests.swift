@@ -33,7 +33,7 @@ struct AdoptedProjectTests {
   }
 
   @Test(
-    "refuses to append to a file if doing so would corrupt or change its variables",
+    "refuses to append to a host_vars file if that would corrupt the existing variables",
     arguments: [
       "$ANSIBLE_VAULT;1.1;AES256\n3132\n", "{ a: 1 }\n", "a: 1\n...\n", "  a: 1\n", "a: |\n  text",
     ])
@@ -55,7 +55,7 @@ struct AdoptedProjectTests {
   }
 
   @Test(
-    "paths in cluster.yaml resolve to the working directory",
+    "paths written to cluster.yaml point to the working directory from any inventory depth",
     arguments: [
       (".", ""), ("inventory", ""), ("inventory/my-cluster", "../"), ("./a/b/c", "../../"),
     ])

@@ -299,7 +299,7 @@ struct NewProjectTests {
     #expect(result.errors.contains("not as the cluster name") == warns, "\(result.all)")
   }
 
-  @Test("selects other cluster CIDRs if a host address is inside a default CIDR")
+  @Test("selects different pod and service CIDRs if a default CIDR contains a host's address")
   func hostInPodNetwork() throws {
     let result = try runExpectingSuccess(helixInfra, ["init", "home", "--server", "10.42.0.11"])
     #expect(result.errors.contains("uses 10.52.0.0/16 for pods"), "\(result.all)")

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("fact requests for the example's prepare playbook")
 struct PrepareFactRequestsTests {
-  @Test("a host gets one query per task and loop item, without duplicates")
+  @Test("requests each fact that the tasks need exactly once per host")
   func requests() throws {
     let folder = releasedExample.path
     let project = try Project.load(

@@ -27,7 +27,7 @@ struct ExecTests {
     #expect(text.errors(result, of: "worker-12") == "worker-12 | alas\n")
   }
 
-  @Test("reports truncation and a nonzero exit status, but prints nothing for empty output")
+  @Test("a command without output prints only its nonzero exit status and any truncation notice")
   func failureNotices() {
     #expect(text.output(CommandOutput(status: 0), of: "web-1").isEmpty)
     #expect(text.errors(CommandOutput(status: 0), of: "web-1").isEmpty)

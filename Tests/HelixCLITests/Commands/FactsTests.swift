@@ -66,7 +66,7 @@ struct FactsTests {
       of: hosts.map(\.key))
   }
 
-  @Test("without sudo, gathers facts as the login user and lists the missing keys")
+  @Test("without sudo, gathers facts as the login user and lists the facts that need root")
   func withoutSudo() {
     let refusal = FactAnswer(failure: Diagnostic("sudo requires a password for ops"))
     var answers = Self.answers.mapValues { _ in refusal }

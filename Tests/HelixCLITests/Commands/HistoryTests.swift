@@ -26,7 +26,7 @@ struct HistoryTests {
     return ran.output
   }
 
-  @Test("\"history last\" shows the newest run and clamps an overflowing duration")
+  @Test("history shows the newest run even if its recorded duration is absurdly large")
   func showsLastRun() throws {
     try storeRunRecord(record)
     try storeRunRecord(record.replacing(/"seconds":\d+/, with: #""seconds":1e300"#), second: 1)

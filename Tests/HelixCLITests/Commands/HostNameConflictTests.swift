@@ -23,7 +23,7 @@ struct HostNameConflictTests {
   }
 
   @Test(
-    "accepts a saved plan for a host whose name is reserved in resource addresses",
+    "a saved plan works for a host with a reserved name",
     arguments: ["aws", "linode", "cluster", "ansible-playbook"])
   func savedPlan(name: String) throws {
     let play = "- { hosts: all, tasks: [{ copy: { content: a, dest: /tmp/helix-\(UUID()) } }] }"

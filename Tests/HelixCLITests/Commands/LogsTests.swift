@@ -83,7 +83,7 @@ struct LogsTests {
     #expect(ran.output == expected, "\(ran.all)")
   }
 
-  @Test("with -n 0, follows from the host's current time")
+  @Test("logs -n 0 --follow starts at the host's current time")
   func followsFromHostTime() {
     let next = JournalQuery(lines: 0).nextQuery(after: JournalPage("now 1798369219\n"))
     #expect(next == JournalQuery(since: "@1798369219"))

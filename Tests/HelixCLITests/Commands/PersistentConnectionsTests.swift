@@ -188,7 +188,7 @@ struct PersistentConnectionsTests {
     #expect(try fixture.helix("connections").output == "No persistent connections.\n")
   }
 
-  @Test("replaces a killed control master, and closes the replacement with --keep-connections 0")
+  @Test("a killed SSH control master is replaced, and --keep-connections 0 closes the new one")
   func killedMaster() throws {
     let fixture = try PersistentConnectionsFixture()
     defer { try? fixture.tearDown() }

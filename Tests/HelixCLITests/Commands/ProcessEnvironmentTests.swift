@@ -4,7 +4,7 @@ import Testing
 
 @Suite("the inherited process environment")
 struct ProcessEnvironmentTests {
-  @Test("local programs finish when SIGCHLD is ignored")
+  @Test("helix-infra does not hang on a child process when SIGCHLD is ignored")
   func ignoredSignal() throws {
     let fixture = try SecretsFixture()
     // Use `secrets check` because it starts git as a child process.

@@ -78,7 +78,7 @@ struct Script: CustomTestStringConvertible, Sendable {
 
 @Suite("command line output")
 struct ScriptTests {
-  @Test("the commands of a script print the expected output", arguments: Script.all)
+  @Test("the commands in each test script print the expected output", arguments: Script.all)
   func script(_ script: Script) throws {
     let folder = FileManager.default.temporaryDirectory
       .appendingPathComponent("helix-script-\(UUID().uuidString)")

@@ -13,7 +13,7 @@ struct UsageHintsTests {
     #expect(UsageHints(arguments: arguments).unknownCommandHint?.contains(expected) == true)
   }
 
-  @Test("init --version is not a usage error if no value follows it")
+  @Test("init --version without a value is valid usage")
   func version() {
     #expect(UsageHints(arguments: ["init", "--version"]).versionOptionError == nil)
   }

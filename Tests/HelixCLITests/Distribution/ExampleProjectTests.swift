@@ -54,7 +54,7 @@ struct ExampleProjectTests {
     #expect(stored.output.trimmingCharacters(in: .newlines) == token, "\(stored.all)")
   }
 
-  @Test("every task has a test and a description")
+  @Test("every task in the Taskfile has a test and a description")
   func coverage() throws {
     try copyExample()
     let names = try runTask("--list-all").output.matches(of: /\n\* (\S+):/).map { String($0.1) }

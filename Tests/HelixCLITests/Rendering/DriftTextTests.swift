@@ -66,7 +66,7 @@ struct DriftTextTests {
     #expect(CommandContext.otherRunWarning(in: observation)?.summary == expected)
   }
 
-  @Test("omits follow-up changes, such as hooks, unless they are the only changes")
+  @Test("lists follow-up changes, such as hooks, only if there are no other changes")
   func consequences() throws {
     var config = change("worker-1", "k3s-config")
     config.origin = .files

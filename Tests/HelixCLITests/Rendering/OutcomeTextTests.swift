@@ -90,7 +90,7 @@ struct OutcomeTextTests {
     #expect(lines.last?.contains("Hooks NOT completed: after-all.") == true, "\(lines)")
   }
 
-  @Test("reports a blocked drain as deferred for an update and as refused for a removal")
+  @Test("a blocked drain defers a node's update, but causes a node's removal to be refused")
   func blockedDrain() throws {
     let status = BackgroundScript.deferredStatus
     let why = Diagnostic("blocked", evidence: .init(command: "", status: status, lastLines: []))
@@ -139,7 +139,7 @@ struct OutcomeTextTests {
         "\nIncomplete. Run the same command again when the remaining nodes can be changed.\n"))
   }
 
-  @Test("exits with a nonzero status if an operation reports a failure, even if no step failed")
+  @Test("a failed operation exits with a nonzero status even without a failed step")
   func nothingRotated() throws {
     var goal = Goal.alreadyReached("Not rotated.")
     #expect(try run([], goal: goal).status() == .success)
@@ -149,13 +149,13 @@ struct OutcomeTextTests {
     #expect(try run([.done], goal: goal).status() == .partlyApplied)
   }
 
-  @Test("a saved plan omits an operation's outcome messages")
+  @Test("a saved plan does not store the messages that are printed at the end of a run")
   func goalsAreNotSaved() throws {
     let json = try JSONEncoder().encode(try run([.done], goal: rotation).plan)
     #expect(!String(decoding: json, as: UTF8.self).contains("notes"))
   }
 
-  @Test("the remedy of a failed step refers to the running command")
+  @Test("a failed step's error advises repeating the user's command")
   func remedyOfFailedStep() throws {
     let failure = Diagnostic("failed", remedy: "fix it, then run apply again")
     let outcome = try run([.failed(failure)], goal: rotation)

@@ -129,7 +129,7 @@ struct SharedChangesTests {
     ).map { "\($0.title): \($0.changes[0].text.details[0].text)" }
   }
 
-  @Test("merges similar changes into one entry only if the differing value is unique to each host")
+  @Test("hosts with different values share one plan entry only if each host's value is unique")
   func values() {
     #expect(
       sections([("a1", "1 of a1"), ("a2", "2 of a2"), ("a3", "3 of a3")]) == [

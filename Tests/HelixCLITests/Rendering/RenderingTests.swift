@@ -217,7 +217,7 @@ struct RenderingTests {
     #expect(ChangeText(change, generated: .contents).details.count == 2)
   }
 
-  @Test("shows a changed field's description instead of its old and new values unless -v is set")
+  @Test("a changed field shows its description by default, and its old and new values with -v")
   func notes() {
     let change = Change(
       address: ResourceAddress(host: "a", kind: "k"), action: .update,
@@ -232,7 +232,7 @@ struct RenderingTests {
       ])
   }
 
-  @Test("the plan refers to an error printed above or below it instead of repeating it")
+  @Test("the plan prints 'see the error above' or 'below' instead of repeating an error")
   func printedErrors() {
     let why = Diagnostic("cannot connect", remedy: "check the cable")
     var change = Change(address: ResourceAddress(host: "a", kind: "k"), action: .none, reason: "")

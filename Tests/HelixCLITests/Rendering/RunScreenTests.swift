@@ -90,7 +90,7 @@ struct RunScreenTests {
       ])
   }
 
-  @Test("excludes overlapping and idle time from a node's duration")
+  @Test("a node's duration counts parallel steps once and excludes idle time")
   func wallTime() throws {
     let ids = ["a", "b", "c"].map { StepID(ResourceAddress(.cluster, kind: "k"), $0) }
     let steps = ids.map { Step($0, title: "", host: "a", instructions: [.run(script: ":")]) }

@@ -31,7 +31,7 @@ struct RunTextTests {
       events.flatMap { text.lines($0) } == ["cluster: apply Pod a  failed after 3 s: no room"])
   }
 
-  @Test("by default, prints one line per resource for all its hosts, and one per restart")
+  @Test("the default output has one line per resource, not per host, plus one line per restart")
   func resources() throws {
     let rollout = try ExampleRollout(nodes: 5)
     var (short, verbose) = (RunText(style: .plain), RunText(style: .plain))

@@ -89,7 +89,7 @@ struct ReportTests {
   }
 
   @Test(
-    "finds and expands one of 200 hosts using only the keyboard",
+    "a user can find and expand one of 200 hosts with only the keyboard",
     arguments: ["next.plan", "run.jsonl"])
   func keyboard(source: String) throws {
     let rollout = try ExampleRollout(nodes: 200)
@@ -193,7 +193,7 @@ struct ReportTests {
         "restarts k3s on master-"))
   }
 
-  @Test("a report contains no secrets or extra variables, and never overwrites its source")
+  @Test("a report omits secrets and extra variables, and never overwrites its input file")
   func secrets() throws {
     let fixture = try SecretsFixture()
     try fixture.write("creation_rules: [{ age: \(try fixture.prepare()) }]\n", to: ".sops.yaml")

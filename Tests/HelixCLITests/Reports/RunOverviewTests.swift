@@ -100,7 +100,7 @@ struct RunOverviewTests {
       ])
   }
 
-  @Test("escapes text and tolerates extreme numbers in a summary from a server")
+  @Test("history safely prints a run summary with control characters and extreme numbers")
   func untrustedSummary() {
     let text = "\u{1B}[31m\r\n\u{202E}"
     var overview = RunOverview(

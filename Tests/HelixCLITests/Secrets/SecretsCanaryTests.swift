@@ -29,7 +29,7 @@ struct SecretsCanaryTests {
   }
 
   @Test(
-    "plan redacts a secret being removed from a previously unmanaged file",
+    "plan redacts a secret in the old content of a file that helix-infra did not write",
     arguments: [
       ("id=canary-value", "plain", "sha256: ‹redacted›"), ("id=other", "plain", "-id=other"),
       ("id=canary-value", "id=canary-value", "No changes"),

@@ -54,7 +54,7 @@ extension SecretsCommandTests {
     #expect(left.output.hasSuffix("1 problem found.\n"), "\(left.all)")
   }
 
-  @Test("with the creation rule from Flux's guide, check reports Secrets but not ConfigMaps")
+  @Test("check reports Secrets but not ConfigMaps under the SOPS rule from Flux's guide")
   func checkWithEncryptedRegex() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()

@@ -110,7 +110,7 @@ struct SecretsCommandTests {
     #expect(noted.output == "note: \"NEW\" # why\npw: x\n", "\(noted.all)")
   }
 
-  @Test("set creates a missing file once the suggested creation rule is added")
+  @Test("set creates a missing file after the user adds the suggested SOPS rule")
   func setInNewFile() throws {
     let fixture = try SecretsFixture()
     try #require(try fixture.secrets("keygen", "-o", "age.key").status == 0)
@@ -126,7 +126,7 @@ struct SecretsCommandTests {
     #expect(try fixture.secrets("set", "secrets/list.yaml", #"["a"][0]"#, input: "x").status == 64)
   }
 
-  @Test("connects to an encrypted host address, and redacts it in messages")
+  @Test("a SOPS-encrypted host address is used to connect but is redacted in messages")
   func secretAddress() throws {
     let fixture = try SecretsFixture()
     let recipient = try fixture.prepare()
@@ -212,7 +212,7 @@ struct SecretsCommandTests {
       "\(lastRecipient.all)")
   }
 
-  @Test("updatekeys changes only the recipients to match the creation rule")
+  @Test("updatekeys sets a file's recipients from .sops.yaml and changes nothing else")
   func updateKeys() throws {
     let fixture = try SecretsFixture()
     let first = try fixture.prepare()

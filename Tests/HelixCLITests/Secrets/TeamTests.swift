@@ -110,7 +110,7 @@ struct TeamTests {
       "sed -i s/ConfigMap/Secret/ manifests/a.yaml; helix-infra secrets check", succeeds: false)
   }
 
-  @Test("check accepts a Secret template in a manifest without a creation rule")
+  @Test("check accepts a ClusterPolicy that generates an empty Secret when no SOPS rule applies")
   func secretTemplate() throws {
     try addApplication()
     try scratch.write(
@@ -135,14 +135,14 @@ struct TeamTests {
     try shell("helix-infra secrets check", succeeds: isAccepted)
   }
 
-  @Test("keygen does not suggest the project's key file for a personal key")
+  @Test("keygen suggests keys.txt, not the project's key file, as the place for a personal key")
   func keyAtProjectPath() throws {
     try shell("echo '  identity: .age.key' >>inventory/cluster.yaml")
     let output = try shell("helix-infra secrets keygen -o ./.age.key")
     #expect(!output.contains("--add-age") && output.contains("keys.txt"), "\(output)")
   }
 
-  @Test("doctor fails if the project's age key is missing and no SOPS rule lists the user's key")
+  @Test("doctor fails if the user has neither the project's age key nor a key listed in .sops.yaml")
   func unrelatedKey() throws {
     try shell("echo '  identity: .age.key' >>inventory/cluster.yaml")
     try shell(

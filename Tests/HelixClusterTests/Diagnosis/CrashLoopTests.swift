@@ -97,7 +97,7 @@ struct CrashLoopTests {
     #expect(try fatalLine == (isLoop ? Self.admissionError : nil))
   }
 
-  @Test("does not query the journal if k3s has not exited")
+  @Test("skips the journal query if k3s has never exited")
   func skipsJournalWhenHealthy() throws {
     try setUp("0 start, 5 ready", state: "running", now: 9, restarts: 0)
     #expect(try fatalLine == nil)
@@ -138,7 +138,7 @@ struct CrashLoopTests {
   // MARK: - Apply
 
   @Test(
-    "reports a crash loop immediately and stops waiting only if the cause is permanent",
+    "a waiting step reports a crash loop immediately, but fails early only for a permanent cause",
     arguments: [
       (admissionError, "kube-apiserver-arg", true),
       ("level=fatal cloud-controller-manager exited: x", "kube-cloud-controller-manager-arg", true),
@@ -163,7 +163,7 @@ struct CrashLoopTests {
   }
 
   @Test(
-    "reports a crash loop once during a restart and tolerates transient exits",
+    "a restart reports a crash loop only once and keeps waiting if the cause is transient",
     arguments: [
       (admissionError, 2, 12), (admissionError, 3, 0),
       ("level=fatal something new", 3, 12), ("level=fatal something new", 4, 0),

@@ -57,7 +57,7 @@ struct EffectiveSettingsTests {
       ])
   }
 
-  @Test("environment variables apply only to keys that are otherwise unset")
+  @Test("an environment variable applies only if no flag or config file sets the same key")
   func environment() throws {
     let host = K3sInstallation(
       service: "k3s-agent", command: "agent --node-name flag $MORE --log ${DIRECTORY}/k3s$$.log",
@@ -99,7 +99,7 @@ struct EffectiveSettingsTests {
   }
 
   /// Based on `Test_UnitParser_Parse`, "read config file", which has arguments before the subcommand.
-  @Test("honors --debug but ignores --data-dir before the subcommand")
+  @Test("before the k3s subcommand, --debug takes effect but --data-dir is ignored")
   func globalFlags() throws {
     let host = K3sInstallation(
       command: "--debug=true --data-dir /srv/k3s server --disable b",

@@ -208,7 +208,7 @@ struct EtcdAPITests {
     #expect((result.status == 0) == shrinks, "\(result.all)")
   }
 
-  @Test("another member's NOSPACE alarm fails only the last defragmentation step")
+  @Test("only the last defragmentation step fails if another member has a NOSPACE alarm")
   func alarmOfAnotherMember() throws {
     let server = try Server()
     try server.host.write(

@@ -137,7 +137,7 @@ struct K3sShellTests {
   }
 
   @Test(
-    "parses the etcd member list and ignores a fallback list of only the local server",
+    "parses the etcd member list, but ignores k3s's fallback response with only the local server",
     arguments: ["sh", "bash", "busybox sh"])
   func members(shell: String) throws {
     try host.root.folder("var/lib/rancher/k3s/server/db/etcd/member")

@@ -158,7 +158,7 @@ struct RealEtcdTests {
   }
 
   /// Recovery with `--lost` relies on restoring the surviving server from its own database file.
-  @Test("etcd restores a stopped member's database file with a checksum appended")
+  @Test("a stopped member's database file can be restored as an etcd snapshot")
   func restoresDatabaseFile() throws {
     let host = try ShellHost()
     let saved = try host.run(.run(script: try snapshotScript("v1.29.1+k3s2")))

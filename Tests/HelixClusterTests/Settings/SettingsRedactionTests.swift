@@ -24,7 +24,7 @@ struct SettingsRedactionTests {
   }
 
   @Test(
-    "redacts a secret written by an earlier release, even if it is no longer declared",
+    "redacts a secret that an older helix-infra wrote and the inventory no longer declares",
     arguments: [
       "client-id=canary", "client-id=canary's, canary", "client-id=a,b $canary", "v=7341",
       "--client-id=canary", "client-id=canary,b", "canary", "--audit-log-path=/canary",
@@ -43,7 +43,7 @@ struct SettingsRedactionTests {
   }
 
   @Test(
-    "does not redact non-secret quoted arguments written by an earlier helix-infra version",
+    "ordinary quoted arguments stay visible in a config file from an older helix-infra",
     arguments: [false, true])
   func showsLegacyPlainArguments(isFirstServer: Bool) throws {
     let arguments = "kubelet-arg:\n  - 'eviction-hard=a<5%'\n  - '--id=a,b'\n"
@@ -67,7 +67,7 @@ struct SettingsRedactionTests {
       command: "server", files: [Self.config: config, "var/lib/helix-infra/applied": record])
   }
 
-  @Test("redacts the arguments of an adopted node, except for quantities and tuning options")
+  @Test("redacts an adopted node's component arguments, except harmless ones such as max-pods")
   func redactsAdoptedNodeArguments() throws {
     let host = K3sInstallation(
       command:
@@ -80,7 +80,7 @@ struct SettingsRedactionTests {
         && report.contains("max-pods=110"), "\(report)")
   }
 
-  @Test("redacts a value without a `# secret` comment if the inventory declares its key secret")
+  @Test("redacts a setting declared as secret even if the host's file lacks the `# secret` comment")
   func declaredSecret() throws {
     let host = K3sInstallation(
       command: "server", files: [Self.config: "kubelet-arg: id=canary\n\(Self.tokenFileLine)"])
@@ -90,7 +90,7 @@ struct SettingsRedactionTests {
   }
 
   @Test(
-    "redacts a secret without a `# secret` comment even if the argument also has a plain value")
+    "redacts the secret value of an argument that is declared with both a secret and a plain value")
   func repeatedArgument() throws {
     let host = K3sInstallation(
       command: "server",
@@ -119,7 +119,7 @@ struct SettingsRedactionTests {
         == (isSame ? [] : ["kubelet-arg"]), "\(raw)")
   }
 
-  @Test("adds the `# secret` comment without a restart when a value becomes a secret")
+  @Test("declaring an existing value as a secret updates config.yaml without restarting k3s")
   func addsSecretMarker() throws {
     var scenario = try K3sScenario("server master-1 server", "config kubelet-arg {argument}")
     scenario.secrets["argument"] = "id=it's"

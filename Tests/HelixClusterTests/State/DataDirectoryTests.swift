@@ -99,7 +99,7 @@ struct DataDirectoryTests {
     #expect(!plan.graph.steps.contains { ["restart", "uninstall"].contains($0.id.name) })
   }
 
-  @Test("refuses to create a cluster if a server has unused k3s data in the declared directory")
+  @Test("refuses to create a cluster if a server has leftover k3s data in the declared data-dir")
   func refusesUnusedData() throws {
     var scenario = try scenario("fresh", "server master-2 fresh\nlimit master-1")
     scenario.answers["master-2/k3s-data-dir"] = "has-data\nend\n"

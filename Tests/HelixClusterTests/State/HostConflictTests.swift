@@ -49,7 +49,7 @@ struct HostConflictTests {
   }
 
   @Test(
-    "status reports a server's changed address instead of the errors that it causes",
+    "status reports a server's changed address as the cause and omits the resulting errors",
     arguments: ["node-ip: 192.0.2.77\n", ""])
   func changedAddress(config: String) throws {
     var scenario = try K3sScenario(

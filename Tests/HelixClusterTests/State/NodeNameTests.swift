@@ -82,7 +82,7 @@ struct NodeNameTests {
   }
 
   @Test(
-    "refuses to remove a node whose name differs from its inventory name until node-name is set",
+    "removing a node requires node-name if the Node and its inventory host have different names",
     arguments: ["remove c", "remove 192.0.2.13", "lost c", "lost 192.0.2.13"])
   func removalWithoutName(_ command: String) throws {
     let plan = try scenario(command).plan()

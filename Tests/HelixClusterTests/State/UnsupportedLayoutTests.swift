@@ -96,7 +96,7 @@ struct UnsupportedLayoutTests {
     }
   }
 
-  @Test("does not create a cluster if a stopped server uses another data-dir, even with --limit")
+  @Test("refuses to create a cluster if a server excluded by --limit has a different data-dir")
   func noSecondCluster() throws {
     var scenario = try K3sScenario(
       "server master-1 fresh", "server master-2 fresh", "limit master-1")

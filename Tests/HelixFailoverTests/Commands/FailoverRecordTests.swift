@@ -41,7 +41,7 @@ struct FailoverRecordTests {
     #expect(planned.output.contains("where no host is reachable"), "\(planned.all)")
   }
 
-  @Test("failover status shows the snapshot that a failover restores after a token change", .long)
+  @Test("failover status shows the newest snapshot that the current token can decrypt", .long)
   func changedToken() throws {
     let usable = try project.uploadSnapshot("home", hoursAgo: 5)
     // An old snapshot that is uploaded later is not the newest.
@@ -68,7 +68,7 @@ struct FailoverRecordTests {
     #expect(try project.helix(back + ["--backup", "old"]).status == 64)
   }
 
-  @Test("refuses drills and primary-site plans while a target is active")
+  @Test("plan and failover drill are refused while the cluster runs at a failover target")
   func inactivePrimarySite() throws {
     _ = try project.uploadSnapshot("home", hoursAgo: 1)
     try project.write { $0.place = "frankfurt" }
@@ -114,7 +114,7 @@ struct FailoverRecordTests {
     }
   }
 
-  @Test("an unreachable bucket is a warning for a plan, and an error for a failover")
+  @Test("an unreachable S3 bucket makes plan warn and makes a failover fail")
   func unreachableBucket() throws {
     _ = try project.aws("s3", "rb", "s3://backups")
     let planned = try project.helix("plan")

@@ -33,7 +33,7 @@ struct FailoverSafetyTests {
     try project.helix("failover", "back", "dublin", "--place", "home", "--auto-approve")
   }
 
-  @Test("requires a repair for a faulty cluster record, and rejects one in a newer format")
+  @Test("a corrupt, outdated or missing cluster record needs a repair; a newer format is rejected")
   func faultyRecords() throws {
     try upload(record: #"{"cluster": "ho"#)
     expect(try project.helix("plan"), 4, "cannot be decoded", "--place home", "--place dublin")
@@ -92,7 +92,7 @@ struct FailoverSafetyTests {
   }
 
   @Test(
-    "requires interactive approval if the store ignores write conditions"
+    "requires interactive approval if the S3 store does not enforce conditional writes"
   )
   func ignoredConditions() throws {
     try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
