@@ -57,7 +57,7 @@ struct ConnectionGuardTests {
     #expect(try host.apply("cat \(path)").output == "good\n")
   }
 
-  @Test("cancelling one file's rollback timer keeps the timer of a concurrently written file")
+  @Test("cancelling one file's rollback timer leaves another file's timer running")
   func concurrentWrites() throws {
     try host.root.write("old\n", to: "etc/hosts.deny")
     for script in try instructions(writing: "bad", to: "/etc/hosts.deny").prefix(3).map(\.script) {

@@ -90,7 +90,7 @@ struct EarlierTaskTests {
     }
   }
 
-  @Test("applies a symbolic mode relative to the mode of a file installed by an earlier package")
+  @Test("a symbolic mode builds on the mode of a file that an earlier apt task installs")
   func symbolicMode() throws {
     let file: (String, [String: Value]) = (
       "copy", ["dest": .text("/etc/x"), "content": .text("1"), "mode": .text("g+r")]
@@ -134,7 +134,7 @@ struct EarlierTaskTests {
     #expect(alone.deferredScopes.map(\.reason) == ["unit rpcbind.service does not exist on node-1"])
   }
 
-  @Test("plans the removal of files and packages that an earlier package may install")
+  @Test("plans to remove a missing file or package if an earlier apt task may install it")
   func removal() throws {
     let file: (String, [String: Value]) = (
       "file", ["path": .text("/etc/chrony/x"), "state": .text("absent")]
@@ -169,7 +169,7 @@ struct EarlierTaskTests {
   }
 
   @Test(
-    "restarts a service only if a file changes or was modified after the service started")
+    "restarts a service only if its files are about to change or have changed since it started")
   func restart() throws {
     let file: (String, [String: Value]) = (
       "copy", ["dest": .text("/etc/ssh/x.conf"), "content": .text("")]
@@ -212,7 +212,7 @@ struct EarlierTaskTests {
   }
 
   @Test(
-    "merges tasks for the same service, but keeps a file's copy and owner tasks separate")
+    "merges two service tasks for one service, but not a copy task and a file task for one file")
   func mergedTasks() throws {
     let plan = try plan(
       [
@@ -229,7 +229,7 @@ struct EarlierTaskTests {
   }
 
   @Test(
-    "sets recursive permissions after earlier copy tasks, and detects conflicting apt tasks"
+    "a recursive file task runs after earlier copies; contradictory apt tasks are a conflict"
   )
   func recursionOrderAndConflicts() throws {
     let folder: [String: Value] = ["path": .text("/srv/a"), "state": .text("directory")]

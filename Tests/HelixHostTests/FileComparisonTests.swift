@@ -60,7 +60,7 @@ struct FileComparisonTests {
   }
 
   @Test(
-    "file tasks give the same result as Ansible if arguments need conversion or path resolution",
+    "file tasks convert arguments and resolve paths as Ansible does",
     .long,
     .enabled(
       if: ansiblePlaybook != nil && geteuid() == 0, "needs root, and Ansible in $HELIX_ORACLES"))
@@ -159,7 +159,7 @@ struct FileComparisonTests {
     #expect(folder.files(below: "host").count == 1)
   }
 
-  @Test("accepts a directory as the copy destination for a unit file, but not for sshd_config")
+  @Test("a copy with a directory as dest works for a unit file, but is deferred for sshd_config")
   func copyIntoDirectory() throws {
     try folder.write("", to: "files/app.service")
     try folder.write("", to: "files/sshd_config")
@@ -188,7 +188,7 @@ struct FileComparisonTests {
   /// Ansible does not delete the file either.
   ///
   /// ansible-core 2.19 reports no change, and 2.22 fails (`get_state` in modules/file.py).
-  @Test("state: absent with a trailing slash keeps a regular file")
+  @Test("state: absent does not delete a regular file if the path ends with a slash")
   func trailingSlash() async throws {
     let file = try folder.write("", to: "host/f")
     let native = try compile(Self.playbook(["file: { path: \(file)/, state: absent }"]))
@@ -205,7 +205,7 @@ struct FileComparisonTests {
     #expect(error.all.map(\.summary) == ["\"src\" must not be empty"])
   }
 
-  @Test("converts a number in a list to a string, and 60.0 to an integer")
+  @Test("converts a numeric package name to a string, and cache_valid_time: 60.0 to an integer")
   func numbers() throws {
     let result = try compile(Self.playbook(["apt: { name: [jq, 2048], cache_valid_time: 60.0 }"]))
     let resources = result.desired.stages.flatMap(\.items).flatMap(\.resources)

@@ -66,7 +66,7 @@ struct HostScriptTests {
   }
 
   @Test(
-    "warns if a task specifies one swap area but the host has several",
+    "warns if a task that names one swap area also disables others",
     arguments: [["path": "none", "src": "/swapfile"], ["path": "/swapfile"]])
   func namedSwap(selection: [String: String]) throws {
     let arguments = selection.merging(["fstype": "swap", "state": "absent"]) { $1 }

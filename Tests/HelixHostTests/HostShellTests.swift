@@ -95,7 +95,8 @@ struct HostShellTests {
   }
 
   @Test(
-    "replaces a symlink at the destination, and keeps its target", .needsRootOrUserNamespace)
+    "a copy onto a symlink replaces the link and leaves the link's target unchanged",
+    .needsRootOrUserNamespace)
   func symlinkAtDestination() async throws {
     try folder.write("dear\n", to: "target")
     try FileManager.default.createSymbolicLink(
@@ -199,7 +200,7 @@ struct HostShellTests {
     #expect(try [folder.mode(of: "d"), folder.mode(of: "d/file")] == [0o700, 0o600])
   }
 
-  @Test("preserves a sysctl file that is a symlink")
+  @Test("a sysctl task writes through a symlinked file without replacing the link")
   func sysctlLink() async throws {
     try folder.write("", to: "sysctl.conf")
     try FileManager.default.createSymbolicLink(

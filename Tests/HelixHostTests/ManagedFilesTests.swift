@@ -51,7 +51,7 @@ struct ManagedFilesTests {
   }
 
   @Test(
-    "warns about a file whose task was removed, until the next apply",
+    "plans warn about the file of a removed task until the next apply",
     arguments: ["site.yaml", "app.yaml"],
     ["/etc/app/conf", "/etc/app"])
   func warnsAboutRemovedTask(appliedBy playbook: String, dest: String) throws {
@@ -62,7 +62,7 @@ struct ManagedFilesTests {
     #expect(try warnings("", after: recordsAfterApplying("", to: records)).isEmpty)
   }
 
-  @Test("postpones the warning about a removed copy task during a partial run or another playbook")
+  @Test("partial runs and other playbooks neither show nor clear the warning about a removed task")
   func otherRuns() throws {
     var requests = Array(repeating: Self.siteRequest, count: 5) + [Self.request("other.yaml")]
     requests[0].tags = ["motd"]
@@ -91,7 +91,7 @@ struct ManagedFilesTests {
     #expect(try warnings(task, after: recordsAfterApplying(Self.copyTask)).isEmpty)
   }
 
-  @Test("does not warn about a removed copy task that was deferred or run by an older helix-infra")
+  @Test("does not warn about a removed copy task if its file was never recorded as managed")
   func neverRecorded() throws {
     let deferred = try recordsAfterApplying(
       Self.copyTask, status: .deferred(Diagnostic("deferred")))

@@ -26,7 +26,7 @@ struct SecretFilesTests {
   }
 
   @Test(
-    "hides a file's diff if the last applied hash matches neither its current nor desired content",
+    "hides a file's old content if the recorded hash suggests that the file contains a secret",
     arguments: ["/etc/app/conf", "/etc/app"],
     [("id=‹secret id›", false), ("id=old", true), ("id=new", true)])
   func hidesFileWithMismatchedHash(dest: String, last: (content: String, isShown: Bool)) {

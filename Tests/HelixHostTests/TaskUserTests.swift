@@ -226,7 +226,7 @@ struct RootOnlyTasksTests {
     return tasks.warnings(observation).map(\.summary)
   }
 
-  @Test("warns once about a missing become, unless the login user is root")
+  @Test("warns once if tasks lack become: true and the login user is not root")
   func missingBecome() {
     #expect(warnings(invoker: "ops") == ["become: true is missing; the task runs as root anyway"])
     #expect(warnings(invoker: "") == [])

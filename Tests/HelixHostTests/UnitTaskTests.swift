@@ -92,7 +92,7 @@ struct UnitTaskTests {
   }
 
   @Test(
-    "persists a runtime mask for masked: true, and leaves it unchanged for masked: false",
+    "masked: true makes a runtime mask permanent, and masked: false leaves the mask in place",
     arguments: [true, false])
   func runtimeMask(isMasked: Bool) throws {
     try stubUnit("LoadState=masked UnitFileState=masked-runtime")
@@ -140,7 +140,7 @@ struct UnitTaskTests {
   }
 
   @Test(
-    "compares the unit's start time with a file's modification time without date(1)",
+    "detects whether a file changed after its unit started, even if the date command fails",
     arguments: [("09:33:30", 1), ("09:33:31", 0), ("10:00:00", 0)])
   func startTime(time: String, restarts: Int) throws {
     let plan = try planRestart(startedAt: "Sat 2026-12-26 \(time) UTC")

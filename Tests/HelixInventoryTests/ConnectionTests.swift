@@ -79,7 +79,7 @@ struct ConnectionTests {
   }
 
   @Test(
-    "keeps UserKnownHostsFile=/dev/null if it restricts trust to the global known_hosts file",
+    "keeps UserKnownHostsFile=/dev/null if host keys are checked against the global known_hosts",
     arguments: ["StrictHostKeyChecking=yes", "GlobalKnownHostsFile=known"])
   func onlyGlobalKnownHosts(option: String) throws {
     let (connection, _) = try connection(

@@ -41,7 +41,7 @@ struct EncryptedVariablesTests {
     }
   }
 
-  @Test("turns encrypted values into secrets named by key path and keeps plaintext values")
+  @Test("an encrypted value becomes a secret named after its key path; other values stay plaintext")
   func names() throws {
     let inventory = try read([
       "group_vars/all.sops.yaml": Self.encryptedFile(
@@ -110,7 +110,7 @@ struct EncryptedVariablesTests {
   }
 
   @Test(
-    "reads encrypted files in a group's directory, and rejects a group with both .sops.yml and .sops.yaml"
+    "a group can have a directory of encrypted files, but not both a .sops.yml and a .sops.yaml"
   )
   func folders() throws {
     let inventory = try read([
@@ -163,7 +163,7 @@ struct EncryptedVariablesTests {
   }
 
   @Test(
-    "allows a connection variable to be encrypted only if it is a password, an address or a user")
+    "passwords, addresses and users are the only connection variables that can be encrypted")
   func connections() throws {
     let inventory = try read([
       "group_vars/all.sops.yaml": Self.encryptedFile(

@@ -114,7 +114,7 @@ struct HostConfigTests {
   }
 
   @Test(
-    "accepts a host name that is not a valid node name if node-name is set",
+    "a host name need not be a valid node name if node-name is set",
     arguments: ["192.0.2.11", "2001:db8::11", "Pi_1"])
   func nodeName(_ host: String) throws {
     let inventory = try read("k3s_config: { node-name: Master-1 }", hosts: "\"\(host)\": {}")
@@ -153,7 +153,7 @@ struct HostConfigTests {
   }
 
   @Test(
-    "does not warn about another k3s installer's variable that is empty, has a generic name or matches cluster.yaml",
+    "does not warn about harmless variables of other k3s installers, such as empty ones",
     arguments: [
       "extra_agent_args: ''", "k3s_release_version: false", "k3s_agent: {}", "token: abc",
       "k3s_version: v1.31.12+k3s1",

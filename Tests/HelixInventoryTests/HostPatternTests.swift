@@ -56,7 +56,7 @@ struct HostPatternTests {
     #expect(try selectedHostNames(pattern) == hosts)
   }
 
-  @Test("parses a trailing digit range as a subscript, not a character class")
+  @Test("parses the [1-2] in master-[1-2] as an index range, not as a character class")
   func rangeAfterName() {
     let error = #expect(throws: Diagnostic.self) { try selectedHostNames("master-[1-2]") }
     #expect(error?.summary == "unknown host or group \"master-\"")

@@ -56,7 +56,8 @@ struct InventorySelectionTests {
     #expect(select(reader, path: "other").source == "other")
   }
 
-  @Test("uses inventory/ if it contains cluster.yaml, and warns if Ansible selects other hosts")
+  @Test(
+    "prefers inventory/ to the inventory in ansible.cfg, with a warning, if cluster.yaml is there")
   func managedCluster() throws {
     var reader = ConfiguredReader(files: Self.environments)
     reader.files["inventory/cluster.yaml"] = Self.cluster
@@ -169,7 +170,7 @@ struct InventorySelectionTests {
     #expect(select(reader).warnings.map(\.summary) == ["sites/edge/hosts is ignored"])
   }
 
-  @Test("an invalid connection setting of a cluster node is always an error")
+  @Test("a cluster node with an invalid connection setting makes the whole inventory invalid")
   func invalidNode() throws {
     var reader = ConfiguredReader(files: [
       "inventory/hosts.ini": "win-1 ansible_connection=winrm\n[server]\nnode-1\n",

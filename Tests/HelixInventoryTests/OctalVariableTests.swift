@@ -48,7 +48,7 @@ struct OctalVariableTests {
   }
 
   @Test(
-    "a template keeps a variable's octal notation, unless the value is below 8 or used in arithmetic",
+    "a template renders an octal variable as 0640, but uses decimal for arithmetic and values below 8",
     arguments: [
       ("m-{{ mode }}", "m-0640"), ("{{ mode + 1 }}", "417"), ("{{ mode * 2 }}", "832"),
       ("z-{{ zone }}", "z-1"),

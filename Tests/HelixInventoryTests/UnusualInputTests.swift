@@ -22,7 +22,7 @@ struct UnusualInputTests {
     ])
   }
 
-  @Test("keeps 22:30 as a string and warns about manifest values that Kubernetes would alter")
+  @Test("warns about manifest values that kubectl or the API server would alter or reject")
   func manifest() throws {
     let inventory = try read(
       manifest: #"""
@@ -42,7 +42,7 @@ struct UnusualInputTests {
       ])
   }
 
-  @Test("decodes !!binary values and keeps the key 'on' as a string in an encrypted Secret")
+  @Test("in an encrypted Secret, !!binary values are decoded and the key 'on' stays a string")
   func secret() {
     let text = """
       apiVersion: v1

@@ -54,7 +54,8 @@ struct VaultedValuesTests {
     url: "https://{{ user }}"
     """
 
-  @Test("reads an encrypted file's variables as secrets with Ansible's precedence and formatting")
+  @Test(
+    "variables in a vault file become secrets with the same values and precedence as in Ansible")
   func wholeFile() throws {
     let inventory = try read([
       "group_vars/all/vault.yml": Self.vaultFile, "group_vars/web.yml": "user: web",

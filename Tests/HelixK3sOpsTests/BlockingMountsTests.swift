@@ -8,7 +8,7 @@ import Testing
 @Suite("mounts that block an uninstall", .needsRootOrUserNamespace)
 struct BlockingMountsTests {
   @Test(
-    "the plan refuses exactly the mounts that make the uninstall fail",
+    "the plan and the uninstall script agree on which mounts block an uninstall",
     arguments: [
       ("/var/lib/rancher/k3s/storage/my share", true), ("/etc/rancher/k3s/certs", true),
       ("/var/lib/kubelet/other", true), ("/var/lib/kubelet/pods/a/volumes/b", false),

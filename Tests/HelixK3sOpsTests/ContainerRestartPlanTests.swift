@@ -95,7 +95,7 @@ struct ContainerRestartPlanTests {
     #expect(creation.follows.contains(restart.id))
   }
 
-  @Test("agents check for a datastore restore even if the SQLite server's upgrade fails")
+  @Test("agents check whether their containers need a restart even after a failed SQLite upgrade")
   func rollback() throws {
     let fixture = try K3sCase(
       folder: fixtureDirectory(of: "HelixK3sTests").appending(path: "k3s/sqlite-upgrade"))

@@ -64,7 +64,7 @@ struct RejoinTests {
         "new=https://192.0.2.11:6443"))
   }
 
-  @Test("a rejoin stops a running server only if etcd can replace its member, and stages no files")
+  @Test("a running server rejoins through an etcd membership change, not a rolling restart")
   func runningServer() throws {
     let plan = try cluster(third: "server", "rejoin master-3", "turns before: true").plan()
     #expect(try plan.requireStep(Self.discardStep).quorumCost == .membership)
@@ -74,7 +74,7 @@ struct RejoinTests {
   }
 
   @Test(
-    "a rejoining server keeps its k3s version unless the other servers run a newer one",
+    "a rejoin upgrades the server only if the other servers run a newer k3s version",
     arguments: [true, false],
     ["ssh", "controller"])
   func version(areOthersNewer: Bool, strategy: String) throws {
@@ -115,7 +115,7 @@ struct RejoinTests {
   }
 
   @Test(
-    "refuses to rejoin the only server or one of two voting members",
+    "refuses a rejoin if the cluster has only one server or only two voting members",
     arguments: [("", "the only server"), ("server master-2 server", "one of two voting members")])
   func tooFewServers(other: String, reason: String) throws {
     let scenario = try K3sScenario("server master-1 server", other, "rejoin master-1")

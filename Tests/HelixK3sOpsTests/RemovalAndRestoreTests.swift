@@ -54,7 +54,7 @@ struct RemovalAndRestoreTests {
   }
 
   @Test(
-    "a restore disables k3s on a peer server only if it has no join address",
+    "a restore disables the k3s service only on peer servers that have no join address",
     arguments: [("server: https://192.0.2.12:6443\n", false), ("cluster-init: true\n", true)])
   func disablesServerWithoutJoinAddress(config: String, isDisabled: Bool) throws {
     try host.write(config, to: "etc/rancher/k3s/config.yaml")
@@ -85,7 +85,7 @@ struct RemovalAndRestoreTests {
   }
 
   @Test(
-    "a server reports which snapshot it is restoring during the etcd reset, but not after the reset fails"
+    "a server reports a restore in progress during the etcd reset, but not after a failed reset"
   )
   func runningReset() throws {
     let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)
@@ -113,7 +113,7 @@ struct RemovalAndRestoreTests {
   }
 
   @Test(
-    "an agent restarts after a restore, unless it belonged to another cluster",
+    "a restore restarts the cluster's own agents and stops agents that joined another cluster",
     arguments: [true, false])
   func agentRejoins(isSameCluster: Bool) throws {
     let agent = "var/lib/rancher/k3s/agent"

@@ -81,7 +81,7 @@ struct RemovalVolumeTests {
   }
 
   @Test(
-    "reports volumes that cannot be listed as unknown, and continues",
+    "a removal continues if volumes cannot be listed, and reports them as unknown",
     arguments: ["remove worker-1", "reset backups"])
   func unknownVolumes(operation: String) throws {
     #expect(
@@ -102,7 +102,7 @@ struct RemovalVolumeTests {
     #expect(!plan.graph.steps.contains { $0.id.address.host == "worker-1" })
   }
 
-  @Test("removing one of two servers skips the uninstall if a blocking mount is in use by k3s")
+  @Test("with two servers, a mounted database directory makes node remove skip the uninstall")
   func mountOfOneOfTwoServers() throws {
     let cluster = try K3sCaseCluster(
       "server master-1 server\nserver master-2 server\nremove master-2")

@@ -29,7 +29,7 @@ struct RestorePlanTests {
   // MARK: - Snapshots in S3
 
   @Test(
-    "refuses to restore a snapshot that is on no server if k3s is running but cannot list the S3 bucket",
+    "refuses a restore from S3 if a running server cannot list the bucket",
     arguments: [keys, ""])
   func unlistedBucket(keys: String) throws {
     let plan = try K3sScenario(servers("server"), Self.s3, keys, "restore a-1").plan()
@@ -38,7 +38,7 @@ struct RestorePlanTests {
   }
 
   @Test(
-    "when etcd has lost quorum, downloads the snapshot without listing the bucket, which requires S3 keys",
+    "without etcd quorum, a restore needs S3 keys to download the snapshot directly",
     arguments: [keys, ""])
   func withoutQuorum(keys: String) throws {
     var scenario = try K3sScenario(servers("stopped-server"), Self.s3, keys, "restore a-1")
@@ -160,7 +160,7 @@ struct RestorePlanTests {
   // MARK: - Hosts without k3s
 
   @Test(
-    "if no server has k3s, installs it on the first server, restores the snapshot and fetches the kubeconfig"
+    "a restore onto new hosts installs k3s on the first server and fetches the kubeconfig"
   )
   func bareHosts() throws {
     let scenario = try K3sScenario(
@@ -180,7 +180,7 @@ struct RestorePlanTests {
   }
 
   @Test(
-    "restoring a SQLite snapshot onto a new host writes the declared settings, without cluster-init or node-ip"
+    "a SQLite restore onto a new host writes config.yaml without cluster-init or node-ip"
   )
   func bareHostWithSQLite() throws {
     let scenario = try K3sScenario(
@@ -212,7 +212,7 @@ struct RestorePlanTests {
     #expect(plan.refusals.first?.summary.contains("already serves a cluster") == true)
   }
 
-  @Test("restores on another server if only the first server lacks k3s")
+  @Test("a restore uses the second server if the first server has no k3s installed")
   func bareFirstServer() throws {
     let plan = try K3sScenario(servers("fresh", "stopped-server"), Self.restoreFromFile).plan()
     #expect(plan.changedAddresses == ["cluster/restore"])
@@ -232,7 +232,7 @@ struct RestorePlanTests {
   }
 
   @Test(
-    "warns when restoring a local snapshot file if the server lacks a setting that the data depends on"
+    "a restore from a file warns if the server's settings differ from cluster.yaml"
   )
   func missingSettings() throws {
     var scenario = try K3sScenario(

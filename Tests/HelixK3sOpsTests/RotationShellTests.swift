@@ -96,7 +96,7 @@ struct RotationShellTests {
     #expect(try host.read("synced").contains("tls/client-ca.key"))
   }
 
-  @Test("the CA hash is the SHA-256 of a single-certificate file, and empty for other text")
+  @Test("the CA hash is the SHA-256 of a file with one certificate, and empty for a file with none")
   func singleCertificateHash() throws {
     #expect(try fileHash("server-ca.crt") == shell("sha256sum <server-ca.crt | cut -c1-64").output)
     #expect(

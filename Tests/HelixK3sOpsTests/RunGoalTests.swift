@@ -85,7 +85,7 @@ struct RunGoalTests {
         == "The CA rotation that an earlier run started is complete.")
   }
 
-  @Test("token rotate rejects an unchanged secret unless a rotation was recent or interrupted")
+  @Test("`token rotate` accepts an unchanged token only after a recent or interrupted rotation")
   func sameToken() throws {
     let same = try planFixture("nothing-to-do", adding: "rotate token")
     #expect(same.notes.goals.map(\.isFailure) == [true])

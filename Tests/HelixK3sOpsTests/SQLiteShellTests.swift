@@ -189,7 +189,9 @@ struct SQLiteShellTests {
     ])
   }
 
-  @Test("keeps a minor-version upgrade if only workloads fail, and prints manual rollback steps")
+  @Test(
+    "if pods fail after a minor upgrade, the script keeps the new version and prints rollback steps"
+  )
   func keepsMinorUpgrade() throws {
     try host.write("", to: "var/lib/helix-infra/k3s-components")
     try host.output(of: "touch -t 200101010000 /var/lib/helix-infra/k3s-components")
@@ -209,7 +211,7 @@ struct SQLiteShellTests {
     #expect(try host.rows == "old stop old" && host.isRunning)
   }
 
-  @Test("rolls back the binary of a patch upgrade if only workloads fail")
+  @Test("if pods fail after a patch upgrade, the script rolls back the binary and keeps the data")
   func rollsBackPatchUpgrade() throws {
     let result = try upgradeWithEviction(crossesMinor: false)
     #expect(result.status == 81, "\(result.all)")
@@ -316,7 +318,7 @@ struct SQLiteShellTests {
     #expect(try host.rows == "old stop old")
   }
 
-  @Test("if the backup fails, a restore keeps the current data and restarts k3s")
+  @Test("a restore that cannot back up the current data keeps that data and restarts k3s")
   func failedBackup() throws {
     try #require(try save().status == 0)
     try host.program("tar", #"[ "$1" != -chf ] && exec /bin/tar "$@""#)

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("pruning snapshots")
 struct SnapshotPruneTests {
-  @Test("prunes copies of another server's snapshots separately from the server's own")
+  @Test("prunes snapshots separately for each server that saved them, even if they are on one host")
   func copies() throws {
     var scenario = try K3sScenario("server master-1 server", "server master-2 server")
     scenario.cluster.operation = PruneSnapshots(name: "before", keep: 1)

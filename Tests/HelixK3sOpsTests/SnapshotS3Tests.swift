@@ -93,7 +93,7 @@ struct SnapshotS3Tests {
   }
 
   @Test(
-    "a safety snapshot fails if etcd cannot be saved, and is retried only if S3 is enabled",
+    "a failed safety snapshot is retried only if S3 is enabled",
     arguments: [(bucket, 2), ("etcd-s3: false\n", 1)])
   func otherFailure(config: String, count: Int) throws {
     let result = try save(SafetySnapshot(), config: config, files: ["broken"])
@@ -109,7 +109,7 @@ struct SnapshotS3Tests {
   }
 
   @Test(
-    "disables S3 retention only if k3s supports the flag and no S3 config Secret is set",
+    "`etcd save` sets --etcd-s3-retention=0, except with an old k3s or an S3 config Secret",
     arguments: [
       (bucket, "", [], true), ("", " --etcd-s3 --etcd-s3-retention=3", [], true),
       (bucket, "", ["old"], false), ("etcd-s3: true\netcd-s3-config-secret: s3\n", "", [], false),

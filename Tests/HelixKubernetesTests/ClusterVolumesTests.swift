@@ -12,7 +12,7 @@ struct ClusterVolumesTests {
     try ClusterVolumes(ListedVolume.answer(volumes))
   }
 
-  @Test("classifies the storage of a volume, and never assumes that it is external")
+  @Test("classifies a volume's storage as node-local, replicated, external or unknown")
   func storage() throws {
     let cases: [([PersistentVolume.Column: String], VolumeStorage)] = [
       ([.localPath: "/mnt/disk"], .nodeLocal(nil)),

@@ -28,7 +28,7 @@ struct PoolChecksTests {
     #expect(plan.graph.steps.isEmpty)
   }
 
-  @Test("only warns about a retired image if no machine has to be created")
+  @Test("a retired image is a warning, not an error, if the pool needs no new machines")
   func retiredImage() throws {
     let plan = try PoolPlanCase(machine, "pool-image not-found").makePlan()
     #expect(plan.refusals.isEmpty)

@@ -86,7 +86,8 @@ struct PoolFailoverTests {
     #expect(String(describing: plan.graph.steps).contains("burst-1.node-password.k3s"))
   }
 
-  @Test("confirms that stale Ready nodes are unreachable before replacing them")
+  @Test(
+    "confirms that a Ready node without a Linode instance is unreachable before replacing the node")
   func staleNodes() throws {
     let plan = try PoolPlanCase(readyNode).makePlan(uptime: 20)
     #expect(
@@ -95,7 +96,7 @@ struct PoolFailoverTests {
   }
 
   @Test(
-    "does not delete a Ready node that has no Linode instance, unless the servers have just started"
+    "keeps a Ready node that has no Linode instance if the servers have been running for an hour"
   )
   func runningNodes() throws {
     let plan = try PoolPlanCase(readyNode).makePlan(uptime: 3600)

@@ -34,7 +34,7 @@ struct PoolVolumeTests {
 
   private let deleted = "its data on burst-1 is deleted; newest backup 10 min ago"
 
-  @Test("an approved plan also replaces machines that store PVC data, and lists the PVCs")
+  @Test("an interactively approved plan replaces machines that store PVC data, and lists the PVCs")
   func approvedReplacement() throws {
     let plan = try plan(["old", "old"], "pool burst 1 5")
     #expect(
@@ -60,7 +60,7 @@ struct PoolVolumeTests {
     #expect(reason.reason == "claim shop/db (newest backup 10 min ago)")
   }
 
-  @Test("if the volumes cannot be listed, only an approved plan replaces machines")
+  @Test("--auto-approve replaces no machines if the volumes cannot be listed")
   func unknownVolumes() throws {
     #expect(
       machineSteps(try plan(["old"], "pool burst 1 1", isUnattended: true, volumes: "")).isEmpty)

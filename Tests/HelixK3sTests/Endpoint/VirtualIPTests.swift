@@ -114,7 +114,7 @@ struct VirtualIPTests {
   }
 
   @Test(
-    "the health check fails if k3s is down, or if only a peer's API is ready",
+    "a server fails the health check if k3s is down, or if a peer's API is ready and its own is not",
     arguments: [
       ("200", "500", "500", true), ("500", "500", "200", false), ("503", "200", "down", false),
       ("slow", "down", "200", false), ("down", "200", "200", false),

@@ -38,7 +38,7 @@ struct AdoptionPlanTests {
   }
 
   @Test(
-    "a setting skipped by init does not cause a restart",
+    "a setting that `helix-infra init` does not import causes no restart",
     arguments: [
       "with-node-id: true", "datastore-cafile: /a", "etcd-s3-retention: 3", "kine-tls: true",
     ])
@@ -78,7 +78,7 @@ struct AdoptionPlanTests {
     #expect(wrong.warnings.contains { $0.summary.hasPrefix("k3s on master-1 uses another value") })
   }
 
-  @Test("a changed setting migrates only the affected node, with rollback enabled for all files")
+  @Test("a config change migrates only the affected node to managed files, and can be rolled back")
   func migration() throws {
     let scenario = try scenario("agent-config debug true")
     let plan = try scenario.plan()
@@ -155,7 +155,7 @@ struct AdoptionPlanTests {
   }
 
   @Test(
-    "a unit rewritten by its installer causes a restart only if the running arguments differ")
+    "after an installer rewrites the unit, k3s restarts only if its arguments have changed")
   func rewrittenUnit() throws {
     for (running, restarted) in [("", [String]()), (#","--debug""#, ["worker-1"])] {
       var scenario = try scenario(
@@ -222,7 +222,7 @@ struct AdoptionPlanTests {
     #expect(try scenario.writtenContent(dropIn("k3s"), on: "master-1") == nil)
   }
 
-  @Test("a saved plan detects changed flags in a variable or a drop-in")
+  @Test("a saved plan becomes stale if k3s flags in the unit's environment change")
   func savedPlanDetectsFlags() throws {
     let fact = InstalledUnit.fact(.server)
     let summaries = try ["--debug", "--selinux"].map { flag in
@@ -233,7 +233,7 @@ struct AdoptionPlanTests {
     #expect(summaries[0] != summaries[1])
   }
 
-  @Test("an etcd restore uses the flags and node name of an unmigrated unit")
+  @Test("an etcd restore uses the flags and node name from the original installer's unit")
   func restore() throws {
     let host = try K3sInstallation(
       command: "--debug server --etcd-snapshot-schedule-cron 0 */6 * * * $FLAGS -t canary",
@@ -256,7 +256,7 @@ struct AdoptionPlanTests {
       result.output.hasPrefix("<attic><server>") && result.output.contains(flags), "\(result.all)")
   }
 
-  @Test("a snapshot uses the S3 settings of an unmigrated unit and keeps the keys out of argv")
+  @Test("a snapshot uses the S3 settings from the installer's unit and keeps the keys out of argv")
   func snapshot() throws {
     let host = try K3sInstallation(
       command: "server --etcd-s3 --etcd-s3-bucket b --disable x --etcd-s3-secret-key=flag",

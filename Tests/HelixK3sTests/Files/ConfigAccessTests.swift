@@ -39,7 +39,7 @@ struct ConfigAccessTests {
   }
 
   @Test(
-    "keeps config.yaml private and warns if the file contains a credential",
+    "a config.yaml that contains a credential stays readable only by root, with a warning",
     arguments: [
       "etcd-s3-secret-key {key}", "kubelet-arg {argument}", "etcd-s3-proxy http://u:hunter2@p",
       "etcd-s3-proxy u:hunter2@p", "etcd-arg [a-password=hunter2]",

@@ -51,7 +51,7 @@ struct K3sEnvironmentTests {
   }
 
   @Test(
-    "adding variables restarts every node with a new environment file and drop-in"
+    "adding a variable writes an environment file and a drop-in, and restarts every node"
   )
   func addingVariablesRestartsNodes() throws {
     let scenario = try scenario(#""GOGC":"50""#)
@@ -109,7 +109,7 @@ struct K3sEnvironmentTests {
     #expect(scenario.cluster.inventory.cluster?.k3s.secrets.contains(SecretName("hidden")) == true)
   }
 
-  @Test("the restart deletes the environment files after the setting is removed")
+  @Test("removing k3s.environment deletes its files and restarts k3s")
   func removingSettingDeletesFiles() throws {
     var scenario = try scenario(nil)
     let files = [Self.path, K3sPaths.environmentDropIn("k3s-agent")]

@@ -24,7 +24,7 @@ struct NodeAddressTests {
   }
 
   @Test(
-    "a new node gets no node-ip with IPv6 or flannel-iface",
+    "a new node gets no node-ip if the cluster uses IPv6 or flannel-iface",
     arguments: [
       dualStack, "server-config cluster-cidr [10.42.0.0/16,2001:db8:42::/56]",
       "server-config cluster-cidr 2001:db8:42::/56", "config flannel-iface eth1",
@@ -52,7 +52,7 @@ struct NodeAddressTests {
   }
 
   @Test(
-    "pool machines get no node-ip with dual-stack or flannel-iface",
+    "pool machines get no node-ip if the cluster uses dual-stack or flannel-iface",
     arguments: [dualStack, "config flannel-iface eth1", ""])
   func pools(setting: String) throws {
     let declared = try K3sCaseCluster("server master-1 server\npool burst 1 1\n\(setting)")
@@ -169,7 +169,7 @@ struct NodeAddressTests {
     #expect(try scenario.plan().restartedHosts == ["master-1"])
   }
 
-  @Test("does not add tls-san when the config is written without a restart")
+  @Test("a config change that needs no restart does not add the automatic tls-san")
   func omitsTLSSANWithoutRestart() throws {
     let scenario = try runningCluster(
       server: "at=master-1.example.org", "server-config node-label [a=b]")

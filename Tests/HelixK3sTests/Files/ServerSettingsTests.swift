@@ -29,7 +29,7 @@ struct ServerSettingsTests {
   }
 
   @Test(
-    "an adopted server with an unmigrated unit gets a join address without a restart",
+    "an adopted server that uses its original unit gets a join address without a restart",
     arguments: [nil, "# mine\ndebug: false"])
   func adoptedJoinAddress(config: String?) throws {
     var (scenario, adopted) = (
@@ -53,7 +53,7 @@ struct ServerSettingsTests {
   }
 
   @Test(
-    "refuses to remove a protected API server argument written in the legacy quoted form",
+    "refuses to remove a critical API server argument that is written as '--name=value'",
     arguments: ["encryption-provider-config", "service-account-issuer"])
   func refusesRemovingProtectedArgument(name: String) throws {
     let plan = try scenario(installed: "kube-apiserver-arg:\n  - '--\(name)=/a'").plan()
@@ -61,7 +61,7 @@ struct ServerSettingsTests {
   }
 
   @Test(
-    "refuses to add, change or remove a protected API server argument stored as a secret",
+    "refuses any change to a critical API server argument, even if the argument is a secret",
     arguments: ["encryption-provider-config", "service-account-issuer"],
     [(nil, "/canary"), ("/canary", nil), ("/canary", "/canary2"), ("/canary", "/canary")]
       as [(String?, String?)])
@@ -75,7 +75,7 @@ struct ServerSettingsTests {
     #expect(!"\(refusals)".contains("canary"))
   }
 
-  @Test("accepts a secret service account issuer listed after the default issuer")
+  @Test("accepts a second service account issuer after the default one, even if both are secrets")
   func acceptsAdditionalSecretIssuer() throws {
     var scenario = try scenario("server-config kube-apiserver-arg [{first},{second}]")
     scenario.secrets["first"] =

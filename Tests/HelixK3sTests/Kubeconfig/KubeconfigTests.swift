@@ -104,7 +104,7 @@ struct KubeconfigTests {
   private var backups: [String] { folder.files(below: "").filter { $0 != "config" } }
 
   @Test(
-    "warns and makes a backup before replacing another cluster with the same name",
+    "warns and backs up the kubeconfig before replacing another cluster's entry of the same name",
     arguments: [
       kubeconfigText(named: "helix", server: "https://192.0.2.8:6443", ca: "b3RoZXI="),
       """
@@ -132,7 +132,7 @@ struct KubeconfigTests {
     #expect(try folder.mode(of: backup) == 0o600)
   }
 
-  @Test("makes a backup before overwriting another cluster with the same name when merge is off")
+  @Test("with merge off, backs up a kubeconfig that contains another cluster of the same name")
   func backsUpWithoutMerge() throws {
     try folder.write(
       Self.kubeconfigText(named: "helix", server: "https://192.0.2.8:6443", ca: "b3RoZXI="),
@@ -142,7 +142,7 @@ struct KubeconfigTests {
   }
 
   @Test(
-    "makes no kubeconfig backup if only the address or the CA differs, or no name conflicts",
+    "makes no backup when updating the same cluster's entry or adding a new entry",
     arguments: [
       kubeconfigText(named: "helix", server: "https://192.0.2.8:6443"),
       kubeconfigText(named: "helix", server: address, ca: "b3RoZXI="),

@@ -117,7 +117,8 @@ struct NodeTaintTests {
       ])
   }
 
-  @Test("evicts pods only after the before-all hook, and checks pods on the last node too")
+  @Test(
+    "a NoExecute taint rollout waits for the before-all hook and checks pods even on the last node")
   func hookOrderAndLastNode() throws {
     let plan = try scenario("db:NoExecute", "config debug true\nturns before-all: a").plan()
     #expect(taintSteps(plan).first?.after.contains { $0.address == BeforeAllHook.address } == true)

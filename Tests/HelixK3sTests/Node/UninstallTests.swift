@@ -174,7 +174,7 @@ struct UninstallTests {
   }
 
   @Test(
-    "empties a data directory on a dedicated mount and ignores sibling mounts",
+    "the uninstall succeeds if the data directory, or a directory next to it, is a mount point",
     arguments: Scripts.allCases)
   func dedicatedDisk(_ scripts: Scripts) throws {
     try install(scripts)

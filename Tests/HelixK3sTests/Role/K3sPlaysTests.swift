@@ -78,7 +78,7 @@ struct K3sPlaysTests {
     turns before-all: one | before: two | after: three | after-all: four
     """
 
-  @Test("targeted plans include hooks, and before-all and after-all hooks run once across plays")
+  @Test("before-all and after-all hooks run once, even in a targeted plan or with several plays")
   func hooks() throws {
     let cluster = try K3sCaseCluster(Self.clusterWithHooks)
     let targeted = try plan(cluster, [["master-1", "worker-1"]], targets: ["worker-1/k3s-config"])
@@ -114,7 +114,9 @@ struct K3sPlaysTests {
     #expect(write.path == path && write.content.displayText.contains("disable-scheduler"))
   }
 
-  @Test("a canceled failover moves aside the data that an interrupted restore has replaced")
+  @Test(
+    "after an interrupted restore, the restored server starts only once its peer's data is moved aside"
+  )
   func startAfterInterruptedRestore() throws {
     var scenario = try K3sScenario(
       "server master-1 stopped-server", "server master-2 stopped-server")

@@ -31,7 +31,7 @@ struct AgentJoinTests {
       try agentDependencies(server: server, agents: ["fresh", "fresh", "fresh"]) == [[], [], []])
   }
 
-  @Test("new agents wait only for the canary, while running agents restart one at a time")
+  @Test("during a rolling restart, new agents join as soon as the canary agent has restarted")
   func joinsDuringRollout() throws {
     let waits = try agentDependencies(
       server: "server", agents: ["fresh", "agent", "agent", "agent", "fresh"],

@@ -43,7 +43,7 @@ struct ComponentCheckTests {
   }
 
   @Test(
-    "records components before a server's drain and checks them before upgrading the next node")
+    "records component health before draining a server, and rechecks it before the next node")
   func order() throws {
     let cluster = try K3sCaseCluster(Self.cluster + "\nruns v1.29.1+k3s2")
     let plan = try planCluster(cluster, cluster.observation { _, _ in nil })

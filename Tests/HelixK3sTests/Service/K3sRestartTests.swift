@@ -137,7 +137,7 @@ struct K3sRestartTests {
   }
 
   @Test(
-    "shortens the startup timeout only for a Type=notify unit with no new images",
+    "the startup timeout is shorter if the unit is Type=notify and k3s has no new images to import",
     arguments: [
       ("notify", "", "120"), ("exec", "", "600"), ("simple", "", "600"),
       ("notify", "2001-01-01", "600"), ("notify", "2101-01-01", "120"),
@@ -240,7 +240,7 @@ struct K3sRestartTests {
   }
 
   @Test(
-    "keeps the previous binary as k3s.prev and restores it after an interrupted legacy upgrade"
+    "restores the k3s.prev binary to roll back an upgrade that an older helix-infra left unfinished"
   )
   func restoresPreviousBinary() throws {
     let old = try host.read(Self.binary)
@@ -272,7 +272,7 @@ struct K3sRestartTests {
     #expect(try host.read("\(Self.binary).prev") == old && host.read(Self.binary) != old)
   }
 
-  @Test("a rollback flushes its start marker, the restored file and its result to disk in order")
+  @Test("a rollback flushes each stage to disk before starting the next")
   func durableRollback() throws {
     try host.program(
       "sync",
@@ -294,7 +294,7 @@ struct K3sRestartTests {
         == nil)
   }
 
-  @Test("rolls back an unhealthy upgrade and accepts the old version afterwards")
+  @Test("restores the old binary if k3s is unhealthy after an upgrade")
   func rollsBackUpgrade() throws {
     let old = try host.read(Self.binary)
     let restart = try restart(with: [Self.binary: "new"], release: K3sVersion("v1.30.8+k3s1"))
@@ -407,7 +407,7 @@ struct K3sRestartTests {
     #expect((request != nil) == (role == .server))
   }
 
-  @Test("keeps an interrupted change without restarting k3s if no workload baseline exists")
+  @Test("keeps an interrupted change without a restart if pod health was not recorded beforehand")
   func commitsInterruptedChange() throws {
     try host.write("older\n", to: "\(Self.config).old")
     try host.write("old \(host.path(Self.config))\n", to: Self.unverifiedChangeMarker)

@@ -30,7 +30,7 @@ struct KubeletStartTests {
   }
 
   @Test(
-    "accepts one lease renewal with a fresh Ready status, or two renewals",
+    "the kubelet counts as started after two lease renewals, or after one and a new Ready status",
     arguments: [
       ([1], "True 2001-01-01T00:00:01Z"), ([1, 1, 9], "True 2000-12-31T23:58:00Z"),
       ([1, 9], "False 2001-01-01T00:00:01Z"),

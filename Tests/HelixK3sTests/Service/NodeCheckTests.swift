@@ -58,7 +58,7 @@ struct NodeCheckTests {
   }
 
   @Test(
-    "rolls back after a k3s crash, even without pods or a workload baseline",
+    "rolls back after a k3s crash, even if the node has no pods or their earlier health is unknown",
     arguments: [
       RestartScenario.healthyConditions + RestartScenario.readyPod,
       RestartScenario.healthyConditions, "",

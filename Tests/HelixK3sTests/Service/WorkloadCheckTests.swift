@@ -216,7 +216,7 @@ extension WorkloadCheckTests {
     #expect(try scenario.activeConfig == "new\n")
   }
 
-  @Test("a single crash or a leader election does not bypass the quorum check")
+  @Test("a rollback checks etcd quorum even after one k3s crash or during a leader election")
   func memberNeededForQuorum() throws {
     let scenario = try serverUnderPressure()
     try scenario.runEtcd(voters: 3, connected: 1)
@@ -313,7 +313,7 @@ extension WorkloadCheckTests {
   }
 
   @Test(
-    "a change that follows an interrupted change is kept only if it clears disk pressure",
+    "if an interrupted change caused disk pressure, the next change must clear it or is rolled back",
     arguments: [true, false])
   func followUpMustClearPressure(removesPressure: Bool) throws {
     let scenario = try RestartScenario()
