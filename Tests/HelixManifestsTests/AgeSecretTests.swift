@@ -51,7 +51,7 @@ struct AgeSecretTests {
   }
 
   @Test(
-    "apply warns about an installed age key that the project does not use, and bootstrap removes it"
+    "an unused age key triggers a warning during apply and is removed during bootstrap"
   )
   func unrelatedKey() throws {
     try installKeys(
@@ -66,7 +66,7 @@ struct AgeSecretTests {
     #expect(try apply(.keep, as: [bob]).contains("cannot decrypt"))
   }
 
-  @Test("adds the operator's key if the installed keys cannot decrypt any file")
+  @Test("adds the user's age key if none of the installed keys can decrypt a project file")
   func addsKeyToUnrelatedSecret() throws {
     try installKeys(privateKeyText(unrelatedKeyPair))
     #expect(try apply(.keep, as: [bob]).contains("may be unrelated"))

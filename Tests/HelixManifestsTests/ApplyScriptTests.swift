@@ -12,7 +12,7 @@ struct ApplyScriptTests {
   init() throws { kubectl = try FakeKubectl() }
 
   @Test(
-    "checks for, annotates or patches an existing object as needed before the apply",
+    "the apply script runs the expected kubectl commands for new and existing objects",
     arguments: [
       (["preparation": "skipIfExists"], true, "get"),
       (["preparation": "skipIfExists"], false, "get apply"),
@@ -47,7 +47,7 @@ struct ApplyScriptTests {
     #expect(kubectl.calls.count == 1)
   }
 
-  @Test("annotates a HelmChart as unmanaged by helm-controller before recording its phase as ready")
+  @Test("a HelmChart gets the unmanaged annotation before its phase is marked as ready")
   func unmanagedChart() throws {
     let objects = try ["helm.cattle.io/v1 HelmChart", "v1 Pod"].map { try WaitCase.manifest($0) }
     try kubectl.answer("get", "found")

@@ -59,7 +59,7 @@ struct ClusterObjectShellTests {
       ])
   }
 
-  @Test("adds an annotation to an object that has no other field to manage")
+  @Test("adds the helix.infra/applied annotation to an otherwise empty object")
   func emptyObject() throws {
     for (text, isMarked) in [
       (#"{"apiVersion":"v1","kind":"ServiceAccount","metadata":{"name":"a"}}"#, true),
@@ -119,7 +119,7 @@ struct ClusterObjectShellTests {
   }
 
   @Test(
-    "does not force an apply that conflicts with both kubectl and another program",
+    "does not force an apply if any conflicting field belongs to another program",
     arguments: shells)
   func conflictWithProgram(shell: String) throws {
     let kubectl = try #require(kubectl)
@@ -328,7 +328,7 @@ struct ClusterObjectShellTests {
       "{\n    \"items\": [\n\(lines.joined(separator: "\n"))\n    ],\n    \"kind\": \"List\"\n}\n"
   }
 
-  @Test("waits again for a failed Deployment, but not for a failed Job")
+  @Test("a resumed run waits for a failed Deployment to recover, but not for a failed Job")
   func repeatedWait() throws {
     for (kind, count) in [("apps/v1 Deployment", 1), ("batch/v1 Job", 2)] {
       let rollout = try #require(try object(of: kind).rollout)
@@ -348,7 +348,7 @@ struct ClusterObjectShellTests {
   }
 
   @Test(
-    "does not wait for an object that has no automatic rollout or has waiting disabled",
+    "skips the rollout wait if an object has nothing to roll out or sets helix.infra/wait to false",
     arguments: [
       #"{"apiVersion":"apps/v1","kind":"DaemonSet","metadata":{"name":"a"},"spec":{"updateStrategy":{"type":"OnDelete"}}}"#,
       #"{"apiVersion":"batch/v1","kind":"Job","metadata":{"name":"a"},"spec":{"suspend":true}}"#,

@@ -75,7 +75,7 @@ struct HandedOverObjectsTests {
     #expect(reasons[Self.chartAddress] == "object differs from the manifest")
   }
 
-  @Test("creates and then stops managing an object added to a completed apply-once phase")
+  @Test("an object added to a completed apply-once phase is created, then left to other managers")
   func addedToReadyPhase() throws {
     let reasons = try reasons(
       object: "absent", phases: "ready network\n", phase: [["network", "1", "once"]])
@@ -86,7 +86,7 @@ struct HandedOverObjectsTests {
   }
 
   @Test(
-    "does not prune an object handed over to another manager, even if its manifest and phase are removed"
+    "an object handed over to another manager is not pruned when its manifest is removed"
   )
   func doesNotPruneHandedOverObject() throws {
     let applied =

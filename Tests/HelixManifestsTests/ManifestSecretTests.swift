@@ -156,7 +156,7 @@ struct ManifestSecretTests {
     #expect(try kubectl.perform("{\n\(script)\n} </dev/null").status == 0)
   }
 
-  @Test("defers a Secret that cannot be decrypted, unless it was handed over to another manager")
+  @Test("a decryption failure defers a Secret only while helix-infra manages that Secret")
   func missingKey() throws {
     var cluster = try cluster()
     let plan = try makePlan(cluster, fingerprints: FailingFingerprinter())
@@ -191,7 +191,7 @@ struct ManifestSecretTests {
   }
 
   @Test(
-    "prunes a Secret and its namespace, unless the Secret moved to secrets.bootstrap or another manager"
+    "prunes a Secret and its namespace only if the Secret is no longer needed"
   )
   func pruning() throws {
     var cluster = try cluster()

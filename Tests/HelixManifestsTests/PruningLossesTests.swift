@@ -25,7 +25,7 @@ struct PruningLossesTests {
   ])
 
   @Test(
-    "finds the PVCs affected by pruning their owner, Helm release, Kustomization or storage provider",
+    "lists the PVCs that are affected when an object is pruned",
     arguments: [
       ("v1 PersistentVolumeClaim shop plain", ["deletes plain"]),
       ("v1 PersistentVolumeClaim blog plain", []),

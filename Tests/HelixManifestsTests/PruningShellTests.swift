@@ -78,7 +78,7 @@ struct PruningShellTests {
     #expect(try kubectl.perform(script, in: shell).output == "unknown\n")
   }
 
-  @Test("reading the tracking ConfigMap succeeds if it is empty, and fails if the server is down")
+  @Test("an empty list of tracked objects is valid, but an unreachable server is an error")
   func emptyRecord() throws {
     let kubectl = try #require(kubectl)
     let fact = AppliedObjects.fact(wanted: [])

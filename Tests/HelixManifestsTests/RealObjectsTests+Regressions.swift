@@ -14,7 +14,7 @@ import Testing
 
 extension RealObjectsTests {
   @Test(
-    "keeps fields that are not in the manifest when it adopts and updates an object",
+    "adopting and updating an object keeps the fields that its manifest omits",
     arguments: RealAPI.versions, cases(["apply"], long: ["create", "create --save-config"]))
   func adoption(version: String, command: String) throws {
     let api = try RealAPI(version)
@@ -27,7 +27,8 @@ extension RealObjectsTests {
   }
 
   @Test(
-    "removes kubectl as a field co-owner after an incomplete adoption", arguments: RealAPI.versions)
+    "completes a partial adoption by removing kubectl as a field manager",
+    arguments: RealAPI.versions)
   func interruptedAdoption(version: String) throws {
     let api = try RealAPI(version)
     let both = Self.workload("StatefulSet", "db", container: #""args":["a"],"#)
@@ -201,7 +202,7 @@ extension RealObjectsTests {
   }
 
   @Test(
-    "does not wait for a deleted Job if its phase was ready before", .long,
+    "a phase that was ready in an earlier run does not wait for a Job that no longer exists", .long,
     arguments: RealAPI.versions)
   func reopenedPhase(version: String) throws {
     let api = try RealAPI(version)

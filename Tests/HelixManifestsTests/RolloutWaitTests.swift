@@ -38,7 +38,7 @@ struct RolloutWaitTests {
     }
   }
 
-  @Test("readiness checks accept OCI HelmRepositories and distinguish Flux and k3s HelmCharts")
+  @Test("readiness checks support Flux's OCI HelmRepositories and HelmCharts")
   func fluxChecks() throws {
     let repository = ObjectRollout(type: "helmrepository", namespace: "shop", name: "web")
     for (type, expected) in [("oci", "ready"), ("", "waiting")] {
@@ -51,7 +51,7 @@ struct RolloutWaitTests {
   }
 
   @Test(
-    "changing a workload clears its phase's ready state until the rollout is complete",
+    "changing a workload marks its phase as not ready until the rollout completes",
     arguments: ["apps/v1 DaemonSet", "helm.cattle.io/v1 HelmChart", "batch/v1 Job"])
   func phaseRecord(type: String) throws {
     let steps = try WaitCase.steps(
@@ -76,7 +76,7 @@ struct RolloutWaitTests {
     #expect(try !cluster.host.calls.contains { $0.contains(#""done."#) })
   }
 
-  @Test("includes completed Jobs in the state that is used to detect a stale saved plan")
+  @Test("the check for a stale saved plan takes completed Jobs into account")
   func summary() {
     #expect(
       PhaseRecord.fact.summary(PhaseRecord(readyPhases: ["a"], handedOverKeys: ["b"]))
@@ -84,7 +84,7 @@ struct RolloutWaitTests {
     #expect(PhaseRecord.fact.summary(PhaseRecord(completedJobs: ["job 1"])) == "done job 1")
   }
 
-  @Test("a manifest phase that is not ready yet waits for a rollout started by an earlier run")
+  @Test("an unfinished phase waits for a rollout that an earlier run started")
   func unfinishedRollout() throws {
     let steps = try WaitCase.steps(
       try WaitCase.manifest("apps/v1 Deployment"), live: "same\nunfinished\nno pod is available")

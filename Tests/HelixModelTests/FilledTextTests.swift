@@ -62,7 +62,7 @@ struct FilledTextTests {
     }
   }
 
-  @Test("reports the first apply-time value that is not known yet")
+  @Test("filling a template reports the name of the first value that is not known yet")
   func missingLearnedValue() throws {
     let text: TemplateText = "\(learned: LearnedName("a"))\(learned: LearnedName("b"))"
     #expect(try Store().fill(text).firstMissingName == LearnedName("a"))

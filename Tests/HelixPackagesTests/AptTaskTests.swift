@@ -27,7 +27,7 @@ struct AptTaskTests {
     #expect(unpack.hasPrefix("noninteractive 1 --force-confdef --force-confold "))
   }
 
-  @Test("an installed package's Provides field satisfies a virtual package, but not a real package")
+  @Test("only a virtual package counts as installed when another package provides it")
   func resolvesVirtualPackages() throws {
     let host = try ShellHost.withApt(
       """
@@ -40,7 +40,7 @@ struct AptTaskTests {
     #expect(try host.packages() == ["aa=2", "real=1"])
   }
 
-  @Test("an installation removes a conflicting package only if the plan lists it")
+  @Test("an installation removes a conflicting package only if the plan shows that removal")
   func conflict() throws {
     let host = try ShellHost.withApt(
       "publish aa 1; publish bb 1 'Conflicts: aa'; \(Self.refreshCommand)")

@@ -157,7 +157,7 @@ struct PackageManagerTests {
     #expect(try osUpdate(host).changes.last?.reason == "up to date")
   }
 
-  @Test("installs updates in a single apply if another program refreshed the package lists")
+  @Test("an OS update needs only one apply if another program already refreshed the package lists")
   func updatesFromUnverifiedLists() throws {
     let host = try ShellHost.withApt(Self.pendingUpdateSetup)
     let plan = try osUpdate(host)

@@ -82,7 +82,7 @@ struct PlannerTests {
     #expect(result.refusals.first?.place == .host("a", address: nil))
   }
 
-  @Test("when changes share a cached value, each records the facts used to compute it")
+  @Test("every change that uses a cached value records the facts that the value depends on")
   func usedFactsAreRecorded() throws {
     struct View: Sendable {}
     let fact = Fact<String>(

@@ -149,7 +149,7 @@ struct QuorumForecastTests {
     #expect(try plan([[[allowed, restartResource(1, healthy)]]]).graph.steps.count == 2)
   }
 
-  @Test("allows restarts in a cluster of one or two members unless a peer stays unhealthy")
+  @Test("a cluster of one or two members allows a restart once every other member is healthy")
   func fewVoters() throws {
     let single = Self.quorumTracker(1, down: [])
     #expect(try plan([[[restartResource(1, single)]]]).refusals.isEmpty)

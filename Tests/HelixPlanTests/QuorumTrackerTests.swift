@@ -132,7 +132,7 @@ struct QuorumTrackerTests {
         == .refused("no server's API is responding, so etcd quorum cannot be checked"))
   }
 
-  @Test("after a step fails, counts its server as unavailable until it is consistently healthy")
+  @Test("the server of a failed step counts as unavailable until it passes several health checks")
   func failedClaim() {
     var tracker = tracker(3, etcdStatuses(3), at: [.zero, .seconds(30), .seconds(60)])
     tracker.resetHistory(host(2))
@@ -284,7 +284,7 @@ struct QuorumTrackerTests {
     #expect(isGranted(self.tracker(5, five).decide(claim(1), held: [])))
   }
 
-  @Test("does not treat a server's health as stable if health checks are too few or too far apart")
+  @Test("a server's health counts as stable only after several closely spaced checks")
   func sparseReadings() {
     let notReady = etcdStatuses(3, down: [1, 2, 3])
     for times in [[0, 59], [0, 75, 150], [0, 10, 80]] as [[Int]] {

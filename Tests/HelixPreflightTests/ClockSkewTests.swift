@@ -38,7 +38,7 @@ struct ClockSkewTests {
   }
 
   @Test(
-    "does not report slow logins as clock skew, even if the operator's clock is wrong",
+    "does not report slow logins as clock skew, even if the local machine's clock is wrong",
     arguments: [0, 3600, -3600], [[0, 0, 35], [0, 35, 90]])
   func slowLogins(offset: Int, logins: [Int]) throws {
     let answers = logins.map { clockAnswer(offset: offset, login: $0) }
@@ -48,7 +48,7 @@ struct ClockSkewTests {
     #expect(report.clockReference == (offset == 0 ? nil : offset))
   }
 
-  @Test("does not report the operator's clock as wrong when all logins are slow")
+  @Test("does not report the local machine's clock as wrong when all logins are slow")
   func allLoginsSlow() throws {
     let report = try status([20, 21, 22].map { clockAnswer(login: $0) })
     #expect(report.clockReference == nil && report.nodes.map(\.clockOffset) == [0, 0, 0])

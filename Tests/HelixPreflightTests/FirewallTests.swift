@@ -93,7 +93,7 @@ struct FirewallTests {
     #expect(remedy.contains("for a in 192.0.2.0/24; do"))
   }
 
-  @Test("only warns if a firewall blocks VRRP traffic")
+  @Test("a firewall that blocks VRRP traffic causes a warning, not an error")
   func vrrp() throws {
     var scenario = try scenario("endpoint 192.0.2.10\n\(Self.nodes)", "ufw-fixed")
     scenario.cluster.usesVirtualIP = true
@@ -115,7 +115,7 @@ struct FirewallTests {
       ])
   }
 
-  @Test("warns about a running server's firewall and does not install new agents that it blocks")
+  @Test("a server firewall that blocks agents causes a warning and prevents installing new agents")
   func runningServer() throws {
     let blocks = "ufw on master-1 blocks 6443/tcp, 8472/udp, 10250/tcp from worker-1"
     let running = try scenario("server master-1 server\nagent worker-1 agent", "ufw-default")
@@ -139,7 +139,7 @@ struct FirewallTests {
   }
 
   @Test(
-    "only warns about blocked traffic from nodes behind a router, because NAT may change their addresses"
+    "blocked traffic from nodes that may be behind NAT causes a warning, not an error"
   )
   func warnsAboutRoutedPeers() throws {
     var scenario = try scenario(Self.nodes, "nftables-set")

@@ -48,7 +48,7 @@ struct PreflightTests {
   }
 
   @Test(
-    "defers a node that fails a preflight check only if an earlier task on its host may fix the problem",
+    "a failed check defers the installation if an earlier task on the host may fix the problem",
     arguments: [
       ("master-1", "task", "Reboot", "deferred"),
       ("master-1", "file", "/boot/firmware/cmdline.txt", "deferred"),

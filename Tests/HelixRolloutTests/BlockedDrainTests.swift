@@ -95,7 +95,7 @@ struct BlockedDrainTests {
     #expect(restartedHosts(steps) == ["master-1", "master-3"])
   }
 
-  @Test("with the upgrade controller, continues past a blocked server but defers the agents")
+  @Test("with the upgrade controller, a blocked server defers the agents but not the other servers")
   func blockedControllerUpgrade() throws {
     let fixture = UpgradeCase(
       name: "blocked",
@@ -121,7 +121,7 @@ struct BlockedDrainTests {
     #expect(upgraded(BackgroundScript.deferredStatus) == ["master-3", "master-2"])
   }
 
-  @Test("a node removal waits for a blocking disruption budget and can uncordon the node")
+  @Test("a node removal that is blocked by a disruption budget can be deferred and rolled back")
   func removal() throws {
     let blocked = try plan("remove worker-1", blocking: "worker-1")
     #expect(blocked.refusals.isEmpty)

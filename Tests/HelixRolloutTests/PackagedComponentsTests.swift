@@ -124,7 +124,7 @@ struct PackagedComponentsTests {
   }
 
   @Test(
-    "requires the Traefik install Job to complete only after the last server is upgraded",
+    "an unfinished Traefik install Job fails the check only after all servers are upgraded",
     arguments: [true, false])
   func requiresTraefikJob(isLastServer: Bool) throws {
     try host.write("", to: "\(Self.manifests)/traefik.yaml")

@@ -71,7 +71,7 @@ struct RolloutChecksTests {
         """)
   }
 
-  @Test("ignores a check added after the baseline was recorded, but runs the other checks")
+  @Test("a check that is added in the middle of a change is skipped, and the other checks run")
   func checkAddedAfterBaseline() throws {
     let old = "test ! -e bad"
     #expect(try run([old], polling: ["false", old]).status == 0)

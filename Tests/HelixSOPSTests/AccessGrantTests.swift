@@ -7,7 +7,7 @@ struct AccessGrantTests {
   private let grant: AccessGrant = AccessGrant(to: "age1new", like: ["age1own"])
 
   @Test(
-    "adds a new recipient once to each creation rule that lists the operator's key",
+    "adds a new recipient once to each creation rule that lists the user's own key",
     arguments: [
       ("- age: age1own # me\n- age: age1x", "- age: age1own,age1new # me\n- age: age1x"),
       ("- { age: age1own }", "- { age: \"age1own,age1new\" }"),

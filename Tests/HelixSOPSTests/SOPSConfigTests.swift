@@ -92,7 +92,7 @@ struct SOPSConfigTests {
     #expect(all[1].selectionRule == .standard)
   }
 
-  @Test("resolves merge entries in key_groups and ignores master keys listed outside key_groups")
+  @Test("key_groups supports merge entries and overrides the rule's other master keys")
   func parsesKeyGroups() throws {
     let text = """
       creation_rules:

@@ -56,7 +56,7 @@ struct SelectionTests {
     #expect(try selects(.encryptedSuffix("\u{301}"), ["cafe\u{301}"]))
   }
 
-  @Test("comment regex rules select values by their preceding comments instead of their keys")
+  @Test("a comment regex rule matches the comments above a value, not the value's key")
   func matchesComments() throws {
     #expect(try selects(.encryptedCommentRegex("sops:enc"), ["a"], comments: [" x", " sops:enc"]))
     #expect(try !selects(.encryptedCommentRegex("sops:enc"), ["sops:enc"], comments: [" x"]))

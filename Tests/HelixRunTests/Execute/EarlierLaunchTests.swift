@@ -45,7 +45,9 @@ struct EarlierLaunchTests {
       })
   }
 
-  @Test("waits for an earlier version's script before running the new script", arguments: [0, 7])
+  @Test(
+    "a new script starts only after a script from an earlier helix-infra version has finished",
+    arguments: [0, 7])
   func waitsForEarlierLaunch(status: Int) async throws {
     let scratch = try ScratchFolder()
     let machine = try await startEarlierVersionStep(in: scratch)
@@ -108,7 +110,7 @@ struct EarlierLaunchTests {
   }
 
   @Test(
-    "if waiting for an earlier version's script times out, the next attempt runs the new script")
+    "a retry runs the new script after the wait for the old script has timed out")
   func timeout() async throws {
     let scratch = try ScratchFolder()
     let machine = try await startEarlierVersionStep(in: scratch)

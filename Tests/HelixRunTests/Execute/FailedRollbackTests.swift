@@ -8,7 +8,7 @@ import Testing
 @Suite("a background step whose rollback fails")
 struct FailedRollbackTests {
   @Test(
-    "when a rollback fails, diagnoses only the rollback's output and keeps the recovery advice",
+    "the cause of a failed rollback is diagnosed from the rollback's output only",
     arguments: [
       ("invalid downgrade", "restored"), ("port in use", "a port is taken; restored"),
       ("> port in use", "restored"),

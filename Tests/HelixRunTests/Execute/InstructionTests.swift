@@ -23,7 +23,7 @@ struct InstructionTests {
     #expect(scratch.names == ["a"])
   }
 
-  @Test("a script with stdin input reports only its progress notes, with secrets redacted")
+  @Test("reports only the progress notes of a script that reads stdin, with secrets redacted")
   func feedNotes() async throws {
     let run = TestRun(
       shells: [SpyShell()], secrets: FixedSecrets(values: ["token": "s3cr3t-value"]))
@@ -58,7 +58,7 @@ struct InstructionTests {
   }
 
   @Test(
-    "write: resolves secrets and values read by earlier steps, and keeps them out of argv",
+    "write: fills in secrets and values from earlier steps without exposing them in argv",
     .needsRootOrUserNamespace)
   func writeSecret() async throws {
     let scratch = try ScratchFolder()
@@ -99,7 +99,7 @@ struct InstructionTests {
     #expect(scratch.names == ["file"])
   }
 
-  @Test("write: fails if a value that an earlier step should have read is still unknown")
+  @Test("write: fails if the content refers to a value that is not known yet")
   func missingValue() async throws {
     let error = await #expect(throws: Diagnostic.self) {
       try await TestRun(shells: [ScriptedShell()]).perform(
@@ -119,7 +119,7 @@ struct InstructionTests {
   }
 
   @Test(
-    "reading a value for later steps fails unless the script succeeds and prints exactly one line",
+    "a script that provides a value to later steps must succeed and print exactly one line",
     arguments: ["true", "echo; echo", "echo a; echo b", "false"])
   func learn(script: String) async throws {
     let error = await #expect(throws: Diagnostic.self) {

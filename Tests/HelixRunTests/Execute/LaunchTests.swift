@@ -33,7 +33,7 @@ struct LaunchTests {
     return "state/steps/\(names.first ?? "none")"
   }
 
-  @Test("runs a script without exposing it in argv, and only root can read its state directory")
+  @Test("a background script is kept out of argv and stored in a directory that only root can read")
   func runsToCompletion() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)

@@ -62,7 +62,7 @@ struct WaitTests {
   }
 
   @Test(
-    "backoff shortens the first polling intervals but not the delay before the diagnosis script")
+    "a wait with backoff polls faster at first, but diagnoses errors at the usual time")
   func backsOff() async throws {
     var wait = Wait("ready", script: "is-ready;", timeout: 600, interval: 2, diagnosis: "joining")
     wait.backsOff = true
@@ -95,7 +95,7 @@ struct WaitTests {
     #expect(shell.commands.allSatisfy { $0.effect == .query })
   }
 
-  @Test("reports the cause from the newest matching line after a timeout")
+  @Test("a timeout error takes its cause from the latest known error in the log")
   func timesOut() async throws {
     let journal = CommandOutput(
       status: 0, output: "token mismatch\ndial: connection refused\nsomething else\n")
@@ -218,7 +218,7 @@ struct WaitTests {
     #expect(run.log.notes == ["waiting until web-1 is ready (59 s left)"])
   }
 
-  @Test("a long wait reports a persistent error once, before it times out")
+  @Test("a long wait reports a recurring error once, without waiting for the timeout")
   func reportsCause() async throws {
     let answers = [CommandOutput?](repeating: notReady, count: 28)
     let journal = CommandOutput(status: 0, output: "dial: connection refused\n")

@@ -137,7 +137,7 @@ struct LocalShellTests {
     #expect(!shells.runsLocally("here"))
   }
 
-  @Test("runs commands locally, without sudo, only for host names that are registered as local")
+  @Test("a host that is registered as local runs commands on this machine without sudo")
   func pseudoHosts() async throws {
     let shells = HostShells(hosts: [], remote: ScriptedProvider([]), localHosts: ["cloud"])
     #expect(try await shells.shell(to: "cloud") is LocalShell)

@@ -126,7 +126,7 @@ struct ClusterLockTests {
     #expect(await held.lossReason == nil)
   }
 
-  @Test("overrides a lock whose local holder process has exited")
+  @Test("a run replaces a stale lock that an exited process on the same machine left behind")
   func exitedHolder() async throws {
     let servers = try LockServers(3)
     let mine = try #require(LocalProcess.signature(of: getpid()))
@@ -212,7 +212,7 @@ struct ClusterLockTests {
     #expect(warnings.isEmpty)
   }
 
-  @Test("acquires the lock without waiting for a slow server, and locks that server later")
+  @Test("a slow server does not delay acquiring the lock, and receives the lock later")
   func slowServer() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()

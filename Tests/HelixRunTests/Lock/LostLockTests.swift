@@ -29,7 +29,8 @@ struct LostLockTests {
     #expect(await second.lossReason == nil)
   }
 
-  @Test("after the local machine wakes from sleep, reports the suspension and the new lock holder")
+  @Test(
+    "a run that loses the lock while the local machine sleeps reports the cause and the new holder")
   func machineSuspended() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()

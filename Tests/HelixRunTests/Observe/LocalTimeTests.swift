@@ -22,7 +22,8 @@ struct LocalTimeTests {
     func sleep(for duration: Duration) async throws { try await Task.sleep(for: duration) }
   }
 
-  @Test("if a fact uses HELIX_NOW, appends the local time at which the host responded")
+  @Test(
+    "a fact that uses HELIX_NOW also records the local machine's time when the response arrives")
   func interval() async throws {
     let observer = Observer(
       shells: HostShells(

@@ -30,7 +30,9 @@ struct ObservationScriptTests {
     return requests.map { answers[$0.id] }
   }
 
-  @Test("runs a setup snippet once and hides its variables from unrelated facts", arguments: shells)
+  @Test(
+    "shared setup code runs once, and only the facts that request it see its variables",
+    arguments: shells)
   func setup(shell: String) async throws {
     let counts = "runs=$((runs + 1)); echo noise; cat"
     let requests = [[counts], [], [counts], ["runs=other; false"], []].enumerated().map {
@@ -110,7 +112,8 @@ struct ObservationScriptTests {
     #expect(answers.map { $0?.output } == [text, "two\n"])
   }
 
-  @Test("a failing fact does not affect other facts", arguments: shells)
+  @Test(
+    "a command that fails to gather one fact does not affect the other facts", arguments: shells)
   func failingFact(shell: String) async throws {
     let commands = [
       "echo 'unclosed", "if then fi", "cat; echo read nothing", "echo hidden >&2; kill -9 0x",
@@ -127,7 +130,9 @@ struct ObservationScriptTests {
     #expect(answers[6] == FactAnswer(status: 0, output: "well\n"))
   }
 
-  @Test("stops a fact with endless output and names it in the error", arguments: shells)
+  @Test(
+    "a fact whose command prints endless output is stopped and named in the error",
+    arguments: shells)
   func endlessOutput(shell: String) async throws {
     for endless in ["while :; do echo more; done", "yes"] {
       let error = await #expect(throws: Diagnostic.self) {

@@ -50,7 +50,7 @@ final class ClusterHistoryTests {
     }
   }
 
-  @Test("merges the histories of servers that missed a run or a phase")
+  @Test("reading the history merges all servers' copies, even if some copies are incomplete")
   func mergesHistories() async throws {
     let user = "bob'\n$(exit 1) \\n %s"
     await store("1", phaseEvents())

@@ -116,7 +116,7 @@ struct PublishedFilesTests {
   }
 
   @Test(
-    "parsing a file's decrypted output yields the same values as decrypting the file",
+    "the decrypted text of each public sample file parses back to the same values",
     arguments: PublishedFile.validFiles)
   func decryptedTextRoundTrips(file: PublishedFile) throws {
     guard file.expectedStatus == 0 else { return }

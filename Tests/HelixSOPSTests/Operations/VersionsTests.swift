@@ -54,7 +54,7 @@ struct VersionsTests {
   }
 
   @Test(
-    "parsing a file's decrypted output yields the same values as decrypting the file",
+    "the decrypted text of each SOPS version's file parses back to the same values",
     arguments: fixtureNames)
   func decryptedTextRoundTrips(name: String) throws {
     let document = try openFixture(name)
@@ -65,7 +65,7 @@ struct VersionsTests {
   }
 
   @Test(
-    "files from each SOPS version support setting a value and rotating the data key to new recipients",
+    "files from each SOPS version can be edited and re-encrypted for new recipients",
     arguments: fixtureNames)
   func setsValueAndRotates(name: String) throws {
     let document = try openFixture(name)
@@ -92,7 +92,7 @@ struct VersionsTests {
   }
 
   /// The list in `3.12.yaml` starts with a comment, which SOPS stores as a separate list item.
-  @Test("does not count encrypted comments as list items when reading or setting a value by index")
+  @Test("list indexes skip encrypted comments when a value is read or set")
   func indicesSkipEncryptedComments() throws {
     var document = try openFixture("3.12.yaml")
     let tools = EncryptionTools(now: Timestamp(secondsSince1970: 1_800_000_000))

@@ -103,7 +103,7 @@ struct LinesTextTests {
     #expect(try text.replacing([0: .ciphertext("ENC[1]")], keeping: nil) == "c = ENC[1] ; b\n")
   }
 
-  @Test("lists an INI comment after its key among the parsed items, as SOPS does")
+  @Test("the parser returns an INI comment after the value that it describes, as SOPS does")
   func iniComments() throws {
     let text = try SOPSText.parse("[s]\n; c\na = 1\nb = 2\n", .ini)
     #expect(text.items.map(\.value) == [.text([0x31]), .comment([0x63]), .text([0x32])])

@@ -43,7 +43,7 @@ struct YAMLCommentTests {
     #expect(item.candidateParentPaths == [[], [.key("a"), .key("b")], [.key("a")]])
   }
 
-  @Test("lists an inline comment before its line's value among the parsed items")
+  @Test("the parser returns an inline comment before the value on the same line")
   func visitsInlineCommentFirst() throws {
     let values = try SOPSText.parse("a: 1 # c\nb: # d\n  e: 2\n").items.map(\.value)
     #expect(

@@ -38,7 +38,7 @@ struct YAMLSpliceTests {
     #expect(try editedText(before, [item: sampleCiphertext]) == after)
   }
 
-  @Test("replaces a scalar alias with its original value when the anchored value changes")
+  @Test("editing an anchored scalar replaces its aliases with the old value")
   func expandsScalarAliases() throws {
     let text = "a: &n x\nb: *n\nc: [*n]\nd: x\n"
     #expect(
@@ -178,7 +178,7 @@ struct YAMLSpliceTests {
     #expect(try editedText(with, [:]) == text)
   }
 
-  @Test("rewrites only the changed values in the sops block if its field names are unchanged")
+  @Test("updating existing fields in the sops block rewrites only the changed values")
   func updatesMetadataValues() throws {
     let text =
       "a: 1\nsops: # ours\n  mac: 'x'\n  # note\n  age:\n  - recipient: r\n    enc: |\n      a\n      b\n  lastmodified: 2026-01-02T03:04:05Z\n"
@@ -193,7 +193,7 @@ struct YAMLSpliceTests {
     )
   }
 
-  @Test("rewrites the whole sops block in place if its field names change")
+  @Test("adding or removing a metadata field rewrites the whole sops block in place")
   func rewritesMetadataBlock() throws {
     let text = "a: 1\nsops:\n  mac: x\n  pgp: []\nb: 2\n"
     #expect(
