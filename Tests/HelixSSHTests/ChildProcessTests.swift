@@ -52,7 +52,7 @@ struct ChildProcessTests {
     #expect(child.standardErrorTail.count == 8)
   }
 
-  @Test("a background process does not delay the result")
+  @Test("waiting for a process to exit does not wait for its background children")
   func backgroundProcess() async throws {
     let child = try start("sleep 50 >&2 & echo done >&2")
     #expect(await child.waitForExit(within: .seconds(30)) == 0)

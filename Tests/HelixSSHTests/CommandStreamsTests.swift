@@ -22,7 +22,7 @@ struct CommandStreamsTests {
     #expect(makeStreams(password: nil).mayWriteInput)
   }
 
-  @Test("sends the password once at the prompt, and withholds input until the command starts")
+  @Test("answers the sudo prompt once, and sends the command's input only after the command starts")
   func password() {
     var streams = makeStreams(password: "secret")
     #expect(!streams.mayWriteInput)

@@ -190,7 +190,7 @@ struct ConnectionFaultTests {
     }
   }
 
-  @Test("a stall during a command triggers the command timeout")
+  @Test("a command times out if its connection stalls")
   func stallDuringCommand() async throws {
     let offsets = try await measureStageOffsets()
     let rest = offsets.end - offsets.loginEnd

@@ -33,7 +33,8 @@ struct ConnectionLimiterTests {
     #expect(counts.withLock { $0.all } == 40)
   }
 
-  @Test("an address at its limit does not delay other addresses")
+  @Test(
+    "reaching the connection limit for one address does not delay connections to other addresses")
   func otherAddress() async {
     let limiter = ConnectionLimiter(limit: 1)
     let first = await limiter.acquirePermit("a")

@@ -66,7 +66,8 @@ struct HostKeyReviewTests {
   }
 
   @Test(
-    "does not store a declined key or send credentials to its host", arguments: TransportChoice.both
+    "if the user declines a host key, the key is not stored and no credentials are sent",
+    arguments: TransportChoice.both
   )
   func declinedKey(transport: TransportChoice) async throws {
     let outcome = try await review([server.host(knownHosts: file, transport: transport)]) { false }
@@ -105,7 +106,7 @@ struct HostKeyReviewTests {
     }
   }
 
-  @Test("the check for unknown host keys does not contact a host whose key is already known")
+  @Test("does not connect to a host whose key is already known")
   func knownHostNotContacted() async throws {
     let events = EventLog()
     let provider = SSHShellProvider(local: server.local, report: events.add)

@@ -41,7 +41,7 @@ struct HostileDefenseTests {
     }
   }
 
-  @Test("memory stays bounded when no newline follows the end marker of a query's output")
+  @Test("memory stays bounded when a query prints its end marker followed by a very long line")
   func unterminatedMarker() async {
     await #expect(processExitsWith: .success) {
       let server = try SSHServer()

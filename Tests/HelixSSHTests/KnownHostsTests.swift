@@ -44,7 +44,7 @@ struct KnownHostsTests {
   }
 
   @Test(
-    "when a known_hosts entry has no port, trusts its key and reports any other key as unknown"
+    "a known_hosts entry without a port also matches the same key on a custom port"
   )
   func entryWithoutPort() throws {
     let answer = knownHosts.lookUp(for: "[alpha.example.com]:22022", portless: "alpha.example.com")

@@ -150,7 +150,7 @@ struct LiveCertificateTests {
   }
 
   @Test(
-    "falls back to OpenSSH for host keys that libssh2 cannot verify, unless the transport is libssh2"
+    "the auto transport falls back to OpenSSH for a host key that libssh2 cannot verify"
   )
   func unverifiableHostKey() async throws {
     let server = try await runBlocking { try SSHServer(hostKeys: ["rsa"]) }

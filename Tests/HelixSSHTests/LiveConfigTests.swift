@@ -52,7 +52,7 @@ struct LiveConfigTests {
     #expect(error?.summary == "cannot resolve \"elsewhere.invalid\"")
   }
 
-  @Test("a missing key file is an error if the inventory names it, but not if ssh_config does")
+  @Test("a missing key file is an error in the inventory, but is ignored in ssh_config")
   func missingKeys() async throws {
     let server = try SSHServer()
     try writeSSHConfig(server, ["IdentityFile ~/nowhere", "IdentityFile \(server.userKey)"])

@@ -21,7 +21,7 @@ struct LiveFailureTests {
     await provider.closeAll()
   }
 
-  @Test("distinguishes a forced command or nologin shell from a command failure")
+  @Test("reports that the command never ran if ForceCommand or a nologin shell blocks it")
   func forcedCommand() async throws {
     let server = try SSHServer(config: ["ForceCommand echo 'This account is not available'; exit 1"]
     )

@@ -78,7 +78,7 @@ struct LiveLoginTests {
     #expect(try await harness.logIn(harness.settings { $0.agentSocket = agent.socket }) == "in\n")
   }
 
-  @Test("lists the rejected keys when retrying RSA keys exhausts the server's MaxAuthTries")
+  @Test("a login error lists all rejected keys when RSA retries exceed the server's MaxAuthTries")
   func rsaRetriesExceedMaxAuthTries() async throws {
     let keys = [
       try await generateKey("r1", "rsa"), try await generateKey("r2", "rsa"),
@@ -150,7 +150,7 @@ struct LiveLoginTests {
         == "run in a terminal, or add the key to ssh-agent: ssh-add \(key)")
   }
 
-  @Test("prompts for an encrypted default key only after all other keys fail")
+  @Test("prompts for the passphrase of a default key only after all other keys fail")
   func encryptedDefaultKey() async throws {
     let prompter = ScriptedPrompter(["secret"])
     let harness = LoginHarness(server, prompter: prompter)

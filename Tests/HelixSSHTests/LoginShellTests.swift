@@ -65,7 +65,7 @@ struct LoginShellTests {
   }
 
   @Test(
-    "reports different errors for lost output and for a command that never started",
+    "distinguishes a command whose output was lost from a command that never started",
     arguments: [
       (#"exec sh -c "$SSH_ORIGINAL_COMMAND" >/dev/null"#, Become.never, "the command ran, but"),
       ("no-such-program", .user("other"), "the host did not run the command"),

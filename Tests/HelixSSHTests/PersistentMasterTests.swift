@@ -46,7 +46,7 @@ struct PersistentMasterTests {
   }
 
   @Test(
-    "recreates a connection's record file if the file is deleted while a login waits for its lock")
+    "a login recreates the connection's record file if another process deletes it concurrently")
   func recordRemovedDuringLogin() async throws {
     let host = try server.host()
     try await runs.complete(runs.start(server), on: host)
@@ -101,7 +101,7 @@ struct PersistentMasterTests {
     try await runs.connections().closeAll()
   }
 
-  @Test("checks the host key again after a shell is closed")
+  @Test("verifies the host key again when a closed shell is reopened")
   func newLogin() async throws {
     let run = runs.start(server)
     let host = try server.host()

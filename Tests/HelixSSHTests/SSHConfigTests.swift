@@ -217,7 +217,7 @@ extension SSHConfigTests {
     #expect(settings.port == 22)
   }
 
-  @Test("arguments override and extend the OpenSSH-only options from config files")
+  @Test("ssh arguments take precedence over config files for options that require OpenSSH")
   func openSSHOnlyArguments() throws {
     try writeUserConfig("VerifyHostKeyDNS yes\nBindAddress 10.0.0.1\n")
     #expect(
@@ -275,7 +275,7 @@ extension SSHConfigTests {
 
 extension SSHConfigTests {
   @Test(
-    "resolves jump host settings independently of the target's arguments")
+    "does not apply the target host's -i and -o arguments to its jump hosts")
   func jumps() throws {
     try writeUserConfig(
       """

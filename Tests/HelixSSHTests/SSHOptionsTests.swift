@@ -79,7 +79,7 @@ struct SSHOptionsTests {
   }
 
   @Test(
-    "reads the user and home directory from passwd, and uses HOME only for paths in Ansible variables"
+    "expands ~ from passwd in SSH options, and from HOME in Ansible variables"
   )
   func localUser() throws {
     let variables = ["USER": "alice", "LOGNAME": "alice", "HOME": "/github/home"]

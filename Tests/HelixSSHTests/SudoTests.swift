@@ -89,7 +89,7 @@ struct SudoTests {
     await provider.closeAll()
   }
 
-  @Test("a password rejected by one host does not block hosts with valid passwords")
+  @Test("sudo still runs on other hosts after one host rejects the password")
   func differentPasswords() async throws {
     let machines = try ["a", "b", "a", "c"].map { try Machine(password: $0) }
     let provider = SSHShellProvider(local: machines[0].server.local)
@@ -118,7 +118,7 @@ struct SudoTests {
   }
 
   @Test(
-    "when sshd rejects a connection because of PerSourcePenalties, does not suggest changing the port"
+    "the error for a connection blocked by PerSourcePenalties does not suggest changing the port"
   )
   func perSourcePenalty() throws {
     let server = try SSHServer()

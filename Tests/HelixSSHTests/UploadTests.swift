@@ -101,7 +101,7 @@ struct UploadTests {
     #expect(relay.bytesSent[0] < block + 300_000)
   }
 
-  @Test("replaces a remote file whose content does not match the start of the source file")
+  @Test("replaces a partial upload whose content differs from the source file")
   func mismatchedPrefix() async throws {
     let fixture = try UploadFixture(random: 2 * block + 5)
     let server = try SSHServer()

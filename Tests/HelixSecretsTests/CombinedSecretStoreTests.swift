@@ -47,7 +47,7 @@ struct CombinedSecretStoreTests {
   }
 
   @Test(
-    "looks up a secret by its key or key path in an encrypted file, or by the name of a plaintext file"
+    "looks up secrets in both SOPS-encrypted files and plaintext files"
   )
   func resolvesNames() throws {
     let file = try writeEncryptedFile(

@@ -42,7 +42,7 @@ struct DoctorTests {
   }
 
   @Test(
-    "reports no problem if the sops-age Secret has an identity that decrypts the repository's files"
+    "accepts a sops-age Secret whose key can decrypt the repository's files"
   )
   func noProblems() {
     #expect(problems([entry("flux-system", "age.agekey", [pair.recipient])]).isEmpty)
@@ -56,7 +56,7 @@ struct DoctorTests {
     #expect(elsewhere[0].hasSuffix("a Secret with this name exists in default"))
   }
 
-  @Test("reports a sops-age Secret that has no entry whose name ends in .agekey")
+  @Test("reports a sops-age Secret without a *.agekey entry")
   func reportsWrongKeyName() {
     let found = problems([entry("flux-system", "age.key", [pair.recipient])])
     #expect(found[0].hasPrefix("Secret flux-system/sops-age contains no age key for Flux"))

@@ -26,7 +26,7 @@ struct FingerprintTests {
   }
 
   @Test(
-    "a host computes the same fingerprint with sha256sum alone",
+    "a shell script that uses sha256sum computes the same fingerprint as helix-infra",
     arguments: [
       "", "\n", "short", "token: %s\\n \"'$(x)`é‹›\n\n", String(repeating: "x", count: 9999),
     ])
@@ -47,7 +47,7 @@ struct FingerprintTests {
   }
 
   @Test(
-    "fingerprints the part of a secret after a given prefix, or returns nil if the prefix does not match"
+    "fingerprints a secret without its prefix, and returns nil if the prefix is missing"
   )
   func fingerprintsAfterPrefix() throws {
     let token = SecretName("token")

@@ -53,7 +53,7 @@ struct FolderSecretStoreTests {
   }
 
   @Test(
-    "advises recovering a missing or empty secret instead of generating it",
+    "the error for a missing or empty secret advises recovering it, not generating a new one",
     arguments: ["none", "empty"])
   func advisesRecovery(name: String) throws {
     try scratch.write("", to: "secrets/empty")
@@ -134,7 +134,7 @@ struct FolderSecretStoreTests {
   }
 
   @Test(
-    "rejects a symlink into a sibling directory whose name starts with the secrets directory's name"
+    "rejects a symlink into a similarly named directory, such as secrets-old"
   )
   func siblingFolder() throws {
     try scratch.folder("secrets-old")

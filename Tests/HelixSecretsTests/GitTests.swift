@@ -36,7 +36,8 @@ struct GitTests {
     #expect(problem.summary.hasSuffix("project/secrets/token is tracked by git"))
   }
 
-  @Test("does not mistake a secret for a tracked file with the same path suffix")
+  @Test(
+    "accepts an untracked secret file when git tracks a file of the same name in another directory")
   func sharedSuffix() throws {
     try scratch.folder("copy/project/secrets")
     try scratch.write("x", to: "copy/project/secrets/token")
@@ -44,7 +45,7 @@ struct GitTests {
     _ = try store.value(of: SecretName("token"))
   }
 
-  @Test("uses a linked git worktree's own index to detect a tracked secret file")
+  @Test("detects a tracked secret file in a linked git worktree")
   func worktree() throws {
     try scratch.write("x", to: "project/other")
     try runGit("add", "project/other")

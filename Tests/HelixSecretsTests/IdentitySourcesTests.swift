@@ -38,7 +38,7 @@ struct IdentitySourcesTests {
   }
 
   @Test(
-    "loads the age identity set in cluster.yaml first, then the other sources in SOPS's search order"
+    "loads age identities from cluster.yaml first, then in the same order as SOPS"
   )
   func loadsSourcesInOrder() throws {
     let keys = try (0..<6).map { _ in try makeKeyPair() }

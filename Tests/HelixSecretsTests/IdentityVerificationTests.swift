@@ -47,7 +47,7 @@ struct IdentityVerificationTests {
   }
 
   @Test(
-    "decrypts one file per creation rule and lists the files not encrypted for the cluster's key")
+    "decrypts one sample file per SOPS creation rule, and lists the files encrypted for other keys")
   func decryptsOneFilePerRule() throws {
     for name in ["a1.yaml", "a2.yaml", "b.yaml"] { try encrypt(name, for: clusterKey) }
     try encrypt("c.yaml", for: unrelatedKey)
@@ -62,7 +62,7 @@ struct IdentityVerificationTests {
   }
 
   @Test(
-    "when a creation rule lists the cluster's key, verification fails for a file not encrypted for that key"
+    "fails if a file should be encrypted for the cluster's key but uses another key"
   )
   func missingRecipient() throws {
     try encrypt("a.yaml", for: unrelatedKey)
@@ -72,7 +72,7 @@ struct IdentityVerificationTests {
   }
 
   @Test(
-    "verification fails if no creation rule or no encrypted file lists the cluster's public key")
+    "requires the cluster's key in at least one SOPS creation rule and one encrypted file")
   func noMatchingRuleOrFile() throws {
     try encrypt("a.yaml", for: unrelatedKey)
     #expect(try verifyIdentities(["a.yaml"], rules: [("^a", unrelatedKey)]).problems.count == 1)

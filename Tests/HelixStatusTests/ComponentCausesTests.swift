@@ -55,7 +55,7 @@ struct ComponentCausesTests {
       ])
   }
 
-  @Test("reports a chart as failed only if its Job has failed, regardless of restarts")
+  @Test("reports a HelmChart as failed when its install Job fails, not when the Job's pod restarts")
   func charts() throws {
     let rows = [
       componentRow("HelmChart", "good", ready: "", observedGeneration: ""),

@@ -7,7 +7,8 @@ import Testing
 
 @Suite("the cluster endpoint check in status")
 struct EndpointRequestTests {
-  @Test("reports the cluster as unhealthy if the endpoint serves only the CA certificate")
+  @Test(
+    "reports the cluster as unhealthy if the endpoint serves its CA certificate but API reads fail")
   func endpointServingOnlyCA() throws {
     let fixture = StatusCase.all.first { $0.testDescription == "endpoint-without-etcd" }
     let report = try #require(fixture).report()

@@ -16,7 +16,7 @@ struct StatusFactsTests {
 
   init() throws { host = try ShellHost(directories: []) }
 
-  @Test("every fact succeeds on a host without k3s", arguments: shells)
+  @Test("every fact script succeeds on a host without k3s", arguments: shells)
   func bareHost(shell: String) throws {
     try host.program("systemctl", "exit 1")
     #expect(try readFact(EtcdMetrics.fact, in: shell) == nil)
@@ -138,7 +138,7 @@ extension StatusFactsTests {
     #expect(messages.pods?.count == 2)
   }
 
-  @Test("reports no UpgradePlans and no error if their CRD is missing")
+  @Test("returns an empty list of UpgradePlans if their CRD is not installed")
   func noPlans() throws {
     try stubK3s(
       """
@@ -232,7 +232,7 @@ extension StatusFactsTests {
   }
 
   @Test(
-    "reports discovery and list errors, but ignores errors of unrelated APIs",
+    "reports errors from kubectl api-resources and get, except for unrelated API groups",
     arguments: [
       ("*api-resources*) echo 'error: timeout' >&2; exit 1 ;;", "error: timeout"),
       ("*jobs*) echo 'Error from server: webhook' >&2; exit 1 ;;", "Error from server: webhook"),

@@ -36,7 +36,7 @@ struct StatusSnapshotTests {
     try report(answer, of: name).problems.map(\.summary).filter { $0.contains("snapshot") }
   }
 
-  @Test("a snapshot is overdue 90 minutes after the schedule's longest interval")
+  @Test("a snapshot is overdue once the schedule's longest interval plus 90 minutes has passed")
   func limit() throws {
     let limit = 12 * Self.hour + 5400
     #expect(try warnings(scheduleOutput(age: limit)) == [])
@@ -53,7 +53,7 @@ struct StatusSnapshotTests {
     #expect(try warnings(scheduleOutput(age: nil, memberAge: 14 * Self.hour)) == [Self.overdue])
   }
 
-  @Test("a new server does not hide the missing snapshots of older servers")
+  @Test("reports overdue snapshots even if one server has only just joined")
   func newServer() throws {
     let status = try report(
       scheduleOutput(age: nil, memberAge: 60), scheduleOutput(age: 30 * Self.hour))
@@ -61,7 +61,8 @@ struct StatusSnapshotTests {
     #expect(status.latestSnapshot?.server == "master-2")
   }
 
-  @Test("expects no snapshots if they are disabled, or with SQLite")
+  @Test(
+    "does not warn about overdue snapshots if snapshots are disabled or the datastore is SQLite")
   func noSchedule() throws {
     #expect(try warnings(scheduleOutput(age: 99 * Self.hour, "disabled")) == [])
     #expect(try warnings(scheduleOutput(age: 99 * Self.hour), of: "sqlite") == [])

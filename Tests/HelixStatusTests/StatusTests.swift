@@ -21,7 +21,7 @@ struct StatusTests {
   }
 
   @Test(
-    "reports unreadable cluster data, and a chart that is being retried",
+    "reports each failed cluster query or retried HelmChart with the expected message and severity",
     arguments: [
       ("first-api-times-out", "error: 1 pod in kube-system is not ready"),
       ("objects-unreadable", "error: cannot read the cluster's objects"),
@@ -35,7 +35,7 @@ struct StatusTests {
     #expect(report.problems.map { "\($0.severity): \($0.summary)" } == [expected])
   }
 
-  @Test("merges identical warnings from several hosts, unless their fixes differ")
+  @Test("merges warnings from several hosts if they have the same message and fix")
   func equalWarnings() throws {
     var report = try healthyReport()
     report.problems = (1...4).map { number in

@@ -102,7 +102,7 @@ struct SupportBundleTests {
     }
   }
 
-  @Test("logs never runs the command that supplies an age key, because it could prompt the user")
+  @Test("the logs command never runs SOPS_AGE_KEY_CMD, which could prompt the user")
   func logsIsNotInteractive() throws {
     try root.program("#!/bin/sh\necho asked >\(root.file("asked"))\n", "bin/key")
     let environment = [
@@ -154,7 +154,7 @@ struct SupportBundleTests {
   }
 
   @Test(
-    "drops the first line of a truncated Kubernetes event list, and reports a failed event query")
+    "event collection drops a truncated first line and reports query errors")
   func events() throws {
     let cut = "nary\n" + String(repeating: "x", count: 2 << 20)
     #expect(try !SupportFacts.events.parse(FactAnswer(status: 0, output: cut)).contains("nary"))

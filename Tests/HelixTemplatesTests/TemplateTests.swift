@@ -34,7 +34,7 @@ struct TemplateTests {
   }
 
   @Test(
-    "skips a Jinja2 tag without an opening statement and warns once",
+    "ignores an unmatched tag such as endif or else, and warns once",
     arguments: ["endif", "endfor", "else", "elif"])
   func unmatchedTag(name: String) throws {
     let template = try Template("a{% \(name) %}b", origin: .file("a.j2"))

@@ -101,7 +101,7 @@ struct ControllerFilesTests {
     #expect(first?.hasSuffix("/plans.upgrade.cattle.io") == true)
   }
 
-  @Test("rejects a directory without the controller's Deployment, and points to the setting")
+  @Test("reports an error at the directory setting if the controller's Deployment is missing")
   func noController() {
     let problem = Self.firstError(Self.objects().filter { $0.kind != "Deployment" })
     #expect(
@@ -121,7 +121,7 @@ struct ControllerFilesTests {
     #expect(problem?.place == .source(Self.manifestLocation))
   }
 
-  @Test("rejects a controller version that differs from the manifests")
+  @Test("rejects an upgrade.controller.version that differs from the version in the manifests")
   func rejectsVersionMismatch() {
     let problem = Self.firstError(Self.objects(), version: "v0.13.4")
     #expect(

@@ -115,7 +115,7 @@ struct UpgradeBlockersTests {
   }
 
   @Test(
-    "reports only the Job failures of the UpgradePlan and node being waited for",
+    "while waiting for a node's upgrade, ignores failed Jobs of other nodes and UpgradePlans",
     arguments: [
       (["server-plan", "master-1"], []),
       (["server-plan", "master-3"], ["failed: DeadlineExceeded", "failed: DeadlineExceeded"]),
@@ -157,7 +157,7 @@ struct UpgradeBlockersTests {
     #expect(knownErrors.contains { $0.pattern == "ErrImagePull" }, "\(result.all)")
   }
 
-  @Test("passes the UpgradePlan and node being waited for to the diagnosis script")
+  @Test("the diagnosis script receives the names of the current UpgradePlan and node")
   func passesPlanAndNodeToDiagnosis() throws {
     let location = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
     let scripts = UpgradeScripts(

@@ -60,7 +60,7 @@ struct UpgradeCanaryTests {
     #expect(try makePlan(upgraded: 6).notes.goals.isEmpty)
   }
 
-  @Test("repeats a node's failed checks before continuing or finishing the upgrade")
+  @Test("a resumed upgrade first repeats the node checks that failed in the previous run")
   func repeatsFailedChecks() throws {
     let first = try makePlan(upgraded: 1, "components-unchecked master-1")
     #expect(try first.runs(stepID("master-2", "upgrade"), after: stepID("master-1", "components")))

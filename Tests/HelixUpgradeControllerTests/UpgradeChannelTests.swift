@@ -140,7 +140,7 @@ struct UpgradeChannelTests {
   }
 
   @Test(
-    "makes the controller poll a new release channel before clearing the annotation that requests the poll",
+    "forces the controller to poll a new release channel, then removes the pending-poll annotation",
     arguments: [true, false])
   func pollsNewChannel(_ isPollPending: Bool) throws {
     try host.program(

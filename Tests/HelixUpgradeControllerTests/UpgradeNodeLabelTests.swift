@@ -70,7 +70,7 @@ struct UpgradeNodeLabelTests {
       ])
   }
 
-  @Test("pauses the upgrade of outdated servers, unless it is already in progress")
+  @Test("pauses the upgrade of outdated servers that have not started upgrading")
   func markServers() throws {
     let rows = [
       "master-1|v1.29.15+k3s1|||True|master-1", "master-2|v1.29.1+k3s2|||True|master-2",
@@ -109,7 +109,7 @@ struct UpgradeNodeLabelTests {
         == "label node worker-1 --overwrite agent-plan=disabled")
   }
 
-  @Test("an UpgradePlan selects only labelled nodes, unless it follows a channel")
+  @Test("an UpgradePlan for a fixed version requires a node label, but one for a channel does not")
   func selector() throws {
     for role in K3sNodeRole.allCases {
       let keys = { (target: UpgradePlanObject.Target?) in

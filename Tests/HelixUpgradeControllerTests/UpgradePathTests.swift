@@ -136,7 +136,7 @@ struct UpgradePathTests {
   }
 
   @Test(
-    "refuses an etcd upgrade if the members run a version that cannot be upgraded safely",
+    "refuses a k3s upgrade if etcd needs an intermediate version first",
     arguments: [
       ("v1.32.3+k3s1", "v1.33.13+k3s2", "through: [v1.32.13+k3s1]"),
       ("v1.33.1+k3s1", "v1.34.13+k3s1", "through: [v1.33.10+k3s1]"),
@@ -194,7 +194,7 @@ struct UpgradePathTests {
   /// Members may differ by at most one etcd minor version. Before a minor upgrade, all members must have the fix that
   /// stops removed members from reappearing.
   @Test(
-    "etcd's upgrade rules hold across interrupted runs, replaced servers and changed targets"
+    "etcd upgrades stay safe when runs are interrupted, servers are replaced or the target changes"
   )
   func interruptedUpgrades() throws {
     var random = SeededGenerator(seed: 28)

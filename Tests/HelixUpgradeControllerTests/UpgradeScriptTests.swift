@@ -110,7 +110,7 @@ struct UpgradeScriptTests {
     }
   }
 
-  @Test("pauses the upgrade of each outdated server unless its Job is running")
+  @Test("pauses the upgrade of each outdated server that has no running Job")
   func marksServers() throws {
     let old = "v1.29.1+k3s2"
     try stubKubectl(
@@ -138,7 +138,7 @@ struct UpgradeScriptTests {
   }
 
   @Test(
-    "records whether a server is cordoned only before the first upgrade attempt",
+    "records a server's cordon state before the first upgrade attempt, and keeps it on retries",
     arguments: [
       ("server-plan||", "open"), ("server-plan||true", "cordoned"), ("server-plan|open|true", nil),
       ("server-plan|cordoned|", nil), ("||true", nil), ("server-plan||trueupgrade", "open"),
@@ -155,7 +155,7 @@ struct UpgradeScriptTests {
   }
 
   @Test(
-    "assumes that a user cordoned an agent unless an upgrade Job could have cordoned it",
+    "treats an agent as cordoned by a user when no upgrade Job could have cordoned it",
     arguments: [
       // While the UpgradePlan has the old version, a user set the cordon unless the controller selected the node.
       ("[]|v1.29.1+k3s2", "", "", true), ("", "", "", true),

@@ -41,7 +41,7 @@ extension EndToEndTests {
       try adoption.rotateCertificates()
     }
 
-    @Test("restores a snapshot on three servers whose systemd units specify no server to join")
+    @Test("restores a snapshot on three adopted servers whose systemd units have no join address")
     func restoreWithoutJoinAddress() throws {
       let adoption = try Adoption(
         "techno-tim", servers: (1...3).map { .server("k3s-0\($0)", number: $0) },

@@ -5,7 +5,7 @@ import Testing
 extension EndToEndTests {
   @Suite("the environment of the k3s service")
   struct EnvironmentTests {
-    @Test("applies changes to k3s.environment and to the user's environment files", .long)
+    @Test("applies environment changes made in k3s.environment or in the user's own files", .long)
     func appliesEnvironmentChanges() throws {
       let lab = try Lab.acquire()
       let workingCopy = try WorkingCopy(lab)

@@ -4,7 +4,7 @@ import Testing
 extension EndToEndTests {
   @Suite("sudo with pam_faillock", .long)
   struct FaillockTests {
-    @Test("a wrong sudo password causes one failed attempt per run, even with a delegated play")
+    @Test("a wrong sudo password causes one failed attempt per run, even if Ansible runs a play")
     func wrongPassword() throws {
       let lab = try Lab.acquire()
       let workingCopy = try WorkingCopy(lab)

@@ -43,7 +43,8 @@ extension EndToEndTests {
       --query '\(FailoverLab.httpsSourcesQuery)' >sources
       """
 
-    @Test("blocks a pod with an unknown image from writing to the production database")
+    @Test(
+      "a failover drill blocks an unrecognized workload from writing to the production database")
     func blocksWrites() throws {
       let site = try FailoverLab()
       let workingCopy = site.workingCopy

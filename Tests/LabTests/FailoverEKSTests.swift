@@ -185,7 +185,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "fails over from a lost site, retries a failed restore, and discards the target"
+      "a failover from a lost site can be retried after a failed restore, and later discarded"
     )
     func lostSite() throws {
       defer { for server in veleroProcesses { server.signal(SIGTERM) } }

@@ -95,7 +95,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "keeps a discarded target's disks if AWS denies snapshots, and reuses them in the next failover"
+      "if AWS denies snapshots, failback keeps the EC2 disks and the next failover reuses them"
     )
     func deniedSnapshots() throws {
       try site.deny("ec2:CreateSnapshot")

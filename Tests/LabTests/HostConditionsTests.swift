@@ -98,7 +98,8 @@ extension EndToEndTests {
       #expect(lists.contains("packages.test"), "\(applied.all)")
     }
 
-    @Test("plan detects a change to the k3s proxy file, and status bypasses the host's wget proxy")
+    @Test(
+      "plan detects changed k3s proxy settings, and status works while the host's proxy is down")
     func proxyOnRunningCluster() throws {
       try workingCopy.reuseOrCreateCluster()
       lab.reusableCluster = ""
@@ -124,7 +125,7 @@ extension EndToEndTests {
       #expect(planned.mentions("/etc/sysctl.conf is not read at boot"), "\(planned.all)")
     }
 
-    @Test("does not plan a second service restart on a host with uutils")
+    @Test("the plan is empty after a service restart on a host with uutils coreutils")
     func restartWithUutils() throws {
       try installHosts()
       try lab.applyProfile("sudo-rs", to: "worker-1", password: "right")
@@ -137,7 +138,7 @@ extension EndToEndTests {
 
     // MARK: - Kernel, firewall and disks
 
-    @Test("defers a node without a memory cgroup if an earlier play edits cmdline.txt")
+    @Test("defers installing k3s on a node whose memory cgroup an earlier play has yet to enable")
     func memoryCgroup() throws {
       try installHosts()
       try runSetupScript(

@@ -19,7 +19,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "installs and resets a three-node cluster whose hosts combine all test host configurations",
+      "installs and resets three nodes with a mix of shell, sudo, locale and proxy settings",
       .long)
     func combinedProfiles() throws {
       try prepareHosts([

@@ -6,7 +6,7 @@ extension EndToEndTests {
   @Suite("rollout hooks", .long, .needsKubectl)
   struct RolloutHookTests {
     @Test(
-      "stops the rollout when a hook fails, and runs pending hooks after a killed run"
+      "a failed hook stops the rollout, and the next apply runs the hooks that a killed apply missed"
     )
     func runsHooksDuringRollout() throws {
       let workingCopy = try WorkingCopy(Lab.acquire())

@@ -6,7 +6,7 @@ extension EndToEndTests {
   @Suite("servers reached through a secondary IP address")
   struct SecondAddressTests {
     @Test(
-      "forms a cluster, and only warns about a missing certificate SAN",
+      "the servers form a cluster, and a missing certificate SAN is a warning rather than an error",
       .long)
     func formsCluster() throws {
       let lab = try Lab.acquire()

@@ -16,7 +16,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "refuses to restart a server while another server is down, and resumes in the next run")
+      "a rolling restart stops while a server is down, and resumes in the next run")
     func preservesQuorum() throws {
       let writer = try APIWriter(workingCopy)
       try setSnapshotRetention(7)

@@ -51,7 +51,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "does not roll back because of pod or check failures unrelated to the change", .long)
+      "keeps a change when pods or health checks fail for unrelated reasons", .long)
     func ignoresUnrelatedFailures() throws {
       try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.newCluster()
@@ -89,7 +89,7 @@ extension EndToEndTests {
       #expect(slow.contains("1/1"), "apply did not wait for \(slow)")
     }
 
-    @Test("does not roll back a change because the cluster has no network plugin", .long)
+    @Test("applies a change without a rollback on a cluster that has no network plugin", .long)
     func withoutNetwork() throws {
       try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.set("flannel-backend: none", of: "server", in: try workingCopy.clusterText())
