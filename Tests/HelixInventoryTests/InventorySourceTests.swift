@@ -50,7 +50,7 @@ struct InventorySourceTests {
       ("/srv/inventory", "/srv/inventory", "/srv/"), ("..", "..", "../../"),
       ("../inventory", "../inventory", "../"),
     ])
-  func paths(named: String, folder: String, above: String) throws {
+  func resolvesRelativePaths(named: String, folder: String, above: String) throws {
     let reader = MemoryReader(files: [
       "\(folder)/hosts.yaml": Self.yaml, "\(folder)/cluster.yaml": Self.cluster,
       "\(above)manifests/shop.yaml": Self.object,

@@ -182,7 +182,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     place != .home && (primaryData == .selected || isRequested && primaryData == .intact)
   }
 
-  /// Returns the data source for a failback from a fully restored EKS target.
+  /// Returns the data source for a failback from EKS, provided that the earlier restore at EKS has finished.
   ///
   /// The result is nil if the primary site has lost its data and no snapshot is recorded.
   package func originAfterEKS(_ state: SiteState, homeHasData: Bool) -> Origin? {

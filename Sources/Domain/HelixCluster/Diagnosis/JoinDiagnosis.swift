@@ -139,7 +139,9 @@ package enum JoinDiagnosis {
       fatal: true),
   ]
 
-  // k3s pkg/cluster/bootstrap.go, pkg/configfilearg/parser.go: only an agent exits on an unknown key.
+  /// The configuration errors that k3s logs (pkg/cluster/bootstrap.go, pkg/configfilearg/parser.go).
+  ///
+  /// An agent exits on an unknown key, whereas a server skips it.
   private static let configErrors: [[TimeoutDiagnosis.KnownError]] = [
     errors(
       "critical configuration value mismatch",

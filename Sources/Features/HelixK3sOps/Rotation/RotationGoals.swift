@@ -99,7 +99,7 @@ extension SecretsKeyRotation {
         notStarted: command == .prepare ? .init(notRotated) { $0 == first } : nil)
     }
     guard case .unchanged = outcome, stage.outdatedServers.isEmpty else {
-      // Report no result yet, because another round follows after the servers are repaired or restarted.
+      // Do not report a result yet: the rotation continues after the servers are repaired or restarted.
       return Goal(reached: nil, incomplete: incomplete)
     }
     guard stage.name == Command.reencrypt.resultingStage else {
