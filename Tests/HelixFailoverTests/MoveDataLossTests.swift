@@ -70,6 +70,7 @@ struct MoveDataLossTests {
     await interrupt(simulation, at: "stop a") {
       try await simulation.move(to: .home, discardsTarget: true)
     }
+    #expect(await simulation.record?.resumeCommand?.hasSuffix(" --discard-target") == true)
     try await simulation.move(to: .home)
     #expect(await simulation.trace.allSatisfy { !$0.contains("replace claims at home") })
     #expect(await simulation.servingSites == [SiteName.home])

@@ -212,7 +212,7 @@ struct EarlierTaskTests {
   }
 
   @Test(
-    "merges two service tasks for one service, but not a copy task and a file task for one file")
+    "merges tasks for the same service, but keeps 'copy' and 'file' tasks for one path separate")
   func mergedTasks() throws {
     let plan = try plan(
       [

@@ -135,6 +135,9 @@ struct RejoinTests {
       let error = #expect(throws: Diagnostics.self) { try scenario.plan() }
       #expect("\(String(describing: error))".contains(summary))
     }
+    let lost = try cluster("lost master-2", "rejoin master-2")
+    let error = #expect(throws: Diagnostics.self) { try lost.plan() }
+    #expect("\(String(describing: error))".contains("is declared lost"))
   }
 
   @Test("refuses a rejoin before stopping k3s if the server would be unable to join again")

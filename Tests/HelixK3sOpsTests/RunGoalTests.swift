@@ -167,7 +167,7 @@ struct RunGoalTests {
     #expect(goalMessages(plan) == expected)
   }
 
-  @Test("--lost reports the quorum recovery and then the node removal")
+  @Test("the last line of apply --lost states whether it restored quorum or removed the server")
   func lostServers() throws {
     let recovery = try planFixture("lost-half-of-the-servers")
     let restored = goalMessages(recovery)

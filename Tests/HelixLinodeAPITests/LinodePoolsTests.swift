@@ -277,7 +277,7 @@ struct LinodePoolsTests {
     try Data(lines.utf8).write(to: linode.state.appending(path: "nodes"))
   }
 
-  @Test("deletes machines concurrently without recreating any")
+  @Test("refreshing a pool during deletions does not recreate the deleted machines")
   func concurrentDeletion() async throws {
     let pools = try makePools()
     try await pools.refresh()

@@ -104,8 +104,10 @@ package struct Failover: TargetFailover {
     let name = self.name
     let direction =
       destination == .home ? "from \(name) back to the primary site" : "to \(name)"
+    let loss =
+      outline.origin == .beforeFailover ? ", and discard all changes since the failover" : ""
     let phases = try await withHeldRecord(
-      situation.stored, recorder, "Move cluster \(cluster) \(direction)?"
+      situation.stored, recorder, "Move cluster \(cluster) \(direction)\(loss)?"
     ) {
       $0.destination = destination
       $0.target = name
@@ -252,8 +254,11 @@ package struct Failover: TargetFailover {
       guard let failure = Failure(classifying: error) else { throw error }
       // Report the phase's errors now, so that the last line of output summarizes the whole command.
       ui.report(failure.diagnostics)
-      if let command = await held.record.resumeCommand {
-        ui.show(.moveStopped(resume: command + (choices.discardsTarget ? " --discard-target" : "")))
+      var record = await held.record
+      // The record stores this choice only once the target is being stopped.
+      if choices.discardsTarget, record.place != .home { record.primaryData = .selected }
+      if let command = record.resumeCommand {
+        ui.show(.moveStopped(resume: command))
       } else if isDrill {
         ui.show(
           .drillStopped(target: name, failure.status, isCleanedUp: await held.record.drill == nil))

@@ -52,6 +52,7 @@ struct FailoverRecordTests {
     #expect(status.errors.contains("cannot decrypt snapshot \(foreign)"), "\(status.all)")
     let planned = try project.helix("failover", "plan", "dublin")
     #expect(planned.output.contains("the restored data is 5 h old"), "\(planned.all)")
+    #expect(planned.output.contains("are not restored at all"), "\(planned.all)")
   }
 
   @Test("accepts --discard-target only if the primary site's data is known to be intact", .long)

@@ -64,7 +64,7 @@ struct LaunchTests {
     }
   }
 
-  @Test("ignores earlier progress notes when diagnosing a background step's failure")
+  @Test("a failed background step reports its own error, not a possible cause logged earlier")
   func possibleCause() async throws {
     let scratch = try ScratchFolder()
     let diagnosis = TimeoutDiagnosis(

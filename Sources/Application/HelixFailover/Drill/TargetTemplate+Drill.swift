@@ -33,7 +33,7 @@ extension FailoverTarget {
     var lines: [(label: String, text: String)] = []
     if target.platform == .ec2 {
       let destinations: [String] = ["the cluster"] + target.drillEgress
-      var exempt: [String] = ["pods with host networking", "CoreDNS"]
+      var exempt: [String] = ["pods with host networking", "network volumes", "CoreDNS"]
       if let restore = target.restore {
         exempt.append(restore.veleroSchedule == nil ? "the restore command's Jobs" : "Velero")
       }

@@ -157,7 +157,8 @@ extension Failover {
         reason: hasData
           ? "a failback has begun to replace that data, or the cluster record does not show that it is intact"
           : "its servers have no cluster data",
-        remedy: "omit --discard-target"))
+        remedy:
+          "to replace the primary site's data with the target's instead, omit --discard-target"))
   }
 
   /// Returns the data source for a failback from a fully restored EKS target, or nil for any other failover or

@@ -6,6 +6,8 @@ package struct RecoveryPoint: Hashable, Sendable {
   package let time: Int?
   /// Whether the volumes may be older than `time`.
   package let isBackupAgeUnknown: Bool
+  /// Whether some volumes may not be restored at all.
+  package let omitsVolumes: Bool
 
   /// - Parameters:
   ///   - snapshot: The selected etcd snapshot, which an EKS target does not restore.
@@ -15,6 +17,8 @@ package struct RecoveryPoint: Hashable, Sendable {
     let restoresBackup = target.restore != nil && coverage?.restoresBackup != false
     let backup: Int? = restoresBackup ? coverage?.backup?.started : nil
     time = [target.platform == .eks ? nil : snapshot?.saved, backup].compactMap(\.self).min()
+    omitsVolumes =
+      coverage?.entries.contains(where: \.status.isLeftBehind) ?? (target.restore == nil)
     isBackupAgeUnknown = restoresBackup && backup == nil
   }
 }

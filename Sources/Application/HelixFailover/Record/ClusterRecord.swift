@@ -141,6 +141,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
       let isHome = destination == .home
       return "helix-infra failover \(isHome ? "back" : "apply") \(target ?? destination)"
         + (isPlanned == true ? " --planned" : "")
+        + (isHome && primaryData == .selected ? " --discard-target" : "")
     }
   }
 

@@ -33,7 +33,9 @@ extension FailoverText {
   }
 
   func dataLossLine(_ point: RecoveryPoint) -> String {
-    labelled([("data loss", "the restored data is \(age(of: point))")])
+    let omitted =
+      point.omitsVolumes ? ["volumes whose data does not move are not restored at all"] : []
+    return labelled(section("data loss", ["the restored data is \(age(of: point))"] + omitted))
   }
 
   func age(of point: RecoveryPoint) -> String {

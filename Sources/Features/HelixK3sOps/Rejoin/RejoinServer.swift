@@ -18,6 +18,12 @@ package struct RejoinServer: ClusterOperation {
     -> [any Resource]
   {
     var cluster = try K3sCluster(spec, inventory: inventory, managed: [])
+    guard !cluster.lostNodes.servers.contains(HostName(name)) else {
+      throw Diagnostics(
+        Diagnostic(
+          "cannot rejoin \(name), which is declared lost",
+          remedy: "omit --lost \(shellQuoted(name))"))
+    }
     let server = try server(named: spec.k3s.nodeName(forArgument: name), in: cluster)
     cluster.managedHosts = [server.host]
     let node = cluster.node(server, .server, at: spec.name.location)

@@ -30,7 +30,7 @@ struct Undefined {
   var definedNames: () -> [String]
 
   /// A secret reference that replaces the undefined name, assuming that `undecryptedFile` defines the name.
-  var secret: SecretName? {
+  var assumedSecretName: SecretName? {
     switch kind {
     case .variable(let name), .key(let name):
       undecryptedFile.map { SecretName.vaulted(file: $0).entry(name) }
