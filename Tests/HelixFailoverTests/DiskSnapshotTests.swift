@@ -2,6 +2,7 @@ import HelixKubernetes
 import HelixModel
 import HelixPlan
 import HelixSpec
+@testable import ResourceTestSupport
 import TestSupport
 import Testing
 
@@ -85,16 +86,12 @@ struct DiskSnapshotTests: AWSShell {
 
   @Test("finds the EBS volumes of the CSI driver and of the in-tree provisioner")
   func eksVolumes() throws {
-    let output = """
-      disk:PersistentVolume\t\tpv-a\tshop\ta\tBound\tDelete\tebs.csi.aws.com\tvol-1\t
-      disk:PersistentVolume\t\tpv-b\tshop\tb\tReleased\tRetain\t\t\taws://eu-central-1a/vol-2
-      disk:PersistentVolume\t\tpv-c\tshop\tc\tBound\tDelete\tefs.csi.aws.com\tfs-1\t
-      """
-    let fact = EKSVolume.fact(through: KubernetesAPI(kubeconfig: folder.file("kubeconfig")))
-    let volumes = try fact.parse(FactAnswer(status: 0, output: output))
-    let ids: [String] = volumes.compactMap { $0.disk?.id }
-    let kept: [String] = volumes.filter { $0.isRetained && $0.isReleased }.map(\.name)
-    #expect(ids == ["vol-1", "vol-2"])
-    #expect(kept == ["pv-b"])
+    let output = ListedVolume.answer([
+      ListedVolume("shop/a", on: nil, [.driver: "ebs.csi.aws.com", .driverHandle: "vol-1"]),
+      ListedVolume("shop/b", on: nil, [.inTreeEBSVolume: "aws://eu-central-1a/vol-2"]),
+      ListedVolume("shop/c", on: nil, [.driver: "efs.csi.aws.com", .driverHandle: "fs-1"]),
+    ])
+    #expect(
+      try ClusterVolumes(output).entries.map(\.volume.ebsVolumeID) == ["vol-1", "vol-2", nil])
   }
 }

@@ -123,8 +123,12 @@ extension EndToEndTests {
       try #require(try workingCopy.helix("etcd", "save", "--auto-approve").status == 0)
     }
 
-    /// Creates a retained EBS volume, which the lab cannot provision, and checks that the status lists it.
-    private func expectRetainedVolumeInStatus() throws {
+    /// Creates an EBS volume of the namespace, which the lab cannot provision, and returns its ID.
+    ///
+    /// The lab has no EBS driver either, so only an owner reference can delete the PersistentVolume.
+    private func createEBSVolume(isDeletedWithNamespace: Bool) throws -> String {
+      let uid = try site.kubectl("master-4", "get namespace shop -o 'jsonpath={.metadata.uid}'")
+      let owner = "{ apiVersion: v1, kind: Namespace, name: shop, uid: \(uid) }"
       let id = try site.aws(
         "ec2", "create-volume", "--size", "1", "--availability-zone", "eu-central-1a",
         "--tag-specifications", "ResourceType=volume,Tags=[{Key=CSIVolumeName,Value=kept}]",
@@ -132,19 +136,21 @@ extension EndToEndTests {
       let volume = """
         apiVersion: v1
         kind: PersistentVolume
-        metadata: { name: kept }
+        metadata:
+          name: kept
+          annotations: { pv.kubernetes.io/provisioned-by: ebs.csi.aws.com }
+          ownerReferences: [\(isDeletedWithNamespace ? owner : "")]
         spec:
           capacity: { storage: 1Gi }
           accessModes: [ReadWriteOnce]
-          persistentVolumeReclaimPolicy: Retain
+          persistentVolumeReclaimPolicy: Delete
           claimRef: { namespace: shop, name: uploads, uid: deleted }
           csi: { driver: ebs.csi.aws.com, volumeHandle: \(id) }
         """
       try site.apply([volume], on: "master-4")
       try site.kubectl(
         "master-4", "wait '--for=jsonpath={.status.phase}=Released' pv/kept --timeout=600s")
-      let status = try site.start(helixInfra, ["failover", "status"]).finish()
-      #expect(status.output.contains("--region eu-central-1 --volume-id \(id)"), "\(status.all)")
+      return id
     }
 
     @Test("moves a namespace and its data during a drill, a failover and a failback")
@@ -176,11 +182,14 @@ extension EndToEndTests {
           "aws-load-balancer-internal"))
       try site.addOrder("during", on: "master-4")
 
+      let disk = try createEBSVolume(isDeletedWithNamespace: true)
       let back = try site.failover("back", "--auto-approve", "warm")
       #expect(back.output.contains("changed at warm do not return"), "\(back.all)")
       #expect(try site.consumeHealthCheckOutput() == "1 1: before\nlate\nduring\n")
       #expect(try namespaces() == "" && nodeGroupSize() == "0" && site.dnsRecord == "203.0.113.7")
-      try expectRetainedVolumeInStatus()
+      #expect(
+        try back.output.contains("a snapshot of \(disk)") && site.diskSnapshotCount == 1,
+        "\(back.all)")
       site.expectNoDeniedRequest()
     }
 
@@ -220,12 +229,17 @@ extension EndToEndTests {
       #expect(
         try site.consumeHealthCheckOutput() == "1 1: before\nduring\n",
         "a repeated failover must not restore again")
+      site.expectNoDeniedRequest()
 
+      let disk = try createEBSVolume(isDeletedWithNamespace: false)
+      try site.deny("ec2:CreateSnapshot")
       for host in workingCopy.hosts { try site.lab.control("start", host) }
       let back = try site.failover("back", "--discard-target", "--auto-approve", "warm")
       #expect(back.output.contains("its changes are discarded; newest backup"), "\(back.all)")
       #expect(try site.consumeHealthCheckOutput() == "1 1: before\nafter the backup\n")
-      site.expectNoDeniedRequest()
+      #expect(try namespaces() == "" && site.diskSnapshotCount == 0)
+      let status = try site.start(helixInfra, ["failover", "status"]).finish()
+      #expect(status.output.contains("--region eu-central-1 --volume-id \(disk)"), "\(status.all)")
     }
   }
 }

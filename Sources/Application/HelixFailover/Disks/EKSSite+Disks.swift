@@ -12,8 +12,14 @@ extension EKSSite {
   func keepDisks(in move: FailoverSites) async throws {
     let volumes = try await volumesToDelete()
     if !volumes.isEmpty {
-      try await move.runner.apply(
-        EKSVolume.retentionPhase(of: volumes, through: target.api), at: home)
+      // A retained volume still refers to the UID of its deleted claim, so no later claim binds to it.
+      let patches = volumes.map(ObjectPatch.retaining)
+      let phase = PhaseChange(
+        type: "disks", title: "retain the volumes of the restored namespaces", host: .aws,
+        fields: volumes.map { FieldChange("claim \($0.claim)", before: "Delete", after: "Retain") },
+        reason: "they have no snapshot",
+        instructions: target.api.patchInstructions(patches, titled: "retain the volumes"))
+      try await move.runner.apply(phase, at: home)
     }
     try await terminateMachines(in: move)
   }
@@ -25,7 +31,7 @@ extension EKSSite {
       "Name=status,Values=available", "Name=tag-key,Values=CSIVolumeName",
     ])
     guard !detached.isEmpty, try await state().arn != nil else { return [] }
-    let volumes: [EKSVolume] = try await listVolumes().all
+    let volumes = try await objects().persistentVolumes
     let kept: [Disk] = volumes.filter { $0.isRetained && $0.isReleased }.compactMap(\.disk)
     return kept.filter { detached.contains($0.id) }.map {
       RetainedResource(retained: $0, region: target.target.region.value)
@@ -44,20 +50,21 @@ extension EKSSite {
   }
 
   /// Returns the volumes that `terminateMachines` would delete, including those whose claim is already deleted.
-  private func volumesToDelete() async throws -> [EKSVolume] {
+  private func volumesToDelete() async throws -> [PersistentVolume] {
     guard try await state().usage != nil else { return [] }
-    let (all, namespaces) = try await listVolumes()
-    return all.filter { !$0.isRetained && namespaces.contains($0.claim.namespace) }
-  }
-
-  private func listVolumes() async throws -> (all: [EKSVolume], restoredNamespaces: [String]) {
-    // This call also writes the kubeconfig.
-    let namespaces: [String] = try await objects().velero.restores.flatMap(\.namespaces)
-    let all = try await home.read(EKSVolume.fact(through: target.api), of: target)
-    return (all, namespaces)
+    let objects = try await objects()
+    let namespaces = objects.velero.restores.flatMap(\.namespaces)
+    return objects.persistentVolumes.filter {
+      !$0.isRetained && namespaces.contains($0.claim.namespace)
+    }
   }
 
   private func volumeIDs(_ filters: [String]) async throws -> [String] {
     try await home.read(Disk.volumeIDsFact(target.template, filters: filters), of: target)
   }
+}
+
+extension PersistentVolume {
+  fileprivate var isRetained: Bool { reclaimPolicy == "Retain" }
+  fileprivate var disk: Disk? { ebsVolumeID.map { Disk(id: $0, owner: .claim(claim.description)) } }
 }

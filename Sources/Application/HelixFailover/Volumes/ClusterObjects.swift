@@ -14,6 +14,8 @@ struct ClusterObjects: Sendable {
   ///
   /// On k3s, these are the node-bound claims. On EKS, all claims are included.
   let volumes: [NodeVolume]
+  /// All volumes, including those whose claim has been deleted.
+  let persistentVolumes: [PersistentVolume]
   /// The type of storage of every bound claim.
   let storage: ClusterVolumes
   /// All claims, except claims for ephemeral volumes.
@@ -98,9 +100,10 @@ struct ClusterObjects: Sendable {
     }
     self.api = api
     storage = try ClusterVolumes(output)
-    let persistent = try ObjectRow<PersistentVolume.Column>.all(in: output).map(
+    persistentVolumes = try ObjectRow<PersistentVolume.Column>.all(in: output).map(
       PersistentVolume.init)
-    volumes = try NodeVolume.all(persistent.filter { $0.isNodeBound || api.isEKS }, in: output)
+    volumes = try NodeVolume.all(
+      persistentVolumes.filter { $0.isNodeBound || api.isEKS }, in: output)
     claims = try ObjectRow<NodeVolume.ClaimColumn>.all(in: output).filter {
       $0[.ownerKinds] != "Pod"
     }.reduce(into: [:]) {

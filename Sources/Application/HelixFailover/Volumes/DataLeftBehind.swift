@@ -20,9 +20,7 @@ extension ClusterObjects {
         && $0.reclaimPolicy != "Retain"
     }
     var fields = retained.map { FieldChange("volume of \($0.claim)", after: "Retain") }
-    var patches = retained.map {
-      ObjectPatch($0, ["spec": ["persistentVolumeReclaimPolicy": "Retain"]])
-    }
+    var patches = retained.map(ObjectPatch.retaining)
     // Velero's garbage collector reads this field, and not `spec.ttl` (pkg/controller/gc_controller.go).
     for last in backups {
       guard let started = last.started, let expiration = last.expiration else { continue }

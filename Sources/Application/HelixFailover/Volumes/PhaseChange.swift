@@ -56,6 +56,11 @@ struct ObjectPatch {
     self.init(
       type: "persistentvolumes", name: ObjectName(namespace: "default", name: volume.name), patch)
   }
+
+  /// Returns the patch that keeps a volume from being deleted with its claim.
+  static func retaining(_ volume: PersistentVolume) -> ObjectPatch {
+    ObjectPatch(volume, ["spec": ["persistentVolumeReclaimPolicy": "Retain"]])
+  }
 }
 
 extension ManifestValue {

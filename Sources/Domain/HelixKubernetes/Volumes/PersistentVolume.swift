@@ -31,6 +31,8 @@ package struct PersistentVolume: Sendable, Hashable {
   let driver: String?
   /// The name or address of the server of an NFS volume.
   let nfsServer: String?
+  /// The ID of the EBS volume; nil for any other type of storage.
+  package let ebsVolumeID: String?
 
   package enum Column: String, ObjectColumn {
     package static let table = "volume"
@@ -45,6 +47,9 @@ package struct PersistentVolume: Sendable, Hashable {
     case localPath = ".spec.local.path"
     case hostPath = ".spec.hostPath.path"
     case driver = ".spec.csi.driver"
+    case driverHandle = ".spec.csi.volumeHandle"
+    /// `vol-ID` or `aws://ZONE/vol-ID`, from a class with the in-tree provisioner, such as EKS's `gp2`.
+    case inTreeEBSVolume = ".spec.awsElasticBlockStore.volumeID"
     case nfsServer = ".spec.nfs.server"
     case driverServer = ".spec.csi.volumeAttributes.server"
     case nodeSelectors = ".spec.nodeAffinity.required.nodeSelectorTerms"
@@ -72,6 +77,8 @@ package struct PersistentVolume: Sendable, Hashable {
     isHostPath = !row[.hostPath].isEmpty
     provisioner = row[.provisioner]
     replacedClaim = firstValue(.replacedClaim)
+    let ebs = row[row[.driver] == "ebs.csi.aws.com" ? .driverHandle : .inTreeEBSVolume]
+    ebsVolumeID = ebs.split(separator: "/").last.map(String.init)
     driver = firstValue(.driver)
     nfsServer = firstValue(row[.driver] == "nfs.csi.k8s.io" ? .driverServer : .nfsServer)
   }

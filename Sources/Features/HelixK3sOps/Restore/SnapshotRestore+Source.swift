@@ -112,8 +112,7 @@ extension SnapshotRestore {
     let changed = clusterState.serversWithData.isEmpty ? 0 : keysChanged.min() ?? 0
     if sha256 != nil {
       // Parse the timestamp that k3s appends to the snapshot name.
-      let saved = fileName.split(separator: "-").last?.split(separator: ".").first
-        .flatMap { Int($0) }
+      let saved = EtcdSnapshot.time(inName: fileName)
       return Source(server: server, path: path(on: server), hasOldKeys: saved ?? .max <= changed)
     }
     let found = all.filter { $0.snapshot.name == name }
