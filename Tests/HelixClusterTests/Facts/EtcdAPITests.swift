@@ -119,6 +119,16 @@ struct EtcdAPITests {
     #expect(try server.callCount(with: "member/remove") == 0)
   }
 
+  @Test("removes a stopped member that etcd's metrics still show as active")
+  func outdatedMetric() throws {
+    let server = try Server()
+    let list = "etcd/\(Self.memberListCall)"
+    // The curl stub refuses connections to the peer ports.
+    try server.host.write(server.host.read(list).replacing("http:", with: "https:"), to: list)
+    _ = try server.run(EtcdAPI.removalScript(ofMember: "master-2"))
+    #expect(try server.callCount(with: #"{"ID":"\#(Self.master2)"}"#) == 1)
+  }
+
   @Test("removing an etcd member fails if the member is still listed afterwards")
   func ineffectiveRemoval() throws {
     let result = try Server().run(EtcdAPI.removalScript(ofMember: "master-3"))

@@ -81,17 +81,33 @@ struct NodeCheckTests {
       ("printf 0.012; exit 28", true), ("printf 0.000000; exit 28", false), ("exit 2", false),
     ])
   func stalledPeer(answer: String, isStalled: Bool) throws {
+    let result = try restartWithPeer(
+      field: "clientURLs", path: "etcdserverpb.KV/Range", answering: answer)
+    #expect(result.status == (isStalled ? 87 : 0), "\(result.all)")
+    #expect(result.output.contains("hung disk: master-3-") == isStalled, "\(result.all)")
+  }
+
+  @Test(
+    "does not restart a server if an etcd peer is down, even if etcd's metrics show it as active",
+    arguments: [("exit 7", true), ("printf 0.000000; exit 28", true), ("exit 2", false)])
+  func stoppedPeer(answer: String, isDown: Bool) throws {
+    let result = try restartWithPeer(field: "peerURLs", path: "version", answering: answer)
+    #expect(result.status == (isDown ? 87 : 0), "\(result.all)")
+  }
+
+  /// Restarts one of three servers; `answer` is the shell code that replaces a request to master-3.
+  private func restartWithPeer(field: String, path: String, answering answer: String) throws
+    -> ProcessResult
+  {
     let scenario = try RestartScenario(.server, before: healthy)
     try scenario.setAPIState(healthy)
     try scenario.runEtcd(voters: 3, connected: 2)
     let members = try scenario.host.read("members")
     try scenario.host.write(
-      members.replacing(#""13","#, with: #""13","clientURLs":["https://[fd00::3]:2379"],"#),
+      members.replacing(#""13","#, with: #""13","\#(field)":["https://[fd00::3]:2379"],"#),
       to: "members")
     try scenario.intercept(
-      "curl", "case \"$*\" in *' https://[fd00::3]:2379/etcdserverpb.KV/Range') \(answer) ;; esac")
-    let result = try scenario.applyConfigChange()
-    #expect(result.status == (isStalled ? 87 : 0), "\(result.all)")
-    #expect(result.output.contains("hung disk: master-3-") == isStalled, "\(result.all)")
+      "curl", "case \"$*\" in *' https://[fd00::3]:2379/\(path)') \(answer) ;; esac")
+    return try scenario.applyConfigChange()
   }
 }

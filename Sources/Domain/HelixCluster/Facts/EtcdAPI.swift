@@ -8,7 +8,8 @@ package enum EtcdAPI {
     "# remove the member \(node) from etcd\n"
       + renderScript(
         PackageResources.remove_etcd_member_sh,
-        ["node": node, "node_pattern": node.replacing(".", with: #"\."#)], using: [.etcdMembers])
+        ["node": node, "node_pattern": node.replacing(".", with: #"\."#)],
+        using: [.etcdMembers, .etcdConnections])
   }
 }
 

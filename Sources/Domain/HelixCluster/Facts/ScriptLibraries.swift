@@ -13,6 +13,8 @@ extension ScriptLibrary {
     "etcd-api.sh", PackageResources.etcd_api_sh, using: [.dataDir, .http])
   package static let etcdMembers = ScriptLibrary(
     "etcd-members.sh", PackageResources.etcd_members_sh, using: [.etcdAPI])
+  package static let etcdConnections = ScriptLibrary(
+    "etcd-connections.sh", PackageResources.etcd_connections_sh)
   package static let dataDir = ScriptLibrary(
     "data-dir.sh", PackageResources.data_dir_sh, using: [.hostSettings])
   package static let localServer = ScriptLibrary(

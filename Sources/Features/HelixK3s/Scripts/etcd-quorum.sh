@@ -1,6 +1,7 @@
 # Decides on a server whether its etcd member may stop. It requires etcd-members.sh.
 
 . etcd-leadership.sh
+. etcd-connections.sh
 
 # `helix_member_is_stalled ID` succeeds if a member accepts a connection but does not answer a linearizable read.
 #
@@ -9,8 +10,7 @@
 # `helix_request` cannot send. Any other failure, such as that of a host without curl, is no evidence.
 # shellcheck disable=SC2154  # data-dir.sh sets helix_data.
 helix_member_is_stalled() (
-  url=$(helix_etcd_api cluster/member/list '{}' | tr -d ' \t\r\n' | sed 's/\["/"/g' | helix_fields ID clientURLs |
-    sed -n "s/^$1 https:/https:/p")
+  url=$(helix_member_url "$1" clientURLs)
   [ -n "$url" ] || exit 1
   tls=$helix_data/server/tls/etcd status=0
   # The body is a gRPC frame with a RangeRequest for the key `x`.
@@ -26,8 +26,7 @@ helix_member_is_stalled() (
 # members that are connected must be a majority of all. One or two servers can never spare a member, so there all
 # others must be connected. It returns 2 if it cannot read their state.
 #
-# etcd reports a peer as inactive within seconds after its stream breaks (etcd server/etcdserver/api/rafthttp,
-# `peerStatus`). A stalled member does not count as connected.
+# A stalled member does not count as connected.
 # shellcheck disable=SC2154  # helix_members sets members and own.
 helix_quorum_allows_stop() (
   if ! helix_members || ! metrics=$(helix_http 127.0.0.1 2381 /metrics); then
@@ -37,9 +36,7 @@ helix_quorum_allows_stop() (
   voters=0 connected=0 stalled=''
   for member in $(printf '%s\n' "$members" | sed '/ true$/d; s/ .*//'); do
     voters=$((voters + 1))
-    if [ "$member" != "$own" ] &&
-      printf '%s\n' "$metrics" | grep -q "^etcd_network_active_peers{.*Remote=\"$(printf %x "$member")\".*} [1-9]"
-    then
+    if [ "$member" != "$own" ] && helix_peer_is_connected "$member" "$metrics"; then
       if helix_member_is_stalled "$member"; then
         stalled="$stalled $(printf '%s\n' "$members" | grep "^$member " | cut -d ' ' -f 2)"
       else connected=$((connected + 1)); fi

@@ -127,7 +127,7 @@ extension ScriptLibrary {
   fileprivate static let restartOutcome = ScriptLibrary(
     "restart-outcome.sh", PackageResources.restart_outcome_sh, using: [.newestSnapshot])
   static let etcdQuorum = ScriptLibrary(
-    "etcd-quorum.sh", PackageResources.etcd_quorum_sh, using: [.etcdLeadership])
+    "etcd-quorum.sh", PackageResources.etcd_quorum_sh, using: [.etcdLeadership, .etcdConnections])
 }
 
 // MARK: - Failures

@@ -72,7 +72,6 @@ struct EtcdDataDiscard: NodeResource {
       resources: [address, ClusterState.service(node.host)],
       reached: "\(node.host) has rejoined etcd.",
       next: hasData ? "Its old etcd data is in \(backupPath), which you can delete." : nil,
-      incomplete: "The rejoin of \(node.host) did not complete. To continue, run: "
-        + FixCommand.rejoin(node.host))
+      incomplete: "The rejoin of \(node.host) did not complete.")
   }
 }

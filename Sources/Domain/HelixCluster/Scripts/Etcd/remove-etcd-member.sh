@@ -9,6 +9,7 @@ node=${node?}
 node_pattern=${node_pattern?}
 
 . etcd-members.sh
+. etcd-connections.sh
 
 list() { helix_members || { echo 'cannot list the etcd members; see the k3s journal' >&2; exit 1; }; }
 named() { printf '%s\n' "$members" | grep "^[0-9]* $node_pattern-[0-9a-f]\{8\} "; }
@@ -16,9 +17,7 @@ list
 peers=$(helix_http 127.0.0.1 2381 /metrics) || { echo 'cannot read the etcd peer metrics' >&2; exit 1; }
 if named | grep -q ' true$'; then echo 'the etcd member is a learner, which k3s removes automatically' >&2; exit 1; fi
 for member in $(named | cut -d ' ' -f 1); do
-  if [ "$member" = "$own" ] || printf '%s\n' "$peers" |
-    grep -q "^etcd_network_active_peers{.*Remote=\"$(printf %x "$member")\".*} [1-9]"
-  then
+  if [ "$member" = "$own" ] || helix_peer_is_connected "$member" "$peers"; then
     echo 'the etcd member is still active: k3s is running on its host' >&2
     exit 1
   fi
