@@ -3,15 +3,15 @@
 # `read` or `intend`.
 action=${action?}
 # The file that contains the mark.
-file=${file?}
+mark_path=${mark_path?}
 
-[ "$action" = intend ] || [ -e "$file" ] || exit 0
+[ "$action" = intend ] || [ -e "$mark_path" ] || exit 0
 . data-dir.sh
 # A restore moves this whole directory aside (k3s pkg/etcd/etcd.go, `Restore`), so helix-current goes with the old data.
 etcd=$helix_data/server/db/etcd
 
 if [ "$action" = read ]; then
-  mark=$(cat "$file")
+  mark=$(cat "$mark_path")
   # An interrupted run's restore continues in the background; see restore-reset.sh.
   if [ "$mark" = intended ] && { [ ! -e "$etcd/helix-current" ] || [ -e /run/helix-restoring ]; }; then
     mark=unpaused
@@ -28,8 +28,8 @@ if [ -d "$etcd" ] && [ ! -e "$etcd/helix-restored" ]; then
   sync "$etcd"
   mark=intended
 fi
-mkdir -p "${file%/*}"
-echo "$mark" >"$file.new"
-sync "$file.new"
-mv "$file.new" "$file"
-sync "${file%/*}"
+mkdir -p "${mark_path%/*}"
+echo "$mark" >"$mark_path.new"
+sync "$mark_path.new"
+mv "$mark_path.new" "$mark_path"
+sync "${mark_path%/*}"

@@ -23,7 +23,7 @@ enum RestoreMark: String, Sendable {
 
   private static func script(_ action: String) -> String {
     renderScript(
-      PackageResources.restore_mark_sh, ["action": action, "file": path], using: [.dataDir])
+      PackageResources.restore_mark_sh, ["action": action, "mark_path": path], using: [.dataDir])
   }
 
   /// The fact that reads the mark; nil if there is none.

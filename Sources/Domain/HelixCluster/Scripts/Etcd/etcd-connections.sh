@@ -17,7 +17,7 @@ helix_peer_is_connected() (
   url=$(helix_member_url "$1" peerURLs)
   [ -n "$url" ] || exit 0
   tls=$helix_data/server/tls/etcd status=0
-  connected=$(curl -gs --noproxy '*' -m 5 --cacert "$tls/peer-ca.crt" --cert "$tls/peer-server-client.crt" \
+  connected=$(curl -gs --http1.1 --noproxy '*' -m 5 --cacert "$tls/peer-ca.crt" --cert "$tls/peer-server-client.crt" \
     --key "$tls/peer-server-client.key" -o /dev/null -w '%{time_connect}' "$url/version" 2>/dev/null) || status=$?
   # Status 7 is a failed connection, and 28 a timeout.
   case $status:$connected in 28:*[1-9]*) ;; 7:* | 28:*) exit 1 ;; esac
