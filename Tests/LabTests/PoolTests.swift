@@ -70,7 +70,12 @@ extension EndToEndTests {
       try workingCopy.write(try runPoolCommand("list", "--json").output, to: "pools.json")
       try workingCopy.assertInPython(
         "jsonschema.validate(load('pools.json'), load('pools.schema'))")
-      let status = try workingCopy.helix("status")
+      // After the restart above, the kubelet can report its node as not ready for a moment.
+      var status = try workingCopy.helix("status")
+      _ = try pollBlocking {
+        status = try workingCopy.helix("status")
+        return status.output.contains("burst: 3 of 3")
+      }
       #expect(status.output.contains("burst: 3 of 3 nodes ready (min 0, max 5)"), "\(status.all)")
       let again = try runPoolCommand("scale", "burst", "3", "--auto-approve")
       #expect(again.output.contains("No changes."), "\(again.all)")
