@@ -7,7 +7,7 @@ extension MoveSimulation {
     case local
     /// A claim that is never restored, and that only some backups have.
     case replicated
-    /// A claim that no backup has. At the primary site, it may be on a pool machine.
+    /// A claim that no backup has, and that may be on a pool machine.
     case excluded
   }
 
@@ -16,7 +16,7 @@ extension MoveSimulation {
     var unsaved: Set<Claim> = []
     /// The claims with unsaved writes from before a restore, which no later backup can include.
     var stranded: Set<Claim> = []
-    /// The claims in the final backup. The approval states that their later writes are lost.
+    /// The claims in the final backup, whose later writes the operator has agreed to lose.
     var inFinalBackup: Set<Claim> = []
     /// Whether deleting a claim leaves its volume at the former site intact.
     var retainsFormerVolumes = false
