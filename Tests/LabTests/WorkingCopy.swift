@@ -141,7 +141,21 @@ final class WorkingCopy {
       return
     }
     try newCluster()
+    try waitForReadyNodesAfterBoot()
     lab.reusableCluster = fingerprint
+  }
+
+  /// Waits until every kubelet has reported Ready since the boot, because its first report can be NotReady.
+  private func waitForReadyNodesAfterBoot() throws {
+    let script = #"""
+      since=$(date -u +%FT%TZ -d "$(systemctl show -P ExecMainStartTimestamp k3s)")
+      k3s kubectl get nodes -o jsonpath='{range .items[*].status.conditions[?(@.type=="Ready")]}{.status} {.lastHeartbeatTime}{"\n"}{end}' |
+        awk -v since="$since" '$1 == "True" && $2 >= since' | wc -l
+      """#
+    let areReady = try pollBlocking {
+      try lab.shell("master-1", script).output == "\(hosts.count)\n"
+    }
+    try #require(areReady)
   }
 
   var hosts: [String] {
