@@ -280,14 +280,17 @@ extension Failover {
   }
 
   func noSnapshotError(_ site: SiteName) -> Diagnostic {
-    let token = snapshots.cluster.k3s.token.value.rawValue
-    return Diagnostic(
-      "site \(site) has no snapshot in bucket \(snapshots.bucket.name) that the token"
-        + " in secret \"\(token)\" can decrypt",
-      reason:
-        "a snapshot can only be restored with the token that the cluster had when it was saved",
-      remedy: "check that the secret contains the cluster's token; if it does, save a snapshot:"
-        + " helix-infra etcd save"
+    let missing = MissingSnapshot(
+      site: site, bucket: snapshots.bucket.name, token: snapshots.cluster.k3s.token.value,
+      saveCommand: "helix-infra etcd save"
         + (site == .home ? "" : " -i \(shellQuoted(home.hostsFile(of: site).path))"))
+    do {
+      return missing.error(
+        newest: try snapshots.newestPerSite([site]).first?.name,
+        usable: try snapshots.newest(of: site)?.name)
+    } catch {
+      return error as? Diagnostic
+        ?? Diagnostic("cannot list the snapshots of site \(site)", reason: "\(error)")
+    }
   }
 }
