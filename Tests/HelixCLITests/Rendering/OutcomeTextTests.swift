@@ -159,9 +159,9 @@ struct OutcomeTextTests {
   func remedyOfFailedStep() throws {
     let failure = Diagnostic("failed", remedy: "fix it, then run apply again")
     let outcome = try run([.failed(failure)], goal: rotation)
-    #expect(outcome.failures(of: "apply").first?.remedy == failure.remedy)
+    #expect(outcome.correctingRemedy(of: failure, in: "apply").remedy == failure.remedy)
     #expect(
-      outcome.failures(of: "etcd restore").first?.remedy
+      outcome.correctingRemedy(of: failure, in: "etcd restore").remedy
         == "fix it, then run the same command again")
   }
 
@@ -173,7 +173,7 @@ struct OutcomeTextTests {
       notStarted: Goal.NotStartedMessage("Not restored.") { $0.name == "1" })
     let late = try run([.done, .failed(failure)], goal: goal)
     #expect(text(late, "etcd restore") == "Run apply.\n")
-    #expect(late.failures(of: "etcd restore").first?.remedy == failure.remedy)
+    #expect(late.correctingRemedy(of: failure, in: "etcd restore").remedy == failure.remedy)
     let early = try run([.failed(failure)], goal: goal)
     #expect(text(early, "etcd restore").hasSuffix("the same command again.\n"))
   }

@@ -231,7 +231,10 @@ package struct ApplyRun: Sendable {
     _ run: RunIdentity, _ held: HeldLock?, _ progress: any RunProgress, _ signals: StopSignals
   ) async throws -> RunSummary {
     // Another run may have taken the lock while the approval was pending.
-    if let loss = await held?.lossReason { throw Failure(.locked, loss) }
+    if let loss = await held?.lossReason {
+      let outcome = RunOutcome(plan: plan, summary: nil)
+      throw Failure(.locked, outcome.correctingRemedy(of: loss, in: command))
+    }
     let record = try parent?.record ?? RunRecord()
     var sinks: [any EventSink] = [record]
     sinks.append(ui.eventStream ?? progress)
@@ -254,7 +257,7 @@ package struct ApplyRun: Sendable {
     ui.show(summary, recordPath: record.path)
     // Print the failures near the end of the output, where users look first.
     if !summary.failures.isEmpty { ui.note("\n") }
-    ui.report(RunOutcome(plan: plan, summary: summary).failures(of: command))
+    ui.report(summary.failures.map(\.diagnostic))
     return summary
   }
 
@@ -273,7 +276,7 @@ package struct ApplyRun: Sendable {
   /// Prints the outcome of the run, and throws a `Failure` if the run did not fully succeed.
   private func reportOutcome(_ outcome: RunOutcome, lost: Diagnostic?) throws {
     let isLockLost = lost != nil && (outcome.summary?.verdict ?? .done) != .done
-    if let lost, isLockLost { ui.report([lost]) }
+    if let lost, isLockLost { ui.report([outcome.correctingRemedy(of: lost, in: command)]) }
     if parent == nil || outcome.summary != nil { ui.show(outcome, of: command) }
     let status =
       isLockLost

@@ -35,7 +35,8 @@ package struct Executor: Sendable {
           overview: overview)))
     var walk = GraphWalk(plan.graph, quorum: plan.quorum)
     let quorumQuery = plan.quorum.map { QuorumQuery(context: context, quorum: $0) }
-    var state = LoopState(voterCounter: VoterCounter(servers: plan.quorum?.servers ?? []))
+    var state = LoopState(
+      plan: plan, voterCounter: VoterCounter(servers: plan.quorum?.servers ?? []))
     let runner = StepRunner(
       context: context, learnedValues: LearnedValues(),
       valuesToRedact: extraSecrets.map { "\(secret: $0)" } + plan.graph.valuesToRedact,
@@ -52,8 +53,7 @@ package struct Executor: Sendable {
       while await runLoopIteration(&walk, runner, quorumQuery, &state, stop, &group) {}
       group.cancelAll()
     }
-    let summary = summary(
-      of: walk, seconds: (context.clock.now - start).seconds, leftOut: plan.deferredScopes)
+    let summary = summary(of: walk, plan, seconds: (context.clock.now - start).seconds)
     await events.report(
       .runEnded(
         .init(
@@ -78,6 +78,7 @@ extension Executor {
 
   /// The state that is kept between iterations of the scheduling loop.
   private struct LoopState {
+    let plan: Plan
     /// The time at which the timer for the next quorum check fires.
     var timerDeadline: Duration?
     /// The start time of each running step.
@@ -119,7 +120,7 @@ extension Executor {
       state.voterCounter.record(answers)
       let result = walk.applyQuorumCheck(answers, now: context.clock.now, mayBegin: mayBegin)
       // Report finished steps first, because the next step may have been waiting for them.
-      await report(result, &state)
+      await report(result, walk, &state)
       if let (step, failure) = result.rollback { startRollback(step, failure, runner, &group) }
       if let step = result.started { await startStep(step, runner, &state, &group) }
     case .quorumCheckDue: state.timerDeadline = nil
@@ -130,7 +131,8 @@ extension Executor {
     case .immediateStopRequested:
       guard walk.stop(.atOnce) else { return true }
       await events.report(.runStopping(.init(running: walk.running, atOnce: true)))
-      await report(walk.abandonRollbacks(), &state)
+      let abandoned = walk.abandonRollbacks()
+      await report(abandoned, walk, &state)
       group.cancelAll()
     }
     return true
@@ -181,10 +183,13 @@ extension Executor {
     }
   }
 
-  private func report(_ result: GraphWalk.QuorumCheckResult, _ state: inout LoopState) async {
+  private func report(
+    _ result: GraphWalk.QuorumCheckResult, _ walk: GraphWalk, _ state: inout LoopState
+  ) async {
     await reportWaiting(result.waiting, state)
     for (step, diagnostic) in result.failed {
-      await events.report(state.recordStepEnd(step, .failed(diagnostic), at: context.clock.now))
+      let reported = reportedOutcome(.failed(diagnostic), walk, state.plan)
+      await events.report(state.recordStepEnd(step, reported, at: context.clock.now))
     }
     await report(skipped: result.skipped)
   }
@@ -200,23 +205,40 @@ extension Executor {
     _ step: Step, _ outcome: StepOutcome, _ walk: inout GraphWalk, _ state: inout LoopState
   ) async {
     if let skipped = walk.end(step.id, outcome) {
-      await events.report(state.recordStepEnd(step, outcome, at: context.clock.now))
+      let reported = reportedOutcome(outcome, walk, state.plan)
+      await events.report(state.recordStepEnd(step, reported, at: context.clock.now))
       await report(skipped: skipped)
     } else if walk.stopMode == .atOnce {
-      await report(walk.abandonRollbacks(), &state)
+      let abandoned = walk.abandonRollbacks()
+      await report(abandoned, walk, &state)
     }
   }
 
-  private func summary(
-    of walk: GraphWalk, seconds: Double, leftOut: [DeferredScope]
-  ) -> RunSummary {
+  /// Returns a step's outcome for events and the summary, in which a failure names the command to run next.
+  private func reportedOutcome(_ outcome: StepOutcome, _ walk: GraphWalk, _ plan: Plan)
+    -> StepOutcome
+  {
+    guard case .failed(let failure) = outcome else { return outcome }
+    let results = walk.outcomes.map { RunSummary.StepResult($0.step, $0.outcome) }
+    let progress = RunOutcome(plan: plan, summary: RunSummary(stepResults: results, seconds: 0))
+    return .failed(progress.correctingRemedy(of: failure, in: context.run.command))
+  }
+
+  private func summary(of walk: GraphWalk, _ plan: Plan, seconds: Double) -> RunSummary {
     var summary = RunSummary(
       stepResults: walk.outcomes.map { step, outcome in
-        RunSummary.StepResult(step: step.id, title: step.title, host: step.host, outcome: outcome)
+        RunSummary.StepResult(step, reportedOutcome(outcome, walk, plan))
       },
-      seconds: seconds, deferredScopes: leftOut, pendingHooks: HookStep.pending(in: walk.outcomes))
+      seconds: seconds, deferredScopes: plan.deferredScopes,
+      pendingHooks: HookStep.pending(in: walk.outcomes))
     summary.addDeferrals(in: walk.outcomes)
     return summary
+  }
+}
+
+extension RunSummary.StepResult {
+  fileprivate init(_ step: Step, _ outcome: StepOutcome) {
+    self.init(step: step.id, title: step.title, host: step.host, outcome: outcome)
   }
 }
 
