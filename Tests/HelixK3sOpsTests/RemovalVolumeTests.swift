@@ -58,6 +58,34 @@ struct RemovalVolumeTests {
     #expect(plan.warnings.count { $0.summary.contains("loses its volume") } == 2)
   }
 
+  @Test("apply lists the volume claims of a reinstalled host, or reports them as unknown")
+  func reinstalledHost() throws {
+    func change(_ volumes: String) throws -> Change {
+      let plan = try self.plan(
+        "agent worker-2 fresh", "node worker-2 machine=0123456789abcdef0123456789abcdef",
+        volumes: volumes)
+      return try #require(plan.pendingChanges.first { "\($0.address)" == "worker-2/k3s-member" })
+    }
+    let listed = try change(
+      ListedVolume.answer([
+        ListedVolume("shop/db", on: "worker-2", backupAge: 18_000), ListedVolume("shop/other"),
+      ]))
+    #expect(listed.disruption == "may lose the data of claim shop/db")
+    #expect(
+      listed.fields.compactMap(\.note) == [
+        "its data in worker-2:/var/lib/rancher/k3s/storage/db is lost if the disk was wiped; newest backup 5 h ago"
+      ])
+    #expect(try change("").disruption == "may affect volumes that could not be listed")
+  }
+
+  @Test(
+    "apply does not list the volumes for a member or a new host", arguments: ["agent", "fresh"])
+  func noVolumeQuery(profile: String) throws {
+    let cluster = try K3sCaseCluster("server master-1 server\nagent worker-1 \(profile)")
+    let observation = try cluster.observation { _, _ in nil }
+    #expect(observation.answer("k3s-volumes", on: "master-1") == nil)
+  }
+
   @Test("--lost lists the volume claims whose data is on the lost machine")
   func lostNode() throws {
     let plan = try plan("lost master-2", "node master-2 voter", master2: "silent")

@@ -18,6 +18,18 @@ package struct DesiredState: Sendable {
     return requiredFacts
   }
 
+  /// Returns the unanswered facts that the resources need in a second round, by host.
+  package func followUpFacts(
+    _ observation: Observation, fingerprints: any Fingerprinter
+  ) -> [HostName: [FactRequest]] {
+    var facts = FactReader(observation: observation, fingerprints: fingerprints)
+    let queries: [FactQuery] = resources.flatMap { $0.followUpFacts(&facts) }
+    let unanswered = queries.uniqued().filter {
+      observation.answer($0.request.id, on: $0.host) == nil
+    }
+    return Dictionary(grouping: unanswered, by: \.host).mapValues { $0.map(\.request) }
+  }
+
   /// Whether comparing any of the resources requires root.
   package var requiresRoot: Bool {
     resources.contains { $0.requiredFacts.contains { !$0.request.isOptional } }

@@ -16,6 +16,10 @@ package protocol Resource: Sendable {
   var defersOnRefusal: Bool { get }
   /// The facts to gather before the comparison.
   var requiredFacts: [FactQuery] { get }
+  /// Returns the facts to gather in a second round, because the comparison rarely needs them.
+  ///
+  /// The comparison must also work if they are not answered.
+  func followUpFacts(_ facts: inout FactReader) -> [FactQuery]
   /// Returns the release files whose checksums the comparison needs; called after facts are gathered.
   func artifacts(_ facts: inout FactReader) -> [ArtifactReference]
   /// Whether the local age identities must be verified before the comparison.
@@ -52,6 +56,7 @@ extension Resource {
   package var location: SourceLocation? { nil }
   package var dependencies: [Dependency] { [] }
   package var defersOnRefusal: Bool { false }
+  package func followUpFacts(_ facts: inout FactReader) -> [FactQuery] { [] }
   package func artifacts(_ facts: inout FactReader) -> [ArtifactReference] { [] }
   package var needsIdentityCheck: Bool { false }
   package func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? { nil }

@@ -12,9 +12,9 @@ import HelixSpec
 extension K3sCaseCluster {
   /// Returns an answer to every required fact, from `override` or else from the host's profile.
   func observation(override: (HostName, FactID) -> String?) throws -> Observation {
-    let requiredFacts = try desired(hosts: hosts.map(\.name)).requiredFacts
+    let desiredState = try desired(hosts: hosts.map(\.name))
     var observation = Observation(identities: identities)
-    for (host, requests) in requiredFacts {
+    for (host, requests) in desiredState.requiredFacts {
       if host == .linode {
         observation.hosts[host] = try answers(ofLinode: requests)
         continue
@@ -28,6 +28,13 @@ extension K3sCaseCluster {
         (request.id, try answer(request.id, on: host, override))
       }
       observation.hosts[host] = .answered(Dictionary(uniqueKeysWithValues: answers))
+    }
+    for (host, requests) in desiredState.followUpFacts(
+      observation, fingerprints: PlainFingerprints())
+    {
+      let answers = try requests.map { ($0.id, try answer($0.id, on: host, override)) }
+      observation.merge(
+        Observation(hosts: [host: .answered(Dictionary(uniqueKeysWithValues: answers))]))
     }
     return observation
   }

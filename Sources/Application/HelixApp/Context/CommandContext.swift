@@ -75,6 +75,7 @@ package struct CommandContext {
           (host, host == .ansible ? facts : facts + [AppliedState.request])
         }))
     if let answers = await linode { observation.hosts[.linode] = answers }
+    try await addFollowUpFacts(to: &observation)
     withholdSecretFiles(from: &observation)
     let needed = project.desired.artifacts(observation, fingerprints: fingerprints)
     for artifact in needed.sorted(by: { ($0.release, $0.file) < ($1.release, $1.file) }) {
@@ -90,6 +91,17 @@ package struct CommandContext {
       observation.identities = try secretsContext.identityCheck(of: identities, fingerprints)
     }
     return observation
+  }
+
+  /// Gathers the second round of facts; a host that does not respond keeps its earlier answers.
+  private func addFollowUpFacts(to observation: inout Observation) async throws {
+    // Report no events, because the progress display has already counted these hosts.
+    let observer = Observer(
+      shells: connections.shells, key: fingerprints.key, events: MultiplexEventSink([]))
+    let later = try await observer.observe(
+      project.desired.followUpFacts(observation, fingerprints: fingerprints))
+    observation.merge(
+      Observation(hosts: later.hosts.filter { later.unreachableReason(of: $0.key) == nil }))
   }
 
   /// Removes the contents of files that contain secrets from the observation.

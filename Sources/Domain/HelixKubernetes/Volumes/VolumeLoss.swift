@@ -6,7 +6,7 @@ package struct VolumeLoss: Sendable {
     case deleted
     /// The data remains, but the cluster can no longer use it.
     case stranded
-    /// The data may be lost; the volume does not show which nodes store it.
+    /// The data may be lost; it is unknown which disks still store it.
     case atRisk
   }
 
@@ -16,12 +16,14 @@ package struct VolumeLoss: Sendable {
     /// Only the files below these directories are deleted.
     case cleaned([String])
     case abandoned
+    /// The node rejoins under its name, so its volumes use whatever is left at their paths.
+    case reinstalled
 
     fileprivate func deletes(_ path: String?) -> Bool {
       switch self {
       case .deleted: true
       case .cleaned(let directories): directories.contains { path?.hasPrefix("\($0)/") == true }
-      case .abandoned: false
+      case .abandoned, .reinstalled: false
       }
     }
   }
@@ -36,6 +38,11 @@ extension ClusterVolumes {
   package func localLosses(on nodes: [String], disk: VolumeLoss.Disk) -> [VolumeLoss] {
     entries.compactMap { entry in
       guard let node = entry.node, nodes.contains(node) else { return nil }
+      if case .reinstalled = disk {
+        return VolumeLoss(
+          entry: entry, effect: .atRisk,
+          explanation: "its data in \(entry.volume.dataLocation) is lost if the disk was wiped")
+      }
       guard disk.deletes(entry.volume.path) else { return entry.strandedVolumeLoss }
       return VolumeLoss(
         entry: entry, effect: .deleted, explanation: "its data on \(node) is deleted")

@@ -1,4 +1,5 @@
 import HelixCluster
+import HelixKubernetes
 import HelixModel
 import HelixPlan
 import HelixRollout
@@ -21,9 +22,18 @@ struct K3sStaleNode: K3sResource {
 
   var ownFacts: [FactQuery] { [FactQuery(MachineFacts.fact, on: node.host)] }
 
+  /// Lists the volumes only if the host has a Node but no cluster data.
+  func followUpFacts(_ facts: inout FactReader) -> [FactQuery] {
+    guard let clusterState = try? ClusterState.read(node.cluster, &facts),
+      clusterState.nodes[node.name] != nil, let state = try? node.plannedState(&facts),
+      let membership = try? clusterState.membership(of: node, state), !membership.isMember
+    else { return [] }
+    return clusterState.runningServers.map { FactQuery(ClusterVolumes.fact, on: $0.host) }
+  }
+
   func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let machine = try facts.read(MachineFacts.fact, on: node.host)
-    return try node.compareInCluster(&facts) { (_, context) throws(Diagnostic) in
+    return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
       if context.membership.isMember { return self.compareMember(context, machine) }
       guard let stale = context.clusterState.nodes[self.node.name] else {
         guard context.clusterState.orphanedMembers.contains(self.node.name),
@@ -48,7 +58,16 @@ struct K3sStaleNode: K3sResource {
           self.rejoinChangeKeepingNode(
             apiServer, context, NodeAddressUpdate(self.node, stale, machine)))
       }
-      return .change(self.deletionChange(stale, apiServer, context))
+      var change = self.deletionChange(stale, apiServer, context)
+      // `node rejoin` moves only the etcd data, so the volumes are intact.
+      if !self.node.isRejoining(facts) {
+        let impact = VolumeImpact(
+          ofRemoving: [self.node.name], disk: .reinstalled,
+          from: try context.clusterState.volumes(&facts))
+        change.fields += impact.fields
+        change.disruption = impact.disruption(after: change.disruption)
+      }
+      return .change(change)
     }
   }
 
