@@ -53,13 +53,13 @@ struct FailoverStatusCommand: AsyncParsableCommand {
 struct FailoverOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
-      "Restore this snapshot instead of the newest. Data written after it is lost.",
+      "Restore this snapshot instead of the newest. Except in a drill, newer data is lost.",
       valueName: "name"))
   var snapshot: String?
 
   @Option(
     help: ArgumentHelp(
-      "Restore the volumes from this backup instead of the newest. Data written after it is lost.",
+      "Restore the volumes from this backup instead of the newest. Except in a drill, newer data is lost.",
       valueName: "name"))
   var backup: String?
 

@@ -19,6 +19,25 @@ extension AWSDocument {
       }
   }
 
+  /// Returns a warning for each `drill-egress` entry that looks like one address, but allows a whole network.
+  static func warnings(_ document: YAMLNode) -> [Diagnostic] {
+    guard let top = Fields(document) else { return [] }
+    let targets = top.mappingOrEmpty("targets").entries.compactMap { Fields($0.value) }
+    return targets.flatMap { $0.texts("drill-egress") }.compactMap { entry -> Diagnostic? in
+      guard let network = CIDR(entry.value) else { return nil }
+      let bytes = network.base.bytes
+      let hostBits = network.length..<bytes.count * 8
+      func isSet(_ bit: Int) -> Bool { bytes[bit / 8] & (UInt8(0x80) >> UInt8(bit % 8)) != 0 }
+      guard hostBits.contains(where: isSet) else { return nil }
+      let address = entry.value.prefix { $0 != "/" }
+      return Diagnostic(
+        "network \"\(entry.value)\" has host bits set",
+        reason: "during a drill, pods can reach the whole /\(network.length) network",
+        remedy: "to allow one address, use \(address)/\(hostBits.upperBound); otherwise, use the"
+          + " first address of the network", at: entry.location, severity: .warning)
+    }
+  }
+
   private static func accountProblems(_ top: Fields) -> [Diagnostic] {
     guard let account = top.text("account") else { return [] }
     let isValid = account.value.count == 12 && account.value.allSatisfy { ("0"..."9").contains($0) }

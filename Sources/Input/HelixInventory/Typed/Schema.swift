@@ -203,8 +203,11 @@ extension Fields {
   /// Returns an error for each entry under `key` that is not in CIDR notation.
   func networkProblems(in key: String = "allow", because reason: String) -> [Diagnostic] {
     texts(key).filter { CIDR($0.value) == nil }.map { network in
-      Diagnostic(
-        "invalid network \"\(network.value)\"", reason: reason,
+      let address = CIDR(addressOrNetwork: network.value.prefix { $0 != "/" })
+      let lengthRule = address.map { "the prefix length must be a number from 0 to \($0.length)" }
+      return Diagnostic(
+        "invalid network \"\(network.value)\"",
+        reason: network.value.contains("/") ? lengthRule ?? reason : reason,
         remedy: "use CIDR notation, for example 203.0.113.7/32 or 203.0.113.0/24",
         at: network.location)
     }

@@ -95,6 +95,7 @@ struct TypedDocumentReader {
     }
     if let document = readDocument("aws.yaml", AWSDocument.schema) {
       problems += AWSDocument.problems(document)
+      inventory.warnings += AWSDocument.warnings(document)
       inventory.aws = AWSDocument.spec(document)
     }
   }

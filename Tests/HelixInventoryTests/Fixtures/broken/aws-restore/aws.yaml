@@ -21,5 +21,5 @@ targets:
         image: a
         environment: { KEY: a }
         secrets: { KEY: "arn:aws:ssm:eu-central-1:123456789012:parameter/*" }
-  named: { platform: ec2, snapshot-bucket: etcd, drill-egress: [example.org] }
+  named: { platform: ec2, snapshot-bucket: etcd, drill-egress: [example.org, 192.0.2.7/33] }
   managed: { platform: eks, version: "1.35", drill-egress: [192.0.2.0/24] }
