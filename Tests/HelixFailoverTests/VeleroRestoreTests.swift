@@ -198,9 +198,6 @@ struct VeleroRestoreTests {
     "a restored DaemonSet pod gets its node affinity from the DaemonSet's pod template", .long,
     arguments: ["", "ssd"])
   func daemonSetPod(label: String) throws {
-    func affinity(_ term: String) -> String {
-      "affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ \(term) }] } } },"
-    }
     try cluster.create(
       "{ apiVersion: v1, kind: ServiceAccount, metadata: { name: app } }",
       """
@@ -215,6 +212,43 @@ struct VeleroRestoreTests {
       "shop.1", with: cluster.get("restores.velero.io", "{.items[*].metadata.name}"),
       spec: affinity("matchFields: [{ key: metadata.name, operator: In, values: [lost] }]"))
     #expect(try cluster.get("pod shop.1", "{.spec.affinity..key}") == label)
+  }
+
+  @Test("at EKS, a DaemonSet pod gets the node affinity of the template in the backup", .long)
+  func daemonSetPodAtEKS() throws {
+    var settings = restore
+    settings.namespaces = [cluster.namespace]
+    func current() throws -> NamespaceRestore {
+      let objects = try cluster.objects()
+      return try #require(
+        NamespaceRestore(objects, settings, backup: "monday", excludedWorkloads: nil))
+    }
+    try cluster.run(current().daemonSetsPhase(at: 1))
+    #expect(
+      try cluster.get("restores.velero.io", "{.items[*].spec.includedResources[*]}")
+        == "daemonsets.apps")
+    #expect(try !current().canContinue)
+    try cluster.create(
+      "{ apiVersion: v1, kind: ServiceAccount, metadata: { name: app } }",
+      """
+      { apiVersion: apps/v1, kind: DaemonSet,
+        metadata: { name: shop, labels: { velero.io/restore-name: helix-daemonsets-1 } },
+        spec: { selector: { matchLabels: { a: b } }, template: { metadata: { labels: { a: b } }, spec: {
+          \(affinity("matchExpressions: [{ key: ssd, operator: Exists }]")) containers: [{ name: a, image: b }] } } } }
+      """)
+    try cluster.run(current().change(at: 2))
+    #expect(try cluster.get("daemonsets", "{.items[*].metadata.name}") == "")
+    #expect(try current().daemonSetsPhase(at: 3) == nil)
+    for (pod, key) in [("shop-b2c4d", "ssd"), ("shop-logs-b2c4d", "")] {
+      try restorePod(
+        pod, with: "helix-2",
+        spec: affinity("matchFields: [{ key: metadata.name, operator: In, values: [lost] }]"))
+      #expect(try cluster.get("pod \(pod)", "{.spec.affinity..key}") == key)
+    }
+  }
+
+  private func affinity(_ term: String) -> String {
+    "affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ \(term) }] } } },"
   }
 
   private func setPhase(_ phase: String, of object: String) throws {

@@ -108,6 +108,10 @@ struct EKSPhases {
       try await install()
       current = restore(try await site.objects()) ?? current
     }
+    if let phase = current.daemonSetsPhase(at: Int(Date().timeIntervalSince1970)) {
+      try await runner.apply(phase, at: home)
+      current = restore(try await site.objects()) ?? current
+    }
     try await runner.apply(current.change(at: Int(Date().timeIntervalSince1970)), at: home)
     if let failure = (restore(try await site.objects()) ?? current).failure { throw failure }
     try await apply(

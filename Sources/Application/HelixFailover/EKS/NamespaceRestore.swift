@@ -6,9 +6,9 @@ import HelixSpec
 /// A Velero Restore of whole namespaces into an EKS cluster.
 struct NamespaceRestore: ModifierRules {
   let objects: ClusterObjects
-  private let settings: AWSSpec.Restore
+  let settings: AWSSpec.Restore
   private let schedule: ObjectName
-  private let backup: ObjectName
+  let backup: ObjectName
   /// The workloads that a drill must not run; nil for a failover.
   private let excludedWorkloads: [PausableObject]?
 
@@ -24,9 +24,10 @@ struct NamespaceRestore: ModifierRules {
     self.excludedWorkloads = excludedWorkloads
   }
 
-  private var existingRestore: VeleroObjects.Restore? {
+  var existingRestore: VeleroObjects.Restore? {
     objects.velero.restores.first {
       $0.backup == backup.name && $0.namespaces == settings.namespaces
+        && !$0.name.name.hasPrefix(Self.daemonSetRestorePrefix)
     }
   }
 
@@ -41,32 +42,42 @@ struct NamespaceRestore: ModifierRules {
       existingRestore?.name
       ?? ObjectName(namespace: backup.namespace, name: "\(VeleroObjects.restorePrefix)\(time)")
     let isDrill = excludedWorkloads != nil
+    let rules = [internalLoadBalancerRule] + daemonPodRules + (isDrill ? drillRules : [])
+    let start = existingRestore == nil ? daemonSetDeletions + creations(of: name, rules) : []
+    return PhaseChange(
+      type: "namespaces", title: "restore Velero backup \(backup.name)", host: objects.api.host,
+      fields: settings.namespaces.map {
+        FieldChange("Namespace \($0)", after: "objects and files of \(backup.name)")
+      },
+      reason: "aws.yaml lists these namespaces",
+      instructions: start + waits(for: name))
+  }
+
+  /// Returns the instructions that create a Restore and its resource modifiers.
+  func creations(
+    of name: ObjectName, _ rules: [ManifestValue], including resources: ManifestValue = .absent
+  ) -> [Instruction] {
+    let isDrill = excludedWorkloads != nil
     let manifest: ManifestValue = [
       "apiVersion": "velero.io/v1", "kind": "Restore",
       "metadata": ["name": .text(name.name), "namespace": .text(name.namespace)],
       "spec": [
         "backupName": .text(backup.name),
         "includedNamespaces": .list(settings.namespaces.map(ManifestValue.text)),
+        "includedResources": resources,
         "excludedResources": isDrill ? ["jobs.batch", "cronjobs.batch"] : .absent,
         "resourceModifier": ["kind": "configmap", "name": .text(name.name)],
       ],
     ]
-    let api = objects.api
-    let daemonPods = settings.namespaces.map { daemonPodRule(in: $0) }
-    let rules = [internalLoadBalancerRule] + daemonPods + (isDrill ? drillRules : [])
-    let creations = [
-      api.apply(configMap(name, rules), titled: "create ConfigMap \(name)"),
-      api.apply(manifest, titled: "create Restore \(name)"),
+    return [
+      objects.api.apply(configMap(name, rules), titled: "create ConfigMap \(name)"),
+      objects.api.apply(manifest, titled: "create Restore \(name)"),
     ]
-    let waits = VeleroPhases(objects: objects, schedule: schedule, volumes: []).waitInstructions(
-      for: "Restore", name.name)
-    return PhaseChange(
-      type: "namespaces", title: "restore Velero backup \(backup.name)", host: api.host,
-      fields: settings.namespaces.map {
-        FieldChange("Namespace \($0)", after: "objects and files of \(backup.name)")
-      },
-      reason: "aws.yaml lists these namespaces",
-      instructions: (existingRestore == nil ? creations : []) + waits)
+  }
+
+  func waits(for restore: ObjectName) -> [Instruction] {
+    VeleroPhases(objects: objects, schedule: schedule, volumes: [])
+      .waitInstructions(for: "Restore", restore.name)
   }
 
   /// The rule that keeps Services off the internet.
