@@ -61,7 +61,7 @@ extension FailoverSites {
     // The move restores nothing from this backup, so a failure must not block it.
     try await runner.runBestEffort(
       "no final backup was taken at \(name)", remedy: "check the backup settings in aws.yaml"
-    ) { try await takeBackup(backup, of: objects, at: name) }
+    ) { try await takeBackup(backup, of: objects, at: name, isOptional: true) }
     return backup
   }
 
@@ -82,15 +82,19 @@ extension FailoverSites {
     }
   }
 
-  private func takeBackup(_ backup: String, of objects: ClusterObjects, at name: SiteName)
-    async throws
-  {
+  private func takeBackup(
+    _ backup: String, of objects: ClusterObjects, at name: SiteName, isOptional: Bool = false
+  ) async throws {
     let restore = try requiredRestore()
     switch restore.method {
     case .velero:
-      let phase = try veleroPhases(objects).backup(named: backup)
+      let phase = try veleroPhases(objects).backup(named: backup, isOptional: isOptional)
       try await runner.apply(phase, at: home.platform(of: name).hosts())
       let saved = try await self.objects(at: name)
+      let phaseName = saved.velero.backups.first { $0.name.name == backup }?.phase
+      if let phaseName, !VeleroObjects.finalPhases.contains(phaseName) {
+        throw Diagnostic("Velero has stopped making progress with backup \(backup)")
+      }
       let coverage = VolumeCoverage(saved, target.target, backup: backup)
       if let problem = coverage.restoreProblem ?? coverage.backupProblem
         ?? saved.namespaceRestoreProblem(of: target.target, in: backup)

@@ -26,8 +26,9 @@ struct VeleroPhases {
 
   /// Returns the phase that takes a backup using the schedule's template.
   ///
-  /// This mirrors `FromSchedule` in pkg/builder/backup_builder.go.
-  func backup(named name: String) throws(Diagnostic) -> PhaseChange {
+  /// This mirrors `FromSchedule` in pkg/builder/backup_builder.go. The wait for an optional backup also ends if
+  /// Velero stalls, so the caller must check the Backup's phase.
+  func backup(named name: String, isOptional: Bool = false) throws(Diagnostic) -> PhaseChange {
     let backup: ManifestValue = [
       "apiVersion": "velero.io/v1", "kind": "Backup", "spec": .node(try backupTemplate()),
       "metadata": [
@@ -35,12 +36,31 @@ struct VeleroPhases {
         "labels": ["velero.io/schedule-name": .text(schedule.name)],
       ],
     ]
+    let waits: [Instruction] =
+      isOptional
+      ? [
+        .wait(Self.waitWhileProgressing(ObjectName(namespace: namespace, name: name), objects.api))
+      ]
+      : waitInstructions(for: "Backup", name)
     return PhaseChange(
       type: "backup", title: "take Velero backup \(name)", host: objects.api.host,
       fields: [FieldChange("Backup \(namespace)/\(name)", after: "schedule \(schedule.name)")],
       reason: "the volumes are restored from this backup",
-      instructions: [objects.api.apply(backup, titled: "create Backup \(name)")]
-        + waitInstructions(for: "Backup", name))
+      instructions: [objects.api.apply(backup, titled: "create Backup \(name)")] + waits)
+  }
+
+  /// Returns the wait that ends when a Backup has finished, or Velero has stalled.
+  static func waitWhileProgressing(_ backup: ObjectName, _ api: KubernetesAPI) -> Wait {
+    let minutes = 10
+    let script = renderScript(
+      PackageResources.velero_backup_settled_sh,
+      [
+        "namespace": backup.namespace, "backup": backup.name, "limit": minutes * 60,
+        "final_phases": VeleroObjects.finalPhases.joined(separator: " "),
+      ], using: [api.kubectl])
+    return Wait(
+      "Velero has finished Backup \(backup.name), or made no progress for \(minutes) minutes",
+      script: script, timeout: 86_400, interval: 5)
   }
 
   /// The phase that waits until a running pod mounts each claim; nil if there are no claims.
