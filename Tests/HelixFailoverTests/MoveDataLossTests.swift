@@ -61,6 +61,18 @@ struct MoveDataLossTests {
       await simulation.problems == ["the only copy of a volume is deleted with the disks of a"])
   }
 
+  @Test("the resume command repeats --snapshot, which excludes --discard-target")
+  func resumeWithSnapshot() {
+    var record = ClusterRecord(cluster: "helix")
+    record.destination = .home
+    record.target = "a"
+    record.snapshot = ClusterRecord.Snapshot(name: "old-1", folder: "", saved: 1, from: "home")
+    #expect(record.resumeCommand == "helix-infra failover back a")
+    record.requestedSnapshot = "daily-2"
+    record.primaryData = .selected
+    #expect(record.resumeCommand == "helix-infra failover back a --snapshot daily-2")
+  }
+
   @Test(
     "a resumed failback remembers --discard-target and keeps the primary site's volumes",
     arguments: [nil, "a"] as [SiteName?])

@@ -97,6 +97,18 @@ struct RemovalAndRestoreTests {
     #expect(try host.ask(K3sHostState.fact).restoredSnapshot != nil)
   }
 
+  @Test("a server still reports a restore in progress after a power loss during the etcd reset")
+  func powerLossDuringReset() throws {
+    let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)
+    let data = "var/lib/rancher/k3s/server/db"
+    try host.write("old", to: "\(data)/etcd/member/db")
+    try host.program("k3s", "[ \"$1\" != server ] || cp -R \(host.path(data)) \(host.path("disk"))")
+    #expect(try host.run(reset).status == 1)
+    #expect(try host.ask(K3sHostState.fact).restoredSnapshot == nil)
+    try host.output(of: "cp -R disk/. \(data)")
+    #expect(try host.ask(K3sHostState.fact).restoredSnapshot != nil)
+  }
+
   @Test(
     "a rejoining server moves its credential files aside after a restore",
     arguments: ["encryption-config.json", "passwd"])

@@ -186,6 +186,7 @@ package struct ClusterMove<Sites: ClusterSites> {
       $0.destination = nil
       $0.target = nil
       $0.isPlanned = nil
+      $0.requestedSnapshot = nil
       if destination == .home { $0.primaryData = nil }
       $0.drill = nil
       $0.run = nil

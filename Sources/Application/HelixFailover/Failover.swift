@@ -101,7 +101,7 @@ package struct Failover: TargetFailover {
     let outline = try await outline(to: destination, situation, isPlanned: isPlanned)
     ui.show(.moveOutline(outline))
     ui.report(outline.warnings)
-    let name = self.name
+    let (name, snapshot) = (self.name, choices.snapshot)
     let direction =
       destination == .home ? "from \(name) back to the primary site" : "to \(name)"
     let loss =
@@ -112,6 +112,7 @@ package struct Failover: TargetFailover {
       $0.destination = destination
       $0.target = name
       $0.isPlanned = isPlanned ? true : nil
+      $0.requestedSnapshot = snapshot
     } _: { move, sites in
       sites.outline = outline
       try await move.fence(situation.unexpectedlyRunningSites(except: destination))

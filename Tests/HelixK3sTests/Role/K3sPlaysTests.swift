@@ -130,6 +130,31 @@ struct K3sPlaysTests {
     #expect(try plan.runs("cluster/restore#start", after: "cluster/restore#move-master-2"))
   }
 
+  @Test(
+    "a failover moves a peer's data only after the reset, and resumes between those steps",
+    arguments: [false, true])
+  func failoverMovesDataLast(isResumed: Bool) throws {
+    var scenario = try K3sScenario(
+      "server master-1 stopped-server", "server master-2 stopped-server")
+    scenario.cluster.operation = RestoreSiteData(
+      snapshot: ClusterRecord.Snapshot(name: "a-1", folder: "home", saved: 0, from: "home"))
+    if isResumed {
+      let state = try K3sScenario.profile("stopped-server", "k3s-state")
+      scenario.answers["master-1/k3s-state"] = "\(state)\nrestored-from a-1\n"
+      scenario.answers["master-2/k3s-state"] = "\(state)\nstopped-for a-1\n"
+    }
+    let plan = try scenario.plan()
+    func stopScript(_ host: String) throws -> String {
+      try plan.requireStep("cluster/restore#stop-\(host)").instructions.compactMap(\.script)
+        .joined()
+    }
+    #expect(plan.refusals.isEmpty)
+    #expect(try plan.runs("cluster/restore#move-master-2", after: "cluster/restore#reset"))
+    #expect(try stopScript("master-2").contains("helix-stopped-for"))
+    #expect(try !stopScript("master-2").contains("before-restore"))
+    #expect(try stopScript("master-1").contains("helix-restored") == !isResumed)
+  }
+
   private func plan(
     _ cluster: K3sCaseCluster, _ plays: [[HostName]], targets: [String] = []
   ) throws -> Plan {

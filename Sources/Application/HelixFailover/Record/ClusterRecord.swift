@@ -1,3 +1,4 @@
+import HelixModel
 package import HelixPlan
 
 /// The record of which site is allowed to run the cluster.
@@ -76,6 +77,10 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   package var target: SiteName?
   /// Whether the failover or failback started from a healthy primary site.
   package var isPlanned: Bool?
+  /// The value of `--snapshot` for the failover or failback in progress.
+  ///
+  /// Without that option, a move to the active site keeps the site's data instead of resuming the restore.
+  package var requestedSnapshot: String?
   /// The previous active site.
   ///
   /// It is cleared once the cluster has started at the new site.
@@ -139,9 +144,10 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   package var resumeCommand: String? {
     destination.map { destination in
       let isHome = destination == .home
+      let discard = isHome && primaryData == .selected ? " --discard-target" : ""
+      let source: String = requestedSnapshot.map { " --snapshot \(shellQuoted($0))" } ?? discard
       return "helix-infra failover \(isHome ? "back" : "apply") \(target ?? destination)"
-        + (isPlanned == true ? " --planned" : "")
-        + (isHome && primaryData == .selected ? " --discard-target" : "")
+        + (isPlanned == true ? " --planned" : "") + source
     }
   }
 

@@ -60,16 +60,18 @@ extension SnapshotRestore {
     }
     var source = try findSnapshot(for: server, clusterState, &facts)
     source.installsK3s = source.server == serverToInstall
-    let states = clusterState.states.values
-    source.continuesRestore = states.contains { restored in
-      states.contains { $0.hasDataReplaced(by: restored) }
-    }
+    source.continuesRestore = isRestoreUnfinished(clusterState)
     guard source.installsK3s || clusterState.versions[source.server.host] != nil else {
       throw notInstalledError(source.server, clusterState)
     }
     if let mismatch = datastoreMismatch(source, clusterState) { throw mismatch }
     if source.isRemote, usesS3ConfigSecret { throw s3ConfigSecretRefusal }
     return source
+  }
+
+  func isRestoreUnfinished(_ clusterState: ClusterState) -> Bool {
+    let states = clusterState.states.values
+    return states.contains { restored in states.contains { $0.hasDataReplaced(by: restored) } }
   }
 
   var usesS3ConfigSecret: Bool { cluster.serverSettings["etcd-s3-config-secret"] != nil }

@@ -36,14 +36,14 @@ extension SnapshotRestore {
       let (action, instructions) =
         if host == source.server.host {
           ("stop k3s", [stop])
-        } else if movesDataLast(source) {
+        } else if source.isRemote {
           ("stop and disable k3s", [disableK3sAndMarkData, stop])
         } else {
           ("stop k3s and move the etcd data aside", [stop, moveDataAside])
         }
       return step("stop-\(host)", "\(action) on \(host)", on: host, instructions, timeout: 300)
     }
-    let held = servers.filter { movesDataLast(source) && $0 != source.server.host }
+    let held = servers.filter { source.isRemote && $0 != source.server.host }
     return [stops, resetEtcd(to: source), moveData(on: held)]
   }
 
@@ -55,8 +55,6 @@ extension SnapshotRestore {
         timeout: 300)
     }
   }
-
-  private func movesDataLast(_ source: Source) -> Bool { source.isRemote && part == .whole }
 
   /// The line that identifies the snapshot in the marker files.
   private var markerLine: String { "\(name) \(sha256 ?? "")" }
@@ -120,7 +118,7 @@ extension SnapshotRestore {
       [
         "marker": markerLine, "snapshot": source.path ?? "",
         "is_remote": source.isRemote, "prefers_download": source.download != nil,
-        "deletes_download": movesDataLast(source), "uses_own_data": source.path == nil,
+        "deletes_download": source.isRemote && part == .whole, "uses_own_data": source.path == nil,
         "directory": SnapshotList.directory(of: cluster, on: host), "s3_flag": s3Flag(source),
       ], using: [.dataDir, .k3sEnvironment, .redact, .restoreRecord])
     return [

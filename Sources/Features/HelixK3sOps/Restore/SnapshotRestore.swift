@@ -50,7 +50,7 @@ package struct SnapshotRestore: Resource {
     var machines: [(name: String, id: String)] = []
     /// The servers that have neither k3s nor its data, and so need no steps.
     var serversWithoutK3s: Set<HostName> = []
-    /// The servers that an interrupted `etcd restore` has left with the replaced data.
+    /// The servers that an interrupted restore has left with the replaced data.
     var staleServers: [HostName] = []
   }
 
@@ -109,7 +109,9 @@ package struct SnapshotRestore: Resource {
     case .data:
       guard let first = cluster.servers.first else { return .refused(unknownSnapshotError([])) }
       if usesS3ConfigSecret { return .refused(s3ConfigSecretRefusal) }
-      source = Source(server: first, path: name, isRemote: true)
+      source = Source(
+        server: first, path: name, isRemote: true,
+        continuesRestore: isRestoreUnfinished(clusterState))
     case .start:
       guard let server = try findRestoredServer(&facts) else {
         return .unchanged(reason: "cluster has already started from the restored data")

@@ -23,6 +23,9 @@ s3_flag=${s3_flag?}
 . redact.sh
 . restore-record.sh
 
+# Outlasts a power loss during the reset, which can leave restored data without its marker.
+unfinished=$helix_data/server/db/helix-restoring
+
 download=
 if $prefers_download && [ -f "/var/lib/helix-infra/snapshot-check/$snapshot" ]; then
   download=/var/lib/helix-infra/snapshot-check/$snapshot
@@ -33,7 +36,7 @@ fi
 
 if [ "$(cat "$helix_data/server/db/etcd/helix-restored" 2>/dev/null)" = "$marker" ]
 then
-  rm -f ${download:+"$download"}
+  rm -f "$unfinished" ${download:+"$download"}
   # Earlier versions of helix-infra wrote no record.
   helix_record_restore || exit 1
   echo 'an earlier run already restored the data'
@@ -45,10 +48,14 @@ umask 077
 config=/run/helix-restore.yaml
 # This file is next to the data, because /run may be too small.
 unpacked=$helix_data/server/db/helix-snapshot
-trap 'rm -rf "$config" "$config.d" "$unpacked" /run/helix-restoring ${download:+"$download"}' EXIT
+trap 'rm -rf "$config" "$config.d" "$unpacked" "$unfinished" /run/helix-restoring ${download:+"$download"}' EXIT
 rm -rf "$config" "$config.d" "$unpacked"
 # Until the data has its marker, this one keeps an apply from starting the other servers; see host-state-fact.sh.
 printf '%s\n' "$marker" >/run/helix-restoring || exit 1
+if [ -d "${unfinished%/*}" ]; then
+  printf '%s\n' "$marker" >"$unfinished" || exit 1
+  sync "$unfinished" "${unfinished%/*}" 2>/dev/null || :
+fi
 
 # Copy the config, because k3s refuses a reset while the config names a server. An adopted server may have none, but
 # the file that `--config` names must exist (k3s pkg/configfilearg/parser.go, `readConfigFile`).

@@ -112,7 +112,8 @@ elif [ -s "$helix_data/server/token" ]; then helix_token "$helix_data/server/tok
 [ -L "$helix_data/server/agent-token" ] || [ ! -s "$helix_data/server/agent-token" ] ||
   helix_token "$helix_data/server/agent-token" | sed -n 's/^token-password/agent-password/p'
 [ ! -s /var/lib/helix-infra/k3s-restore ] || printf 'restored %s\n' "$(head -n 1 /var/lib/helix-infra/k3s-restore)"
-for helix_file in /run/helix-restoring "$helix_data/server/db/etcd/helix-restored"; do
+for helix_file in /run/helix-restoring "$helix_data/server/db/helix-restoring" \
+  "$helix_data/server/db/etcd/helix-restored"; do
   [ ! -s "$helix_file" ] || sed 's/^/restored-from /' "$helix_file"
 done
 helix_file=$helix_data/server/db/etcd/helix-stopped-for
