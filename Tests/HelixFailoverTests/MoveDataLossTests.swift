@@ -71,6 +71,8 @@ struct MoveDataLossTests {
     record.requestedSnapshot = "daily-2"
     record.primaryData = .selected
     #expect(record.resumeCommand == "helix-infra failover back a --snapshot daily-2")
+    record.requestedBackup = "weekly-1"
+    #expect(record.resumeCommand?.hasSuffix("--snapshot daily-2 --backup weekly-1") == true)
   }
 
   @Test(
@@ -122,6 +124,9 @@ struct MoveDataLossTests {
     try await simulation.move(to: "a")
     #expect(await simulation.trace.count { $0.contains("replace claims at a") } == 1)
     #expect(await simulation.problems == [])
+    #expect(await simulation.record?.hasRestoredSnapshot(at: "a") == false)
+    try await simulation.move(to: "a", snapshot: snapshot)
+    #expect(await simulation.record?.hasRestoredSnapshot(at: "a") == true)
   }
 
   @Test("the primary site keeps running if the user declines the data loss of a failover to EKS")

@@ -99,8 +99,9 @@ package struct ClusterMove<Sites: ClusterSites> {
     // Keep the previous active site as the fallback site, because the cluster may never have started at the current
     // active site.
     let earlier = record.former == destination ? nil : record.former
-    try await recordActiveSite(destination, from: earlier) { restore in
-      if restore?.source == destination { restore = nil }
+    try await recordActiveSite(destination, from: earlier) {
+      if $0.restore?.source == destination { $0.restore = nil }
+      $0.isRestoreCancelled = true
     }
     try await requireRestoredVolumes(after: record)
   }
@@ -114,7 +115,8 @@ package struct ClusterMove<Sites: ClusterSites> {
     }
     try await sites.stop(record.place, movedTo: .home)
     try await recordActiveSite(.home, from: record.isRestorePending ? nil : record.place) {
-      $0 = nil
+      $0.restore = nil
+      $0.isRestoreCancelled = true
     }
     try await requireRestoredVolumes(after: record)
   }
@@ -187,6 +189,7 @@ package struct ClusterMove<Sites: ClusterSites> {
       $0.target = nil
       $0.isPlanned = nil
       $0.requestedSnapshot = nil
+      $0.requestedBackup = nil
       if destination == .home { $0.primaryData = nil }
       $0.drill = nil
       $0.run = nil
@@ -198,7 +201,7 @@ package struct ClusterMove<Sites: ClusterSites> {
   /// This must happen before k3s starts at that site.
   private func recordActiveSite(
     _ destination: SiteName, from former: SiteName?,
-    _ edit: @Sendable (inout ClusterRecord.Restore?) -> Void
+    _ edit: @Sendable (inout ClusterRecord) -> Void
   ) async throws {
     let record = await heldRecord.record
     guard record.place != destination || record.stage != .serving else { return }
@@ -207,7 +210,7 @@ package struct ClusterMove<Sites: ClusterSites> {
       $0.stage = .serving
       $0.former = former
       if destination != .home, $0.primaryData == .selected { $0.primaryData = .intact }
-      edit(&$0.restore)
+      edit(&$0)
       if !$0.isRestorePending { $0.markActiveDisksAsUsed() }
     }
   }
@@ -240,6 +243,8 @@ package struct ClusterMove<Sites: ClusterSites> {
       // EKS does not restore the snapshot. It is recorded for the failback, in case the primary site loses its data.
       $0.snapshot = kept ?? $0.snapshot
       $0.restore = restore
+      $0.requestedBackup = nil
+      $0.isRestoreCancelled = nil
       if let isBackedUp, $0[disksOf: former] != .stranded {
         $0[disksOf: former] = isBackedUp ? .backedUp : nil
       }
@@ -260,8 +265,8 @@ package struct ClusterMove<Sites: ClusterSites> {
         try await sites.markVolumeRestorePending(at: destination)
       }
     }
-    try await recordActiveSite(destination, from: former == destination ? nil : former) { restore in
-      if restore?.source == destination { restore?.source = nil }
+    try await recordActiveSite(destination, from: former == destination ? nil : former) {
+      if $0.restore?.source == destination { $0.restore?.source = nil }
     }
   }
 

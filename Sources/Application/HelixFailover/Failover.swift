@@ -101,7 +101,7 @@ package struct Failover: TargetFailover {
     let outline = try await outline(to: destination, situation, isPlanned: isPlanned)
     ui.show(.moveOutline(outline))
     ui.report(outline.warnings)
-    let (name, snapshot) = (self.name, choices.snapshot)
+    let (name, snapshot, backup) = (self.name, choices.snapshot, choices.backup)
     let direction =
       destination == .home ? "from \(name) back to the primary site" : "to \(name)"
     let loss =
@@ -113,6 +113,7 @@ package struct Failover: TargetFailover {
       $0.target = name
       $0.isPlanned = isPlanned ? true : nil
       $0.requestedSnapshot = snapshot
+      $0.requestedBackup = $0.restore == nil ? backup : nil
     } _: { move, sites in
       sites.outline = outline
       try await move.fence(situation.unexpectedlyRunningSites(except: destination))

@@ -102,7 +102,7 @@ extension Failover {
         return .snapshot(try snapshots.findSnapshot(name, of: [.home] + file.targets))
       }
       // Keep the destination's data if an earlier run has already restored this snapshot there.
-      let isRestored = destination == record.place && record.stage == .serving
+      let isRestored = record.hasRestoredSnapshot(at: destination)
       return isRestored && situation.state != .gone ? .ownData : .snapshot(chosen)
     }
     // Refuse if the fallback site has unreachable servers. They could be the original machines with the site's data, or

@@ -81,6 +81,10 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   ///
   /// Without that option, a move to the active site keeps the site's data instead of resuming the restore.
   package var requestedSnapshot: String?
+  /// The value of `--backup`, until the move has stored it in `restore`.
+  package var requestedBackup: String?
+  /// Whether the move that selected `snapshot` was cancelled, so that the active site kept its own data.
+  package var isRestoreCancelled: Bool?
   /// The previous active site.
   ///
   /// It is cleared once the cluster has started at the new site.
@@ -146,9 +150,15 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
       let isHome = destination == .home
       let discard = isHome && primaryData == .selected ? " --discard-target" : ""
       let source: String = requestedSnapshot.map { " --snapshot \(shellQuoted($0))" } ?? discard
+      let backup: String = requestedBackup.map { " --backup \(shellQuoted($0))" } ?? ""
       return "helix-infra failover \(isHome ? "back" : "apply") \(target ?? destination)"
-        + (isPlanned == true ? " --planned" : "") + source
+        + (isPlanned == true ? " --planned" : "") + source + backup
     }
+  }
+
+  /// Returns whether an earlier run has restored `snapshot` at the site.
+  package func hasRestoredSnapshot(at site: SiteName) -> Bool {
+    site == place && stage == .serving && isRestoreCancelled != true
   }
 
   /// The command that aborts a failover or failback and keeps the cluster at the active site.
