@@ -62,9 +62,13 @@ struct RemovalVolumeTests {
   func reinstalledHost() throws {
     func change(_ volumes: String) throws -> Change {
       let plan = try self.plan(
+        "version v1.29.1+k3s2", "endpoint 192.0.2.10",
+        "config kubelet-arg [image-gc-high-threshold=55]",
+        "server-config disable [traefik,servicelb]", "server-config secrets-encryption true",
         "agent worker-2 fresh", "node worker-2 machine=0123456789abcdef0123456789abcdef",
         volumes: volumes)
-      return try #require(plan.pendingChanges.first { "\($0.address)" == "worker-2/k3s-member" })
+      return try #require(
+        plan.pendingChanges.first { "\($0.address)" == "worker-2/k3s-member" }, "\(plan.refusals)")
     }
     let listed = try change(
       ListedVolume.answer([
