@@ -218,7 +218,8 @@ let package = Package(
     tests(
       "HelixAdoptionTests",
       [
-        "HelixAdoption", "HelixCluster", "HelixModel", "HelixSpec", "ResourceTestSupport",
+        "HelixAdoption", "HelixApp", "HelixCluster", "HelixModel", "HelixSpec",
+        "ResourceTestSupport",
         "TestSupport",
       ]),
     tests(

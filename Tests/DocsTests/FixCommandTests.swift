@@ -72,6 +72,14 @@ struct FixCommandTests {
     #expect(exec.become && exec.pattern == "a" && exec.command.joined(separator: " ") == script)
   }
 
+  @Test("adds the inventory to the next step after a run, but not to file content")
+  func nextStep() {
+    let line = "To continue, run: helix-infra apply"
+    #expect(
+      InventoryOptionInserter(path: "b").adding(to: "  + \(line)\n\(line)\n")
+        == "  + \(line)\n\(line) --inventory b\n")
+  }
+
   @Test("the suggested logs command is valid")
   func logs() throws {
     _ = try Self.parse(try #require(Self.commands(in: "fix: " + FixCommand.logs(of: "a")).first))
@@ -87,7 +95,8 @@ struct FixCommandTests {
       ("apply -i b", "report", "report"),
       ("apply -i b", "history --cluster", "history --inventory b --cluster"),
       ("apply -i b", "status -i c", "status -i c"),
-      ("status -i b/hosts-aws.yaml", "failover back aws", "failover back aws"),
+      ("status -i b/hosts-aws.yaml", "failover back aws", "failover back --inventory b aws"),
+      ("status -i inventory/hosts-aws.yaml", "failover back aws", "failover back aws"),
       ("secrets encrypt -i f", "status", "status"),
       ("exec m -- ls -i f", "status", "status"),
     ])

@@ -297,10 +297,11 @@ struct ClusterDescriptionTests {
   @Test("does not combine the servers of two clusters")
   func twoClusters() {
     let other = ObservedHost("w1", "server").with { $0.state = ["server-ca other"] }
-    let error = #expect(throws: Diagnostic.self) {
+    let error = #expect(throws: RunningCluster.SeveralClusters.self) {
       try ObservedCluster(inventory: twoNodeInventory, [ObservedHost("m1", "server"), other])
     }
-    #expect(error?.summary == "m1 and w1 are not servers of the same cluster")
+    #expect(error?.clusters == [["m1"], ["w1"]])
+    #expect(error?.diagnostic.summary == "m1 and w1 are not servers of the same cluster")
   }
 
   @Test("reads the token passwords and user-added manifests from a server")

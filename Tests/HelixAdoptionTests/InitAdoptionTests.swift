@@ -1,4 +1,6 @@
 import Foundation
+@testable import HelixAdoption
+import HelixApp
 import HelixModel
 import TestSupport
 import Testing
@@ -42,6 +44,69 @@ struct InitAdoptionTests {
     try scratch.write("node-name: cp-1\n\(config)\n", to: "etc/rancher/k3s/config.yaml")
     return try unshare(
       ["--mount", "--net", "sh", "-c", Self.setup, scratch.path, helixInfra] + arguments)
+  }
+
+  /// Runs the commands in a remedy with a shell, and expects a valid cluster in `directory`.
+  private func paste(_ remedy: String, creating directory: String) throws {
+    let start = try #require(remedy.range(of: "mkdir -p "), "\(remedy)").lowerBound
+    let script = "PATH=${0%/*}:$PATH; \(remedy[start...])"
+    let result = try unshare([
+      "--mount", "--net", "sh", "-c", Self.setup, scratch.path, "sh", "-c", script, helixInfra,
+    ])
+    try #require(result.status == 0, "\(script)\n\(result.all)")
+    let valid = try helix("validate", "-i", directory)
+    #expect(valid.status == 0, "\(valid.all)")
+  }
+
+  @Test(
+    "prints working commands instead of writing cluster.yaml next to another cluster's hosts",
+    arguments: ["inventory", "my inventories"])
+  func siblingHostsFiles(directory: String) throws {
+    try scratch.write(Self.hosts, to: "project/\(directory)/production")
+    try scratch.write(
+      "[server]\nstage-1\n", to: "project/\(directory)/staging")
+    try scratch.write("zone: shared\n", to: "project/\(directory)/group_vars/all.yaml")
+    let before = scratch.files(below: "project")
+    let result = try helix("init", "prod", "-i", "./\(directory)/production")
+    #expect(result.status == 1 && result.errors.contains("\(directory)/staging"), "\(result.all)")
+    #expect(scratch.files(below: "project") == before)
+    try paste(result.errors, creating: "clusters/prod")
+    let listed = try helix("inventory", "-i", "clusters/prod", "--list").output
+    #expect(listed.contains("shared") && !listed.contains("stage-1"), "\(listed)")
+  }
+
+  @Test("moves a second cluster's hosts away from an existing cluster.yaml")
+  func besideClusterFile() throws {
+    try scratch.write(
+      "cluster: prod\nk3s: { version: v1.34.3+k3s1, servers: server, token: { secret: k3s-token } }\n",
+      to: "project/inventory/cluster.yaml")
+    try scratch.write("[server]\nprod-1\n", to: "project/inventory/hosts")
+    try scratch.write(Self.hosts, to: "project/inventory/stag")
+    let shared = try helix("inventory", "-i", "inventory/stag")
+    #expect(shared.errors.contains("cluster.yaml applies to both"), "\(shared.all)")
+    let result = try helix("init", "stag", "-i", "inventory/stag")
+    #expect(result.status == 1 && !result.errors.contains("helix-infra plan"), "\(result.all)")
+    try paste(result.errors, creating: "clusters/stag")
+    #expect(!scratch.files(below: "project").contains("inventory/stag"))
+    #expect(scratch.text(of: "project/secrets/cluster-stag.sops.yaml").contains("stag-k3s-token:"))
+  }
+
+  @Test("prints working commands for clusters that are groups of one hosts file")
+  func groupsOfOneFile() throws {
+    let path = try scratch.write(
+      Self.hosts + "b\n[prod]\nlocalhost\n[stag]\nb\n",
+      to: "project/inventory/hosts")
+    try scratch.write("node-name: cp-1\n", to: "etc/rancher/k3s/config.yaml")
+    let separation = try #require(
+      ClusterSeparation(source: path, InitInvocation(name: "k3s", limit: nil, options: [])))
+    let notes = separation.diagnostics(
+      for: RunningCluster.SeveralClusters(
+        diagnostic: Diagnostic("two"), clusters: [["localhost"], ["b"]]),
+      in: try Project.inventory(path, reader: DiskSourceReader()))
+    try #require(notes.count == 3)
+    #expect(notes[2].remedy?.hasSuffix("init stag -i clusters/stag --limit stag") == true)
+    try paste(notes[1].remedy ?? "", creating: "clusters/prod")
+    #expect(scratch.text(of: "project/clusters/prod/cluster.yaml").contains("servers: prod\n"))
   }
 
   @Test("writes nothing if the project would be invalid")

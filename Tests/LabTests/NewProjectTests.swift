@@ -59,8 +59,8 @@ extension EndToEndTests {
     }
 
     /// Configures the lab's mirror and a mirrored k3s version, because the lab has no internet access.
-    private func useMirror() throws {
-      let path = "project/inventory/cluster.yaml"
+    private func useMirror(in directory: String = "inventory") throws {
+      let path = "project/\(directory)/cluster.yaml"
       let mirror = #"  artifacts: { mirror: "http://10.77.0.1:8000" }"#
       let lines = scratch.text(of: path).components(separatedBy: "\n").map { line in
         line.hasPrefix("  version:") ? "  version: \(Lab.release)\n\(mirror)" : line
@@ -87,6 +87,44 @@ extension EndToEndTests {
       let printed = try runChecked([helixInfra, "kubeconfig"] + sshOptions)
       #expect(printed == scratch.text(of: "home/.kube/config"))
       try expectMergeWithoutFirstServer()
+    }
+
+    @Test(
+      "creates staging and production from one repository, and each has an empty plan",
+      .needsKubectl, .disabled(if: Lab.isOfficialK3s, "needs the lab's images and snapshotter"))
+    func stagingAndProduction() throws {
+      let machines = ["master-1", "master-2"]
+      let clusters = [("production", "10.77.0.11"), ("staging", "10.77.0.12")]
+      try lab.install(machines)
+      for (name, address) in clusters {
+        let selection = ["-i", "clusters/\(name)"]
+        try runChecked(
+          [helixInfra, "init", name, "--server", address, "--user", "ops"] + selection)
+        try useMirror(in: "clusters/\(name)")
+        try runChecked(
+          [helixInfra, "apply", "--auto-approve", "--accept-new-host-keys"] + selection + sshOptions
+        )
+      }
+      let history = try runChecked([helixInfra, "history"])
+      for (name, address) in clusters {
+        try runChecked(
+          [helixInfra, "plan", "--detailed-exitcode", "-i", "clusters/\(name)"] + sshOptions)
+        let nodes = try runChecked([
+          "kubectl", "--context", name, "get", "nodes", "-o", "wide", "--no-headers",
+        ])
+        #expect(
+          nodes.contains(address) && nodes.components(separatedBy: "\n").count == 2, "\(nodes)")
+        #expect(history.contains("--inventory clusters/\(name)"), "\(history)")
+      }
+      let tokens = try machines.map {
+        try lab.shell($0, "cat /etc/rancher/k3s/token").output.trimmingCharacters(in: .newlines)
+          .suffix(52)
+      }
+      #expect(tokens[0] != tokens[1])
+      let unselected = try execute([helixInfra, "plan"])
+      #expect(
+        unselected.status == 64 && unselected.errors.contains("select a cluster"),
+        "\(unselected.all)")
     }
 
     private func expectNoSecretIsStaged() throws {

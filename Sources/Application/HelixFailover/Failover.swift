@@ -59,7 +59,7 @@ package struct Failover: TargetFailover {
     Diagnostic(
       "\(path) is the inventory of failover target \(site)",
       reason: "failover commands need the inventory of the primary site",
-      remedy: "omit --inventory, or set it to the directory that contains hosts.yaml")
+      remedy: "set --inventory to the directory that contains hosts.yaml")
   }
 
   // MARK: - Commands

@@ -34,9 +34,17 @@ package struct SupportBundle {
     files[file] = String(decoding: try document.jsonDocument(), as: UTF8.self)
   }
 
-  package mutating func addLastRun() {
+  /// Adds the newest run record of the cluster with this `Inventory.distinguishingDirectory`.
+  package mutating func addLastRun(of directory: String?) {
+    let last = RunHistory.list().last { entry in
+      let events = (try? RunHistory.read(entry.path))?.lines.map(\.event) ?? []
+      let arguments =
+        RunExcerpt(started: entry.started, events: events).start?.overview?.arguments ?? ""
+      return directory.map { "\(arguments) ".hasPrefix("--inventory \($0) ") }
+        ?? !arguments.hasPrefix("--inventory ")
+    }
     collectPart("last-run.jsonl") { bundle in
-      guard let path = RunHistory.list().last?.path, let bytes = try LocalFile.read(path) else {
+      guard let path = last?.path, let bytes = try LocalFile.read(path) else {
         throw Diagnostic("\(StateDirectory.path)/runs has no run record")
       }
       bundle.files["last-run.jsonl"] = String(decoding: bytes, as: UTF8.self)

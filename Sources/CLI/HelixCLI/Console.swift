@@ -3,6 +3,7 @@ import Dispatch
 import Foundation
 import Glibc
 import HelixApp
+import HelixInventory
 import HelixModel
 internal import Synchronization
 
@@ -11,8 +12,7 @@ struct Console: Sendable {
   let output: Style
   let errors: Style
   private let writeErrors = WriteErrorRecorder()
-  private let inventory = InventoryOptionInserter(
-    arguments: Array(CommandLine.arguments.dropFirst()))
+  private var inventory = InventoryOptionInserter.current
   /// The names of the files that diagnostics may quote.
   ///
   /// If nil, diagnostics may quote any file in which no secret is detected.
@@ -31,6 +31,16 @@ struct Console: Sendable {
 
   /// Creates a console without colours, for code that has no access to the command's options.
   init() { (output, errors, quotableFiles) = (.plain, .plain, []) }
+
+  /// Returns a console whose suggested commands select the inventory of a saved plan.
+  func selectingInventory(of saved: SavedPlan?) -> Console {
+    guard let path = saved?.request.inventory, path != InventorySelection(nil).source else {
+      return self
+    }
+    var console = self
+    console.inventory = InventoryOptionInserter(path: path)
+    return console
+  }
 
   /// Writes sanitized text to stdout, after an optional terminal control sequence.
   func writeOutput(_ text: String, after control: String = "") {

@@ -1,12 +1,25 @@
 import ArgumentParser
+import Foundation
+import HelixApp
+import HelixInventory
 import HelixModel
 
-/// Adds the current `--inventory` option to the commands suggested in `fix:` lines.
+/// Adds the current `--inventory` option to the commands suggested in `fix:` lines and as next steps.
 ///
 /// Without the option, a pasted command would act on a different cluster.
 struct InventoryOptionInserter: Sendable {
   let path: String
   private let isFailover: Bool
+
+  /// The inserter for the command line of this process, or for its `ANSIBLE_INVENTORY`, which may not be exported.
+  static var current: InventoryOptionInserter? {
+    if let given = Self(arguments: Array(CommandLine.arguments.dropFirst())) { return given }
+    guard ProcessInfo.processInfo.environment["ANSIBLE_INVENTORY"] != nil else { return nil }
+    let source = InventorySelection(nil).source
+    return source == InventorySelection.defaultDirectory ? nil : Self(path: source)
+  }
+
+  init(path: String) { (self.path, isFailover) = (path, false) }
 
   /// Finds the inventory option in `arguments`, or returns nil if the option is absent.
   ///
@@ -28,10 +41,14 @@ struct InventoryOptionInserter: Sendable {
   }
 
   func adding(to text: String) -> String {
-    guard text.contains("fix:") else { return text }
+    guard text.contains("helix-infra ") else { return text }
     let labels = ["fix:", Style.coloured.paint("fix:", .bold)]
     return text.split(separator: "\n", omittingEmptySubsequences: false).map { line in
-      guard labels.contains(where: line.drop(while: { $0 == " " }).hasPrefix) else {
+      // Indented lines and JSON may contain the user's files.
+      let isNextStep =
+        !line.hasPrefix(" ") && !line.hasPrefix("{")
+        && (line.contains(", run: helix-infra ") || line.contains("Next: helix-infra "))
+      guard isNextStep || labels.contains(where: line.drop(while: { $0 == " " }).hasPrefix) else {
         return String(line)
       }
       let parts = line.split(separator: "helix-infra ", omittingEmptySubsequences: false)
@@ -62,9 +79,18 @@ struct InventoryOptionInserter: Sendable {
     let selectsSite =
       names.first == "failover" && !isFailover
       && path.split(separator: "/").last?.hasPrefix("hosts-") == true
-    guard command.configuration.subcommands.isEmpty, !hasOwn, !selectsSite,
+    guard command.configuration.subcommands.isEmpty, !hasOwn,
       command.helpMessage(columns: 1000).contains("--inventory <")
     else { return String(text) }
-    return "\(name) --inventory \(shellQuoted(path))\(rest)"
+    guard let inventory = selectsSite ? primarySite : path else { return String(text) }
+    return "\(name) --inventory \(shellQuoted(inventory))\(rest)"
+  }
+
+  /// The directory of a target's hosts file; nil if a command without `--inventory` uses that directory.
+  private var primarySite: String? {
+    let directory = (path as NSString).deletingLastPathComponent
+    let standard = InventorySelection(nil).source
+    let isDefault = [standard, (standard as NSString).deletingLastPathComponent].contains(directory)
+    return isDefault ? nil : directory.isEmpty ? "." : directory
   }
 }

@@ -10,6 +10,13 @@ package struct RunningCluster {
     package let diagnostics: [Diagnostic]
   }
 
+  /// The error for hosts that belong to more than one cluster.
+  package struct SeveralClusters: Error {
+    package let diagnostic: Diagnostic
+    /// The nodes of each cluster, in inventory order.
+    package let clusters: [[HostName]]
+  }
+
   let inventory: Inventory
   /// The nodes in inventory order; at least one is a server.
   let nodes: [RunningNode]
@@ -40,8 +47,12 @@ package struct RunningCluster {
     return requests
   }
 
-  /// - Throws: A `Refusal` if the layout is unsupported, or diagnostics unless exactly one readable cluster is found.
-  package init(_ inventory: Inventory, _ observation: Observation) throws {
+  /// Finds the cluster among the hosts in `limit`, or among all hosts.
+  ///
+  /// - Throws: A `Refusal` if the layout is unsupported, `SeveralClusters`, or diagnostics if no cluster is readable.
+  package init(_ whole: Inventory, _ observation: Observation, limit: Set<HostName>? = nil) throws {
+    var inventory = whole
+    inventory.hosts.removeAll { limit?.contains($0.name) == false }
     var skipped: [Diagnostic] = []
     var nodes = try Self.nodes(of: inventory, observation, skipped: &skipped)
     let servers = nodes.filter { $0.role == .server }
@@ -58,7 +69,12 @@ package struct RunningCluster {
     }
     let authority = first.state.serverCA
     if let other = servers.first(where: { $0.state.serverCA != authority }) {
-      throw Self.multipleClustersError(first, other)
+      let clusters: [[HostName]] = servers.map(\.state.serverCA).uniqued().map { authority in
+        nodes.filter { ($0.role == .server ? $0.state.serverCA : $0.state.agentCA) == authority }
+          .map(\.host.name)
+      }
+      throw SeveralClusters(
+        diagnostic: Self.multipleClustersError(first, other), clusters: clusters)
     }
     let lists = servers.compactMap { observation.value(of: NodeList.fact, on: $0.host.name) ?? nil }
     let names = Set(nodes.map(\.name))
@@ -77,7 +93,8 @@ package struct RunningCluster {
     guard let token = servers.compactMap(\.files.token).first else {
       throw Self.missingTokenError(first)
     }
-    self.inventory = inventory
+    // Keep all hosts, so that cluster.yaml never names a group that has hosts outside the limit.
+    self.inventory = whole
     self.nodes = nodes
     self.version = version
     self.token = token
@@ -207,7 +224,7 @@ extension RunningCluster {
     Diagnostic(
       "\(first.host.name) and \(other.host.name) are not servers of the same cluster",
       reason: "they do not have the same CA, and cluster.yaml describes one cluster",
-      remedy: "give each cluster its own inventory directory, and select one with --inventory",
+      remedy: "give each cluster its own inventory directory with the commands below",
       at: other.place)
   }
 

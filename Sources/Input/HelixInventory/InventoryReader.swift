@@ -55,8 +55,8 @@ package enum InventoryReader {
       return Diagnostic(
         "inventory directory \(path)/ does not exist",
         reason: "helix-infra reads hosts.yaml and cluster.yaml from it",
-        remedy:
-          "select the directory with --inventory, or run helix-infra from its parent directory"
+        remedy: ClusterDirectory.selectionRemedy(insteadOf: path, reader: reader)
+          ?? "select the directory with --inventory, or run helix-infra from its parent directory"
           + (path == InventorySelection.defaultDirectory
             ? "; to create a project, see: helix-infra init --help" : ""),
         at: SourceLocation(file: path))

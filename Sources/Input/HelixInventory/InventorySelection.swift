@@ -9,7 +9,7 @@ package struct InventorySelection: Sendable {
 
   /// A comma-separated list of directories or hosts files.
   package private(set) var source: String
-  /// Warnings about differences between this inventory and the inventory that Ansible would select.
+  /// Warnings about a shared cluster.yaml, and about differences from the inventory that Ansible would select.
   package private(set) var warnings: [Diagnostic] = []
 
   /// The error to report if creating cluster.yaml in the inventory would change the selected hosts.
@@ -26,6 +26,17 @@ package struct InventorySelection: Sendable {
   ///   - reader: Reads the files and the environment.
   package init(_ path: String?, workingDirectory: String, reader: any SourceReader) {
     source = path ?? Self.defaultDirectory
+    applyAnsibleSettings(path, workingDirectory: workingDirectory, reader: reader)
+    guard !reader.isFolder(source),
+      let warning = InventoryLayout(source, workingDirectory: workingDirectory, reader: reader)?
+        .sharedClusterFileWarning
+    else { return }
+    warnings.append(warning)
+  }
+
+  private mutating func applyAnsibleSettings(
+    _ path: String?, workingDirectory: String, reader: any SourceReader
+  ) {
     // Ignore an unreadable ansible.cfg here, because `InventoryReader` reports it.
     guard let setting = (try? AnsibleConfiguration(reader))?.inventory else { return }
     let prefix = workingDirectory + "/"
@@ -81,7 +92,7 @@ package struct InventorySelection: Sendable {
         + " group_vars and host_vars, and update Ansible's inventory setting", at: location)
   }
 
-  private static func hostsFiles(of source: String, reader: any SourceReader) -> [String] {
+  static func hostsFiles(of source: String, reader: any SourceReader) -> [String] {
     guard let source = try? InventorySource(source, reader: reader) else { return [] }
     var finder = HostsFileFinder(reader: reader)
     return finder.paths(of: source)

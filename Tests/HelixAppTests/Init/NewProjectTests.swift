@@ -83,6 +83,45 @@ struct NewProjectTests {
     }
   }
 
+  @Test("prints a command that creates a second cluster with its own files and token")
+  func secondCluster() throws {
+    try runInit()
+    let paths = scratch.files(below: "project")
+    let texts = paths.map { scratch.text(of: "project/\($0)") }
+    let refused = try execute(
+      helixInfra, ["init", "staging", "--server", "192.0.2.51", "--user", "ops"])
+    let command = "init staging -i clusters/staging --server 192.0.2.51 --user ops"
+    #expect(
+      refused.status == 1 && refused.errors.hasSuffix(": helix-infra \(command)\n"),
+      "\(refused.all)")
+    #expect(scratch.files(below: "project") == paths)
+
+    let result = try runExpectingSuccess(helixInfra, command.components(separatedBy: " "))
+    #expect(result.output.contains("Next: helix-infra apply --inventory clusters/staging\n"))
+    #expect(paths.map { scratch.text(of: "project/\($0)") } == texts)
+    #expect(
+      scratch.text(of: "project/secrets/cluster-staging.sops.yaml").contains("staging-k3s-token:"))
+    let valid = try runExpectingSuccess(helixInfra, ["validate", "-i", "clusters/staging"])
+    #expect(!valid.errors.contains("warning"), "\(valid.all)")
+    let merged = try execute(helixInfra, ["validate", "-i", "inventory,clusters/staging"])
+    #expect(merged.status == 64 && merged.errors.contains("combines the clusters"), "\(merged.all)")
+  }
+
+  @Test("requires a selection, a new name and new hosts next to a cluster in its own directory")
+  func besideAnotherCluster() throws {
+    try runExpectingSuccess(helixInfra, ["init", "a", "-i", "./inventory/a/"] + Self.hosts)
+    let paths = scratch.files(below: "project")
+    for (command, message) in [
+      ("validate", "select a cluster with --inventory inventory/a"),
+      ("init a -i inventory/b --server 192.0.2.51", "already defines the cluster"),
+      ("init b -i inventory/b --server 192.0.2.21", "is a node of cluster a"),
+    ] {
+      let result = try execute(helixInfra, command.components(separatedBy: " "))
+      #expect(result.status != 0 && result.errors.contains(message), "\(result.all)")
+    }
+    #expect(scratch.files(below: "project") == paths)
+  }
+
   @Test("sets the version and the virtual IP, and writes a valid upgrade playbook")
   func versionAndVirtualIPOptions() throws {
     try runExpectingSuccess(
@@ -279,7 +318,10 @@ struct NewProjectTests {
       ("home --vip 192.0.2.10", "require --server"),
       ("home --agent 192.0.2.21", "require --server"),
       ("home --server 192.0.2.11 --user {{x}}", "invalid user name"),
-      ("home --server 192.0.2.11 -i staging", "cannot use --inventory"),
+      ("home --server 192.0.2.11 -e a=b", "cannot use --extra-vars"),
+      ("home --server 192.0.2.11 -i staging/hosts.yaml", "cannot write a new inventory"),
+      ("home --server 192.0.2.11 -i ../staging", "cannot write a new inventory"),
+      ("home --server 192.0.2.11 --limit a", "cannot be used with --server"),
     ])
   func rejectsInvalidArguments(arguments: String, message: String) throws {
     let result = try execute(helixInfra, ["init"] + arguments.components(separatedBy: " "))

@@ -12,7 +12,7 @@ package struct SavedPlan: Codable, Sendable {
   private static let fingerprintKeyEntryName = "fingerprint key"
 
   var format = SavedPlan.formatName
-  var request: PlanRequest
+  package var request: PlanRequest
   /// The SHA-256 of every file that was read, to detect later edits.
   var sources: [String: String]
   package var hosts: [HostName]

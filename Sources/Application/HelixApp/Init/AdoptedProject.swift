@@ -40,13 +40,15 @@ package struct AdoptedProject {
     let (key, keyWarnings) = try Self.ageKeyForNewSOPSConfig()
     self.key = key
     var description = ClusterDescription(cluster)
-    if let secrets = try? NewSecrets(description.secrets, recipient: key?.recipient) {
+    if !RepositoryClusters(selecting: inventory.directory).isShared,
+      let secrets = try? NewSecrets(description.secrets, recipient: key?.recipient)
+    {
       self.secrets = secrets
     } else {
-      // Retry with prefixed secret names, because another cluster in the repository may use the default names. Any
-      // unrelated error is thrown by the retry.
+      // Prefix the names, because all clusters read the plaintext files in secrets/. An error other than a name
+      // conflict is thrown again here.
       description = ClusterDescription(cluster, secretPrefix: "\(name)-")
-      secrets = try NewSecrets(description.secrets, recipient: key?.recipient)
+      secrets = try NewSecrets(description.secrets, cluster: name, recipient: key?.recipient)
     }
     self.inventory = inventory
     notes = description.notes + keyWarnings + secrets.warnings
@@ -69,7 +71,7 @@ package struct AdoptedProject {
   ///
   /// If the key cannot be read or created, the result is nil and a warning.
   private static func ageKeyForNewSOPSConfig() throws -> (UserAgeKey?, [Diagnostic]) {
-    guard try !AtomicFile.exists(NewSecrets.sopsFile),
+    guard try !AtomicFile.exists(NewSecrets.defaultSOPSFile),
       try SecretsContext(SecretsSpec(), isInteractive: false).config().config == nil
     else { return (nil, []) }
     do {

@@ -8,11 +8,12 @@ import HelixSystem
 
 /// The project that `init` writes for a cluster that does not exist yet.
 package struct NewProject {
-  package static let inventoryDirectory = "inventory"
   private static let upgradePlaybookPath: String = "playbooks/upgrade.yaml"
-  private static let tokenSecretName = SecretName("k3s-token")
+  private static let schemaPath: String = ".schemas/cluster.json"
+  private static let taskfilePaths: [String] = ["Taskfile.yml", "Taskfile.yaml"]
 
   private let inventory: NewInventory
+  private let clusters: RepositoryClusters
   private let version: K3sVersion
   private let virtualIP: String?
   private var warnings: [Diagnostic] = []
@@ -20,24 +21,23 @@ package struct NewProject {
   package private(set) var key: UserAgeKey?
 
   /// Checks the working directory and validates the project, then finds or generates the user's age key.
-  package init(_ inventory: NewInventory, version: String?, virtualIP: String?, vault: AnsibleVault)
+  package init(
+    _ inventory: NewInventory, in path: String?, version: String?, virtualIP: String?,
+    vault: AnsibleVault, invocation: InitInvocation
+  )
     throws
   {
     (self.inventory, self.version, self.virtualIP) = (
       inventory, try Self.version(version), virtualIP
     )
+    clusters = RepositoryClusters(selecting: path ?? InventorySelection.defaultDirectory)
+    try checkDirectory(invocation)
     // Also refuse an existing Taskfile.yaml, because the new Taskfile.yml would shadow it.
-    try ProjectWriter.refuseExisting(files(secretsSection: "").map(\.path) + ["Taskfile.yaml"])
-    if let other = LocalFile.names(in: Self.inventoryDirectory).filter({ !$0.hasPrefix(".") }).min()
-    {
-      throw Diagnostic(
-        "\(Self.inventoryDirectory)/\(other) already exists",
-        reason: "it would become part of the new cluster's inventory; nothing was written",
-        remedy: "run init in another directory, or omit --server to adopt a running cluster")
-    }
+    let reserved: [String] = clusters.isDefault ? Self.taskfilePaths + [Self.schemaPath] : []
+    try ProjectWriter.refuseExisting(files(secretsSection: "").map(\.path) + reserved)
     let unsaved = Dictionary(files(secretsSection: "").map { ($0.path, $0.text) }) { $1 }
     let reader = DiskSourceReader(vault: vault, unsaved: unsaved)
-    warnings = try Project.inventory(Self.inventoryDirectory, reader: reader).warnings
+    warnings = try Project.inventory(directory, reader: reader).warnings
     if let (pods, services) = inventory.replacementNetworks {
       warnings.append(
         Diagnostic(
@@ -47,6 +47,53 @@ package struct NewProject {
           severity: .warning))
     }
     if try !AtomicFile.exists(ProjectSOPSRules.file) { key = try UserAgeKey.findOrCreate() }
+  }
+
+  /// The inventory directory.
+  package var directory: String { clusters.directory }
+
+  /// The name that distinguishes the cluster's playbook and secrets; nil in the default directory.
+  private var qualifier: String? { clusters.isDefault ? nil : inventory.name }
+  private var tokenName: SecretName {
+    SecretName(qualifier.map { "\($0)-k3s-token" } ?? "k3s-token")
+  }
+  private var playbookPath: String {
+    qualifier.map { "playbooks/helix-\($0).yaml" } ?? PlanRequest.defaultPlaybook
+  }
+  private var pathPrefix: String {
+    clusters.isDefault ? "" : AdoptedProject.pathPrefix(from: directory)
+  }
+
+  private func checkDirectory(_ invocation: InitInvocation) throws {
+    let unused = ClusterDirectory.unusedPath(for: inventory.name, reader: DiskSourceReader())
+    let remedy = "give the new cluster its own directory: " + invocation.command(inventory: unused)
+    guard ![".", "playbooks", NewSecrets.directory].contains(directory), !directory.hasPrefix("/"),
+      !directory.contains(","),
+      ![".yaml", ".yml", ".ini"].contains(where: { directory.hasSuffix($0) }),
+      (try? DiskSourceReader().bytes(of: directory)) == nil
+    else {
+      throw Diagnostics(
+        Diagnostic(
+          "cannot write a new inventory to \"\(directory)\"",
+          reason:
+            "with --server, --inventory names one unused directory below the working directory",
+          remedy: remedy))
+    }
+    if let other = LocalFile.names(in: directory).filter({ !$0.hasPrefix(".") }).min() {
+      try RepositoryClusters(selecting: unused).refuseDuplicate(name: inventory.name)
+      throw Diagnostic(
+        "\(directory)/\(other) already exists",
+        reason: "a new cluster needs an empty inventory directory; nothing was written",
+        remedy: remedy)
+    }
+    try clusters.refuseDuplicate(name: inventory.name)
+    try clusters.refuseNodes(at: inventory.addresses)
+    if clusters.isDefault, let other = clusters.others.first {
+      throw Diagnostic(
+        "\(other.path)/cluster.yaml already exists",
+        reason: "commands without --inventory would select the new cluster; nothing was written",
+        remedy: remedy)
+    }
   }
 
   private static func version(_ tag: String?) throws -> K3sVersion {
@@ -66,8 +113,15 @@ package struct NewProject {
 
   /// Generates the token and writes the project.
   package func write() throws -> (paths: [String], warnings: [Diagnostic]) {
-    let secrets = try NewSecrets([Self.tokenSecretName: .random()], recipient: key?.recipient)
-    var files = files(secretsSection: secrets.clusterSection())
+    let secrets = try NewSecrets(
+      [tokenName: .random()], cluster: qualifier, recipient: key?.recipient)
+    var files = files(secretsSection: secrets.clusterSection(pathPrefix: pathPrefix))
+    if try !Self.taskfilePaths.contains(where: { try AtomicFile.exists($0) }) {
+      files.append((Self.taskfilePaths[0], Self.taskfile))
+    }
+    if try !AtomicFile.exists(Self.schemaPath) {
+      files.append((Self.schemaPath, (DocumentSchemas.schema(of: "cluster.yaml") ?? "") + "\n"))
+    }
     if try !AtomicFile.exists(Self.upgradePlaybookPath) {
       files.append((Self.upgradePlaybookPath, Self.upgradePlaybook))
     }
@@ -84,11 +138,9 @@ package struct NewProject {
 
   private func files(secretsSection: String) -> [(path: String, text: String)] {
     [
-      ("\(Self.inventoryDirectory)/hosts.yaml", inventory.hostsFile),
-      ("\(Self.inventoryDirectory)/cluster.yaml", clusterFile + secretsSection),
-      ("playbooks/site.yaml", Self.playbook),
-      ("Taskfile.yml", Self.taskfile),
-      (".schemas/cluster.json", (DocumentSchemas.schema(of: "cluster.yaml") ?? "") + "\n"),
+      ("\(directory)/hosts.yaml", inventory.hostsFile),
+      ("\(directory)/cluster.yaml", clusterFile + secretsSection),
+      (playbookPath, Self.playbook),
     ]
   }
 
@@ -97,28 +149,32 @@ package struct NewProject {
     return "\n    cluster-cidr: \(pods)\n    service-cidr: \(services)"
   }
 
+  private var playbookSetting: String {
+    clusters.isDefault ? "" : "\nplaybook: \(yamlText(pathPrefix + playbookPath))"
+  }
+
   private var endpointSection: String {
     virtualIP.map { "\n  endpoint: { address: \(yamlText($0)) }" } ?? ""
   }
 
   private var clusterFile: String {
     """
-    # yaml-language-server: $schema=../.schemas/cluster.json
-    cluster: \(yamlText(inventory.name))
+    # yaml-language-server: $schema=../\(pathPrefix)\(Self.schemaPath)
+    cluster: \(yamlText(inventory.name))\(playbookSetting)
 
     k3s:
       version: \(version)
       servers: server
       agents: agent
-      token: { secret: \(Self.tokenSecretName.rawValue) }\(endpointSection)
+      token: { secret: \(tokenName.rawValue) }\(endpointSection)
       server-config:
         secrets-encryption: true\(networkSettings)
 
     kubeconfig: { path: \(KubectlConfig.defaultPath), merge: true }
 
     # To deploy the Kubernetes objects in manifests/, uncomment the next line, and add the role
-    # \(ManifestsRole.role.name) to playbooks/site.yaml.
-    # manifests: { files: [manifests] }
+    # \(ManifestsRole.role.name) to \(playbookPath).
+    # manifests: { files: [\(pathPrefix)manifests] }
 
     """
   }

@@ -6,7 +6,9 @@ import HelixSpec
 /// Decides how the secrets of a new project are stored, and prepares their files without writing them.
 package struct NewSecrets {
   static let directory = "secrets"
-  static let sopsFile = "\(directory)/cluster.sops.yaml"
+  static let defaultSOPSFile = "\(directory)/cluster.sops.yaml"
+
+  let sopsFile: String
 
   /// Warnings that explain why secrets are stored in plaintext in a repository that uses SOPS.
   package private(set) var warnings: [Diagnostic] = []
@@ -22,19 +24,23 @@ package struct NewSecrets {
   ///
   /// `pathPrefix` is the working directory, relative to the base directory of the paths in cluster.yaml.
   package func clusterSection(pathPrefix: String = "") -> String {
-    usesSOPS ? "\nsecrets:\n  files: [\(yamlText(pathPrefix + Self.sopsFile))]\n" : ""
+    usesSOPS ? "\nsecrets:\n  files: [\(yamlText(pathPrefix + sopsFile))]\n" : ""
   }
 
   /// - Parameters:
   ///   - secrets: The values by name. A name must be a valid file name.
+  ///   - cluster: The name of a cluster that needs a SOPS file of its own.
   ///   - recipient: The age recipient of a `.sops.yaml` that is not written yet.
   /// - Throws: a `Diagnostic` if a secret exists with another value, or existing secrets cannot be read.
-  package init(_ secrets: [SecretName: SecretValue], recipient: String? = nil) throws {
+  package init(
+    _ secrets: [SecretName: SecretValue], cluster: String? = nil, recipient: String? = nil
+  ) throws {
+    sopsFile = cluster.map { "\(Self.directory)/cluster-\($0).sops.yaml" } ?? Self.defaultSOPSFile
     let context = SecretsContext(SecretsSpec())
     var missing = secrets
     try skipExistingPlaintextSecrets(in: &missing)
     do {
-      if try AtomicFile.exists(Self.sopsFile) {
+      if try AtomicFile.exists(sopsFile) {
         try extendSOPSFile(with: missing, context)
       } else if !missing.isEmpty {
         try createSOPSFile(with: missing, recipient: recipient, context)
@@ -45,7 +51,7 @@ package struct NewSecrets {
     guard !usesSOPS else { return }
     for (name, value) in missing.sortedByName {
       guard !value.reveal().contains(where: { [0x00, 0x0A, 0x0D].contains($0) }) else {
-        throw Self.multilineSecretError(name)
+        throw multilineSecretError(name)
       }
       plaintextFiles.append((Self.path(of: name), value))
     }
@@ -68,7 +74,7 @@ package struct NewSecrets {
     with secrets: [SecretName: SecretValue], _ context: SecretsContext
   ) throws {
     guard !secrets.isEmpty else { return }
-    let file = try AtomicFile(reading: Self.sopsFile)
+    let file = try AtomicFile(reading: sopsFile)
     var bytes = file.bytes
     for (name, value) in secrets.sortedByName {
       let document = try context.decrypting(bytes, as: file.path)
@@ -95,20 +101,20 @@ package struct NewSecrets {
   ) throws {
     if let recipient {
       let options = EncryptionOptions(groups: [KeyGroup([try context.ageKey(recipient)])])
-      encryptedFile = (try context.encrypting(secrets, as: Self.sopsFile, options: options), nil)
+      encryptedFile = (try context.encrypting(secrets, as: sopsFile, options: options), nil)
       usesSOPS = true
       return
     }
     guard let config = try context.config().config else { return }
     // If no rule matches the file, use the first rule for which this machine has a decryption key.
     let candidates =
-      (try? context.options(for: Self.sopsFile, recipients: [])).map { [$0] }
+      (try? context.options(for: sopsFile, recipients: [])).map { [$0] }
       ?? (config.rules ?? []).map {
         EncryptionOptions(groups: $0.keyGroups, threshold: $0.shamirThreshold)
       }
     for options in candidates {
-      guard let bytes = try? context.encrypting(secrets, as: Self.sopsFile, options: options),
-        let document = try? context.decrypting(bytes, as: Self.sopsFile),
+      guard let bytes = try? context.encrypting(secrets, as: sopsFile, options: options),
+        let document = try? context.decrypting(bytes, as: sopsFile),
         secrets.keys.allSatisfy(document.encrypts)
       else { continue }
       encryptedFile = (bytes, nil)
@@ -118,7 +124,7 @@ package struct NewSecrets {
     warnings.append(
       Diagnostic(
         "the secrets are stored in plaintext in \(Self.directory)/, where git ignores them",
-        reason: "\(config.file) has no rule that encrypts every value of \(Self.sopsFile) for a key"
+        reason: "\(config.file) has no rule that encrypts every value of \(sopsFile) for a key"
           + " on this machine",
         remedy: "check the rules and keys: helix-infra secrets doctor", severity: .warning))
   }
@@ -132,9 +138,9 @@ package struct NewSecrets {
       remedy: "rename the existing secret, or run init in another directory")
   }
 
-  private static func multilineSecretError(_ name: SecretName) -> Diagnostic {
+  private func multilineSecretError(_ name: SecretName) -> Diagnostic {
     Diagnostic(
-      "the secret \"\(name.rawValue)\" cannot be stored in \(path(of: name))",
+      "the secret \"\(name.rawValue)\" cannot be stored in \(Self.path(of: name))",
       reason: "it has several lines, which only a SOPS file can store",
       remedy: "add a creation rule for \(sopsFile) to .sops.yaml, and run the command again")
   }

@@ -48,7 +48,7 @@ package enum ProjectWriter {
         if let replaced {
           extended.append((replaced, bytes))
         } else {
-          try create(NewSecrets.sopsFile, bytes, mode: 0o644)
+          try create(secrets.sopsFile, bytes, mode: 0o644)
         }
       }
       try AtomicFile.replaceAll(extended)

@@ -1,3 +1,4 @@
+import HelixApp
 import HelixCluster
 package import HelixModel
 package import HelixPlan
@@ -7,6 +8,8 @@ package import HelixSpec
 package struct FailoverTarget: Sendable {
   package let target: AWSSpec.Target
   let template: TargetTemplate
+  /// The path of an EKS target's kubeconfig.
+  package let kubeconfig: String
 
   /// - Throws: `Diagnostics` when the inventory has no target with this name.
   package init(_ name: SiteName, in inventory: Inventory) throws(Diagnostics) {
@@ -20,6 +23,7 @@ package struct FailoverTarget: Sendable {
         ))
     }
     self.target = target
+    kubeconfig = inventory.stateFile("kubeconfig-\(target.name.value)")
     template = TargetTemplate(target: target, spec: spec, cluster: cluster.name.value)
   }
 

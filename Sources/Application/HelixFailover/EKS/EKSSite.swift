@@ -110,9 +110,6 @@ struct EKSSite: SitePlatform {
 }
 
 extension FailoverTarget {
-  /// The path of an EKS target's kubeconfig.
-  package var kubeconfig: String { "\(StateDirectory.path)/kubeconfig-\(target.name.value)" }
-
   var missingManifestErrors: [Diagnostic] {
     target.manifests.filter { !FileManager.default.fileExists(atPath: $0) }.map {
       Diagnostic(

@@ -174,7 +174,7 @@ extension FailoverSites {
     at name: SiteName, optionalClaims: [ObjectName] = []
   ) async throws {
     let site = try loadSite(name)
-    let kubeconfig = URL(filePath: "\(StateDirectory.path)/kubeconfig-restore").absoluteURL.path
+    let kubeconfig = URL(filePath: home.inventory.stateFile("kubeconfig-restore")).absoluteURL.path
     try? FileManager.default.removeItem(atPath: kubeconfig)
     defer { try? FileManager.default.removeItem(atPath: kubeconfig) }
     try await runner.apply(

@@ -72,8 +72,8 @@ extension ClusterRecord {
           reason: "starting k3s here would run a second copy of the cluster with stale data",
           remedy: resumeCommand.map { "resume the move: \($0)" }
             ?? (place == .home
-              ? "omit --inventory to use the primary site"
-              : "to manage an ec2 target, add -i inventory/hosts-\(place).yaml; or fail"
+              ? "to use the primary site, pass the inventory directory to -i"
+              : "to manage an ec2 target, pass the inventory's hosts-\(place).yaml to -i; or fail"
                 + " back: helix-infra failover back \(place)")))
     }
     guard !isRestorePending else {

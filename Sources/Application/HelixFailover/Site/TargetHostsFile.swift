@@ -98,7 +98,7 @@ struct TargetHostsFile {
   ) -> String {
     let kubeconfig =
       cluster.kubeconfig == nil || purpose == .failover
-      ? "" : ", kubeconfig: .helix-infra/kubeconfig-drill"
+      ? "" : ", kubeconfig: " + inventory.stateFile("kubeconfig-drill")
     let settings =
       switch purpose {
       case .failover: ", server-config: { etcd-s3-folder: \(Self.snapshotDirectory(of: target)) }"

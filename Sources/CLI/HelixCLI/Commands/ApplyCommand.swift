@@ -32,18 +32,23 @@ struct ApplyCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    try await options.apply("apply", nil) { run in
-      guard let path = plans.first, plans.count == 1, !ProjectOptions.isPlaybook(path) else {
-        return run.settings.request = options.project.request(playbooks: plans)
+    guard let path = plans.first, plans.count == 1, !ProjectOptions.isPlaybook(path) else {
+      return try await options.apply("apply", nil) { run in
+        run.settings.request = options.project.request(playbooks: plans)
       }
-      run.saved = try SavedPlan.read(path: path)
-      try rejectPlanningOptions()
+    }
+    let saved = try await Console(options.common).reportingErrors { _ in
+      try SavedPlan.read(path: path)
+    }
+    try await options.apply("apply", nil, saved: saved) { _ in try rejectPlanningOptions(for: saved)
     }
   }
 
   /// Rejects planning options, because a saved plan always uses the options it was created with.
-  private func rejectPlanningOptions() throws {
-    guard options.project.request(playbooks: []) == ProjectOptions.defaultRequest else {
+  private func rejectPlanningOptions(for saved: SavedPlan) throws {
+    guard options.project.request(playbooks: []) == ProjectOptions.defaultRequest,
+      [nil, saved.request.inventory].contains(options.project.inventory)
+    else {
       throw Failure(
         .invalidInput,
         Diagnostic(

@@ -30,19 +30,22 @@ extension ApplyOptions {
   }
 
   /// Runs `body` with the terminal interface, and reports any errors.
-  func withInterface(_ body: (TerminalInterface) async throws -> Void) async throws {
-    try await Console(common).reportingErrors { console in
+  func withInterface(for saved: SavedPlan? = nil, _ body: (TerminalInterface) async throws -> Void)
+    async throws
+  {
+    try await Console(common).selectingInventory(of: saved).reportingErrors { console in
       try await body(TerminalInterface(console: console, options: self))
     }
   }
 
   /// Plans and applies an operation; `configure` can change the run's settings before it starts.
   func apply(
-    _ command: String, _ operation: (any ClusterOperation)?,
+    _ command: String, _ operation: (any ClusterOperation)?, saved: SavedPlan? = nil,
     configure: (inout ApplyRun) throws -> Void = { _ in }
   ) async throws {
-    try await withInterface { ui in
+    try await withInterface(for: saved) { ui in
       var run = ApplyRun(command, operation, settings: try settings(), ui: ui)
+      run.saved = saved
       try configure(&run)
       try await run.run()
     }

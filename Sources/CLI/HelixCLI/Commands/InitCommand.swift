@@ -21,9 +21,13 @@ struct InitCommand: AsyncParsableCommand {
       Unless .sops.yaml exists, also writes SOPS rules for secrets/ and manifests/. They use your age \
       key, which init generates in ~/.config/sops/age/keys.txt if you have none.
 
+      Each cluster needs its own inventory directory. If clusters would share one, init writes \
+      nothing and prints the commands that separate them.
+
       Examples:
         helix-infra init home --server 10.0.0.11 --agent 10.0.0.21 10.0.0.22
         helix-infra init home --server 10.0.0.11 10.0.0.12 10.0.0.13 --vip 10.0.0.10
+        helix-infra init staging -i clusters/staging --server 10.0.1.11
         helix-infra init production
         helix-infra init production -i inventory/production
       """)
@@ -31,22 +35,39 @@ struct InitCommand: AsyncParsableCommand {
   @Argument(help: "Name of the cluster.")
   var name = "k3s"
 
+  @Option(
+    help: ArgumentHelp(
+      "Adopt the cluster on the hosts that match this Ansible host pattern.", valueName: "pattern"),
+    completion: HostCompletion.patterns)
+  var limit: String?
+
   @OptionGroup var new: NewClusterOptions
   @OptionGroup var inventory: InventoryOptions
   @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
   @OptionGroup var common: CommonOptions
 
+  func validate() throws {
+    guard limit == nil || !new.isRequested else {
+      throw ValidationError(
+        "--limit applies only to a running cluster, and cannot be used with --server")
+    }
+  }
+
   func run() async throws {
     try await Console(common).reportingErrors { console in
-      if new.isRequested { return try new.writeProject(named: name, inventory, console) }
+      if new.isRequested {
+        return try new.writeProject(named: name, inventory, invocation, console)
+      }
       try await adopt(console)
     }
   }
 
   private func adopt(_ console: Console) async throws {
     if let problem = NewInventory.problem(ofName: name) { throw Diagnostics(problem) }
-    if let conflict = inventory.selection.clusterFileConflict { throw conflict }
     let source = inventory.selection.source
+    let separation = ClusterSeparation(source: source, invocation)
+    try separation?.check()
+    if let conflict = inventory.selection.clusterFileConflict { throw conflict }
     if source == InventorySelection.defaultDirectory,
       try DiskSourceReader().names(in: source) == nil
     {
@@ -62,9 +83,12 @@ struct InitCommand: AsyncParsableCommand {
       throw Diagnostic(
         "\(AdoptedProject.clusterFile(of: hosts)) already exists",
         reason: "init does not overwrite an existing cluster configuration",
-        remedy: "compare the file with the running cluster: \(planCommand(for: source))")
+        remedy:
+          "select the hosts of another cluster with --limit, or compare the file with its cluster: \(planCommand(for: source))"
+      )
     }
-    let project = try AdoptedProject(try await observe(hosts, console), named: name, in: hosts)
+    let project = try AdoptedProject(
+      try await observe(hosts, separation, console), named: name, in: hosts)
     if let key = project.key { console.writeOutput(NewClusterOptions.text(about: key)) }
     console.report(inventory.selection.warnings + project.notes)
     try project.validate(extraVariables: inventory.extraVars, catalogue: .all, vault: vault)
@@ -75,18 +99,48 @@ struct InitCommand: AsyncParsableCommand {
     console.writeOutput("Next: \(planCommand(for: source))\n")
   }
 
-  private func observe(_ hosts: Inventory, _ console: Console) async throws -> RunningCluster {
+  private func observe(_ hosts: Inventory, _ separation: ClusterSeparation?, _ console: Console)
+    async throws -> RunningCluster
+  {
     let hosts = AdoptedProject.withConnectionProblems(hosts)
-    let names = hosts.hosts.filter(\.connectionProblems.isEmpty).map(\.name)
+    let selected = try limit.map {
+      Set(try HostSelection.read($0, in: hosts, checksClusterNodes: true).names)
+    }
+    let names = hosts.hosts.filter(\.connectionProblems.isEmpty).map(\.name).filter {
+      selected?.contains($0) != false
+    }
     let connections = try await HostConnections(hosts, only: Set(names), connection.settings())
     let observation = try await connections.observe(
       Dictionary(names.map { ($0, RunningCluster.requests) }) { first, _ in first },
       Progress(console), followUp: RunningCluster.followUpRequests)
     do {
-      return try RunningCluster(hosts, observation)
+      return try RunningCluster(hosts, observation, limit: selected)
+    } catch let found as RunningCluster.SeveralClusters {
+      throw Failure(.failed, separation?.diagnostics(for: found, in: hosts) ?? [found.diagnostic])
     } catch let refusal as RunningCluster.Refusal {
       throw Failure(.refused, refusal.diagnostics)
     }
+  }
+
+  /// The command line to suggest for another directory.
+  ///
+  /// Inline extra variables are omitted, because they may be secret.
+  private var invocation: InitInvocation {
+    let valued: [(String, [String?])] = [
+      ("--server", new.server), ("--agent", new.agent), ("--user", [new.user]),
+      ("--k3s-version", [new.k3sVersion]), ("--vip", [new.vip]),
+      ("-e", inventory.extraVars.filter { $0.hasPrefix("@") }),
+      ("--vault-id", inventory.vault.identities),
+      ("--vault-password-file", inventory.vault.passwordFiles),
+    ]
+    let flags: [(String, Bool)] = [
+      ("--accept-new-host-keys", connection.acceptNewHostKeys), ("--ask-pass", connection.askPass),
+      ("--ask-become-pass", connection.askBecomePass), ("--ask-vault-pass", inventory.vault.asks),
+    ]
+    let options: [String] = valued.flatMap { option, values in
+      values.compactMap(\.self).flatMap { [option, $0] }
+    }
+    return InitInvocation(name: name, limit: limit, options: options + flags.filter(\.1).map(\.0))
   }
 
   private func planCommand(for source: String) -> String {

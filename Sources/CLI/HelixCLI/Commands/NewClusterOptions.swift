@@ -36,14 +36,17 @@ struct NewClusterOptions: ParsableArguments {
   var isRequested: Bool { !server.isEmpty || !agent.isEmpty || (user ?? k3sVersion ?? vip) != nil }
 
   /// Writes the project into the working directory, without contacting any host.
-  func writeProject(named name: String, _ options: InventoryOptions, _ console: Console) throws {
+  func writeProject(
+    named name: String, _ options: InventoryOptions, _ invocation: InitInvocation,
+    _ console: Console
+  ) throws {
     let inventory = try NewInventory(name: name, servers: server, agents: agent, user: user)
-    guard options.path == nil, options.extraVars.isEmpty else {
+    guard options.extraVars.isEmpty else {
       throw Diagnostics(
         Diagnostic(
-          "cannot use --inventory or --extra-vars with --server",
-          reason: "a new project is always written to the working directory",
-          remedy: "omit these options, and run init in the directory of the new project"))
+          "cannot use --extra-vars with --server",
+          reason: "init does not store variables",
+          remedy: "omit the option, and add the variables to the inventory afterwards"))
     }
     if let vip, (server + agent).contains(vip) {
       throw Diagnostics(
@@ -56,14 +59,15 @@ struct NewClusterOptions: ParsableArguments {
       in: Array(CommandLine.arguments.dropFirst()), name: name)
     if ambiguities.contains(where: { $0.severity == .error }) { throw Diagnostics(ambiguities) }
     let project = try NewProject(
-      inventory, version: k3sVersion, virtualIP: vip, vault: options.vault.vault())
+      inventory, in: options.path, version: k3sVersion, virtualIP: vip,
+      vault: options.vault.vault(), invocation: invocation)
     if let key = project.key { console.writeOutput(Self.text(about: key)) }
     let (paths, warnings) = try project.write()
     console.writeOutput(paths.map { "Wrote \($0).\n" }.joined())
     let ansible = options.selection.clusterFileWarning(
-      hostsFiles: ["\(NewProject.inventoryDirectory)/hosts.yaml"])
+      hostsFiles: ["\(project.directory)/hosts.yaml"])
     console.report(ambiguities + warnings + [ansible].compactMap(\.self))
-    console.writeOutput(Self.nextSteps(name))
+    console.writeOutput(Self.nextSteps(name, in: project.directory))
   }
 
   /// Reports trailing values of `--server` and `--agent` that were probably meant as the cluster name.
@@ -96,7 +100,7 @@ struct NewClusterOptions: ParsableArguments {
       : "Using the age key in \(key.source).\n"
   }
 
-  private static func nextSteps(_ name: String) -> String {
+  private static func nextSteps(_ name: String, in directory: String) -> String {
     let path = KubectlConfig.defaultPath
     let file = KubectlConfig.path == path ? "" : " --kubeconfig \(path)"
     return """
@@ -104,7 +108,7 @@ struct NewClusterOptions: ParsableArguments {
       Next: helix-infra apply
         Add --ask-become-pass if sudo requires a password.
       Then: kubectl\(file) --context \(name) get nodes
-      To deploy applications, see the comment in \(NewProject.inventoryDirectory)/cluster.yaml.
+      To deploy applications, see the comment in \(directory)/cluster.yaml.
 
       """
   }

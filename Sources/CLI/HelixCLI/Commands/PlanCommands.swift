@@ -127,6 +127,7 @@ struct ShowCommand: AsyncParsableCommand {
   func run() async throws {
     try await Console(common).reportingErrors { console in
       let saved = try SavedPlan.read(path: plan)
+      let console = console.selectingInventory(of: saved)
       guard !json else { return console.writeOutput(try saved.jsonDocument()) }
       console.report(saved.plan.warnings)
       console.writeOutput(

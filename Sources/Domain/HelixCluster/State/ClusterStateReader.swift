@@ -153,7 +153,8 @@ extension ClusterStateReader {
       "cluster \(cluster.name) has failed over to site \(site), and k3s on"
         + " \(server.host) was stopped",
       reason: "starting k3s here would run a second cluster with stale data",
-      remedy: "to manage the active site, use -i inventory/hosts-\(site).yaml; to start from the"
+      remedy:
+        "to manage the active site, pass the inventory's hosts-\(site).yaml to -i; to start from the"
         + " stale data anyway, delete \(K3sPaths.movedMarker) on all servers; to fail back, run:"
         + " helix-infra failover back \(shellQuoted(site))", at: server.place)
   }

@@ -35,7 +35,7 @@ struct HostsFileFinder {
   /// Whether an entry in an inventory directory could be a hosts file.
   ///
   /// helix-infra's own files and the files that Ansible ignores are excluded.
-  private static func isCandidate(_ name: String) -> Bool {
+  static func isCandidate(_ name: String) -> Bool {
     !TypedDocumentReader.names.contains(name) && !["group_vars", "host_vars"].contains(name)
       && !name.hasPrefix(".") && !name.hasPrefix("hosts-")
       && !ignoredSuffixes.contains(where: name.hasSuffix)
@@ -58,7 +58,8 @@ struct HostsFileFinder {
         Diagnostic(
           "\(folder)/hosts.yaml does not exist",
           reason: "this file must list the inventory's hosts",
-          remedy: "create it, or select another directory or file with --inventory",
+          remedy: ClusterDirectory.selectionRemedy(insteadOf: folder, reader: reader)
+            ?? "create it, or select another directory or file with --inventory",
           at: SourceLocation(file: "\(folder)/hosts.yaml")))
       return []
     }

@@ -18,6 +18,8 @@ package struct NewInventory: Sendable {
     guard problems.isEmpty else { throw Diagnostics(problems) }
   }
 
+  package var addresses: [String] { servers + agents }
+
   /// The hosts file, with the groups `server` and `agent`.
   package var hostsFile: String {
     let variables = user.map { "  vars:\n    ansible_user: \(yamlText($0))\n" } ?? ""

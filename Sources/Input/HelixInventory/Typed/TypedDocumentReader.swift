@@ -23,6 +23,7 @@ struct TypedDocumentReader {
   mutating func read(names: [String], into inventory: inout Inventory, checkingHosts: Bool) {
     checkFileNames(names, &inventory)
     inventory.warnings += ignoredDocumentWarnings
+    problems += mergedClusterErrors
     let overrides = clusterOverrides(inventory.hosts)
     let variables = SharedVariables(inventory, folder: folder, extraVariables: extraVariables)
     var templates = ClusterTemplates(inventory, names: variables, reader: reader)
@@ -139,6 +140,21 @@ struct TypedDocumentReader {
       problems += Diagnostics(of: error).all
     }
     return nil
+  }
+
+  /// An error for each later inventory source that belongs to another cluster.
+  private var mergedClusterErrors: [Diagnostic] {
+    guard inventorySource.parts.count > 1, let own = ClusterDirectory(folder, reader: reader) else {
+      return []
+    }
+    return inventorySource.variableFolders.compactMap { ClusterDirectory($0, reader: reader) }
+      .filter { $0.name != own.name }.map { other in
+        Diagnostic(
+          "the inventory combines the clusters \(own.name) and \(other.name)",
+          reason: "the hosts in \(other.path)/ would get the settings and the token of \(own.name)",
+          remedy: "select one directory with --inventory",
+          at: SourceLocation(file: "\(other.path)/cluster.yaml"))
+      }
   }
 
   /// A warning for each typed file that is ignored because it is outside the first inventory source's directory.
