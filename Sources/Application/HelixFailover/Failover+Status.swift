@@ -25,6 +25,9 @@ extension Failover {
       case .success(let found):
         record = found
         problems += survey.unexpectedlyRunningSites(by: found).map(found.inactiveSiteRunningError)
+        if let warning = survey.declaredVersionWarning(at: found.place, home) {
+          ui.report([warning])
+        }
         objects = try? await survey.objects(at: found.place, home)
       case .failure(let problem): problems.append(problem)
       }

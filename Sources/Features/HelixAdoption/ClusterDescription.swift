@@ -50,6 +50,7 @@ package struct ClusterDescription {
     for (key, section) in sections where !section.values.isEmpty {
       lines += ["  \(key):"] + Self.yamlLines(of: section).map { "    \($0)" }
     }
+    if !cluster.upgradePlans.isEmpty { lines += ["upgrade:", "  strategy: external"] }
     return lines.map { "\($0)\n" }.joined()
   }
 

@@ -16,6 +16,8 @@ struct NodeFiles: Sendable {
   /// They are listed separately because an installer may have deleted their manifests.
   var loadBalancers: [String]
   var hasRegistries: Bool
+  /// The UpgradePlans with which another tool upgrades k3s.
+  var upgradePlans: [String]
 
   /// The top-level entries that k3s itself creates in server/manifests (see `manifests` in the k3s repository).
   private static let packagedManifests = Set(
@@ -29,7 +31,10 @@ struct NodeFiles: Sendable {
       "k3s-node-files",
       command: renderScript(
         PackageResources.node_files_fact_sh,
-        ["helix_server": role == .server ? directory.server : ""], using: [.token, .kubectl]),
+        [
+          "helix_server": role == .server ? directory.server : "",
+          "helix_plan_rows": ForeignUpgradePlans.jsonPath,
+        ], using: [.token, .kubectl]),
       parse: parse, summary: { _ in "read" })
   }
 
@@ -48,6 +53,6 @@ struct NodeFiles: Sendable {
       loadBalancers: lines.all("daemonset").filter {
         $0.contains("kube-vip") || $0.contains("metallb")
       },
-      hasRegistries: lines.has("registries"))
+      hasRegistries: lines.has("registries"), upgradePlans: ForeignUpgradePlans.names(in: lines))
   }
 }

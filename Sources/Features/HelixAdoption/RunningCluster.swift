@@ -28,6 +28,8 @@ package struct RunningCluster {
 
   var servers: [RunningNode] { nodes.filter { $0.role == .server } }
   var agents: [RunningNode] { nodes.filter { $0.role == .agent } }
+  /// The UpgradePlans with which another tool upgrades k3s.
+  var upgradePlans: [String] { Set(servers.flatMap(\.files.upgradePlans)).sorted() }
 
   /// The first round of facts, which identifies servers and agents.
   package static let requests = [K3sHostState.fact.request]
@@ -155,8 +157,15 @@ extension RunningCluster {
   /// Diagnostics about skipped hosts, inconsistent nodes, and files and workloads that other tools manage.
   var notes: [Diagnostic] {
     skippedHostDiagnostics + nodes.compactMap(\.outdatedProcessWarning)
-      + [mixedVersionsWarning].compactMap(\.self)
+      + [externalUpgradesNote ?? mixedVersionsWarning].compactMap(\.self)
       + unmanagedResourceNotes
+  }
+
+  private var externalUpgradesNote: Diagnostic? {
+    guard !upgradePlans.isEmpty else { return nil }
+    return Diagnostic(
+      "selected upgrade.strategy: external, because these UpgradePlans upgrade k3s: "
+        + upgradePlans.joined(separator: ", "), severity: .note)
   }
 
   private var mixedVersionsWarning: Diagnostic? {

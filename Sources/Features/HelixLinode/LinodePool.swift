@@ -89,7 +89,7 @@ package struct LinodePool: Resource {
     let type = try facts.read(typeFact, on: .linode)
     let template = try template(&facts)
     let clusterTag = clusterState.identity.map(LinodeMachine.caHashPrefix)
-    let clusterMachines = all.machines.filter { $0.cluster == clusterTag }
+    let clusterMachines = all.machines.filter { $0.cluster == clusterTag }.map(template.normalized)
     let others = all.machines.filter { $0.cluster != clusterTag && $0.pool == name }
     let now = try facts.read(ClockReading.fact, on: host).hostTime
     var state = PoolState(
@@ -155,7 +155,16 @@ package func formatDollars(_ millionths: Int) -> String {
 struct PoolTemplate {
   var script: JoinScript
   let machine: MachineTemplate
+  /// The digest that includes the k3s version; it differs from `digest` only if another tool manages upgrades.
+  let versionedDigest: String
   var digest: String { machine.digest }
+
+  /// Treats a machine that was current before a switch to the external strategy as still current.
+  func normalized(_ existing: LinodeMachine) -> LinodeMachine {
+    var existing = existing
+    if existing.template == versionedDigest { existing.template = digest }
+    return existing
+  }
 }
 
 extension LinodePool {
@@ -179,12 +188,17 @@ extension LinodePool {
       pool.type.value, pool.region.value, pool.image.value, script.unsplitSettings.displayText,
       pool.userData?.value.displayText ?? "", cluster.registries?.content.displayText ?? "",
     ]
+    let versioned = shortDigest((parts + installs.map(\.sha256)).joined(separator: "\0"))
+    // Another tool upgrades the machines in place, so a new version must not replace them.
+    let unversioned = shortDigest((parts + installs.map(\.path)).joined(separator: "\0"))
+    let digest = cluster.isUpgradedExternally ? unversioned : versioned
     return PoolTemplate(
       script: script,
       machine: MachineTemplate(
         pool: name, cluster: cluster.name, region: pool.region.value, type: pool.type.value,
         image: pool.image.value, firewall: firewall.label, authorizedKeys: spec.authorizedKeys,
-        digest: shortDigest((parts + installs.map(\.sha256)).joined(separator: "\0"))))
+        digest: digest),
+      versionedDigest: versioned)
   }
 }
 

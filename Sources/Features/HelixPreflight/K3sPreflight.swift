@@ -86,7 +86,10 @@ package struct K3sPreflight: NodeResource {
     if let refusal = refusals.compactMap(\.self).first { return refusedResults(refusal) }
     let isNewNode = !clusterState.isMember(node.role, state) && !state.unit(node.role).isActive
     let problems: [[HostProblem]] = [
-      MachineChecks(node: node, machine: machine, state: state, isNewNode: isNewNode).problems,
+      MachineChecks(
+        node: node, machine: machine, state: state, isNewNode: isNewNode,
+        version: clusterState.effectiveVersion
+      ).problems,
       try FirewallCheck.problems(of: node, isNewNode: isNewNode, &facts),
     ]
     return problems.joined().map { problem in

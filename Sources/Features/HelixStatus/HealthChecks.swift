@@ -139,7 +139,8 @@ extension HealthChecks {
 
   private var clusterProblems: [Diagnostic] {
     [endpointProblem, systemPodsProblem].compactMap(\.self) + upgradePlanWarnings
-      + [nodeVersionWarning, localClockWarning].compactMap(\.self)
+      + [statusFacts.clusterState?.declaredVersionWarning, nodeVersionWarning, localClockWarning]
+      .compactMap(\.self)
       + recoveryPointWarnings + activeSiteWarnings
   }
 
@@ -245,15 +246,20 @@ extension HealthChecks {
   }
 
   private var nodeVersionWarning: Diagnostic? {
+    let isExternal = statusFacts.cluster.isUpgradedExternally
+    let newest = isExternal ? statusFacts.clusterState?.serverVersions.max() : nil
+    let expected = newest?.description ?? report.release
     let others = report.nodes.filter {
-      $0.version != nil && $0.version != report.release && !isInPausedPool($0)
+      $0.version != nil && $0.version != expected && !isInPausedPool($0)
     }
     guard !others.isEmpty else { return nil }
     let listed = others.prefix(5).map { "\($0.name) \($0.version ?? "")" }.joined(separator: ", ")
     let rest = others.count > 5 ? " and \(others.count - 5) more" : ""
     return Diagnostic(
-      "\(pluralize(others.count, "node")) \(others.count == 1 ? "is" : "are") not running \(report.release)",
-      reason: listed + rest, remedy: "run helix-infra plan to preview the upgrade",
+      "\(pluralize(others.count, "node")) \(others.count == 1 ? "is" : "are") not running \(expected)",
+      reason: listed + rest,
+      remedy: isExternal
+        ? "run helix-infra upgrade status" : "run helix-infra plan to preview the upgrade",
       severity: .warning)
   }
 

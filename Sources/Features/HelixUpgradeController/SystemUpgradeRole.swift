@@ -21,8 +21,10 @@ package enum SystemUpgradeRole: BuiltInRole {
     guard upgrade.strategy == .controller else {
       throw Diagnostics(
         Diagnostic(
-          "role \(role.name) cannot be used with upgrade.strategy: ssh",
-          reason: "with that strategy, the role \(RoleSpec.k3s.name) upgrades the nodes",
+          "role \(role.name) cannot be used with upgrade.strategy: \(upgrade.strategy.rawValue)",
+          reason: upgrade.strategy == .external
+            ? "with that strategy, another tool manages the controller and its UpgradePlans"
+            : "with that strategy, the role \(RoleSpec.k3s.name) upgrades the nodes",
           remedy:
             "set upgrade.strategy: controller in cluster.yaml, or remove the role from the playbook",
           at: call.location))

@@ -25,9 +25,10 @@ struct UpgradeLints {
 
   /// Returns the problems that make it unsafe to upgrade the nodes of a role.
   func errors(_ role: K3sNodeRole) -> [Diagnostic] {
-    let others = (nameConflicts(role) + overlappingPlanDiagnostics(role)).filter {
-      $0.severity == .error
-    }
+    let others = (fluxConflicts(role) + nameConflicts(role) + overlappingPlanDiagnostics(role))
+      .filter {
+        $0.severity == .error
+      }
     return taintErrors(role) + concurrencyErrors(role) + others + hostnameLabelErrors(role)
       + processErrors(role)
       + buildDateErrors(role)
@@ -56,7 +57,8 @@ struct UpgradeLints {
   /// The problems that do not block an upgrade.
   var warnings: [Diagnostic] {
     let roleProblems = K3sNodeRole.allCases.flatMap { role in
-      nameConflicts(role) + overlappingPlanDiagnostics(role) + processWarnings(role)
+      fluxConflicts(role) + nameConflicts(role) + overlappingPlanDiagnostics(role)
+        + processWarnings(role)
     }
     return roleProblems.filter { $0.severity == .warning } + overlapWarnings
       + unmanagedPlans.flatMap(misconfigurationWarnings)
@@ -148,7 +150,7 @@ extension UpgradeLints {
     unmanagedPlans.compactMap { plan in
       let nodes = rollout.nodes(role).filter { plan.selects($0) }
       guard !nodes.isEmpty else { return nil }
-      let isUpgrade = plan.image.contains("k3s-upgrade")
+      let isUpgrade = plan.upgradesK3s
       let names = nodes.map(\.name).joined(separator: ", ")
       let isUnsafe = isUpgrade && !rollout.pendingNodes(role).isEmpty
       return Diagnostic(
@@ -157,7 +159,7 @@ extension UpgradeLints {
           ? "it can upgrade them to \(plan.desiredTarget) at any time, including several servers at once"
           : "its Jobs and the k3s upgrade Jobs may run on a node at the same time",
         remedy: isUpgrade
-          ? "delete it if helix-infra manages upgrades: "
+          ? "\(ExternalUpgrades.remedy); otherwise remove it from its source, and delete it: "
             + rollout.kubectl("-n \(plan.namespace) delete plan \(plan.name)")
           : "set exclusive: true in that UpgradePlan and in upgrade.plans",
         at: .resource(UpgradePlanResource.address(role)),
@@ -165,10 +167,25 @@ extension UpgradeLints {
     }
   }
 
+  /// Reports an UpgradePlan that both Flux and helix-infra apply.
+  private func fluxConflicts(_ role: K3sNodeRole) -> [Diagnostic] {
+    guard let plan = rollout.liveObjects.plan(UpgradePlanObject.name(role)), plan.isAppliedByFlux
+    else { return [] }
+    return [
+      Diagnostic(
+        "Flux also manages UpgradePlan \(plan.namespace)/\(plan.name)",
+        reason: "Flux reverts the changes that helix-infra makes to it",
+        remedy: "\(ExternalUpgrades.remedy); otherwise remove it from its source, and delete it: "
+          + rollout.kubectl("-n \(plan.namespace) delete plan \(plan.name)"),
+        at: .resource(UpgradePlanResource.address(role)),
+        severity: rollout.hasPendingNodes ? .error : .warning)
+    ]
+  }
+
   /// Reports common mistakes in an unmanaged UpgradePlan.
   private func misconfigurationWarnings(_ plan: LiveUpgradePlan) -> [Diagnostic] {
     let drain = plan.spec["drain"]?.mapping
-    let isUpgrade = plan.image.contains("k3s-upgrade")
+    let isUpgrade = plan.upgradesK3s
     let mistakes: [(isMade: Bool, what: String, why: String, fix: String)] = [
       (
         plan.selector.expressions.contains { $0.key == NodeLabels.legacyControlPlane },
@@ -196,6 +213,8 @@ extension UpgradeLints {
 
 extension LiveUpgradePlan {
   var image: String { spec["upgrade"]?.mapping?["image"]?.text ?? "" }
+
+  var upgradesK3s: Bool { ForeignUpgradePlans.upgradesK3s(image: image) }
 
   var desiredTarget: String {
     spec["version"]?.text ?? spec["channel"]?.text ?? "an unknown version"
@@ -234,8 +253,8 @@ extension UpgradeLints {
         reason:
           "both track progress in the node label \(NodeLabels.plan(name)), so nodes would be"
           + " skipped or upgraded repeatedly",
-        remedy:
-          "recreate it with a different name, then delete the original: "
+        remedy: (plan.upgradesK3s ? "\(ExternalUpgrades.remedy); otherwise " : "")
+          + "recreate it with a different name, then delete the original: "
           + rollout.kubectl("-n \(plan.namespace) delete plan \(plan.name)"),
         at: .resource(UpgradePlanResource.address(role)),
         severity: rollout.pendingNodes(role).isEmpty ? .warning : .error)
@@ -274,7 +293,7 @@ extension UpgradeLints {
         "rename one of the UpgradePlans"
       )
     }
-    guard [one, other].allSatisfy({ $0.image.contains("k3s-upgrade") }) else { return nil }
+    guard [one, other].allSatisfy({ $0.upgradesK3s }) else { return nil }
     return one.desiredTarget == other.desiredTarget
       ? (
         "both upgrade", "each node is cordoned or drained once per UpgradePlan",

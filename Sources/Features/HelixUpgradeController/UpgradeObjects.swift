@@ -52,6 +52,8 @@ struct LiveUpgradePlan: Sendable, Hashable {
   ///
   /// Until then, the status describes the previous target.
   var awaitsPoll: Bool
+  /// Whether it has the label that a Flux Kustomization or HelmRelease sets on its objects.
+  var isAppliedByFlux = false
 
   struct Condition: Sendable, Hashable {
     var status: String
@@ -145,7 +147,9 @@ extension UpgradeObjects {
   private static let planRow =
     #"{range .items[*]}plan {.metadata.namespace}{"\t"}{.metadata.name}{"\t"}{.spec}{"\t"}"#
     + #"{.status}{"\t"}{.metadata.annotations.helix\.infra/cordons-noted}{"\t"}"#
-    + #"{.metadata.annotations.helix\.infra/channel-unasked}{"\n"}{end}"#
+    + #"{.metadata.annotations.helix\.infra/channel-unasked}{"\t"}"#
+    + #"{.metadata.labels.kustomize\.toolkit\.fluxcd\.io/name}"#
+    + #"{.metadata.labels.helm\.toolkit\.fluxcd\.io/name}{"\n"}{end}"#
 
   private static let jobRow =
     #"{range .items[*]}job {.metadata.name}{"\t"}{.metadata.labels}{"\t"}{.spec.parallelism}"#
@@ -168,7 +172,7 @@ extension UpgradeObjects {
     for cells in lines.rows("node") where cells.count == 10 {
       view.nodes.append(try UpgradeNode(cells))
     }
-    for cells in lines.rows("plan") where cells.count == 6 {
+    for cells in lines.rows("plan") where cells.count >= 6 {
       view.plans.append(try LiveUpgradePlan(cells))
     }
     for cells in lines.rows("job") where cells.count == 7 {
@@ -237,7 +241,8 @@ extension LiveUpgradePlan {
       latestVersion: status["latestVersion"]?.text ?? "",
       latestHash: status["latestHash"]?.text ?? "",
       applying: (status["applying"]?.list ?? []).compactMap(\.text), conditions: conditions,
-      cordonRecordingTarget: cells[4], awaitsPoll: !cells[5].isEmpty)
+      cordonRecordingTarget: cells[4], awaitsPoll: !cells[5].isEmpty,
+      isAppliedByFlux: cells.count > 6 && !cells[6].isEmpty)
   }
 }
 

@@ -14,6 +14,8 @@ struct UpgradeRollout: Sendable {
   /// The server that reported `liveObjects`.
   let server: HostName
   let next: UpgradePath.Next
+  /// The version at the end of the upgrade, unless helix-infra follows a channel.
+  let finalVersion: K3sVersion
   private let budgets: DisruptionBudgets?
 
   /// Reads the rollout from a server; returns nil if its API is unavailable.
@@ -40,6 +42,8 @@ struct UpgradeRollout: Sendable {
     self.release = release
     self.liveObjects = view
     self.server = server
+    finalVersion =
+      (cluster.isUpgradedExternally ? view.externalTarget : nil) ?? cluster.version.value
     next = Self.nextUpgradeStep(cluster, spec, view, usesSQLite: usesSQLite)
   }
 
@@ -49,6 +53,7 @@ struct UpgradeRollout: Sendable {
   private static func nextUpgradeStep(
     _ cluster: K3sCluster, _ spec: UpgradeSpec, _ view: UpgradeObjects, usesSQLite: Bool
   ) -> UpgradePath.Next {
+    guard !cluster.isUpgradedExternally else { return .upToDate }
     let versions = { (nodes: [UpgradeNode]) in
       nodes.compactMap { node in node.version.map { UpgradePath.NodeVersion(node.name, $0) } }
     }
@@ -71,7 +76,7 @@ struct UpgradeRollout: Sendable {
 
   /// The version that this run upgrades nodes to.
   var hopVersion: K3sVersion {
-    if case .hop(let hop) = next { hop.to } else { cluster.version.value }
+    if case .hop(let hop) = next { hop.to } else { finalVersion }
   }
 
   var target: UpgradePlanObject.Target {

@@ -14,7 +14,8 @@ package struct UpgradeStatusBuilder {
     "unless another run holds the lock, run apply again"
 
   private var liveObjects: UpgradeObjects { rollout.liveObjects }
-  private var usesController: Bool { !rollout.cluster.upgradesOverSSH }
+  private var usesController: Bool { rollout.spec.strategy == .controller }
+  private var isExternal: Bool { rollout.cluster.isUpgradedExternally }
 
   /// The version that nodes are upgraded to next, which may be an intermediate version.
   ///
@@ -27,7 +28,7 @@ package struct UpgradeStatusBuilder {
     let problems = problems
     return UpgradeStatus(
       state: state(problems), strategy: rollout.spec.strategy.rawValue,
-      wanted: rollout.spec.channel?.value ?? rollout.cluster.version.value.description,
+      wanted: rollout.spec.channel?.value ?? rollout.finalVersion.description,
       hop: hopVersion ?? "unknown", controller: liveObjects.controller?.image,
       nodes: K3sNodeRole.allCases.flatMap { rollout.nodes($0).map(row) },
       problems: problems)
@@ -38,7 +39,8 @@ package struct UpgradeStatusBuilder {
     if case .hop = rollout.next { return .underWay }
     let isBehind = K3sNodeRole.allCases.contains { !rollout.outdatedNodes($0).isEmpty }
     let isHealthy = liveObjects.nodes.allSatisfy { $0.isReady || !rollout.cluster.providesNetwork }
-    let hasRunningJob = liveObjects.managedJobs.contains { $0.state == .running }
+    let jobs = isExternal ? liveObjects.k3sJobs : liveObjects.managedJobs
+    let hasRunningJob = jobs.contains { $0.state == .running }
     // A cordon set by helix-infra means that the upgrade is unfinished, because uncordoning is the last step.
     return isBehind || !isHealthy || hasRunningJob
       || liveObjects.nodes.contains { $0.cordonPurpose != nil }
@@ -60,7 +62,7 @@ package struct UpgradeStatusBuilder {
 
   private func job(of node: UpgradeNode) -> UpgradeJob? {
     // Ignore completed Jobs for other target versions.
-    let jobs = liveObjects.jobs(of: node.planName).filter {
+    let jobs = (isExternal ? liveObjects.k3sJobs : liveObjects.jobs(of: node.planName)).filter {
       $0.node == node.name && ($0.state != .complete || $0.version == rollout.wantedTag)
     }
     return jobs.first { $0.state != .complete } ?? jobs.last
@@ -74,6 +76,10 @@ package struct UpgradeStatusBuilder {
     case .failed: return node.priorCordonState == .cordoned ? "somebody" : "failed upgrade"
     // Even without a Job, the cordon may come from a failed Job that has since been deleted.
     case .complete, nil:
+      // Jobs are read only from the default namespace of the controller.
+      if isExternal, liveObjects.k3sPlans.contains(where: { $0.applying.contains(node.name) }) {
+        return "upgrade"
+      }
       if usesController, job == nil, rollout.isCordonedByFailedJob(node) { return "failed upgrade" }
       return !usesController || rollout.isCordonedByUser(node)
         || !rollout.isOutdated(node) ? "somebody" : "failed upgrade"
@@ -142,6 +148,7 @@ extension UpgradeStatusBuilder {
     var problems: [Diagnostic] = []
     if case .refused(let diagnostic) = rollout.next { problems.append(diagnostic) }
     problems += versionSkewErrors
+    if isExternal { problems += externalProblems }
     if usesController {
       problems +=
         controllerProblems + jobProblems + drainWarnings + labelWarnings + unmanagedJobWarnings
@@ -152,6 +159,21 @@ extension UpgradeStatusBuilder {
       problems += lints.errors(.server) + lints.errors(.agent) + lints.warnings
     }
     return problems
+  }
+
+  private var externalProblems: [Diagnostic] {
+    let errors = liveObjects.k3sJobs.compactMap { job -> Diagnostic? in
+      let pull = pullErrors(job).first
+      guard pull != nil || job.state == .failed || failsRepeatedly(job) else { return nil }
+      return Diagnostic(
+        "the Job of UpgradePlan \(job.plan) cannot upgrade \(job.node)",
+        reason: pull ?? lastFailure(of: job) ?? "its pods reported no error message",
+        remedy: "correct the UpgradePlan in the tool that manages it; to inspect the Job, run: "
+          + rollout.kubectl("-n \(ControllerObjects.namespace) describe job \(job.name)"))
+    }
+    let warning = ExternalUpgrades.versionWarning(
+      declared: rollout.cluster.version, servers: liveObjects.serverVersions)
+    return errors + [warning].compactMap(\.self)
   }
 
   private var controllerProblems: [Diagnostic] {
@@ -277,7 +299,7 @@ extension UpgradeStatusBuilder {
           "\(node.name) was left cordoned by a failed upgrade Job",
           reason: "the controller uncordons a node only after its Job succeeds",
           remedy:
-            "run apply again to retry the upgrade, or uncordon the node: "
+            "\(isExternal ? "" : "run apply again to ")retry the upgrade, or uncordon the node: "
             + rollout.kubectl("uncordon \(node.name)")
         )
       case "helix-infra":

@@ -51,6 +51,7 @@ struct ElasticAgents: Resource {
     let artifacts = artifacts(&facts)
     let script = joinScript(
       try JoinScript.installs(of: artifacts, in: cluster, group: ElasticGroup.name, facts))
+    let version = try ClusterState.read(cluster, &facts).effectiveVersion
     let kubernetes = KubernetesAPI(server: server)
     // Create the autoscaler before the token. A later failover or failback deletes the token only if it finds the
     // autoscaler.
@@ -58,7 +59,7 @@ struct ElasticAgents: Resource {
       "token", "start cluster-autoscaler, and create a join token on \(server)", on: server,
       [
         kubernetes.apply(
-          group.autoscalerObjects(minor: cluster.version.value.minor, onServers: true),
+          group.autoscalerObjects(minor: version.minor, onServers: true),
           titled: "apply cluster-autoscaler"),
         ElasticGroup.deleteJoinTokensInstruction(kubernetes),
         .learn(

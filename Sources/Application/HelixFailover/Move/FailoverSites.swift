@@ -61,9 +61,11 @@ final class FailoverSites: ClusterSites {
   }
 
   func verify(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws {
-    guard try !snapshots.requireUsable(snapshot) else { return }
+    let isTokenVerified = try snapshots.requireUsable(snapshot)
+    guard !isTokenVerified || home.inventory.cluster?.upgrade?.strategy == .external else { return }
     try await runner.apply(
-      "verify snapshot \(snapshot.name)", VerifySnapshot(snapshot: snapshot), at: loadSite(site))
+      "verify snapshot \(snapshot.name)",
+      VerifySnapshot(snapshot: snapshot, isTokenVerified: isTokenVerified), at: loadSite(site))
   }
 
   func saveLastSnapshot(at site: SiteName) async throws -> ClusterRecord.Snapshot {

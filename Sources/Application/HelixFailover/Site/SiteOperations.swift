@@ -19,6 +19,7 @@ struct InstallFirstServer: ClusterOperation {
 /// Downloads a snapshot on the first server, and checks that the token can decrypt it.
 struct VerifySnapshot: ClusterOperation {
   let snapshot: ClusterRecord.Snapshot
+  var isTokenVerified = false
 
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
@@ -26,8 +27,8 @@ struct VerifySnapshot: ClusterOperation {
     let (cluster, installation) = try clusterForRestore(spec, inventory)
     return installation + [
       SnapshotCheck(
-        cluster: cluster, name: snapshot.name, folder: snapshot.folder, location: spec.name.location
-      )
+        cluster: cluster, name: snapshot.name, folder: snapshot.folder,
+        isTokenVerified: isTokenVerified, location: spec.name.location)
     ]
   }
 }

@@ -1,5 +1,6 @@
 import HelixCluster
 package import HelixModel
+import HelixSpec
 package import HelixStatus
 
 /// The state of every site and of the cluster record, read before a failover command decides anything.
@@ -64,6 +65,16 @@ package struct SiteSurvey {
     guard site != .home else { return try await primary.objects() }
     let servers = try machines(of: site).all.filter { $0.role == .server }
     return try await primary.site(of: site, with: servers).objects()
+  }
+
+  /// Returns a warning if another tool manages upgrades, and a failover would not install the site's k3s version.
+  func declaredVersionWarning(at site: SiteName, _ primary: Site) -> Diagnostic? {
+    guard let cluster = primary.inventory.cluster, cluster.upgrade?.strategy == .external,
+      let servers = report(of: site)?.nodes.filter({ $0.role == .server })
+    else { return nil }
+    return ExternalUpgrades.versionWarning(
+      declared: cluster.k3s.version,
+      servers: servers.compactMap { K3sVersion($0.version ?? $0.installed ?? "") })
   }
 
   /// Returns the sites that are running the cluster but are neither the active site nor the drill target.

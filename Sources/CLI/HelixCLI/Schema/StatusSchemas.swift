@@ -130,7 +130,7 @@ extension OutputSchemas {
       under-way: some nodes are not upgraded or not ready yet; stuck: the upgrade cannot continue \
       without intervention
       """
-    ), "strategy": .enumeration(["controller", "ssh"]),
+    ), "strategy": .enumeration(["controller", "ssh", "external"]),
     "wanted": .string("the final k3s version, or the URL of a release channel"),
     "hop": .string(
       "the k3s version of the current upgrade stage, or unknown; for a channel, it is formatted as an image tag"

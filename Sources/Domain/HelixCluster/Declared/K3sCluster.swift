@@ -65,6 +65,8 @@ package struct K3sCluster: Sendable {
   ///
   /// If true, existing data on the servers is ignored.
   package var startsFromSnapshot = false
+  /// The server that this run rejoins, if any; it needs the version of the other servers.
+  package var rejoiningServer: HostName?
   /// Nodes that are marked as permanently lost.
   package var lostNodes = LostNodes()
   package var facts: Facts
@@ -171,6 +173,9 @@ extension K3sCluster {
   ///
   /// Without an `upgrade` section, this is true and each node is restarted in place.
   package var upgradesOverSSH: Bool { upgrade.map { $0.strategy == .ssh } ?? true }
+
+  /// Whether another tool upgrades the nodes, so that `version` may differ from the running version.
+  package var isUpgradedExternally: Bool { upgrade?.strategy == .external }
 }
 
 extension UpgradeSpec {

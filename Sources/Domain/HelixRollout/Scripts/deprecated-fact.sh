@@ -3,11 +3,14 @@
 #     deprecated LABELS              a deprecated API that a client has requested
 #     gateway-api NAMESPACE/RELEASE  the Gateway API CRDs exist; the names are empty unless Helm installed them
 #     traefik-nginx                  Traefik's values have the former name of the ingress-nginx provider
+#     upgrade-plan ROW               a Plan of system-upgrade-controller, as `ForeignUpgradePlans` reads it
 
 # The desired k3s version.
 helix_wanted=${helix_wanted?}
 helix_reads_gateway=${helix_reads_gateway?}
 helix_reads_traefik=${helix_reads_traefik?}
+# The jsonpath of the Plans; empty if they are not needed.
+helix_plan_rows=${helix_plan_rows?}
 
 . kubectl.sh
 
@@ -22,6 +25,9 @@ helix_minor_upgrade() {
 }
 
 helix_any_upgrade() {
+  # Most clusters do not have this resource type.
+  [ -z "$helix_plan_rows" ] ||
+    helix_kubectl get plans.upgrade.cattle.io --all-namespaces -o jsonpath="$helix_plan_rows" 2>/dev/null || :
   "$helix_reads_traefik" || return 0
   # The values may contain secrets, so they stay on the host.
   if helix_kubectl -n kube-system get helmchartconfigs.helm.cattle.io traefik --ignore-not-found \

@@ -23,6 +23,8 @@ package struct DeprecatedAPIs: Sendable, Hashable {
   var gatewayAPIOwner: String?
   /// Whether Traefik's HelmChartConfig has the key `kubernetesIngressNginx`.
   var usesTraefikNginxProvider = false
+  /// The UpgradePlans with which another tool upgrades k3s; read only before an upgrade over SSH.
+  var foreignPlans: [String] = []
 
   /// Returns the APIs that a version no longer serves.
   func removedAPIs(in version: K3sVersion) -> [API] {
@@ -33,7 +35,8 @@ package struct DeprecatedAPIs: Sendable, Hashable {
   ///
   /// If the cluster follows a release channel, the Gateway API and Traefik checks are skipped. They would run for
   /// almost every plan, and such plans show no upgrade warnings.
-  static func fact(_ wanted: K3sVersion, followsChannel: Bool = false) -> Fact<DeprecatedAPIs> {
+  static func fact(_ wanted: K3sVersion, upgrade: UpgradeSpec? = nil) -> Fact<DeprecatedAPIs> {
+    let followsChannel = upgrade?.channel != nil
     let readsGateway = !followsChannel && ReleaseFeature.gatewayAPI.isIncludedIn(wanted)
     let readsTraefik = !followsChannel && ReleaseFeature.traefikChart40.isIncludedIn(wanted)
     return Fact<DeprecatedAPIs>(
@@ -43,6 +46,7 @@ package struct DeprecatedAPIs: Sendable, Hashable {
         [
           "helix_wanted": wanted.description, "helix_reads_gateway": readsGateway,
           "helix_reads_traefik": readsTraefik,
+          "helix_plan_rows": upgrade?.strategy == .controller ? "" : ForeignUpgradePlans.jsonPath,
         ], using: [.kubectl]),
       parse: { answer throws(Diagnostic) in DeprecatedAPIs(answer) },
       summary: { $0.apis.map(\.name).joined(separator: ", ") })
@@ -52,6 +56,7 @@ package struct DeprecatedAPIs: Sendable, Hashable {
     let lines = FactLines(answer.output)
     gatewayAPIOwner = lines["gateway-api"]
     usesTraefikNginxProvider = lines.has("traefik-nginx")
+    foreignPlans = ForeignUpgradePlans.names(in: lines)
     apis = lines.all("deprecated").compactMap { line in
       let labels = Self.parseLabels(line)
       guard let resource = labels["resource"], let removed = labels["removed_release"],
@@ -85,6 +90,6 @@ extension DeprecatedAPIs {
   }
 
   static func fact(of cluster: K3sCluster) -> Fact<DeprecatedAPIs> {
-    fact(cluster.version.value, followsChannel: cluster.upgrade?.channel != nil)
+    fact(cluster.version.value, upgrade: cluster.upgrade)
   }
 }

@@ -138,7 +138,8 @@ extension UpgradePath {
     return Diagnostic(
       "cannot downgrade \(node.node) from \(node.version) to \(wanted.value)\(source.messageSuffix)",
       reason: "an older k3s version cannot read data written by a newer one",
-      remedy: "\(newer), or restore a snapshot saved by \(wanted.value)",
+      remedy: "\(newer); \(ExternalUpgrades.remedy); to downgrade, restore a snapshot saved by"
+        + " \(wanted.value), which loses all later changes",
       at: wanted.location)
   }
 

@@ -5,7 +5,7 @@ import HelixSpec
 
 /// The target version of this run's SSH upgrade and the nodes to upgrade, computed once per plan.
 ///
-/// With system-upgrade-controller, this type only determines the version to install on new nodes.
+/// With the other strategies, this type only determines the version to install on new nodes.
 ///
 /// Facts are read directly from the observation, without recording dependencies. Otherwise every agent would depend on
 /// every other agent's facts, and the plan would grow quadratically.
@@ -35,7 +35,8 @@ package struct UpgradeRound: Sendable {
   private init(_ members: Members) {
     let cluster = members.clusterState.cluster
     guard cluster.upgradesOverSSH else {
-      (target, hop, refusal) = (members.lowestServerVersion ?? cluster.version.value, nil, nil)
+      target = members.lowestServerVersion ?? members.clusterState.effectiveVersion
+      (hop, refusal) = (nil, nil)
       (changes, deferredHosts) = ([:], [])
       return
     }
@@ -68,7 +69,7 @@ private struct Members {
 
   /// The lowest version among the running servers; a joining node must not be newer.
   var lowestServerVersion: K3sVersion? {
-    clusterState.runningServers.compactMap {
+    clusterState.runningServers.filter { $0.host != cluster.rejoiningServer }.compactMap {
       clusterState.nodes[$0.nodeName]?.version ?? installedVersion($0)
     }.min()
   }

@@ -29,7 +29,25 @@ package struct UpgradeWarnings {
     }
     return UpgradeWarnings(
       cluster: cluster, from: from, to: to, usesSQLite: clusterState.usesSQLite, reports: reports
-    ).all
+    ).all + foreignPlanWarnings(cluster, facts.observation)
+  }
+
+  private static func foreignPlanWarnings(_ cluster: K3sCluster, _ observation: Observation)
+    -> [Diagnostic]
+  {
+    let fact = DeprecatedAPIs.fact(of: cluster)
+    let plans = cluster.servers.flatMap {
+      observation.value(of: fact, on: $0.host)?.foreignPlans ?? []
+    }
+    guard !plans.isEmpty else { return [] }
+    return [
+      Diagnostic(
+        "unmanaged UpgradePlans also upgrade k3s: \(shortList(Set(plans).sorted()))",
+        reason:
+          "their Jobs can replace k3s and restart nodes during or after this upgrade over SSH",
+        remedy: "\(ExternalUpgrades.remedy); otherwise remove the UpgradePlans",
+        at: cluster.version.location, severity: .warning)
+    ]
   }
 
   var all: [Diagnostic] {

@@ -2,6 +2,8 @@
 
 # The `server` directory in the data directory; empty on an agent.
 helix_server=${helix_server?}
+# The jsonpath of the Plans of system-upgrade-controller.
+helix_plan_rows=${helix_plan_rows?}
 
 . token.sh
 . kubectl.sh
@@ -18,5 +20,6 @@ if [ -n "$helix_server" ]; then
   (cd "$helix_server/manifests" 2>/dev/null && find . ! -type d) | sed 's|^\./|manifest |'
   helix_kubectl_within 10 get daemonsets --all-namespaces \
     -o 'jsonpath={range .items[*]}daemonset {.metadata.namespace}/{.metadata.name}{"\n"}{end}' 2>/dev/null
+  helix_kubectl_within 10 get plans.upgrade.cattle.io --all-namespaces -o jsonpath="$helix_plan_rows" 2>/dev/null
 fi
 echo end

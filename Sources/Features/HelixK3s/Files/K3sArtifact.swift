@@ -18,6 +18,12 @@ struct K3sArtifact: ServicePart {
   }
 
   func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    // The mirror may lack a version that another tool has installed.
+    (try? ExternalBinary.read(node, &facts))?.outcome == nil ? targetArtifacts(&facts) : []
+  }
+
+  /// Returns the binary of the version that this run installs.
+  func targetArtifacts(_ facts: inout FactReader) -> [ArtifactReference] {
     guard let machine = try? facts.read(MachineFacts.fact, on: node.host).architecture,
       let round = try? UpgradeRound.read(node.cluster, &facts)
     else { return [] }
@@ -25,10 +31,11 @@ struct K3sArtifact: ServicePart {
   }
 
   func comparePartUncached(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
+    if let outcome = try ExternalBinary.read(node, &facts)?.outcome { return PartOutcome(outcome) }
     if let outcome = try versionChecks.upgradeControllerOutcome(&facts) {
       return PartOutcome(outcome)
     }
-    guard let artifact = artifacts(&facts).first else {
+    guard let artifact = targetArtifacts(&facts).first else {
       // `K3sPreflight` reports the unsupported architecture.
       return PartOutcome(.deferred(Diagnostic("the architecture of \(node.host) is not supported")))
     }
@@ -62,14 +69,16 @@ struct K3sArtifact: ServicePart {
         let binary = StartupFile.artifact(placed)
         let label = hasSELinux && placement == .inPlace ? [SELinuxState.labelBinary] : []
         return self.installChange(
-          [binary.instruction(placement)] + label, sha256, installed, context.round)
+          [binary.instruction(placement)] + label, sha256, installed, context)
       }
     }
   }
 
   private func installChange(
-    _ install: [Instruction], _ sha256: String, _ installed: InstalledBinary?, _ round: UpgradeRound
+    _ install: [Instruction], _ sha256: String, _ installed: InstalledBinary?,
+    _ context: NodeContext
   ) -> ResourceChange {
+    let round = context.round
     let wanted = round.target
     let before = installed.map { $0.version?.description ?? "unrecognized file" }
     let changesVersion = installed?.version != nil && installed?.version != wanted
@@ -84,6 +93,7 @@ struct K3sArtifact: ServicePart {
             note: "changes to that of \(wanted)")
       ],
       reason: installReason(installed, round),
+      warnings: [context.clusterState.declaredVersionWarning].compactMap(\.self),
       steps: [
         step(
           "install", "install k3s \(wanted) on \(node.host)", on: node.host, install, timeout: 900

@@ -23,11 +23,20 @@ struct K3sImages: ServicePart {
   }
 
   func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    guard let binary = (try? ExternalBinary.read(node, &facts))?.installed else {
+      return archives(&facts)
+    }
+    // Another tool upgrades the nodes one by one, and each needs the images of its own version.
+    return binary.version.map { archives(of: $0, &facts) } ?? []
+  }
+
+  /// Returns the archives of a version, by default the version that this run installs.
+  func archives(of version: K3sVersion? = nil, _ facts: inout FactReader) -> [ArtifactReference] {
     guard let more = node.cluster.images,
       let machine = try? facts.read(MachineFacts.fact, on: node.host).architecture,
       let round = try? UpgradeRound.read(node.cluster, &facts)
     else { return [] }
-    return ArtifactReference.images(round.target, machine: machine, more: more)
+    return ArtifactReference.images(version ?? round.target, machine: machine, more: more)
   }
 
   func comparePartUncached(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
@@ -46,13 +55,13 @@ struct K3sImages: ServicePart {
     guard !installs.isEmpty else {
       return PartOutcome(.unchanged(reason: "all image archives are present"))
     }
-    return try node.compareInCluster(&facts) { (_, context) throws(Diagnostic) in
-      PartOutcome(.change(self.installChange(installs, installed, context)))
+    return try node.compareInCluster(&facts) { (_, _) throws(Diagnostic) in
+      PartOutcome(.change(self.installChange(installs, installed)))
     }
   }
 
   private func installChange(
-    _ installs: [ArtifactInstall], _ installed: InstalledImages, _ context: NodeContext
+    _ installs: [ArtifactInstall], _ installed: InstalledImages
   ) -> ResourceChange {
     let fields = installs.map { install in
       FieldChange(
@@ -63,7 +72,7 @@ struct K3sImages: ServicePart {
     }
     return ResourceChange(
       fields.allSatisfy { $0.before == nil } ? .create : .update, fields: fields,
-      reason: "image archives for \(context.round.target) are missing or differ",
+      reason: "image archives for \(installs[0].artifact.release) are missing or differ",
       needsRestart: false,
       steps: [
         step(

@@ -1,6 +1,6 @@
 package import HelixCluster
 package import HelixPlan
-import HelixModel
+package import HelixModel
 import HelixSpec
 
 // The resources of the k3s role that `node rejoin` reuses. They treat the server as having lost its etcd data.
@@ -24,6 +24,11 @@ extension K3sNode {
   /// The resources that install k3s's binary and images.
   package var binaryAndImageResources: [any Resource] {
     K3sService(node: self).parts.filter(Self.installsBinaryOrImages)
+  }
+
+  /// Returns the release files that the server needs once it is no longer a member.
+  package func joinArtifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    K3sArtifact(node: self).targetArtifacts(&facts) + K3sImages(node: self).archives(&facts)
   }
 
   /// The resources that join an installed server to etcd, in order.

@@ -116,6 +116,8 @@ package struct K3sService: K3sResource {
     // Ignore registries.yaml if cluster.yaml declares no registries. The user then manages the file and restarts k3s.
     let files = try facts.read(K3sHostState.fact, on: node.host).filesChangedSinceStart
       .filter { $0 != K3sPaths.registries || node.cluster.registries != nil }
+      // The tool that has replaced the binary also decides when the new version starts.
+      .filter { $0 != K3sPaths.binary || !node.cluster.isUpgradedExternally }
     // Other installers rewrite the unit and config on every run. Use the Node's arguments to detect real changes.
     guard !files.isEmpty, try facts.read(InstalledUnit.fact(node.role), on: node.host).isAdopted,
       let running = try ClusterState.read(node.cluster, &facts).nodes[node.name]?.arguments,

@@ -22,9 +22,10 @@ struct VersionInstallChecks {
     return Diagnostic(
       "cannot downgrade k3s on \(node.host) from \(installed) to \(wanted)",
       reason: "an older k3s version cannot read data written by a newer one",
-      remedy: node.role == .server
-        ? "keep \(installed), or restore a snapshot saved by \(wanted)"
-        : "keep \(installed), or reinstall the node",
+      remedy: "set k3s.version to \(installed) or newer; \(ExternalUpgrades.remedy); to downgrade, "
+        + (node.role == .server
+          ? "restore a snapshot saved by \(wanted), which loses all later changes"
+          : "reinstall the node, which deletes its local volumes"),
       at: node.cluster.version.location)
   }
 

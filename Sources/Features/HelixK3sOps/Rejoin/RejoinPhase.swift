@@ -26,7 +26,7 @@ struct RejoinPhase: Resource {
   var requiredFacts: [FactQuery] { resource.requiredFacts }
 
   func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
-    keepsInstalledVersion(&facts) ? [] : resource.artifacts(&facts)
+    keepsInstalledVersion(&facts) ? [] : server.joinArtifacts(&facts)
   }
 
   func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {

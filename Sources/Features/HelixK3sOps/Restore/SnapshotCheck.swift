@@ -5,17 +5,24 @@ package import HelixPlan
 /// Verifies before a failover that the cluster token can decrypt a snapshot in S3.
 ///
 /// The check runs on the first server. It does not start k3s or modify the server's data.
+/// If another tool manages upgrades, `k3s.version` may be outdated, so the snapshot's version is checked too.
 package struct SnapshotCheck: Resource {
   let cluster: K3sCluster
   let name: String
   /// The snapshot's key prefix in the bucket (`etcd-s3-folder`).
   let folder: String
   package let location: SourceLocation?
+  /// Whether the snapshot's metadata already proves the token, so that a failed download is only a warning.
+  let isTokenVerified: Bool
 
-  package init(cluster: K3sCluster, name: String, folder: String, location: SourceLocation?) {
+  package init(
+    cluster: K3sCluster, name: String, folder: String, isTokenVerified: Bool = false,
+    location: SourceLocation?
+  ) {
     self.cluster = cluster
     self.name = name
     self.folder = folder
+    self.isTokenVerified = isTokenVerified
     self.location = location
   }
 
@@ -31,9 +38,11 @@ package struct SnapshotCheck: Resource {
     guard let host = cluster.servers.first?.host,
       let bucket = SnapshotBucket(cluster.settings(of: host, .server)), bucket.hasKeys
     else { return .refused(missingCredentialsError) }
-    let download = SnapshotCheckScript.Download(name, in: folder, of: bucket, fails: .always)
+    let download = SnapshotCheckScript.Download(
+      name, in: folder, of: bucket, fails: isTokenVerified ? .ifMissing : .always)
     let script = SnapshotCheckScript(
-      token: cluster.token, path: name, download: download, newerVersion: .allow)
+      token: cluster.token, path: name, download: download,
+      newerVersion: cluster.isUpgradedExternally ? .refuseFailover : .allow)
     return .change(
       ResourceChange(
         .update, fields: [FieldChange("snapshot", after: download.url)],

@@ -27,7 +27,11 @@ struct SnapshotCheckScript {
   }
 
   /// How to handle a snapshot written by a k3s version newer than the installed one.
-  enum NewerVersionPolicy: String { case refuse, warn, allow }
+  enum NewerVersionPolicy: String {
+    case refuse, warn, allow
+    /// Refuses with the remedy for a failover, which has no `--any-release`.
+    case refuseFailover = "refuse-failover"
+  }
 
   let token: SecretName
   /// The snapshot's path on the server, or its name if it is downloaded from S3.

@@ -13,7 +13,8 @@ extension SnapshotRestore {
     let script = SnapshotCheckScript(
       token: cluster.token, path: path, download: source.download,
       keepsDownload: source.isRemote,
-      newerVersion: allowsNewerVersion ? .allow : source.isRemote ? .warn : .refuse,
+      newerVersion: allowsNewerVersion
+        ? .allow : source.isRemote && !cluster.isUpgradedExternally ? .warn : .refuse,
       checksEncryption: sha256 != nil || source.installsK3s)
     let host = source.server.host
     let check = source.isRemote ? "download the snapshot and check its" : "check the snapshot's"

@@ -11,7 +11,7 @@ url=${url?}
 keeps_download=${keeps_download?}
 # When a failed download fails the check: `always`, `if-missing` or `never`.
 download_fails=${download_fails?}
-# How to treat data from a newer k3s version: `refuse`, `warn` or `allow`.
+# How to treat data from a newer k3s version: `refuse`, `refuse-failover`, `warn` or `allow`.
 newer_version=${newer_version?}
 # Whether to refuse encrypted Secrets if k3s has no encryption on this host.
 checks_encryption=${checks_encryption?}
@@ -100,6 +100,9 @@ check_version() {
   problem="the snapshot contains data from k3s $newest, but $own is installed"
   if [ "$newer_version" = warn ]; then
     printf '%swarning: %s\n' "$note_prefix" "$problem"
+  elif [ "$newer_version" = refuse-failover ]; then
+    echo "$problem: set k3s.version to $newest in cluster.yaml, then run the command again" >&2
+    exit 1
   else
     echo "$problem: upgrade the servers first, or on new hosts set k3s.version to that version; if that upgrade was" \
       "rolled back, use --any-release" >&2

@@ -7,6 +7,7 @@ struct MachineChecks {
   let machine: MachineFacts
   let state: K3sHostState
   let isNewNode: Bool
+  let version: K3sVersion
 
   var problems: [HostProblem] {
     [
@@ -40,7 +41,6 @@ extension MachineChecks {
   }
 
   private var cgroupVersionProblem: HostProblem? {
-    let version = node.cluster.version.value
     guard machine.usesCgroupV1, version.minor >= 35,
       settings["kubelet-arg"]?.texts.contains("fail-cgroupv1=false") != true
     else { return nil }

@@ -19,6 +19,7 @@ struct UpgradeChecks {
   }
 
   mutating func check() {
+    guard upgrade.text("strategy")?.value != "external" else { return checkExternalStrategy() }
     checkChannel()
     checkUpgradePath()
     let plans = upgrade.fields("plans")
@@ -33,6 +34,22 @@ struct UpgradeChecks {
   }
 
   private var usesSSHStrategy: Bool { upgrade.text("strategy")?.value == "ssh" }
+
+  /// Reports unused keys; restarts still use the agents' `concurrency`, and removals use `drain`.
+  private mutating func checkExternalStrategy() {
+    var unused = upgrade.mapping.entries.filter { !["strategy", "plans"].contains($0.key) }
+    for (role, used) in [("servers", ["drain"]), ("agents", ["drain", "concurrency"])] {
+      guard let plan = upgrade.fields("plans")?.fields(role) else { continue }
+      check(plan)
+      unused += plan.mapping.entries.filter { !used.contains($0.key) }
+    }
+    warnings += unused.map { entry in
+      Diagnostic(
+        "\"\(entry.key)\" has no effect with the external strategy",
+        reason: "another tool upgrades the nodes", remedy: "remove it", at: entry.keyLocation,
+        severity: .warning)
+    }
+  }
 
   // MARK: - Target version
 

@@ -14,8 +14,9 @@ enum UpgradeDocument {
   static let schema = Schema.fields([
     .optional(
       "strategy", .enumeration(UpgradeSpec.Strategy.allCases.map(\.rawValue)),
-      "How nodes are upgraded: `controller` uses system-upgrade-controller, and `ssh`"
-        + " has helix-infra upgrade them over SSH. The default applies only if the"
+      "How nodes are upgraded: `controller` uses system-upgrade-controller, `ssh`"
+        + " has helix-infra upgrade them over SSH, and `external` leaves upgrades to another"
+        + " tool. The default applies only if the"
         + " `upgrade` section exists; without it, nodes are upgraded over SSH.",
       default: .text(UpgradeSpec.defaultStrategy.rawValue)),
     .optional(
@@ -143,13 +144,13 @@ enum UpgradeDocument {
     guard let fields else { return nil }
     let plans = fields.fields("plans")
     let own = fields.fields("controller")
+    let strategy = fields.text("strategy").flatMap { UpgradeSpec.Strategy(rawValue: $0.value) }
     return UpgradeSpec(
-      strategy: fields.text("strategy").flatMap { .init(rawValue: $0.value) }
-        ?? UpgradeSpec.defaultStrategy,
+      strategy: strategy ?? UpgradeSpec.defaultStrategy,
       through: fields.texts("through").compactMap { tag in
         K3sVersion(tag.value).map { Located($0, at: tag.location) }
       },
-      channel: fields.text("channel"),
+      channel: strategy == .external ? nil : fields.text("channel"),
       controller: UpgradeSpec.Controller(
         version: own?.text("version") ?? Located(controllerVersion, at: fields.location),
         manifests: own?.text("manifests"), registry: own?.text("registry")),

@@ -8,6 +8,8 @@ package struct UpgradeSpec: Sendable, Hashable {
     case controller
     /// helix-infra itself, over SSH.
     case ssh
+    /// Another tool, such as Flux with its own UpgradePlans.
+    case external
   }
 
   /// The strategy to use if the `upgrade:` section does not specify one.

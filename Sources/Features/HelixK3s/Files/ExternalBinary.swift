@@ -1,0 +1,53 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The k3s binary of a cluster member that another tool upgrades.
+struct ExternalBinary {
+  private let node: K3sNode
+  private let clusterState: ClusterState
+  /// The binary, or nil if the file is missing.
+  let installed: InstalledBinary?
+
+  /// Returns nil if helix-infra manages upgrades, or if the host has yet to join the cluster.
+  static func read(_ node: K3sNode, _ facts: inout FactReader) throws(Diagnostic) -> ExternalBinary?
+  {
+    guard node.cluster.isUpgradedExternally else { return nil }
+    let clusterState = try ClusterState.read(node.cluster, &facts)
+    guard clusterState.isMember(node.role, try node.plannedState(&facts)) else { return nil }
+    return ExternalBinary(
+      node: node, clusterState: clusterState,
+      installed: try facts.read(InstalledBinary.fact, on: node.host))
+  }
+
+  /// The outcome that leaves the binary unchanged, or nil if a missing binary can be installed.
+  var outcome: ComparisonOutcome? {
+    guard let installed else { return downgradeDeferral.map { .deferred($0) } }
+    guard let version = installed.version else {
+      return .unchanged(reason: "another tool manages upgrades", warning: unknownVersionWarning)
+    }
+    return .unchanged(
+      reason: "keeping \(version); another tool manages upgrades",
+      warning: clusterState.declaredVersionWarning)
+  }
+
+  /// An upgrade Job overwrites the file in place (k3s-io/k3s-upgrade scripts/upgrade.sh, `replace_binary`).
+  private var unknownVersionWarning: Diagnostic {
+    Diagnostic(
+      "\(K3sPaths.binary) on \(node.host) does not report a k3s version",
+      reason: "the file is damaged, is a custom build, or is being replaced by an upgrade",
+      remedy: "if it is damaged, move it aside and run apply to install the servers' version",
+      at: node.place, severity: .warning)
+  }
+
+  private var downgradeDeferral: Diagnostic? {
+    let target = clusterState.effectiveVersion
+    guard let last = clusterState.nodes[node.name]?.version, target < last else { return nil }
+    return Diagnostic(
+      "cannot reinstall the missing k3s binary on \(node.host)",
+      reason: "the node last ran \(last), so the oldest server's \(target) would downgrade it",
+      remedy: "copy the binary of \(last) to \(K3sPaths.binary), then run apply again",
+      at: node.place)
+  }
+}
