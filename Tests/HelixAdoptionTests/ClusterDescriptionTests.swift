@@ -69,6 +69,20 @@ struct ClusterDescriptionTests {
     #expect(result.notes == [])
   }
 
+  @Test(
+    "selects the external strategy only for foreign UpgradePlans that upgrade k3s",
+    arguments: [
+      ("rancher/k3s-upgrade ", true), ("mirror:5000/k3s-upgrade:v1 ", true),
+      ("ubuntu:noble ", false), ("rancher/k3s-upgrade v1.31.12+k3s1", false),
+    ])
+  func externalStrategy(cells: String, isExternal: Bool) throws {
+    let server = ObservedHost("m1", "server")
+      .with { $0.files = ["upgrade-plan system-upgrade/server-plan \(cells)"] }
+    let result = try ObservedCluster(inventory: twoNodeInventory, [server, agent])
+    #expect(result.cluster.isUpgradedExternally == isExternal)
+    #expect(result.notes.contains { $0.hasSuffix("/server-plan") } == isExternal)
+  }
+
   @Test("k3sup: keeps the names of nodes that are listed by address")
   func importsK3supCluster() throws {
     let result = try ObservedCluster(

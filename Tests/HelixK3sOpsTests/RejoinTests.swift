@@ -76,18 +76,20 @@ struct RejoinTests {
   @Test(
     "a rejoin upgrades the server only if the other servers run a newer k3s version",
     arguments: [true, false],
-    ["ssh", "controller"])
+    ["ssh", "controller", "external"])
   func version(areOthersNewer: Bool, strategy: String) throws {
     var scenario = try cluster(
       third: "server", "version v1.29.2+k3s1", "runs v1.29.1+k3s2", "upgrade \(strategy)",
       "rejoin master-3")
     if areOthersNewer {
       scenario.cluster.installedVersion = nil
+      scenario.cluster.nodes.append(("master-3", ["ready", "voter", "runs=v1.29.1+k3s2"]))
       scenario.answers["master-3/k3s-binary"] = try K3sScenario.profile("server", "k3s-binary")
         .replacing("{version}", with: "v1.29.1+k3s2")
     }
     let plan = try scenario.plan()
     #expect(plan.changedAddresses.contains("master-3/k3s-artifact") == areOthersNewer)
+    #expect(plan.refusals.isEmpty, "\(plan.refusals)")
     #expect(try !"\(plan.requireStep(Self.startStep).instructions)".contains("at version"))
   }
 

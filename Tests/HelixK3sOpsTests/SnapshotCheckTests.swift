@@ -217,6 +217,20 @@ struct SnapshotCheckTests {
     #expect(result.errors.contains("encrypted Secrets") == isRefused)
   }
 
+  @Test("with the external strategy, a failover refuses newer data and names the version to set")
+  func newerVersionWithExternalUpgrades() throws {
+    try fillBucket(password: "k3s-token-value")
+    try host.program("k3s", "echo 'k3s version v1.29.1+k3s2 (abc)'")
+    guard case .change(let change) = try compare("plain", keys: Self.keys + "\nupgrade external")
+    else { throw Diagnostic("no change") }
+    let instructions = change.steps.flatMap(\.instructions)
+    #expect(try host.apply(instructions).status == 0)
+    try host.output(of: #"printf ':\014v1.30.3+k3s1B' >>"$ROOT/bucket/plain""#)
+    let result = try host.apply(instructions)
+    #expect(
+      result.status == 1 && result.errors.contains("k3s.version to v1.30.3+k3s1"), "\(result.all)")
+  }
+
   @Test("data from a newer k3s version causes a warning in a restore, but not in a failover")
   func newerVersion() throws {
     try fillBucket(password: "k3s-token-value")

@@ -75,6 +75,24 @@ struct UpgradeStatusTests {
     #expect(status.problems.first?.reason == "cannot connect")
   }
 
+  @Test("with the external strategy, follows the other tool's UpgradePlans instead of k3s.version")
+  func externalStrategy() throws {
+    let cluster = "strategy external\nversion v1.28.5+k3s1\n" + Self.outdatedNodes
+    let idle = try status(cluster)
+    #expect(idle.state == .done)
+    #expect(idle.problems.map(\.remedy) == ["set k3s.version to v1.29.1+k3s2"])
+    let upgrading = cluster + "foreign k3s v1.29.9+k3s1\n"
+    #expect(try status(upgrading).wanted == "v1.29.9+k3s1")
+    #expect(try status(upgrading + "job a os master-1 failed").state == .underWay)
+    #expect(try status(upgrading + "job a k3s master-1 failed").state == .stuck)
+  }
+
+  @Test("reports an error if Flux applies an UpgradePlan of the same name")
+  func planOfFlux() throws {
+    let status = try status(Self.outdatedNodes + "foreign server-plan v1.29.1+k3s2 flux=apps")
+    #expect(status.problems.contains { $0.summary.hasPrefix("Flux also") && $0.severity == .error })
+  }
+
   @Test("ignores a completed Job for an earlier target version")
   func earlierHop() throws {
     let status = try status(

@@ -64,6 +64,7 @@ package struct StatusCase: CustomTestStringConvertible, Sendable {
   private var pools: [String] = []
   /// The site that the hosts belong to.
   private var site: String?
+  var upgrade: UpgradeSpec?
   /// Extra lines to include in the API response.
   package var extraRows: [String] = []
 
@@ -151,6 +152,8 @@ package struct StatusCase: CustomTestStringConvertible, Sendable {
       inventory.linode = LinodeSpec(
         token: Located(SecretName("linode-token"), at: location), pools: pools.map { pool($0) })
     }
+    var spec = self.spec
+    spec.upgrade = upgrade
     return try StatusQuery(spec, inventory: inventory, shown: limit ?? hosts.map(\.name))
   }
 

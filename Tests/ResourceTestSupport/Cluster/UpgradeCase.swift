@@ -25,7 +25,7 @@ import Testing
 ///     log apply-1 TEXT
 ///     budget shop/web
 ///     blocks shop/db worker-1
-///     foreign k3s-server v1.29.9+k3s1 prepare=no selector=LABEL|none namespace=other hash=HASH
+///     foreign k3s-server v1.29.9+k3s1 prepare=no selector=LABEL|none namespace=other hash=HASH flux=NAME
 ///     process worker-1 812 host there /usr/local/bin/k3s k3s-agent.service     none
 ///     controller absent
 ///     deprecated group="policy",removed_release="1.30",resource="things",version="v1beta1"
@@ -326,7 +326,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     }
     return [
       "plan system-upgrade", words[0], Self.json(.node(body)), Self.json(status),
-      words.contains("noted") ? words[1] : "", words.contains("unasked") ? "true" : "",
+      words.contains("noted") ? words[1] : "", words.contains("unasked") ? "true" : "", "",
     ].joined(separator: "\t")
   }
 
@@ -346,7 +346,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     let status: ManifestValue = ["latestHash": .text(value("hash") ?? "")]
     return [
       "plan " + (value("namespace") ?? "system-upgrade"), words[0], Self.json(spec),
-      Self.json(status), "", "",
+      Self.json(status), "", "", value("flux") ?? "",
     ].joined(separator: "\t")
   }
 
