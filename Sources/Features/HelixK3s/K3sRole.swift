@@ -63,15 +63,19 @@ struct K3sPhases {
   private let spec: ClusterSpec
   private let cluster: K3sCluster
   /// The nodes of this play, servers first.
-  private let nodes: [K3sNode]
+  let nodes: [K3sNode]
 
-  init(_ call: RoleCall, inventory: Inventory, rotation: (any KeyRotation)?) throws(Diagnostics) {
+  init(
+    _ call: RoleCall, inventory: Inventory, rotation: (any KeyRotation)?,
+    restart: RestartRequest? = nil
+  ) throws(Diagnostics) {
     let spec = try call.clusterSpec(in: inventory, for: K3sRole.role)
     var cluster = try K3sCluster(
       spec, inventory: inventory,
       managed: Set(call.hosts).union(call.earlierHostsByRole[K3sRole.role.name] ?? []),
       given: call.given)
     cluster.rotation = rotation
+    cluster.restartRequest = restart
     if rotation == nil { try cluster.refuseNonMembers(call) }
     (self.call, self.spec, self.cluster) = (call, spec, cluster)
     // Skip agents when rotating the Secrets encryption key, because only servers have that key.

@@ -1,6 +1,5 @@
 package import HelixCluster
 import HelixK3s
-import HelixKubernetes
 package import HelixModel
 import HelixPackages
 package import HelixPlan
@@ -10,35 +9,19 @@ import HelixSpec
 /// Updates the packages of a node and reboots it into the newest installed kernel.
 ///
 /// The node is drained first and uncordoned afterwards. A server is updated only if etcd keeps quorum without it.
-package struct OSUpdate: K3sResource {
+package struct OSUpdate: K3sResource, NodeMaintenance {
   package static let kind = "os-update"
   package let node: K3sNode
   let spec: OSUpdateSpec
 
+  static let purpose = "update"
+
   package var dependencies: [Dependency] {
-    let required =
-      [node.address(PackageLists.kind)]
-      + (node.cluster.rollout.hasHooks ? [HookPurpose.update.beforeHookAddress(on: node.host)] : [])
-    return Dependency.on(required)
-      + Dependency.on(
-        node.cluster.managedServers.prefix { $0.host != node.host }.flatMap {
-          lastRolloutResources(of: $0.host)
-        }, .selected)
+    Dependency.on([node.address(PackageLists.kind)]) + maintenanceDependencies
   }
-
-  /// Returns the resources that complete a host's update: the update itself and any `after` hook.
-  private func lastRolloutResources(of host: HostName) -> [ResourceAddress] {
-    [ResourceAddress(host: host, kind: Self.kind)]
-      + (node.cluster.rollout.hasHooks ? [HookPurpose.update.afterHookAddress(on: host)] : [])
-  }
-
-  private var drain: NodeDrain { NodeDrain(node: node, purpose: "update", drain: spec.drain) }
 
   package var ownFacts: [FactQuery] {
-    let evictions =
-      spec.drain?.respectsBudgets == true
-      ? node.cluster.servers.map { FactQuery(DisruptionBudgets.fact, on: $0.host) } : []
-    return [FactQuery(PendingPackages.fact, on: node.host)] + evictions
+    [FactQuery(PendingPackages.fact, on: node.host)] + budgetQueries
   }
 
   package func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -52,74 +35,36 @@ package struct OSUpdate: K3sResource {
     }
     return try node.compareInCluster(&facts, waitsForUpgrade: false) {
       (facts, context) throws(Diagnostic) in
-      let kubectlHost = self.kubectlHost(context.clusterState)
       guard let actions = packages.requiredActions(self.spec) else {
-        return self.upToDateOutcome(context, kubectlHost, packages)
+        return self.upToDateOutcome(context, packages)
       }
-      guard let kubectlHost, context.membership.isMember,
-        context.state.unit(self.node.role).isActive
-      else { return .deferred(self.notRunningDeferral) }
-      if let diagnostic = self.stoppedServerDeferral(context.clusterState)
-        ?? context.clusterState.runningUpgradeJobError(on: self.node)
-      {
-        return .deferred(diagnostic)
-      }
-      let drain = try self.drain.awaitingBudgets(on: kubectlHost, &facts)
-      return .change(self.change(actions, packages, drain, kubectlHost, context))
+      return try self.outcome(of: self.work(actions, packages), context, &facts)
     }
   }
 
   /// Reports an up-to-date node as unchanged, or uncordons it if an interrupted run left it cordoned.
   private func upToDateOutcome(
-    _ context: NodeContext, _ kubectlHost: HostName?, _ packages: PendingPackages
+    _ context: NodeContext, _ packages: PendingPackages
   ) -> ComparisonOutcome {
     let summary =
       packages.needsReboot
       ? "up to date; a reboot is required, but reboots are disabled" : "up to date"
-    guard context.clusterState.nodes[node.name]?.cordonReason == drain.purpose, let kubectlHost
-    else { return .unchanged(reason: summary) }
-    return .change(
-      ResourceChange(
-        .update, fields: [FieldChange("node", before: "cordoned", after: "schedulable")],
-        reason: "an interrupted run left the node cordoned",
-        steps: [uncordonStep(on: kubectlHost, after: [])]))
+    return pendingUncordon(context).map { .change($0) } ?? .unchanged(reason: summary)
   }
 }
 
 // MARK: - The change
 
 extension OSUpdate {
-  private func change(
-    _ actions: PendingPackages.Actions, _ packages: PendingPackages, _ drain: NodeDrain,
-    _ kubectlHost: HostName, _ context: NodeContext
-  ) -> ResourceChange {
-    var change = ResourceChange(
-      .update,
-      fields: [drain.schedulingFieldChange(context.clusterState.nodes[node.name])]
-        + fieldChanges(packages),
-      reason: changeReason(packages),
-      disruption: disruption(actions, context),
-      warnings: drain.warnings
-        + (packages.listStatus == .unverified ? [unverifiedListsWarning] : []),
-      steps: steps(actions, drain, kubectlHost, context))
-    change.canarySteps = steps(
-      actions, drain, kubectlHost, context, watch: node.cluster.rollout.watchSeconds)
-    change.canaryFields = RolloutChecks(on: node, watch: node.cluster.rollout.watchSeconds).fields
-    change.rollout =
-      context.clusterState.rolloutDependencies(
-        of: node, atOnce: node.role == .agent ? spec.concurrency : nil
-      ).position
-    if node.role == .agent {
-      change.dependencies = Dependency.on(
-        context.clusterState.servers(before: node).flatMap(lastRolloutResources))
-    }
-    return change
-  }
-
-  private func disruption(_ actions: PendingPackages.Actions, _ context: NodeContext) -> String? {
-    let summary = [drain.disruption, actions.reboots ? "reboots \(node.host)" : nil].compactMap(
-      \.self)
-    return summary.isEmpty ? nil : summary.joined(separator: ", ")
+  private func work(_ actions: PendingPackages.Actions, _ packages: PendingPackages)
+    -> MaintenanceWork
+  {
+    MaintenanceWork(
+      reason: changeReason(packages), fields: fieldChanges(packages),
+      disruption: actions.reboots ? "reboots \(node.host)" : nil,
+      warnings: packages.listStatus == .unverified ? [unverifiedListsWarning] : [],
+      preparation: [waitForLocks], update: actions.updates ? updateScript : nil,
+      reboots: actions.reboots)
   }
 
   private func fieldChanges(_ packages: PendingPackages) -> [FieldChange] {
@@ -138,78 +83,6 @@ extension OSUpdate {
     return reasons.joined(separator: "; ")
   }
 
-  private func steps(
-    _ actions: PendingPackages.Actions, _ drain: NodeDrain, _ kubectlHost: HostName,
-    _ context: NodeContext, watch: Int = 0
-  ) -> [Step] {
-    var sequence = [
-      waitForLocks,
-      step(
-        "drain",
-        "\(spec.drain == nil ? "cordon" : "drain") \(node.name) using kubectl on \(kubectlHost)",
-        on: kubectlHost, after: [StepID(address, "locks")], drain.cordonAndDrain,
-        undo: [drain.uncordon]),
-    ]
-    let usesSQLite = context.state.datastore == .sqlite
-    let service = context.state.unit(node.role).name
-    let health = HealthGate(node: node, service: service, usesSQLite: usesSQLite)
-    var gate: [Instruction] = health.localChecks.map { .wait($0) }
-    var agentWatch: Instruction?
-    if watch > 0 {
-      let canary = ChangeVerification(node: node, watch: watch).osUpdateInstructions(
-        service: service)
-      // Record the baseline in a separate step, so that the user's checks do not run between the quorum check and the
-      // reboot.
-      sequence.append(
-        step(
-          "baseline", "record the workloads on \(node.host)", on: node.host,
-          after: sequence.suffix(1).map(\.id), [canary.before]))
-      switch node.role {
-      case .server: gate += [drain.uncordonIfOnlyNode, canary.after]
-      case .agent: agentWatch = canary.after
-      }
-    }
-    var before: [Instruction] = []
-    if node.role == .server, !usesSQLite {
-      before = [.run(script: EtcdLeadership.transferScript)]
-      gate += [
-        .wait(EtcdLeadership.electionWait), .wait(health.otherNodesReady(context.clusterState)),
-      ]
-    }
-    func add(_ name: String, _ title: String, on host: HostName, _ instructions: [Instruction]) {
-      let isServer = node.role == .server && host == node.host
-      sequence.append(
-        step(
-          name, title, on: host, after: sequence.suffix(1).map(\.id), instructions,
-          quorumCost: isServer ? .voter(host) : nil, healthyVoterOnSuccess: isServer ? host : nil))
-    }
-    if actions.updates {
-      add(
-        "update", "update packages on \(node.host)", on: node.host,
-        before + [.launch(updateScript)] + (actions.reboots ? [] : gate))
-    }
-    if actions.reboots {
-      add(
-        "reboot", "reboot \(node.host) and wait until it is healthy", on: node.host,
-        before + [.reboot(Reboot())] + gate)
-    }
-    if let agentWatch {
-      // Run the uncordon on a server, because agents have no admin kubeconfig.
-      add(
-        "early-uncordon", "uncordon \(node.name) if it is the only schedulable node",
-        on: kubectlHost,
-        [drain.uncordonIfOnlyNode])
-      add("watch", "watch \(node.name)", on: node.host, [agentWatch])
-    }
-    if let last = sequence.popLast() { sequence.append(last.withCanaryWatch(for: watch)) }
-    if node.role == .agent {
-      add(
-        "ready", "check on \(kubectlHost) that \(node.name) is ready", on: kubectlHost,
-        [.wait(health.nodeReady), .wait(health.otherNodesReady(context.clusterState))])
-    }
-    return sequence + [uncordonStep(on: kubectlHost, after: Array(sequence.dropFirst()))]
-  }
-
   /// The step that waits for other processes, such as unattended-upgrades, to release the apt locks.
   ///
   /// It runs before the drain, so that the node stays in service while waiting.
@@ -219,17 +92,6 @@ extension OSUpdate {
       "locks", title, on: node.host,
       [.run(titled: title, "\(ScriptLibrary.packageChange)\nhelix_apt_wait")],
       timeout: 120 + PackageManager.lockTimeout)
-  }
-
-  /// Returns the step that uncordons the node as soon as it is healthy, even after a failed update.
-  private func uncordonStep(on kubectlHost: HostName, after sequence: [Step]) -> Step {
-    var ready = HealthGate(node: node).nodeReady
-    ready.timeout = 180
-    var uncordon = step(
-      "uncordon", "uncordon \(node.name) using kubectl on \(kubectlHost)", on: kubectlHost,
-      after: sequence.prefix(1).map(\.id), [.wait(ready), drain.uncordon])
-    uncordon.follows = sequence.dropFirst().suffix(1).map(\.id)
-    return uncordon
   }
 
   private var updateScript: BackgroundScript {
@@ -275,27 +137,4 @@ extension OSUpdate {
         : "its package lists may be only partly refreshed; this plan refreshes them",
       remedy: "apply this plan, then run apply again", at: place)
   }
-
-  /// Returns a diagnostic that defers a server's update if k3s is stopped on another server.
-  ///
-  /// This role does not start stopped servers.
-  private func stoppedServerDeferral(_ clusterState: ClusterState) -> Diagnostic? {
-    let others = node.cluster.servers.filter { $0.host != node.host }
-    let missing = others.first { clusterState.states[$0.host]?.unit(.server).isActive != true }
-    guard node.role == .server, let missing else { return nil }
-    return Diagnostic(
-      "cannot update \(node.host) while k3s is not running on \(missing.host)",
-      reason: "an etcd member is already down",
-      remedy: Self.applyClusterRemedy, at: place)
-  }
-
-  private var notRunningDeferral: Diagnostic {
-    Diagnostic(
-      "\(node.host) is not a running member of cluster \(node.cluster.name)",
-      reason: "the health check after the update requires a running node",
-      remedy: Self.applyClusterRemedy, at: place)
-  }
-
-  private static let applyClusterRemedy =
-    "first apply a playbook with the role \(K3sRole.role.name), such as playbooks/k3s.yaml"
 }

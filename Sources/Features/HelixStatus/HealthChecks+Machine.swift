@@ -1,3 +1,4 @@
+import HelixCluster
 import HelixModel
 import HelixUpgradeController
 
@@ -81,12 +82,16 @@ extension HealthChecks {
 
   private func cordonWarning(_ node: StatusReport.Node) -> Diagnostic? {
     guard node.cordoned else { return nil }
-    let isOurs = statusFacts.apiFacts?.conditions?[node.name]?.cordonPurpose != nil
+    let purpose = statusFacts.apiFacts?.conditions?[node.name]?.cordonPurpose
+    let resume =
+      purpose == CordonAnnotation.reboot
+      ? "unless another run holds the lock, run the interrupted node restart --reboot again"
+      : UpgradeStatusBuilder.remedyForCordon
     return Diagnostic(
       "\(node.name) is cordoned",
       reason: "it was cordoned by \(node.cordonedBy ?? "a user or another tool")",
-      remedy: isOurs
-        ? UpgradeStatusBuilder.remedyForCordon
+      remedy: purpose != nil
+        ? resume
         : "when maintenance is complete, run: \(kubectl("uncordon \(node.name)"))",
       severity: .warning)
   }

@@ -317,6 +317,6 @@ struct AdoptionPlanTests {
     var scenario = try scenario("rotate token")
     scenario.secrets["k3s-token"] = "new"
     #expect(
-      try scenario.plan().refusals.contains { $0.remedy?.hasSuffix("certificate rotate") == true })
+      try scenario.plan().refusals.contains { $0.remedy?.hasSuffix("node restart all") == true })
   }
 }

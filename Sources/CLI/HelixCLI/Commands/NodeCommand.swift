@@ -4,15 +4,16 @@ import HelixK3sOps
 /// The subcommands that manage nodes without a playbook.
 struct NodeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "node", abstract: "Remove nodes from the cluster, or rejoin a server.",
+    commandName: "node", abstract: "Restart or remove nodes, or rejoin a server.",
     discussion: """
       To add a node, add its host to the inventory and run apply.
 
       Examples:
         helix-infra node remove agent-3
         helix-infra node rejoin server-3
+        helix-infra node restart all --reboot
       """,
-    subcommands: [NodeRemoveCommand.self, NodeRejoinCommand.self])
+    subcommands: [NodeRemoveCommand.self, NodeRejoinCommand.self, NodeRestartCommand.self])
 }
 
 /// Removes nodes from the cluster permanently.

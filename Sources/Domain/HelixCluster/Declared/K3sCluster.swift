@@ -61,6 +61,8 @@ package struct K3sCluster: Sendable {
   package var rolesInRun: Set<String> = []
   /// The rotation that this run performs, if any.
   package var rotation: (any KeyRotation)?
+  /// The restart or reboot that this run performs on request, if any.
+  package var restartRequest: RestartRequest?
   /// Whether the cluster is being installed to restore a snapshot.
   ///
   /// If true, existing data on the servers is ignored.

@@ -5,6 +5,8 @@ package enum CordonAnnotation {
   package static let key: String = "helix.infra/cordoned"
   /// The key, escaped for JSONPath.
   package static let path: String = #"helix\.infra/cordoned"#
+  /// The value that `node restart --reboot` sets.
+  package static let reboot: String = "reboot"
 }
 
 /// The annotations that record a pending hook on nodes.

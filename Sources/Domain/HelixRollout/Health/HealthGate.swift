@@ -14,6 +14,8 @@ package struct HealthGate: Sendable {
   private let service: String
   /// Whether the node is a SQLite server, in which case the etcd checks are skipped.
   private let usesSQLite: Bool
+  /// Whether the node must be Ready; otherwise it only has to register, because it may have no network plugin yet.
+  package var requiresReady: Bool
 
   /// Creates the health checks for a node.
   ///
@@ -25,6 +27,7 @@ package struct HealthGate: Sendable {
     self.node = node
     self.release = release
     self.usesSQLite = usesSQLite
+    requiresReady = node.cluster.providesNetwork
   }
 
   static let timeout = 600
@@ -44,6 +47,17 @@ package struct HealthGate: Sendable {
     }
   }
 
+  /// The local checks after a reboot, which do not accept a node status from before the reboot.
+  package var checksAfterReboot: [Wait] {
+    let kubeconfig = role == .agent ? [node.dataDirectory.kubeletConfig] : []
+    let reported = wait(
+      "the kubelet on \(node.host) has reported since the reboot",
+      calling: ["helix_node_reports_boot", node.name] + kubeconfig, using: [.kubectl, .nodeBoot])
+    var checks = localChecks
+    checks.insert(reported, at: checks.count - 1)
+    return checks
+  }
+
   /// Returns a `Wait` that polls a function from node-health.sh.
   private func wait(
     _ condition: String, calling call: [String], using libraries: [ScriptLibrary] = []
@@ -61,6 +75,7 @@ package struct HealthGate: Sendable {
 extension ScriptLibrary {
   /// Defines the health checks of a node.
   package static let nodeHealth = ScriptLibrary("node-health.sh", PackageResources.node_health_sh)
+  fileprivate static let nodeBoot = ScriptLibrary("node-boot.sh", PackageResources.node_boot_sh)
 }
 
 // MARK: - The other nodes
@@ -112,12 +127,12 @@ extension HealthGate {
 // MARK: - Readiness
 
 extension HealthGate {
-  package var readyDescription: String { node.cluster.providesNetwork ? "ready" : "registered" }
+  package var readyDescription: String { requiresReady ? "ready" : "registered" }
 
   private var versionSuffix: String { release.map { " at version \($0)" } ?? "" }
 
   private var readinessArguments: [String] {
-    [node.name, node.cluster.providesNetwork.scriptText, release?.description ?? ""]
+    [node.name, requiresReady.scriptText, release?.description ?? ""]
   }
 
   /// The node readiness check, which must run on a server because agents have no admin kubeconfig.

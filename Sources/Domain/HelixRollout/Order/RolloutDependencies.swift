@@ -158,6 +158,11 @@ extension ClusterState {
   package func restartDescription(_ node: K3sNode, release: VersionChange?) -> String {
     let restartsContainers = release.map { $0.from.restartsContainers(upgradingTo: $0.to) } ?? false
     let summary = "restarts k3s\(restartsContainers ? " and every container" : "") on \(node.host)"
+    return addingAPIOutage(to: summary, of: node)
+  }
+
+  /// Extends the description of a restart if the API is unavailable without the node.
+  package func addingAPIOutage(to summary: String, of node: K3sNode) -> String {
     guard node.role == .server else { return summary }
     // Count earlier servers in the rollout as voting members, because they will have joined before this restart.
     let joined = servers(before: node).filter { unreachableServers[$0] == nil }

@@ -145,11 +145,9 @@ extension UndeclaredVirtualIP {
     guard role == .agent, let url = try facts.read(fact(node, role), on: node).balancerURL,
       let name = possibleVirtualIPHost(for: value, in: url)
     else { return nil }
-    let service = try facts.read(K3sHostState.fact, on: node).unit(role).name
     return (
       "the agent on \(node) falls back to \(name) until it restarts",
-      "restart the agent, which leaves its pods running: "
-        + FixCommand.asRoot("systemctl restart \(service)", on: node)
+      "restart the agent, which leaves its pods running: \(FixCommand.restart(node))"
     )
   }
 

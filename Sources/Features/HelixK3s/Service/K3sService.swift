@@ -37,7 +37,7 @@ package struct K3sService: K3sResource {
   package var ownFacts: [FactQuery] {
     parts.flatMap(\.ownFacts) + [FactQuery(CertificateExpiries.sampleFact, on: node.host)]
       + (firstServer.map(NodeSettings.facts) ?? [])
-      + (node.cluster.rotation?.requiredFacts(of: node) ?? [])
+      + (node.cluster.rotation?.requiredFacts(of: node) ?? []) + node.restartQueries
   }
 
   /// The server that initializes the cluster if this node is the second server; otherwise nil.
@@ -88,6 +88,7 @@ package struct K3sService: K3sResource {
     var reasons =
       try certificateRenewalReasons(&facts)
       + [node.rotationRestartReason(&facts)].compactMap(\.self)
+    if try node.isRestartRequested(&facts) { reasons.append("requested") }
     reasons += try unappliedFiles(&facts).map { "\($0) was modified after k3s started" }
     reasons += try filesChangedByTasks(&facts).map { "an earlier task changes \($0)" }
     if !obsoleteFiles(try facts.read(K3sHostState.fact, on: node.host)).isEmpty {

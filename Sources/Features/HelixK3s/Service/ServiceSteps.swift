@@ -136,7 +136,8 @@ extension ServiceSteps {
         .write(FileWrite(path: K3sPaths.caHashHistory, content: .init(list), mode: "0600")))
     }
     return service.step(
-      verb, "\(title) and wait until it is healthy", on: node.host, instructions,
+      verb, "\(title) and wait until it is healthy", on: node.host,
+      instructions + node.restartRecord,
       quorumCost: quorumCost,
       healthyVoterOnSuccess: node.host
     ).withCanaryWatch(for: watchSeconds)
@@ -195,7 +196,7 @@ extension ServiceSteps {
     service.step(
       verb,
       "\(decision.isRestart ? "restart" : "start") k3s on \(node.host) and wait until it is running",
-      on: node.host, startInstructions
+      on: node.host, startInstructions + node.restartRecord
     ).withCanaryWatch(for: watchSeconds)
   }
 

@@ -1,0 +1,119 @@
+package import HelixCluster
+package import HelixModel
+package import HelixPlan
+import HelixRollout
+package import HelixSpec
+
+extension RestartRequest {
+  /// Returns the resources of the k3s role for the selected nodes, each of which has the request as a reason to restart.
+  package func rollingRestart(of spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    let call = RoleCall(
+      role: K3sRole.role.name, hosts: hosts.sorted(), given: [K3sRole.role.name],
+      location: spec.name.location)
+    let phases = try K3sPhases(call, inventory: inventory, rotation: nil, restart: self)
+    return completing(phases.resources, on: phases.nodes)
+  }
+
+  /// Returns a rollout with the checks of the request and the deletion of its records.
+  package func completing(_ rollout: [any Resource], on nodes: [K3sNode]) -> [any Resource] {
+    let checks = RestartChecks(mode: mode, nodes: nodes)
+    let cleanup = RestartRecordCleanup(
+      hosts: nodes.map(\.host), dependencies: Dependency.on(rollout.map(\.address)))
+    return rollout + [checks, cleanup]
+  }
+}
+
+/// Refuses a requested restart that would install or upgrade k3s, and reports the nodes that a resumed run skips.
+///
+/// It follows the rollout, because it inspects the planned changes.
+private struct RestartChecks: Resource {
+  let mode: RestartRequest.Mode
+  let nodes: [K3sNode]
+
+  var address: ResourceAddress { ResourceAddress(.cluster, kind: "node-restart") }
+
+  var requiredFacts: [FactQuery] {
+    (nodes.first?.cluster.facts.clusterState ?? [])
+      + nodes.flatMap { [FactQuery(K3sHostState.fact, on: $0.host)] + $0.restartQueries }
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    var skipped: [HostName] = []
+    for node in nodes where facts.isReachable(node.host) {
+      if let diagnostic = try refusal(of: node, &facts) { return .refused(diagnostic) }
+      if try !node.isRestartRequested(&facts),
+        facts.changing(ClusterState.service(node.host)) == nil
+      {
+        skipped.append(node.host)
+      }
+    }
+    return .unchanged(
+      reason: "the \(mode.rawValue) does not install or upgrade k3s",
+      warning: skipped.isEmpty ? nil : resumeWarning(skipped))
+  }
+
+  func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal? {
+    let names = shortList(nodes.map(\.host.rawValue))
+    return Goal(
+      reached: "The \(mode.rawValue) of \(names) is complete.",
+      incomplete: "The \(mode.rawValue) is incomplete.")
+  }
+
+  private func refusal(of node: K3sNode, _ facts: inout FactReader) throws(Diagnostic)
+    -> Diagnostic?
+  {
+    let clusterState = try ClusterState.read(node.cluster, &facts)
+    // In any other state, such as after a failover, the node's own resources report the cause.
+    guard clusterState.ca != nil || clusterState.isNew else { return nil }
+    guard clusterState.isMember(node.role, try facts.read(K3sHostState.fact, on: node.host)) else {
+      return Diagnostic(
+        "\(node.host) has not joined cluster \(node.cluster.name)",
+        reason: "node restart does not install k3s",
+        remedy: "exclude the host from the pattern, or join it first: helix-infra apply",
+        at: node.place)
+    }
+    guard mode == .restart else { return nil }
+    let isUpgraded = try UpgradeRound.read(node.cluster, &facts).changes[node.host] != nil
+    let binaries = facts.changing(K3sArtifact.kind, on: node.host)
+    guard isUpgraded || binaries.contains(where: \.change.needsRestart) else { return nil }
+    return Diagnostic(
+      "\(node.host) has a pending k3s upgrade",
+      reason: "node restart does not replace the k3s binary",
+      remedy: "set k3s.version to the running version, or upgrade, which also restarts k3s:"
+        + " helix-infra apply", at: node.place)
+  }
+
+  private func resumeWarning(_ skipped: [HostName]) -> Diagnostic {
+    Diagnostic(
+      "resuming an incomplete \(mode.rawValue): skipping \(shortList(skipped.map(\.rawValue)))",
+      reason: "the same command \(mode.rawValue)ed these nodes within the last 24 hours",
+      remedy: "to \(mode.rawValue) them again, repeat the command once it has completed, or select"
+        + " only those nodes", severity: .warning)
+  }
+}
+
+/// Deletes the records of a complete restart, so that the same command restarts the nodes again.
+private struct RestartRecordCleanup: Resource {
+  let hosts: [HostName]
+  let dependencies: [Dependency]
+
+  var address: ResourceAddress { ResourceAddress(.cluster, kind: "restart-progress") }
+  var requiredFacts: [FactQuery] { [] }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    var steps: [Step] = []
+    for host in hosts {
+      // Only the first step waits for the whole rollout, which keeps the number of edges linear.
+      steps.append(
+        step(
+          "clear-\(host)", "clear the progress record on \(host)", on: host,
+          after: steps.prefix(1).map(\.id), [.run(script: "rm -f \(RestartRequest.recordPath)")]))
+    }
+    return .change(
+      ResourceChange(.update, reason: "cleared after the last node", steps: steps))
+  }
+
+  func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
+}

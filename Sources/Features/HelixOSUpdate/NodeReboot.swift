@@ -1,0 +1,85 @@
+package import HelixCluster
+import HelixK3s
+package import HelixModel
+package import HelixPlan
+import HelixRollout
+package import HelixSpec
+
+/// Drains and reboots a node on request, without changing its packages or its k3s files.
+struct NodeReboot: NodeMaintenance {
+  static let kind = "reboot"
+  static let purpose = CordonAnnotation.reboot
+  let node: K3sNode
+  let spec: OSUpdateSpec
+
+  var dependencies: [Dependency] { maintenanceDependencies }
+  var ownFacts: [FactQuery] { node.restartQueries + budgetQueries }
+
+  func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    try node.compareInCluster(&facts, waitsForUpgrade: false) {
+      (facts, context) throws(Diagnostic) in
+      guard try self.node.isRestartRequested(&facts) else { return self.rebootedOutcome(context) }
+      if let diagnostic = self.unsafeStartDeferral(context.state) { return .deferred(diagnostic) }
+      return try self.outcome(of: self.work(context), context, &facts)
+    }
+  }
+
+  private func rebootedOutcome(_ context: NodeContext) -> ComparisonOutcome {
+    guard var uncordon = pendingUncordon(context) else {
+      return .unchanged(reason: "rebooted by an earlier run")
+    }
+    // The pods of the next node may need this one.
+    uncordon.hook = .resumed
+    return .change(uncordon)
+  }
+
+  private func work(_ context: NodeContext) -> MaintenanceWork {
+    MaintenanceWork(
+      reason: "requested", fields: [FieldChange("host", before: "running", after: "rebooted")],
+      disruption: context.clusterState.addingAPIOutage(to: "reboots \(node.host)", of: node),
+      warnings: changedFileWarnings(context.state), reboots: true,
+      // No version changes, so a deferred server does not have to block the agents.
+      serverCondition: .succeededIfChanged)
+  }
+
+  private func unsafeStartDeferral(_ state: K3sHostState) -> Diagnostic? {
+    let unit = state.unit(node.role)
+    guard unit.isActive, state.hasUnverifiedFiles || !unit.isEnabled else { return nil }
+    return Diagnostic(
+      "k3s on \(node.host) may not start after a reboot",
+      reason: unit.isEnabled
+        ? "a change by an interrupted run has not passed its health check"
+        : "\(unit.name) is not enabled",
+      remedy: Self.applyClusterRemedy, at: node.place)
+  }
+
+  private func changedFileWarnings(_ state: K3sHostState) -> [Diagnostic] {
+    guard !state.filesChangedSinceStart.isEmpty else { return [] }
+    return [
+      Diagnostic(
+        "the reboot of \(node.host) activates files that were modified after k3s started",
+        reason: "k3s has not run with the current \(shortList(state.filesChangedSinceStart))",
+        remedy: "to test them while the pods keep running: \(FixCommand.restart(node.host))",
+        at: node.place, severity: .warning)
+    ]
+  }
+}
+
+extension RestartRequest {
+  /// Returns the resources of a rolling reboot, with its hooks.
+  package func rollingReboot(of spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    var cluster = try K3sCluster(spec, inventory: inventory, managed: hosts)
+    cluster.restartRequest = self
+    let call = RoleCall(
+      role: RolloutUpdateRole.role.name, hosts: hosts.sorted(), location: spec.name.location)
+    let nodes = cluster.nodes(of: call)
+    let rollout = nodes.flatMap { node in
+      let reboot = NodeReboot(node: node, spec: spec.osUpdate ?? OSUpdateSpec())
+      return NodeHooks(purpose: .update, resource: reboot, first: [], ends: [reboot.address])
+        .wrapping([reboot])
+    }
+    return completing(cluster.withRunHooks(of: call, around: [rollout]), on: nodes)
+  }
+}
