@@ -60,6 +60,16 @@ struct BlockedDrainTests {
   }
 
   @Test(
+    "a requested reboot defers only the blocked node, and keeps its progress records",
+    arguments: ["master-2", "worker-1"])
+  func blockedReboot(node: String) throws {
+    let blocked = try plan("reboot *", blocking: node)
+    let steps = completedSteps(of: blocked, status: BackgroundScript.deferredStatus)
+    #expect(restartedHosts(steps) == Self.nodes.filter { $0 != node })
+    #expect(!steps.contains { $0.id.address.kind == "restart-progress" })
+  }
+
+  @Test(
     "defers only the blocked agent and makes the next agent the canary",
     arguments: [Self.upgrade, "os-update"])
   func blockedAgent(lines: String) throws {

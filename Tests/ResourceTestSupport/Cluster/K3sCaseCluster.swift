@@ -1,4 +1,5 @@
 import Foundation
+import HelixApp
 import HelixCluster
 @testable import HelixK3sOps
 @testable import HelixLinode
@@ -30,6 +31,8 @@ import HelixSpec
 ///     rotate token
 ///     turns before-all: noout | before@worker-1: drain | after@node: check
 ///     rejoin master-3
+///     restart worker-*
+///     reboot *
 ///     defragment
 ///     node worker-1 gone
 ///     marks worker-1 label/zone {"zone":"east"} [{"key":"gpu","effect":"NoSchedule"}]
@@ -142,6 +145,8 @@ struct K3sCaseCluster: Sendable {
       operation = rotations[rest[0]]
     case "turns": parseHooks(rest.joined(separator: " "))
     case "rejoin": operation = RejoinServer(name: rest[0])
+    case "restart": operation = RestartNodes(pattern: rest[0], mode: .restart)
+    case "reboot": operation = RestartNodes(pattern: rest[0], mode: .reboot)
     case "defragment": operation = DefragmentEtcd()
     case "reset":
       operation = ResetCluster(snapshotDirectory: rest.first, pools: LinodePoolCleanup())
