@@ -7,36 +7,17 @@ import Testing
 
 @testable import HelixInventory
 
-/// Tests the manifests in playbooks/platform with the phases from docs/guides/platform.md.
+/// Tests the manifests in playbooks/platform with the optional phases of inventory/cluster.yaml.
 @Suite("the example platform")
 struct PlatformFilesTests {
   private static let folder = "playbooks/platform"
-  private static let schedulesPath = "playbooks/manifests/velero-schedules.yaml"
 
   private let phases: [ManifestPhase]
   private let recordedCharts: Mapping
 
   init() throws {
-    let manual = try Self.text("docs/guides/platform.md")
-    let cluster = try #require(
-      manual.components(separatedBy: "```").first { $0.contains("files: [\(Self.folder)/") })
-    var files = [
-      "inventory/hosts.yaml": "master: { hosts: { master-1: } }\n",
-      "inventory/cluster.yaml": """
-      cluster: home
-      k3s: { version: v1.29.15+k3s1, servers: master, token: { secret: k3s-token } }
-      \(cluster.dropFirst("yaml\n".count))
-      """,
-    ]
-    let names = try FileManager.default.subpathsOfDirectory(
-      atPath: repository.appending(path: Self.folder).path)
-    for name in names where name.hasSuffix(".yaml") {
-      files["\(Self.folder)/\(name)"] = try Self.text("\(Self.folder)/\(name)")
-    }
-    files[Self.schedulesPath] = try Self.text(Self.schedulesPath)
-    let inventory = try InventoryReader.read(
-      folder: "inventory", reader: MemoryReader(files: files))
-    phases = try #require(inventory.cluster?.manifests).phases
+    let section = try Self.manifestsSection()
+    phases = try Self.readPhases(section.replacingOccurrences(of: "\n    # ", with: "\n    "))
     let fixture = FixtureFolder.root.appending(path: "platform-charts.yaml")
     recordedCharts = try #require(
       try YAMLReader.readOne(
@@ -47,24 +28,85 @@ struct PlatformFilesTests {
     try String(contentsOf: repository.appending(path: path), encoding: .utf8)
   }
 
-  @Test(
-    "the manifest phases in the platform guide install eleven Helm charts, starting with Cilium")
-  func components() {
+  private static func manifestsSection() throws -> String {
+    let sections = try text("inventory/cluster.yaml").components(separatedBy: "\n\n")
+    let section = sections.first { $0.hasPrefix("manifests:") }
+    return try #require(section)
+  }
+
+  private static func readPhases(_ section: String) throws -> [ManifestPhase] {
+    var files = [
+      "inventory/hosts.yaml": "master: { hosts: { master-1: } }\n",
+      "inventory/cluster.yaml": """
+      cluster: home
+      k3s: { version: v1.29.15+k3s1, servers: master, token: { secret: k3s-token } }
+      \(section)
+      """,
+    ]
+    for directory in [folder, "playbooks/manifests", "manifests"] {
+      let names = try FileManager.default.subpathsOfDirectory(
+        atPath: repository.appending(path: directory).path)
+      for name in names where name.hasSuffix(".yaml") {
+        files["\(directory)/\(name)"] = try text("\(directory)/\(name)")
+      }
+    }
+    // The user writes these files. A Secret without values needs no encryption.
+    for name in ["cloudflare", "flagsmith", "velero"] {
+      files["manifests/\(name).sops.yaml"] =
+        "{ apiVersion: v1, kind: Secret, metadata: { name: \(name) } }"
+    }
+    let inventory = try InventoryReader.read(
+      folder: "inventory", reader: MemoryReader(files: files))
+    return try #require(inventory.cluster?.manifests).phases
+  }
+
+  private func objects(in phase: String) -> [ManifestObject] {
+    phases.filter { $0.name == phase }.flatMap(\.objects)
+  }
+
+  @Test("the example applies only its manifests directory by default")
+  func disabledByDefault() throws {
+    let enabled = try Self.readPhases(Self.manifestsSection())
+    #expect(enabled.map(\.name) == ["apps"])
+    #expect(enabled.flatMap(\.objects).filter { $0.kind != "Secret" }.map(\.name) == ["apps"])
+  }
+
+  @Test("every platform directory is an optional phase, between Cilium and the applications")
+  func components() throws {
+    let names = phases.compactMap(\.name)
     #expect(
-      phases.map(\.name) == [
-        "network", "base", "core-monitoring", "deep-telemetry", "operational-readiness", "backup",
-        "backup-schedules",
+      names == [
+        "network", "base", "core-monitoring", "deep-telemetry", "operational-readiness",
+        "storage-and-data", "rabbitmq", "edge-and-mesh", "cloudflare", "security", "operations",
+        "flagsmith", "backup", "backup-schedules", "apps",
       ])
+    let directories = try FileManager.default.contentsOfDirectory(
+      atPath: repository.appending(path: Self.folder).path)
+    #expect(directories.sorted() == names.dropLast().sorted())
     #expect(phases.first?.objects.map(\.name) == ["cilium"])
-    #expect(phases.flatMap(\.objects).count { $0.kind == "HelmChart" } == 11)
-    #expect(phases.dropFirst(2).dropLast().allSatisfy { !$0.checks.isEmpty })
+    #expect(phases.flatMap(\.objects).count { $0.kind == "HelmChart" } == 31)
+    let checked = phases.filter { !$0.checks.isEmpty }.compactMap(\.name)
+    #expect(checked == ["core-monitoring", "deep-telemetry", "operational-readiness", "backup"])
+  }
+
+  @Test("credentials are applied in the phase of the chart that needs them")
+  func credentials() {
+    let owners = phases.filter { phase in phase.objects.contains { $0.kind == "Secret" } }
+    #expect(owners.compactMap(\.name) == ["cloudflare", "flagsmith", "backup"])
+  }
+
+  @Test("no chart is uninstalled when its upgrade fails")
+  func failurePolicy() {
+    for chart in phases.flatMap(\.objects) where chart.kind == "HelmChart" {
+      #expect(chart.body["spec"]?.mapping?["failurePolicy"]?.text == "abort", "\(chart.name)")
+    }
   }
 
   @Test(
     "each Velero backup location has three schedules that include file system backups of volumes")
   func backupSchedules() throws {
     var retention: [String: String] = [:]
-    for schedule in try #require(phases.last).objects where schedule.kind == "Schedule" {
+    for schedule in objects(in: "backup-schedules") where schedule.kind == "Schedule" {
       let template = try #require(schedule.body["spec"]?.mapping?["template"]?.mapping)
       #expect(template["defaultVolumesToFsBackup"]?.value == .bool(true))
       #expect(template["includeClusterResources"]?.value == .bool(true))
@@ -82,7 +124,7 @@ struct PlatformFilesTests {
 
   @Test("the volume policy skips only emptyDir volumes and Pending claims")
   func volumePolicy() throws {
-    let found = phases.last?.objects.first { $0.name == "volume-policy" }
+    let found = objects(in: "backup-schedules").first { $0.name == "volume-policy" }
     let data = try #require(found?.body["data"]?.mapping)
     #expect(data.entries.count == 1)
     let text = try #require(data["policy.yaml"]?.text)

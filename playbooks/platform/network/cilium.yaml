@@ -1,11 +1,12 @@
-# The CNI plugin. Requires `flannel-backend: none` and `disable-network-policy: true` in k3s.
+# The CNI plugin, only for clusters created with `flannel-backend: none` and `disable-network-policy: true`.
+# docs/guides/platform.md lists the version for your Kubernetes, and the values for a cluster without kube-proxy.
 apiVersion: helm.cattle.io/v1
 kind: HelmChart
 metadata: { name: cilium, namespace: kube-system }
 spec:
   repo: https://helm.cilium.io/
   chart: cilium
-  version: 1.15.19
+  version: 1.17.18
   bootstrap: true # installs before the pod network exists
   failurePolicy: abort # the default uninstalls the chart when an upgrade fails
   valuesContent: |
