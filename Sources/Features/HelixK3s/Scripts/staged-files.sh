@@ -43,6 +43,8 @@ activate_staged_files() {
   if $can_roll_back; then
     for file in $files; do
       grep -q " $file\$" "$rollback_log.new" && continue
+      # A backup that the log does not list is the user's. It must be neither restored nor deleted.
+      [ ! -e "$file.old" ] || { mv "$file.old" "$file.old-$(date +%s)"; flush "$file"; }
       if [ -e "$file" ]; then echo "old $file"; else echo "none $file"; fi >>"$rollback_log.new"
     done
   fi
