@@ -2,6 +2,7 @@
 import HelixHost
 import HelixModel
 import HelixPlan
+import HelixSpec
 @testable import ResourceTestSupport
 import Testing
 
@@ -60,6 +61,15 @@ struct ManagedFilesTests {
     #expect(try warnings(task, after: records).isEmpty)
     #expect(try warnings("", after: records) == [Self.unmanagedFileWarning])
     #expect(try warnings("", after: recordsAfterApplying("", to: records)).isEmpty)
+  }
+
+  @Test("does not warn about a file that has moved to k3s.files")
+  func movedToK3sFiles() throws {
+    let cluster = try K3sCaseCluster("server a server\nagent b agent\nfile /etc/app/conf server x")
+    var files = try #require(try project("", Self.siteRequest).managedFiles)
+    files.declareFiles(of: try #require(cluster.inventory.cluster).k3s)
+    let summaries = files.warnings(try recordsAfterApplying(Self.copyTask)).map(\.summary)
+    #expect(summaries == ["no longer managed on b: /etc/app/conf"])
   }
 
   @Test("partial runs and other playbooks neither show nor clear the warning about a removed task")

@@ -64,6 +64,34 @@ struct JoinScriptTests {
     #expect(host.root.text(of: "systemctl.log").hasSuffix("--no-block start k3s-agent.service\n"))
   }
 
+  @Test("writes the agents' files exactly, and omits server files and secret files")
+  func declaredFiles() throws {
+    let join = try makeJoinScript(
+      "file /etc/own/a all it's$HOME\nfile /etc/own/b server x\nfile /etc/own/c agent {key}")
+    let booted = try boot(join)
+    #expect(try host.files(below: ["etc/own"]) == ["etc/own/a": "it's$HOME"], "\(booted.all)")
+    #expect(join.script.secrets == [])
+    let group = JoinScript.Group(
+      join.group.name, labels: [:], taints: [], identity: [], receivesSecretFiles: true)
+    let stored = JoinScript(
+      cluster: join.cluster, group: group, mirror: "", installs: [], token: "")
+    #expect(stored.script.secrets == [SecretName("key")])
+  }
+
+  @Test(
+    "replaces a machine only for a file in its user data, and warns about a secret file",
+    arguments: ["server x", "agent {key}", "agent x"])
+  func fileChangesDigest(entry: String) throws {
+    let plan = try K3sScenario(
+      "server master-1 server", "endpoint 192.0.2.10", "pool burst 1 2", "machine 101 burst-1 600",
+      "node burst-1 ready pool=burst provider=linode://101", "file /etc/a \(entry)"
+    ).plan()
+    let pool = try #require(plan.changes.first { $0.address.kind == LinodePool.kind })
+    #expect((pool.action != .none) == (entry == "agent x"))
+    let warns = plan.warnings.contains { $0.summary.hasSuffix("secret files: /etc/a") }
+    #expect(warns == (entry == "agent {key}"))
+  }
+
   @Test("does not install a download with the wrong checksum")
   func rejectsWrongChecksum() throws {
     let booted = try boot(

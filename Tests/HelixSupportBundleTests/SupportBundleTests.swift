@@ -140,6 +140,7 @@ struct SupportBundleTests {
     bundle.files["journal"] = """
       started canary01 canary02 canary03 canary04 canary05 canary06 canary07 canary08 canary09
       canary@10 canary11 canary12 canary13 canary14 canary15 canary16 canary17 canary18 canary19
+      canary20 canary21
       """
     let store = SecretsContext(inventory).store(directory: root.file("secrets"))
     let known = KnownSecrets(inventory, in: store, environment: [:])
@@ -199,6 +200,8 @@ struct SupportBundleTests {
       "var/lib/rancher/k3s/server/cred/passwd": "canary15,node,node,k3s:agent\n",
       "var/lib/helix-infra/k3s-tokens": "canary16\ncanary17\n",
       "etc/rancher/node/password": "canary18\n", "etc/rancher/k3s/token": "canary19\n",
+      "var/lib/helix-infra/k3s-files/a.path": "secret \(root.file("own"))\n",
+      "own": "users:\n  - user:\n      token: canary20\n", "own.old": "canary21,admin,1\n",
     ]
     for (path, text) in files { try root.write(text, to: path) }
     // Stub systemctl with the output format of systemd 257.

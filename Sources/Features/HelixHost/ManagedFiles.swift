@@ -45,6 +45,15 @@ package struct ManagedFiles {
     }
   }
 
+  /// Treats the entries of `k3s.files` as declared, so that a file can move there from a task without a warning.
+  package mutating func declareFiles(of k3s: K3sSpec) {
+    for file in k3s.files {
+      for host in file.roles.flatMap({ $0 == .server ? k3s.servers : k3s.agents }) {
+        declaredPaths[host, default: []].insert(file.path)
+      }
+    }
+  }
+
   /// Returns warnings about tracked files that no longer have a task.
   ///
   /// Hosts with the same list of files share one warning.

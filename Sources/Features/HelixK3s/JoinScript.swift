@@ -2,7 +2,7 @@ package import HelixCluster
 package import HelixModel
 package import HelixPlan
 import HelixRollout
-import HelixSpec
+package import HelixSpec
 
 /// The first-boot script that joins a new cloud machine to the cluster.
 ///
@@ -17,16 +17,19 @@ package struct JoinScript {
     let identity: ScriptLibrary
     /// Additional files to write before the agent starts.
     let files: [FileWrite]
+    /// Whether the script is kept in a secret store instead of user data, so that it may contain secret files.
+    let receivesSecretFiles: Bool
 
     package init(
       _ name: Located<String>, labels: [String: String], taints: [String], identity: [UInt8],
-      files: [FileWrite] = []
+      files: [FileWrite] = [], receivesSecretFiles: Bool = false
     ) {
       self.name = name
       self.labels = labels
       self.taints = taints
       self.identity = ScriptLibrary("identity.sh", identity)
       self.files = files
+      self.receivesSecretFiles = receivesSecretFiles
     }
   }
 
@@ -109,6 +112,11 @@ package struct JoinScript {
     return settings.withoutRoleLabels
   }
 
+  /// The entries of `k3s.files` that the script writes.
+  package var declaredFiles: [K3sFile] {
+    cluster.files(of: .agent).filter { group.receivesSecretFiles || !$0.isSecret }
+  }
+
   /// Removes comments and indentation from a bundled script, because user data has a size limit.
   static func minified(_ script: String) -> String {
     script.split(separator: "\n").map { String($0.drop { $0 == " " }) }
@@ -133,6 +141,9 @@ package struct JoinScript {
         }
         return file
       }
+    let writes =
+      files.map { writeCommand($0.path, $0.mode, $0.content) }
+      + declaredFiles.map(writeCommand(for:))
     let start =
       setup.scripts.map { "(\n\($0)\n)" }
       + [ServiceSteps.startScript("\(K3sNodeRole.agent.service).service")]
@@ -144,7 +155,7 @@ package struct JoinScript {
       \(writeCommand(K3sPaths.config, "0600", settings.rendered))
       }
       put_files() {
-      \(joinedLines(files.map { writeCommand($0.path, $0.mode, $0.content) }))}
+      \(joinedLines(writes))}
       start_agent() {
       \(start.joined(separator: "\n"))
       }
@@ -182,6 +193,12 @@ package struct JoinScript {
   private func writeCommand(_ path: String, _ mode: String, _ content: TemplateText) -> TemplateText
   {
     "put \(mode) \(path) <<'end_of_file'\n\(content)end_of_file"
+  }
+
+  /// Returns a command that writes the file from base64, because its text could end a here-document or a MIME part.
+  private func writeCommand(for file: K3sFile) -> TemplateText {
+    let encoded: TemplateText = file.content.coded(.encodedInBase64) ?? ""
+    return "echo '\(encoded)' | base64 -d | put 0600 \(file.path)"
   }
 
   private func joinedLines(_ texts: [TemplateText]) -> TemplateText {

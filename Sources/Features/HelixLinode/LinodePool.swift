@@ -115,7 +115,7 @@ package struct LinodePool: Resource {
       approvalStage, withVolumes: volumes?.nodesWithData ?? Set(state.removedNodes))
     let warnings = [
       problem, others.isEmpty ? nil : otherClusterWarning(others),
-      commaInLabelWarning(template, clusterMachines),
+      commaInLabelWarning(template, clusterMachines), secretFilesWarning,
     ].compactMap { $0 }
     guard !state.namesToCreate.isEmpty || !state.removals.isEmpty || !state.lostNodes.isEmpty else {
       return .unchanged(reason: poolSummary(state, type), warning: warnings.first)
@@ -179,15 +179,17 @@ extension LinodePool {
       try MachineTemplate.check(
         userDataSize: script.userData(of: pool).displayText.utf8.count, of: name)
     } catch {
+      let hint = script.declaredFiles.isEmpty ? "" : "; the agents' k3s.files also count"
       throw Diagnostic(
-        error.summary, reason: error.reason, remedy: error.remedy,
+        error.summary, reason: error.reason, remedy: error.remedy.map { $0 + hint },
         at: pool.userData?.location ?? pool.name.location)
     }
     // Hash the settings instead of the generated script, so that upgrading helix-infra does not replace machines.
-    let parts = [
+    var parts = [
       pool.type.value, pool.region.value, pool.image.value, script.unsplitSettings.displayText,
       pool.userData?.value.displayText ?? "", cluster.registries?.content.displayText ?? "",
     ]
+    parts += script.declaredFiles.flatMap { [$0.path, $0.content.displayText] }
     let versioned = shortDigest((parts + installs.map(\.sha256)).joined(separator: "\0"))
     // Another tool upgrades the machines in place, so a new version must not replace them.
     let unversioned = shortDigest((parts + installs.map(\.path)).joined(separator: "\0"))
@@ -238,6 +240,17 @@ extension LinodePool {
       reason: "a machine that an earlier version created starts no pod network after a reboot",
       remedy: "write one label per item in cluster.yaml; the next apply then replaces the machines,"
         + " which deletes their local volumes, so move that data first",
+      at: pool.name.location, severity: .warning)
+  }
+
+  private var secretFilesWarning: Diagnostic? {
+    let paths = cluster.files(of: .agent).filter(\.isSecret).map(\.path)
+    guard !paths.isEmpty else { return nil }
+    return Diagnostic(
+      "the machines of pool \(name) do not get secret files: \(paths.joined(separator: ", "))",
+      reason:
+        "a machine receives its files in user data, which its unprivileged processes can read",
+      remedy: "if the machines need these files, fetch them in the pool's user-data script",
       at: pool.name.location, severity: .warning)
   }
 

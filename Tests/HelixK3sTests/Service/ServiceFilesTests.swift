@@ -101,17 +101,36 @@ struct ServiceFilesTests {
     scenario.answers["master-1/k3s-state"] =
       try K3sScenario.profile("server", "k3s-state")
       + "watches \(Self.file)\nwatches \(Self.directory)/*.conf\n"
+    let plan = try plan(scenario, after: Copy(path: path, field: field))
+    #expect(plan.restartedHosts == (restarts ? ["master-1"] : []))
+  }
+
+  @Test("restarts k3s if a task writes a file that a setting names, unless k3s.files has it too")
+  func taskWritesNamedFile() throws {
+    let lines = "server master-1 server\nconfig flannel-conf /etc/a"
+    var scenario = try K3sScenario(lines)
+    try scenario.setConfig(of: "master-1", adding: "node-ip: 192.0.2.11", "flannel-conf: /etc/a")
+    #expect(try scenario.plan().restartedHosts == [])
+    scenario.answers["master-1/k3s-files"] = "missing /etc/a\nend\n"
+    let copy = Copy(path: "/etc/a", field: "content")
+    let tracked = try plan(scenario, after: copy)
+    #expect(tracked.restartedHosts == ["master-1"])
+    #expect(!tracked.warnings.contains { $0.summary.contains("/etc/a") })
+    scenario.cluster = try K3sCaseCluster("\(lines)\nfile /etc/a all text")
+    #expect(
+      try plan(scenario, after: copy).refusals.contains { $0.summary.hasPrefix("both a task") })
+  }
+
+  private func plan(_ scenario: K3sScenario, after task: Copy) throws -> Plan {
     let cluster = scenario.cluster
     let observation = try cluster.observation { scenario.answers["\($0)/\($1.rawValue)"] }
-    let copy = Stage(
-      title: "copy", items: [Stage.Item(resources: [Copy(path: path, field: field)])])
+    let copy = Stage(title: "copy", items: [Stage.Item(resources: [task])])
     let desired = DesiredState(stages: try [copy] + cluster.desired(hosts: ["master-1"]).stages)
     var complete = observation
     for artifact in desired.artifacts(observation, fingerprints: PlainFingerprints()) {
       complete.checksums[artifact] = "sha256-of-\(artifact.release)"
     }
-    let plan = try Planner.plan(desired, observation: complete, fingerprints: PlainFingerprints())
-    #expect(plan.restartedHosts == (restarts ? ["master-1"] : []))
+    return try Planner.plan(desired, observation: complete, fingerprints: PlainFingerprints())
   }
 
   /// A resource that imitates a `copy` task with one changed field.

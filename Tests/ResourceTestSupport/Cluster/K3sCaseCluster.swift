@@ -15,6 +15,7 @@ import HelixSpec
 ///     upgrade-agents concurrency=2 drain=300 cordon=false
 ///     registries {"mirrors": {}}
 ///     environment {"HTTPS_PROXY": "http://proxy:3128"}
+///     file /etc/audit.yaml server text-or-{secret}
 ///     images app.tar
 ///     os-update concurrency=2 reboot=never
 ///     endpoint 192.0.2.10
@@ -77,6 +78,7 @@ struct K3sCaseCluster: Sendable {
   var upgrade: UpgradeSpec?
   var registries: Mapping?
   var environment: Mapping?
+  var files: [K3sFile] = []
   var images: [String]?
   /// The OS update settings, which make the test case plan `helix.infra.rollout_update`.
   var osUpdate: OSUpdateSpec?
@@ -172,6 +174,7 @@ struct K3sCaseCluster: Sendable {
       registries = try JSONReader.read(rest.joined(separator: " ")).mapping
     case "environment":
       environment = try JSONReader.read(rest.joined(separator: " ")).mapping
+    case "file": files.append(parseFile(rest))
     case "images": images = rest
     case "node": nodes.append((rest[0], Array(rest.dropFirst())))
     case "marks": labelsAndTaints[rest[0]] = Array(rest.dropFirst())
@@ -218,6 +221,14 @@ struct K3sCaseCluster: Sendable {
         name: HostName(words[0]), isServer: isServer, profile: words[1], address: address,
         inventoryAddress: values("at=").first ?? address, otherAddresses: values("also="),
         nodeName: values("as=").first ?? words[0]))
+  }
+
+  private func parseFile(_ words: [String]) -> K3sFile {
+    var content = TemplateText(words[2])
+    if let secret = entry("content", words[2]).value.namedSecret { content = "\(secret: secret)" }
+    let roles = K3sNodeRole.allCases.filter { [$0.rawValue, "all"].contains(words[1]) }
+    return K3sFile(
+      path: words[0], roles: Set(roles), content: content, location: placeholderLocation)
   }
 
   private func parsePool(_ words: [String]) -> LinodeSpec.Pool {
@@ -303,6 +314,7 @@ struct K3sCaseCluster: Sendable {
     k3s.serverConfig = Mapping(settings["server-config"] ?? [])
     k3s.agentConfig = Mapping(settings["agent-config"] ?? [])
     k3s.images = images
+    k3s.files = files
     k3s.registries = registries.map { Located($0, at: placeholderLocation) }
     k3s.environment = environment.map { Located($0, at: placeholderLocation) }
     k3s.hostConfig = hostSettings.mapValues { Mapping($0) }

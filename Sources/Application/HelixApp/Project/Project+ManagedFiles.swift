@@ -12,9 +12,11 @@ extension Project {
     // `delegate_to` lets it write to any host.
     let isNative = plays.allSatisfy { $0.ansiblePlay == nil }
     let included = isNative ? request.playbooks + plays.map(\.location.file) : []
-    return ManagedFiles(
+    var files = ManagedFiles(
       tasks: tasks, playbooks: request.playbooks.map(identifier), covering: included.map(identifier)
     )
+    if let k3s = inventory.cluster?.k3s { files.declareFiles(of: k3s) }
+    return files
   }
 
   /// Returns a playbook identifier that is stable across checkouts.

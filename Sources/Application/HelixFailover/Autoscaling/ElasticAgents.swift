@@ -95,7 +95,8 @@ struct ElasticAgents: Resource {
       group: JoinScript.Group(
         Located(ElasticGroup.name, at: template.target.name.location),
         labels: [ElasticGroup.key: "true"],
-        taints: ["\(ElasticGroup.key)=true:NoSchedule"], identity: PackageResources.aws_identity_sh),
+        taints: ["\(ElasticGroup.key)=true:NoSchedule"], identity: PackageResources.aws_identity_sh,
+        receivesSecretFiles: true),
       mirror: mirror, installs: installs, token: "\(learned: Self.token)")
   }
 

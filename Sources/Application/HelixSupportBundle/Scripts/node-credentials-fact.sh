@@ -59,6 +59,16 @@ helix_paths() {
       /var/lib/helix-infra/k3s-tokens "$helix_data"/server/*token "$helix_data/server/cred/ipsec.psk" &&
     helix_lines text "$helix_data/server/cred/encryption-config.json"
 } || exit
+# The secret files of `k3s.files` may have values that are no longer stored; see `FileMarker`. A line that is not a YAML
+# entry is a credential as a whole.
+for helix_marker in /var/lib/helix-infra/k3s-files/*.path*; do
+  [ -f "$helix_marker" ] || continue
+  read -r helix_secrecy helix_path <"$helix_marker" || exit
+  [ "$helix_secrecy" != public ] || continue
+  set -- "$helix_path" "$helix_path.next" "$helix_path.old"
+  helix_yaml "$@" || exit
+  helix_lines secret "$@" | sed '/: /d; /:$/d; /^secret *- /d'
+done
 # Each row starts with a password (k3s pkg/passwd/passwd.go).
 helix_lines secret "$helix_data/server/cred/passwd" | cut -d, -f1
 echo end

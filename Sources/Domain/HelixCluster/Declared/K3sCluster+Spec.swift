@@ -74,6 +74,7 @@ extension K3sCluster {
     images = spec.k3s.images
     self.registries = registries
     self.environment = environment
+    declaredFiles = spec.k3s.files
     facts = Facts(endpointProbes: EndpointProbe.fact([]), ports: [:], clusterState: [])
     facts = Self.clusterFacts(of: self)
   }

@@ -57,6 +57,7 @@ package struct K3sCluster: Sendable {
   package var registries: RegistriesFile?
   /// The environment variables of the k3s service; nil if there are none.
   package var environment: EnvironmentFile?
+  var declaredFiles: [K3sFile] = []
   /// The names of all roles applied in this run.
   package var rolesInRun: Set<String> = []
   /// The rotation that this run performs, if any.
@@ -140,6 +141,11 @@ package struct K3sCluster: Sendable {
     var settings = inventorySettings(of: host, role).withoutRoleLabels.withSplitLabelsAndTaints
     if let id = providerIDs[host] { settings.append(["provider-id=\(id)"], to: "kubelet-arg") }
     return settings
+  }
+
+  /// Returns the entries of `k3s.files` for a role, sorted by path.
+  package func files(of role: K3sNodeRole) -> [K3sFile] {
+    declaredFiles.filter { $0.roles.contains(role) }
   }
 
   /// Returns a node's declared data directory.

@@ -75,6 +75,8 @@ package struct K3sHostState: Sendable, Hashable {
   package var unitWithStaleChecksums: String?
   /// The `K3sEnvironment` files present on the host.
   package var environmentFiles: [String] = []
+  /// The markers of the files that `k3s.files` has written or adopted.
+  package var fileMarkers: [FileMarker] = []
   /// Whether k3s has moved the data from SQLite to etcd (k3s pkg/etcd/etcd.go, `migrateFromSQLite`).
   package var wasMigratedFromSQLite: Bool = false
   /// The time of the last snapshot restore, in seconds since 1970; see restore-record.sh.
@@ -168,6 +170,7 @@ extension K3sHostState {
       duplicateServices: lines.all("second-service").compactMap { words(of: $0).last },
       watchedFiles: lines.all("watches"), unitWithStaleChecksums: lines["unrecorded"],
       environmentFiles: lines.all("environment-file"),
+      fileMarkers: lines.all("file-marker").compactMap(FileMarker.init(line:)),
       wasMigratedFromSQLite: lines.has("had-sqlite"),
       restoreTime: lines.number("restored"), earliestContainerStartTime: containerTimes.max(),
       restoredSnapshot: lines["restored-from"], stoppedForSnapshots: lines.all("stopped-for"))
@@ -197,6 +200,7 @@ extension K3sHostState {
     if let tokenPasswordFingerprint {
       parts.append("token \(abbreviatedHash(tokenPasswordFingerprint))")
     }
+    parts += fileMarkers.map { "manages \($0.file)" }
     if hasUnverifiedFiles { parts.append("health check pending") }
     if hasPendingComponentCheck { parts.append("component check pending") }
     if let rolledBackChange { parts.append("rolled back \(rolledBackChange.digest)") }

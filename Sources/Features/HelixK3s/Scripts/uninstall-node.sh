@@ -60,6 +60,14 @@ rm -f "$state/k3s-trial" "$state"/k3s-trial.* "$state/k3s-taken-back" /usr/local
   "$state/k3s-tokens" "$state/k3s-tokens.key" "$state/k3s-authorities" "$state/k3s-service-files" \
   "$state/k3s-restore" "$state"/k3s-restore.*
 
+# Remove the files of `k3s.files`; see `FileMarker`. A staged marker does not claim the current file.
+for marker in "$state"/k3s-files/*.path*; do
+  if [ ! -f "$marker" ] || ! read -r _ file <"$marker"; then continue; fi
+  rm -f "$file.next"
+  case $marker in *.path) rm -f "$file" ;; *.old) rm -f "$file.old" ;; esac
+done
+rm -rf "$state/k3s-files" "$state/k3s-tracked-files"
+
 # Remove the check for the active site; see `SiteCheckFiles`.
 systemctl disable --quiet --now helix-place.timer 2>/dev/null || true
 rm -f "$state/place-request" "$state/place-check" /etc/systemd/system/k3s.service.d/helix-place.conf \

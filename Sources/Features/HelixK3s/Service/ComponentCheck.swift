@@ -151,7 +151,9 @@ struct ComponentCheck: K3sResource {
 private struct ImageRepair: Sendable {
   let exists: Bool
 
-  private static let kinds = [K3sRegistries.kind, K3sImages.kind, K3sEnvironment.kind]
+  private static let kinds = [
+    K3sRegistries.kind, K3sImages.kind, K3sEnvironment.kind, K3sFiles.kind,
+  ]
 
   static func isPlanned(
     around node: K3sNode, _ facts: inout FactReader

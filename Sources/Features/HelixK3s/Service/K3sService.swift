@@ -20,7 +20,7 @@ package struct K3sService: K3sResource {
     let parts: [(any ServicePart)?] = [
       K3sArtifact(node: node), K3sToken(node: node), K3sConfig(node: node), K3sUnit(node: node),
       node.cluster.registries == nil ? nil : K3sRegistries(node: node), K3sEnvironment(node: node),
-      node.cluster.images == nil ? nil : K3sImages(node: node),
+      node.cluster.images == nil ? nil : K3sImages(node: node), K3sFiles(node: node),
     ]
     return parts.compactMap(\.self)
   }
@@ -91,22 +91,27 @@ package struct K3sService: K3sResource {
     if try node.isRestartRequested(&facts) { reasons.append("requested") }
     reasons += try unappliedFiles(&facts).map { "\($0) was modified after k3s started" }
     reasons += try filesChangedByTasks(&facts).map { "an earlier task changes \($0)" }
-    if !obsoleteFiles(try facts.read(K3sHostState.fact, on: node.host)).isEmpty {
-      reasons.append("k3s.environment was removed")
-    }
+    let state = try facts.read(K3sHostState.fact, on: node.host)
+    if !obsoleteEnvironmentFiles(state).isEmpty { reasons.append("k3s.environment was removed") }
+    reasons += node.obsoleteFileMarkers(state).map { "\($0.file) was removed from k3s.files" }
     return reasons
   }
 
   private func obsoleteFiles(_ state: K3sHostState) -> [String] {
+    obsoleteEnvironmentFiles(state)
+      + node.obsoleteFileMarkers(state).flatMap { [$0.file, $0.path] }
+  }
+
+  private func obsoleteEnvironmentFiles(_ state: K3sHostState) -> [String] {
     node.cluster.environment == nil ? state.environmentFiles : []
   }
 
-  /// Returns the k3s environment files and drop-ins changed by earlier tasks in this run.
+  /// Returns the k3s environment files, drop-ins and tracked files changed by earlier tasks in this run.
   ///
   /// For an adopted node that is not migrated yet, these changes are left to the next plan. The tasks could otherwise
   /// change flags after the migration has read them.
   private func filesChangedByTasks(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
-    let files = try ServiceFiles.pathsChangedByTasks(on: node.host, &facts)
+    let files = try ServiceFiles.pathsChangedByTasks(on: node, &facts)
     guard !files.isEmpty, try facts.read(InstalledUnit.fact(node.role), on: node.host).isAdopted
     else { return files }
     return try EffectiveSettings.read(node, &facts)?.isMigrated == true ? files : []
@@ -115,10 +120,13 @@ package struct K3sService: K3sResource {
   /// Returns the files that have changed since k3s started.
   private func unappliedFiles(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
     // Ignore registries.yaml if cluster.yaml declares no registries. The user then manages the file and restarts k3s.
-    let files = try facts.read(K3sHostState.fact, on: node.host).filesChangedSinceStart
+    var files = try facts.read(K3sHostState.fact, on: node.host).filesChangedSinceStart
       .filter { $0 != K3sPaths.registries || node.cluster.registries != nil }
       // The tool that has replaced the binary also decides when the new version starts.
       .filter { $0 != K3sPaths.binary || !node.cluster.isUpgradedExternally }
+    if K3sFiles(node: node) != nil {
+      files += try facts.read(InstalledFiles.fact, on: node.host).pathsChangedSinceStart
+    }
     // Other installers rewrite the unit and config on every run. Use the Node's arguments to detect real changes.
     guard !files.isEmpty, try facts.read(InstalledUnit.fact(node.role), on: node.host).isAdopted,
       let running = try ClusterState.read(node.cluster, &facts).nodes[node.name]?.arguments,
@@ -253,7 +261,7 @@ package struct K3sService: K3sResource {
     var facts = facts
     let changes = parts.flatMap { facts.changing($0.address.kind, on: node.host) }
     return changes.contains { $0.change.needsRestart }
-      || (try? ServiceFiles.pathsChangedByTasks(on: node.host, &facts))?.isEmpty == false
+      || (try? ServiceFiles.pathsChangedByTasks(on: node, &facts))?.isEmpty == false
   }
 }
 

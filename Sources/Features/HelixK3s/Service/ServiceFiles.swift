@@ -2,7 +2,7 @@ import HelixCluster
 package import HelixModel
 package import HelixPlan
 
-/// Detects changes to the environment files and drop-ins of a k3s unit.
+/// Detects changes to the environment files and drop-ins of a k3s unit, and to the files that `K3sFiles` tracks.
 ///
 /// Each node records the checksums of these files (see service-files.sh). Modification times are not enough, because
 /// installers rewrite the files on every run. Also, changes made before the first recording must not cause a restart.
@@ -13,9 +13,10 @@ package enum ServiceFiles {
   package static func pendingRecordScripts(in observation: Observation) -> [HostName: String] {
     var scripts: [HostName: String] = [:]
     for host in observation.hosts.keys {
-      guard let unit = observation.value(of: K3sHostState.fact, on: host)?.unitWithStaleChecksums
-      else { continue }
-      scripts[host] = recordScript(unit)
+      let unit = observation.value(of: K3sHostState.fact, on: host)?.unitWithStaleChecksums
+      let tracked = observation.value(of: InstalledFiles.fact, on: host)?.pendingRecordScript
+      let pending = [unit.map(recordScript), tracked].compactMap(\.self)
+      if !pending.isEmpty { scripts[host] = pending.joined(separator: "\n") }
     }
     return scripts
   }
@@ -25,13 +26,22 @@ package enum ServiceFiles {
   }
 
   /// Returns the service files that earlier tasks in this run will write or delete.
-  static func pathsChangedByTasks(on host: HostName, _ facts: inout FactReader) throws(Diagnostic)
+  ///
+  /// The deletion of a file that a setting names does not count, because k3s would not start without it.
+  static func pathsChangedByTasks(on node: K3sNode, _ facts: inout FactReader) throws(Diagnostic)
     -> [String]
   {
-    let patterns = try facts.read(K3sHostState.fact, on: host).watchedFiles
-    return facts.changing("file", on: host).compactMap(changedPath).filter { path in
+    let patterns = try facts.read(K3sHostState.fact, on: node.host).watchedFiles
+    let ofUnit = facts.changing("file", on: node.host).compactMap(changedPath).filter { path in
       patterns.contains { matches(path, $0) }
     }
+    let tracked = K3sFiles(node: node)?.trackedPaths ?? []
+    return ofUnit + pathsWrittenByTasks(on: node.host, facts).filter { tracked.contains($0) }
+  }
+
+  /// Returns all files that earlier tasks in this run will write.
+  static func pathsWrittenByTasks(on host: HostName, _ facts: FactReader) -> [String] {
+    facts.changing("file", on: host).filter { $0.change.action != .delete }.compactMap(changedPath)
   }
 
   /// Returns the path of the file that a planned change writes or deletes.

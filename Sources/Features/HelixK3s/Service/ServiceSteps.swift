@@ -46,7 +46,7 @@ package struct ServiceSteps {
 
   /// The instructions that start k3s and wait until an agent is running or a server is healthy.
   private var startInstructions: [Instruction] {
-    if decision.isRestart { return [restart.instruction] }
+    if decision.isRestart { return [restart.instruction] + trackedFileRecording }
     // Start k3s without blocking, because systemctl would hang if the node cannot join. Run the checks on the node
     // itself, so that an agent that exits after startup can be diagnosed. An agent that starts before any server
     // waits only for its service to run.
@@ -68,8 +68,15 @@ package struct ServiceSteps {
     if decision.kind != .wait {
       instructions.append(
         .run(titled: "record the files of \(unit)", ServiceFiles.recordScript(unit)))
+      instructions += trackedFileRecording
     }
     return instructions
+  }
+
+  private var trackedFileRecording: [Instruction] {
+    guard let paths = K3sFiles(node: node)?.trackedPaths, !paths.isEmpty else { return [] }
+    let script = InstalledFiles.recordScript(paths, of: "\(unitName).service")
+    return [.run(titled: "record the files that k3s has read", script)]
   }
 
   private var restart: K3sRestart {

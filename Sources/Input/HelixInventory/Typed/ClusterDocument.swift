@@ -104,6 +104,10 @@ enum ClusterDocument {
       "Environment variables of the k3s service on every node, such as `HTTPS_PROXY`. Each"
         + " value is a string or `{ secret: NAME }`. If a proxy is set, helix-infra adds the"
         + " node's subnets and the cluster's networks to `NO_PROXY`."),
+    .optional(
+      "files", K3sFilesReader.schema,
+      "Files that k3s reads when it starts, such as an audit policy. They are rolled out and"
+        + " rolled back together with config.yaml."),
   ])
 
   private static var defaultMirror: Value? {

@@ -56,6 +56,9 @@ struct TypedDocumentReader {
         objects.read($0.map { $0.map(inventorySource.resolvePath) })
       }
       inventory.cluster?.k3s.hostConfig = hostConfigs
+      let files = K3sFilesReader(reader: reader, inventorySource: inventorySource)
+        .files(in: document, problems: &problems)
+      inventory.cluster?.k3s.files = files
       if let k3s = inventory.cluster?.k3s,
         let warning = InstallerVariableChecks(k3s, variables).warning(used: templates.usedVariables)
       {

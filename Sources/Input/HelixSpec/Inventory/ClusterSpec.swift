@@ -50,6 +50,8 @@ package struct K3sSpec: Sendable {
   package var registries: Located<Mapping>?
   /// The environment variables of the k3s service.
   package var environment: Located<Mapping>?
+  /// The entries of `k3s.files`, sorted by path.
+  package var files: [K3sFile] = []
 
   package init(
     version: Located<K3sVersion>, servers: [HostName], agents: [HostName],
@@ -68,10 +70,10 @@ extension K3sSpec {
   package var secrets: [SecretName] {
     let ofHosts = (servers + agents).compactMap { hostConfig[$0] }.flatMap(\.entries)
     let shared = [config, serverConfig, agentConfig].flatMap(\.entries)
-    let files = [registries, environment].flatMap { $0?.value.entries ?? [] }
+    let ofService = [registries, environment].flatMap { $0?.value.entries ?? [] }
+    let ofFiles = ofService.flatMap(\.value.namedSecrets) + files.flatMap(\.content.secrets)
     return [token.value] + shared.flatMap(\.value.namedSecrets)
-      + ofHosts.flatMap(\.value.namedSecrets).uniqued()
-      + files.flatMap(\.value.namedSecrets)
+      + ofHosts.flatMap(\.value.namedSecrets).uniqued() + ofFiles
   }
 
   /// Returns a host's node name: `node-name` in its `k3s_config`, or else the host's name.

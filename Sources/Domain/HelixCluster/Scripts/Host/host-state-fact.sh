@@ -76,6 +76,9 @@ done
 for helix_file in /etc/rancher/k3s/helix-infra.env /etc/systemd/system/*.service.d/zz-helix-infra-environment.conf; do
   [ ! -f "$helix_file" ] || printf 'environment-file %s\n' "$helix_file"
 done
+for helix_file in /var/lib/helix-infra/k3s-files/*.path; do
+  if [ -f "$helix_file" ] && read -r helix_line <"$helix_file"; then printf 'file-marker %s\n' "$helix_line"; fi
+done
 [ ! -s /var/lib/helix-infra/k3s-trial ] || echo on-trial
 [ ! -e /var/lib/helix-infra/k3s-components ] || echo components-unchecked
 # If the component check is still pending after status 88 of restart-k3s.sh, no run may have reported that status.
