@@ -37,7 +37,9 @@ struct EncryptedManifestsTests {
       k3s: { version: v1.29.1+k3s2, servers: server, token: { secret: k3s-token } }
       \(section)
       """
-    return try InventoryReader.read(folder: "inventory", reader: Reader(files: files))
+    var inventory = try InventoryReader.read(folder: "inventory", reader: Reader(files: files))
+    try InventoryReader.buildManifests(in: &inventory, reader: Reader(files: files))
+    return inventory
   }
 
   private func objects(_ files: [String: String]) throws -> [ManifestObject] {

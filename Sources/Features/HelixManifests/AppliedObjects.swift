@@ -137,6 +137,10 @@ struct AppliedObjectsConfigMap: Resource {
   ///
   /// They must not be pruned, although they have the same field manager as the manifests.
   var bootstrap: [SecretManifest] = []
+  /// Whether a phase is missing from `objects` because of an unbuilt kustomization.
+  ///
+  /// No object then counts as removed from the manifests.
+  var isPartial = false
 
   var address: ResourceAddress { Self.address }
   var dependencies: [Dependency] { Dependency.on(api.serverServices, .selected) }
@@ -176,9 +180,10 @@ struct AppliedObjectsConfigMap: Resource {
     _ facts: inout FactReader, on host: HostName
   ) throws(Diagnostic) -> AppliedObjects {
     var applied = try facts.read(fact, on: host)
+    if isPartial { applied.stale = [:] }
     for (key, ownership) in applied.stale where ownership == .ours {
-      guard let object = applied.entries[key].flatMap(AppliedObjects.object), object.isSecret,
-        bootstrap.contains(where: { $0.namespace == object.namespace && $0.name == object.name })
+      guard let object = applied.entries[key].flatMap(AppliedObjects.object),
+        isBootstrapSecret(object)
       else { continue }
       applied.stale[key] = .bootstrap
     }
@@ -186,6 +191,16 @@ struct AppliedObjectsConfigMap: Resource {
       applied.stale[key] = nil
     }
     return applied
+  }
+
+  func isBootstrapSecret(_ object: ManifestObject) -> Bool {
+    object.isSecret
+      && bootstrap.contains { $0.namespace == object.namespace && $0.name == object.name }
+  }
+
+  func discoveredResources(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
+    let release = FieldRelease(record: self)
+    return try release.pendingObjects(&facts) == nil ? [] : [release]
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -202,7 +217,7 @@ struct AppliedObjectsConfigMap: Resource {
       let keys = Set(objects.map(AppliedObjects.key))
       for completion in try facts.read(PhaseRecord.fact, on: host).completedJobs.sorted() {
         let key = ExpiringJob.key(in: completion)
-        if keys.contains(key) {
+        if isPartial || keys.contains(key) {
           guard let job = jobs.first(where: { $0.key == key }),
             case .absent(.namespace)? = try? facts.read(job.fact, on: host)
           else { continue }
@@ -216,8 +231,13 @@ struct AppliedObjectsConfigMap: Resource {
   }
 
   private func change(from applied: AppliedObjects, on host: HostName) -> ResourceChange {
+    // The key of a custom resource depends on the scope in its CRD, which may be in the unbuilt kustomization. A later
+    // run would prune an object that is recorded under the wrong key.
+    let identified = objects.filter {
+      !isPartial || KindScope.of(group: $0.group, kind: $0.kind) != .unknown
+    }
     var wanted = Dictionary(
-      objects.map { (AppliedObjects.key(of: $0), AppliedObjects.value(of: $0)) },
+      identified.map { (AppliedObjects.key(of: $0), AppliedObjects.value(of: $0)) },
       uniquingKeysWith: { first, _ in first })
     var fields: [FieldChange] = []
     for (key, value) in wanted.sorted(by: { $0.key < $1.key }) where applied.entries[key] != value {

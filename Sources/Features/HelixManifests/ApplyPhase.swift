@@ -46,6 +46,7 @@ enum ApplyPhase: Comparable {
 /// The order in which objects are applied, and the dependencies between them.
 struct ApplyOrder {
   let objects: [ManifestObject]
+  private let fluxPrerequisites: [ResourceAddress: [ResourceAddress]]
   private var namespaces: [String: ResourceAddress] = [:]
   private var definitions: [String: ManifestObject] = [:]
   /// The configuration objects by namespace, with cluster-scoped objects under the empty string.
@@ -55,7 +56,9 @@ struct ApplyOrder {
   private var workloadsByNamespace: [String: [ResourceAddress]] = [:]
 
   init(_ objects: [ManifestObject]) {
-    self.objects = objects.sorted { ApplyPhase(of: $0) < ApplyPhase(of: $1) }
+    let flux = FluxOrder(objects)
+    fluxPrerequisites = flux.prerequisites
+    self.objects = flux.objects.sorted { ApplyPhase(of: $0) < ApplyPhase(of: $1) }
     for object in objects {
       let address = ClusterObject.address(of: object)
       let namespace = object.namespace ?? ""
@@ -103,7 +106,8 @@ struct ApplyOrder {
       if let namespace = object.namespace, !namespace.isEmpty {
         waits += configurationByNamespace[namespace] ?? []
       }
-      if object.kind == "HelmChart" {
+      waits += fluxPrerequisites[ClusterObject.address(of: object)] ?? []
+      if HelmChartSpec.isHelmChart(object) {
         waits += [chartConfigs["\(object.namespace ?? "")/\(object.name)"]].compactMap(\.self)
       }
     case .interceptors:

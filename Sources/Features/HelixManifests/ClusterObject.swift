@@ -120,6 +120,9 @@ package struct ClusterObject: Resource {
       if try isHandedOver(&facts, on: host) {
         return .unchanged(reason: "object was handed over to another manager")
       }
+      if phase?.isAppliedOnce == true, try facts.read(fact, on: host).isAppliedByFlux {
+        return .unchanged(reason: "object was handed over to Flux")
+      }
       let outcome = try compare(&facts, on: host)
       guard case .change(var change) = outcome, !change.fields.isEmpty || change.action == .create
       else { return outcome }
@@ -312,9 +315,8 @@ extension ClusterObject {
 
   /// The readiness timeout in seconds, which defaults to the timeout of the object's phase.
   private var timeout: Int {
-    guard let phase, phase.name != nil, options.timeout == ManifestOptions.standardTimeout else {
-      return options.timeout
-    }
+    if let timeout = options.timeout { return timeout }
+    guard let phase, phase.name != nil else { return ManifestOptions.standardTimeout }
     return phase.timeout
   }
 
@@ -426,7 +428,7 @@ extension ClusterObject {
         \(manifest.library)
         helix_on_object get --ignore-not-found -o name >/dev/null
         """,
-      timeout: options.timeout, interval: 2)
+      timeout: timeout, interval: 2)
   }
 
   private var terminatingDiagnostic: Diagnostic {

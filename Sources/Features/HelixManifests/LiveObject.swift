@@ -142,6 +142,24 @@ extension LiveObject {
   /// Returns whether helix-infra has applied the object and still owns one of its fields.
   static func isManaged(_ object: Mapping) -> Bool { managers(of: object).contains(manager) }
 
+  /// Whether the object differs from its manifest, and Flux has applied it.
+  var isAppliedByFlux: Bool {
+    switch self {
+    case .present(let live, _, _), .refused(let live?, _): Self.isAppliedByFlux(live)
+    case .absent, .same, .refused(nil, _): false
+    }
+  }
+
+  /// Returns whether Flux has applied the object from a source.
+  ///
+  /// Updates do not count, because Flux also writes the finalizer and the status of objects that it only reconciles
+  /// (fluxcd/kustomize-controller internal/controller/kustomization_controller.go).
+  static func isAppliedByFlux(_ object: Mapping) -> Bool {
+    managedFields(of: object).contains {
+      $0["manager"]?.text == "kustomize-controller" && $0["operation"]?.text == "Apply"
+    }
+  }
+
   /// Returns the object's field managers, sorted and without duplicates.
   static func managers(of object: Mapping) -> [String] {
     let applied = managedFields(of: object).compactMap { entry -> String? in

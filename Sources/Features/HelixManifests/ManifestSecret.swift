@@ -62,6 +62,9 @@ struct ManifestSecret: PhaseMember {
     guard let live = try facts.read(secret.fact, on: host) else {
       return try secret.compare(&facts)
     }
+    if isAppliedOnce, LiveObject.isAppliedByFlux(live.ownership) {
+      return .unchanged(reason: "object was handed over to Flux")
+    }
     if let diagnostic = try ownershipConflictError(with: live, &facts) {
       return .refused(diagnostic)
     }

@@ -12,19 +12,18 @@ package enum ManifestsRole: BuiltInRole {
   ) throws(Diagnostics) -> [any Resource] {
     let spec = try call.clusterSpec(in: inventory, for: role)
     guard let manifests = spec.manifests else { throw Diagnostics(noManifestsError(call)) }
-    if !manifests.buildErrors.isEmpty { throw Diagnostics(manifests.buildErrors) }
     let cluster = try K3sCluster(
       spec, inventory: inventory, managed: Set(call.earlierHostsByRole[RoleSpec.k3s.name] ?? []))
     let api = ClusterAPI(cluster: cluster)
-    let overallOrder = ApplyOrder(manifests.objects)
+    let overallOrder = ApplyOrder(manifests.phases.flatMap(applicableObjects))
     let record = AppliedObjectsConfigMap(
       api: api, objects: overallOrder.objects, prune: manifests.prune, location: manifests.location,
-      bootstrap: spec.secrets?.bootstrap?.allSecrets ?? [])
+      bootstrap: spec.secrets?.bootstrap?.allSecrets ?? [], isPartial: !manifests.unbuilt.isEmpty)
     var resources: [any Resource] = [record]
     var earlier: [ResourceAddress] = []
     for phase in manifests.phases {
-      let order = ApplyOrder(phase.objects)
-      let objects = order.objects.map { object -> any PhaseMember in
+      let order = ApplyOrder(applicableObjects(of: phase))
+      var objects = order.objects.map { object -> any PhaseMember in
         let after = [record.address] + order.prerequisites(of: object) + earlier
         if let secret = ManifestSecret(api: api, object: object, after: after, phase: phase) {
           return secret
@@ -32,6 +31,9 @@ package enum ManifestsRole: BuiltInRole {
         return ClusterObject(
           api: api, manifest: object, after: after, definition: overallOrder.definition(of: object),
           phase: phase)
+      }
+      for kustomization in phase.unbuilt {
+        objects.append(FailedKustomization(api: api, kustomization: kustomization, phase: phase))
       }
       for object in objects { resources.append(object) }
       guard phase.name != nil else { continue }
@@ -41,6 +43,11 @@ package enum ManifestsRole: BuiltInRole {
       earlier = [gate.address]
     }
     return resources + [ObjectPruning(record: record)]
+  }
+
+  /// Returns the phase's objects; none if some are unknown, because the others may depend on them.
+  private static func applicableObjects(of phase: ManifestPhase) -> [ManifestObject] {
+    phase.unbuilt.isEmpty ? phase.objects : []
   }
 
   private static func noManifestsError(_ call: RoleCall) -> Diagnostic {

@@ -19,6 +19,9 @@ struct ObjectPruning: Resource {
   var requiredFacts: [FactQuery] { record.requiredFacts }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    if record.isPartial {
+      return .unchanged(reason: "skipped because a kustomization is not built")
+    }
     let stale = try staleObjects(&facts).objects
     guard !stale.isEmpty else {
       return .unchanged(reason: "no object was removed from the manifests")

@@ -74,17 +74,19 @@ struct PhaseGate: Resource {
   private func readinessChange(_ managed: [any PhaseMember], on host: HostName) -> ResourceChange {
     let handoverNote =
       phase.isAppliedOnce ? "; its objects are then handed over to other managers" : ""
+    let leaving = phase.isAppliedOnce ? phase.objects : []
+    var instructions = managed.flatMap(\.readinessInstructions)
+    instructions += phase.checks.flatMap(waitInstructions)
+    // Record the handover first, so that `FieldRelease` completes an interrupted release.
+    instructions.append(PhaseRecord.markReady(name, leaving: leaving))
+    instructions += FieldRelease.instructions(for: leaving)
     var change = ResourceChange(
       .update, reason: "later phases wait until this phase is ready\(handoverNote)",
       dependencies: api.writeDependencies + Dependency.on(objects.map(\.address)),
       steps: [
-        Step(
-          StepID(address, "ready"), title: "wait until phase \(name) is ready", host: host,
-          instructions: managed.flatMap(\.readinessInstructions)
-            + phase.checks.flatMap(waitInstructions) + [
-              PhaseRecord.markReady(name, leaving: phase.isAppliedOnce ? phase.objects : [])
-            ],
-          timeout: phase.timeout + 120)
+        step(
+          "ready", "wait until phase \(name) is ready", on: host, instructions,
+          timeout: FieldRelease.timeout(for: leaving))
       ])
     change.dependencies += Dependency.on(objects.map(\.address), .succeededIfDetached)
     return change

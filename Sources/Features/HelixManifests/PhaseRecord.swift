@@ -9,6 +9,8 @@ struct PhaseRecord: Sendable, Hashable {
   var readyPhases: Set<String> = []
   /// The keys of objects that a `once` phase has handed over to other managers.
   var handedOverKeys: Set<String> = []
+  /// The keys of handed-over objects whose fields helix-infra no longer owns; see `FieldRelease`.
+  var releasedKeys: Set<String> = []
   /// The completion records of Jobs with a TTL; see `ExpiringJob`.
   var completedJobs: Set<String> = []
   /// The deployed Helm releases, as `namespace/name`.
@@ -20,7 +22,7 @@ struct PhaseRecord: Sendable, Hashable {
 
   /// Returns whether the object is a HelmChart whose release is already deployed.
   func isInstalled(_ object: ManifestObject) -> Bool {
-    guard object.kind == "HelmChart" else { return false }
+    guard HelmChartSpec.isHelmChart(object) else { return false }
     let namespace = object.targetNamespace ?? object.namespace ?? ""
     return deployedHelmReleases.contains("\(namespace)/\(object.name)")
   }
@@ -33,13 +35,15 @@ struct PhaseRecord: Sendable, Hashable {
       guard lines.has("whole") else { throw LiveObject.incompleteResponseError }
       return PhaseRecord(
         readyPhases: Set(lines.all("ready")), handedOverKeys: Set(lines.all("left")),
-        completedJobs: Set(lines.all("done")),
+        releasedKeys: Set(lines.all("released")), completedJobs: Set(lines.all("done")),
         deployedHelmReleases: Set(lines.all("release")))
     },
     summary: { record in
-      (record.readyPhases.map { "ready \($0)" } + record.handedOverKeys.map { "handed over \($0)" }
-        + record.completedJobs.map { "done \($0)" }).sorted()
-        .joined(separator: ", ")
+      var entries: [String] = record.readyPhases.map { "ready \($0)" }
+      entries += record.handedOverKeys.map { "handed over \($0)" }
+      entries += record.releasedKeys.map { "released \($0)" }
+      entries += record.completedJobs.map { "done \($0)" }
+      return entries.sorted().joined(separator: ", ")
     })
 
   /// Returns a jsonpath that prints the values of the given entries, concatenated.
@@ -91,13 +95,21 @@ struct PhaseRecord: Sendable, Hashable {
     let left = objects.map {
       (key: handedOverEntry($0), value: Optional(AppliedObjects.key(of: $0)))
     }
-    let charts = objects.filter { $0.kind == "HelmChart" }
+    let charts = objects.filter(HelmChartSpec.isHelmChart)
     return .run(
       titled: "mark phase \(phase) as ready",
       renderScript(
         PackageResources.end_phase_sh, ["patch": patch([("ready.\(phase)", phase)] + left)],
         arguments: charts.flatMap { [$0.namespace ?? "default", $0.name] },
         using: [.kubectl, .phaseRecord]))
+  }
+
+  /// Records that helix-infra no longer owns any field of the objects.
+  static func markReleased(_ objects: [ManifestObject]) -> Instruction {
+    let entries = objects.map(AppliedObjects.key).map {
+      (key: "released.\(shortDigest($0))", value: Optional($0))
+    }
+    return write(patch(entries), titled: "record the released objects")
   }
 
   private static func handedOverEntry(_ object: ManifestObject) -> String {

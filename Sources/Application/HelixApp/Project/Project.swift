@@ -112,6 +112,7 @@ package struct Project {
       if plays.contains(where: { $0.roles.contains(LinodePoolRole.role.name) }) {
         inventory.autoscaler = try autoscalerProgram()
       }
+      try buildKustomizations(for: plays.flatMap(\.roles), in: &inventory, reader: reader)
       (plays, desired) = try PlayCompiler(request, catalogue, inventory).compile(plays)
       hosts = ((request.lost == nil ? [] : everyHost) + plays.flatMap(\.hosts)).uniqued()
     }
@@ -123,6 +124,24 @@ package struct Project {
     project.warnings += try checkConnections(
       of: inventory, about: project.contactedHosts, changing: Array(project.affectedHosts))
     return project
+  }
+
+  /// Builds only the kustomizations that the roles apply.
+  private static func buildKustomizations(
+    for roles: [String], in inventory: inout Inventory, reader: any SourceReader
+  ) throws(Diagnostics) {
+    if roles.contains(ManifestsRole.role.name) {
+      try InventoryReader.buildManifests(in: &inventory, reader: reader)
+    }
+    if roles.contains(RoleSpec.systemUpgrade.name) {
+      try InventoryReader.buildControllerManifests(in: &inventory, reader: reader)
+    }
+  }
+
+  /// Throws the errors of failed kustomize builds, for which a plan only defers the phase.
+  package func requireBuiltKustomizations() throws(Diagnostics) {
+    let errors = inventory.cluster?.manifests?.unbuilt.compactMap(\.error) ?? []
+    guard errors.isEmpty else { throw Diagnostics(errors) }
   }
 
   /// Returns a play that applies one built-in role to every host.

@@ -56,10 +56,11 @@ package struct KnownSecrets {
     var manifests = inventory.cluster?.secrets?.bootstrap?.manifests ?? []
     manifests += inventory.cluster?.manifests?.objects.compactMap(\.secret) ?? []
     // Include the decoded form of each Secret's `data` values, because applications log the decoded form.
-    let values = manifests.flatMap(\.data).flatMap(\.value.parts).compactMap {
+    var values = manifests.flatMap(\.data).flatMap(\.value.parts).compactMap {
       part -> SecretName? in
       if case .secret(let name) = part { name } else { nil }
     }
+    values += inventory.cluster?.manifests?.unbuilt.flatMap(\.secrets) ?? []
     return (names + values).map(\.withoutCodings) + values.filter { $0 != $0.withoutCodings }
   }
 

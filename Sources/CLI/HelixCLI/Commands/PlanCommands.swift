@@ -239,6 +239,7 @@ struct ValidateCommand: AsyncParsableCommand {
       let vault = try self.project.vault.vault(skipsDecryption: true)
       let project = try Project.load(
         self.project.request(playbooks: playbooks), catalogue: .all, vault: vault)
+      try project.requireBuiltKustomizations()
       console.report(project.warnings + project.unknownSecretWarnings())
       for plays in project.desired.resources.compactMap({ $0 as? AnsiblePlays }) {
         // The syntax check needs a vault password only if the tasks themselves are encrypted.

@@ -158,7 +158,7 @@ enum ClusterDocument {
   static func spec(
     _ document: YAMLNode, in hosts: Inventory,
     manifests read: ([Located<String>]) -> [SecretManifest],
-    objects: ([[Located<String>]]) -> [[ManifestObject]]
+    resolvePath: (Located<String>) -> Located<String>
   ) -> ClusterSpec? {
     guard let top = Fields(document), let name = top.text("cluster"), let k3s = top.fields("k3s"),
       let tag = k3s.text("version"), let version = K3sVersion(tag.value),
@@ -183,7 +183,7 @@ enum ClusterDocument {
     spec.osUpdate = OSUpdateDocument.spec(top.fields("os-update"))
     spec.rollout = RolloutDocument.spec(top, in: hosts)
     spec.secrets = secrets(top.fields("secrets"), manifests: read)
-    spec.manifests = top.fields("manifests").map { ManifestsDocument.spec($0, objects) }
+    spec.manifests = top.fields("manifests").map { ManifestsDocument.spec($0, resolvePath) }
     return spec
   }
 

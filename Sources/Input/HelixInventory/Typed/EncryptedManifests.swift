@@ -11,6 +11,17 @@ struct EncryptedManifests {
   private(set) var warnings: [Diagnostic] = []
   private(set) var secretNamesByCiphertext: [String: SecretName] = [:]
 
+  /// The names of the encrypted values in `data` and `stringData`, as `SecretDocument` refers to them.
+  var secretValueNames: [SecretName] {
+    documents.flatMap { document -> [SecretName] in
+      let names = { (field: String) -> [SecretName] in
+        let entries = document.mapping?[field]?.mapping?.entries ?? []
+        return entries.compactMap(\.value.text).compactMap { secretNamesByCiphertext[$0] }
+      }
+      return names("stringData") + names("data").map { $0.coded(.decodedFromBase64) }
+    }
+  }
+
   static func isCiphertext(_ text: String) -> Bool {
     text.hasPrefix(EncryptedVariables.ciphertextPrefix)
   }
@@ -39,8 +50,12 @@ struct EncryptedManifests {
 
   /// Recursively adds the encrypted local files of a kustomization.
   ///
-  /// No cycle check is needed, because kubectl has already built the kustomization.
-  mutating func add(kustomization directory: String, reader: any SourceReader) throws {
+  /// `parents` are the kustomizations that include this one. One that kubectl has not built may include itself.
+  mutating func add(
+    kustomization directory: String, reader: any SourceReader, parents: [[Substring]] = []
+  ) throws {
+    let components = Self.normalizedComponents(of: directory)
+    guard !parents.contains(components) else { return }
     for name in ["kustomization.yaml", "kustomization.yml", "Kustomization"] {
       let file = "\(directory)/\(name)"
       guard let text = try reader.text(of: file),
@@ -51,7 +66,7 @@ struct EncryptedManifests {
       for entry in lists.flatMap(top.texts) + patches {
         let path = "\(directory)/\(entry.value)"
         if reader.isFolder(path) {
-          try add(kustomization: path, reader: reader)
+          try add(kustomization: path, reader: reader, parents: parents + [components])
           continue
         }
         // Skip entries that cannot be read as files, because they may be URLs or inline patches.
@@ -61,6 +76,18 @@ struct EncryptedManifests {
         try add(text, file: path)
       }
     }
+  }
+
+  private static func normalizedComponents(of path: String) -> [Substring] {
+    var components: [Substring] = []
+    for name in path.split(separator: "/") where name != "." {
+      if name == "..", let last = components.last, last != ".." {
+        components.removeLast()
+      } else {
+        components.append(name)
+      }
+    }
+    return components
   }
 
   private mutating func index(_ node: YAMLNode, as name: SecretName) {

@@ -9,13 +9,13 @@ struct ManifestFiles {
   private let reader: any SourceReader
   private(set) var problems: [Diagnostic] = []
   private(set) var warnings: [Diagnostic] = []
-  /// The errors from `kubectl kustomize`.
-  ///
-  /// These errors are fatal only for commands that apply manifests. Commands that inspect the cluster still work.
-  private(set) var kustomizeErrors: [Diagnostic] = []
+  /// The skipped or failed kustomizations in each group of the last `read`.
+  private(set) var unbuilt: [[UnbuiltKustomization]] = []
+  private let buildsKustomizations: Bool
 
-  init(reader: any SourceReader) {
+  init(reader: any SourceReader, buildsKustomizations: Bool = false) {
     self.reader = reader
+    self.buildsKustomizations = buildsKustomizations
   }
 
   /// The reason and fix to report for a directory without manifests.
@@ -35,7 +35,9 @@ struct ManifestFiles {
     var seen: Set<ExactText> = []
     var objects: [ManifestObject] = []
     var ends: [Int] = []
+    unbuilt = []
     for paths in groups {
+      unbuilt.append([])
       for path in paths {
         for file in files(below: path, emptyMessage) where seen.insert(ExactText(file)).inserted {
           guard let source = readSource(file, at: path.location) else { continue }
@@ -65,6 +67,12 @@ extension ManifestFiles {
     below path: Located<String>, _ emptyMessage: EmptyFolderMessage
   ) -> [String] {
     var name = path.value
+    if name.contains("://") {
+      reportError(
+        "a manifest path cannot be a URL", "helix-infra reads only local files and directories",
+        "download the file, or list the URL under resources in a kustomization.yaml", path.location)
+      return []
+    }
     while name.count > 1, name.hasSuffix("/") { name.removeLast() }
     do throws(Diagnostic) {
       let found = try reader.files(below: name) { name, isFolder in
@@ -101,12 +109,25 @@ extension ManifestFiles {
         return nil
       }
       if isKustomization(file) { return try buildKustomization(Self.folder(of: file), at: file) }
+      if file.hasSuffix(".j2") { reportTemplate(text, file: file, at: place) }
       if let source = try parseEncryptedFile(text, file: file) { return source }
       return Source(documents: try parse(text, file: file), origin: .plainFile)
     } catch {
       problems += Diagnostics(of: error, at: place).all
     }
     return nil
+  }
+
+  /// Warns that Jinja syntax is not rendered, or reports an error if the unrendered file is not valid YAML.
+  private mutating func reportTemplate(_ text: String, file: String, at place: SourceLocation) {
+    guard text.contains("{{") || text.contains("{%") else { return }
+    let isYAML = (try? YAMLReader.readManifests(text, file: file)) != nil
+    let diagnostic = Diagnostic(
+      "the template \(file) is not rendered",
+      reason: "manifests are applied as written, including {{ … }} and {% … %}",
+      remedy: "replace the expressions with their values, and remove .j2 from the file name",
+      at: place, severity: isYAML ? .warning : .error)
+    if isYAML { warnings.append(diagnostic) } else { problems.append(diagnostic) }
   }
 
   /// Parses a SOPS-encrypted manifest file; returns nil if the file is not encrypted.
@@ -158,13 +179,17 @@ extension ManifestFiles {
   /// Builds a kustomization with kubectl; source locations refer to kubectl's output.
   private mutating func buildKustomization(_ folder: String, at file: String) throws -> Source? {
     let folder = folder.isEmpty ? "." : String(folder.dropLast())
+    guard buildsKustomizations else {
+      addUnbuilt(folder, error: nil)
+      return nil
+    }
     let text: String
     do throws(Diagnostic) {
       text = try reader.kustomizeOutput(folder)
     } catch {
       var placed = error
       placed.place = .source(SourceLocation(file: file))
-      kustomizeErrors.append(placed)
+      addUnbuilt(folder, error: placed)
       return nil
     }
     let objects = try parse(text, file: "kubectl kustomize \(folder)")
@@ -188,6 +213,14 @@ extension ManifestFiles {
     return Source(
       documents: objects, origin: .kustomization,
       secretNamesByCiphertext: sources.secretNamesByCiphertext)
+  }
+
+  private mutating func addUnbuilt(_ directory: String, error: Diagnostic?) {
+    var sources = EncryptedManifests()
+    // Ignore invalid files, because the build reports them.
+    try? sources.add(kustomization: directory, reader: reader)
+    unbuilt[unbuilt.count - 1].append(
+      UnbuiltKustomization(directory: directory, error: error, secrets: sources.secretValueNames))
   }
 
   /// Returns the first string that contains a Flux variable (`postBuild.substitute`).

@@ -47,16 +47,16 @@ enum ManifestsDocument {
       .required("has", .text(example: "ok"), "The text that the response must contain."),
     ]), .text(example: "deployment.apps/shop/web"))
 
-  /// Builds the spec; `read` returns the objects in each group of files.
+  /// Builds the spec without its objects, which `ManifestFiles` reads.
   static func spec(
-    _ part: Fields, _ read: ([[Located<String>]]) -> [[ManifestObject]]
+    _ part: Fields, _ resolvePath: (Located<String>) -> Located<String>
   ) -> ManifestsSpec {
     let phases = (part.mapping["phases"]?.list ?? []).compactMap(Fields.init)
     let groups = phases.isEmpty ? [part] : phases
-    let objects = read(groups.map { $0.texts("files") })
     return ManifestsSpec(
-      phases: zip(groups, objects).map { fields, objects in
-        var phase = ManifestPhase(name: fields.text("name")?.value, objects: objects)
+      phases: groups.map { fields in
+        var phase = ManifestPhase(name: fields.text("name")?.value, objects: [])
+        phase.paths = fields.texts("files").map(resolvePath)
         phase.checks = (fields.mapping["ready"]?.list ?? []).compactMap(readyCheck)
         phase.isAppliedOnce = fields.bool("once") ?? phase.isAppliedOnce
         phase.timeout = fields.seconds("timeout") ?? phase.timeout

@@ -49,11 +49,10 @@ struct TypedDocumentReader {
         problems += ManifestsDocument.problems(part)
       }
       var manifests = SecretManifestReader(reader: reader)
-      var objects = ManifestFiles(reader: reader)
       inventory.cluster = ClusterDocument.spec(document, in: inventory) {
         manifests.read($0.map(inventorySource.resolvePath))
-      } objects: {
-        objects.read($0.map { $0.map(inventorySource.resolvePath) })
+      } resolvePath: {
+        inventorySource.resolvePath($0)
       }
       inventory.cluster?.k3s.hostConfig = hostConfigs
       let files = K3sFilesReader(reader: reader, inventorySource: inventorySource)
@@ -64,8 +63,6 @@ struct TypedDocumentReader {
       {
         inventory.warnings.append(warning)
       }
-      let unbuilt = objects.kustomizeErrors
-      inventory.cluster?.manifests?.buildErrors = unbuilt
       if let playbook = inventory.cluster?.playbook {
         inventory.cluster?.playbook = inventorySource.resolvePath(playbook)
       }
@@ -73,21 +70,16 @@ struct TypedDocumentReader {
         inventory.cluster?.secrets = secrets.resolvingPaths(from: inventorySource)
       }
       if let folder = inventory.cluster?.upgrade?.controller.manifests {
-        inventory.cluster?.upgrade?.controller.objects =
-          objects.read(
-            [[inventorySource.resolvePath(folder)]],
-            emptyMessage: (
-              "upgrade.controller.manifests must contain the manifests that install the controller",
-              "add system-upgrade-controller.yaml from the controller's release, or remove"
-                + " upgrade.controller.manifests"
-            )
-          ).first
+        inventory.cluster?.upgrade?.controller.manifests = inventorySource.resolvePath(folder)
       }
+      var objects = ManifestFiles(reader: reader)
+      inventory.cluster?.readManifests(with: &objects)
+      inventory.cluster?.readControllerManifests(with: &objects)
+      inventory.warnings += inventory.cluster.flatMap(CiliumChecks.init)?.warnings ?? []
       SecretManifestReader.suggestManifests(in: &problems, of: document)
       problems += inventory.cluster.map(SecretManifestReader.misplacedSecretProblems) ?? []
       inventory.warnings += manifests.warnings + objects.warnings
-      problems +=
-        manifests.problems + objects.problems + objects.kustomizeErrors.dropFirst(unbuilt.count)
+      problems += manifests.problems + objects.problems
     }
     if let document = readDocument("linode.yaml", LinodeDocument.schema) {
       problems += LinodeDocument.problems(document)

@@ -17,8 +17,8 @@ package struct ManifestOptions: Hashable, Sendable {
 
   /// Whether to wait until the object is ready.
   package var waitsUntilReady: Bool
-  /// The time limit of the wait, in seconds.
-  package var timeout: Int
+  /// The time limit of the wait, in seconds; nil if the manifest sets none.
+  package var timeout: Int?
   /// Whether to take ownership of fields that other field managers own.
   package var forcesConflicts: Bool
 
@@ -29,7 +29,7 @@ package struct ManifestOptions: Hashable, Sendable {
     let annotations = body["metadata"]?.mapping?["annotations"]?.mapping
     let text = { (key: String) in annotations?[key]?.scalarText }
     waitsUntilReady = text(Self.waitKey) != "false"
-    timeout = text(Self.timeoutKey).flatMap(secondsOfDuration) ?? Self.standardTimeout
+    timeout = text(Self.timeoutKey).flatMap(secondsOfDuration)
     forcesConflicts = text(Self.forceKey) == "true"
   }
 
@@ -127,8 +127,6 @@ package struct ManifestsSpec: Sendable {
   package var phases: [ManifestPhase]
   /// Whether previously applied objects are deleted when they are removed from the files.
   package var prune: Bool
-  /// The errors from building kustomization directories.
-  package var buildErrors: [Diagnostic] = []
   package var location: SourceLocation
 
   package init(phases: [ManifestPhase], prune: Bool = Self.defaultPrune, location: SourceLocation) {
@@ -139,6 +137,24 @@ package struct ManifestsSpec: Sendable {
 
   /// The objects of all phases, in file order.
   package var objects: [ManifestObject] { phases.flatMap(\.objects) }
+
+  /// The kustomizations of all phases whose objects are missing from `objects`.
+  package var unbuilt: [UnbuiltKustomization] { phases.flatMap(\.unbuilt) }
+}
+
+/// A kustomization directory whose objects are unknown, because its build was skipped or has failed.
+package struct UnbuiltKustomization: Sendable, Hashable {
+  package var directory: String
+  /// The error of the build; nil if the build was skipped.
+  package var error: Diagnostic?
+  /// The encrypted values in its local files, which must still be redacted.
+  package var secrets: [SecretName]
+
+  package init(directory: String, error: Diagnostic?, secrets: [SecretName]) {
+    self.directory = directory
+    self.error = error
+    self.secrets = secrets
+  }
 }
 
 /// Objects that are applied together.
@@ -148,6 +164,9 @@ package struct ManifestPhase: Sendable, Hashable {
   /// The name is nil for the single implicit phase, which has no phase-level readiness wait.
   package var name: String?
   package var objects: [ManifestObject]
+  /// The files and directories of the phase, relative to the working directory.
+  package var paths: [Located<String>] = []
+  package var unbuilt: [UnbuiltKustomization] = []
   /// Additional readiness checks.
   package var checks: [ReadyCheck] = []
   /// Whether to stop managing the objects once they are ready.

@@ -1,0 +1,102 @@
+@testable import HelixManifests
+import HelixModel
+import HelixPlan
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+extension RealObjectsTests {
+  private static func settings(_ kind: String, _ name: String, keys: [String]) -> String {
+    let data = keys.map { #""\#($0)":"YQ==""# }.joined(separator: ",")
+    return manifest("v1 \(kind)", name, #""data":{\#(data)}"#)
+  }
+
+  /// Applies a manifest as Flux does (fluxcd/pkg ssa/manager_apply.go).
+  ///
+  /// Flux also takes over the entries of kubectl and `before-first-apply`, which these objects must not need.
+  private func applyAsFlux(_ json: String, on api: RealAPI) throws {
+    try api.kubectl(
+      "apply --server-side --force-conflicts --field-manager=kustomize-controller -f -", input: json
+    )
+  }
+
+  /// Returns the objects and the gate of a `once` phase that is named after the test's namespace.
+  private func oncePhase(
+    _ manifests: [String], checks: [ReadyCheck] = [], on api: RealAPI
+  ) throws -> [any Resource] {
+    var phase = ManifestPhase(
+      name: api.namespace, objects: try manifests.map { try api.object($0).manifest })
+    phase.isAppliedOnce = true
+    phase.checks = checks
+    let objects = phase.objects.map { ClusterObject(api: api.api, manifest: $0, phase: phase) }
+    var resources: [any Resource] = objects
+    resources.append(
+      PhaseGate(api: api.api, phase: phase, objects: objects, after: [], location: nil))
+    return resources
+  }
+
+  @Test("a field that Flux deletes after the handover is gone", .long, arguments: RealAPI.versions)
+  func handoverReleasesFields(version: String) throws {
+    let api = try RealAPI(version)
+    let full = Self.settings("ConfigMap", "settings", keys: ["KEEP", "OLD"])
+    let phase = try oncePhase([full], on: api)
+    try converge(phase, on: api)
+    let read = { try api.kubectl("get configmap settings -o jsonpath={.data}") }
+    #expect(try read() == #"{"KEEP":"YQ==","OLD":"YQ=="}"#)
+    try applyAsFlux(full, on: api)
+    try applyAsFlux(Self.settings("ConfigMap", "settings", keys: ["KEEP"]), on: api)
+    #expect(try read() == #"{"KEEP":"YQ=="}"#)
+    try expectEmptyPlan(phase, on: api)
+  }
+
+  @Test(
+    "releases the objects of a phase that has already ended", .long, arguments: RealAPI.versions)
+  func handoverOnExistingCluster(version: String) throws {
+    let api = try RealAPI(version)
+    let kinds = ["ConfigMap", "Secret"]
+    let existing = kinds.map { Self.settings($0, "settings", keys: ["KEEP", "OLD"]) }
+    for json in existing {
+      try api.kubectl("apply --server-side --field-manager=helix-infra -f -", input: json)
+      try applyAsFlux(json, on: api)
+    }
+    let deleted = ["v1 ConfigMap", "gone.example.org/v1 Gone"].map {
+      Self.manifest($0, "deleted", #""data":{}"#)
+    }
+    let objects = try (existing + deleted).map { try api.object($0).manifest }
+    let record = AppliedObjectsConfigMap(api: api.api, objects: objects, prune: true, location: nil)
+    try converge([record], on: api)
+    try api.perform(PhaseRecord.markReady(api.namespace, leaving: objects))
+
+    let plan = try converge([record], on: api)
+    #expect(plan.pendingChanges.map(\.address.description) == ["cluster/handover"])
+    for kind in kinds {
+      try applyAsFlux(Self.settings(kind, "settings", keys: ["KEEP"]), on: api)
+      #expect(try api.kubectl("get \(kind) settings -o jsonpath={.data}") == #"{"KEEP":"YQ=="}"#)
+    }
+  }
+
+  @Test(
+    "resumes an interrupted bootstrap, and keeps Flux's values", .long, arguments: RealAPI.versions)
+  func handoverResumes(version: String) throws {
+    let api = try RealAPI(version)
+    let controller = { (fields: String) in
+      Self.workload("Deployment", "controller", container: fields)
+    }
+    let synced = ReadyCheck.answer(
+      path: "/api/v1/namespaces/\(api.namespace)/configmaps/synced", text: "synced")
+    let phase = try oncePhase(
+      [controller(#""args":["a"],"workingDir":"/old","#)], checks: [synced], on: api)
+    // The first run ends before the gate passes.
+    try api.apply(api.plan([phase[0]]))
+    try applyAsFlux(controller(#""args":["a","b"],"workingDir":"/old","#), on: api)
+    try api.kubectl("create configmap synced")
+
+    let plan = try converge(phase, on: api)
+    #expect(plan.pendingChanges.map(\.address) == [PhaseGate.address(api.namespace)])
+    let read = { try api.kubectl("get deployment controller -o 'jsonpath={..args}{..workingDir}'") }
+    #expect(try read() == #"["a","b"]/old"#)
+    try applyAsFlux(controller(#""args":["a","b"],"#), on: api)
+    #expect(try read() == #"["a","b"]"#)
+  }
+}
