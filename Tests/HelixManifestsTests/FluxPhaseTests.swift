@@ -80,6 +80,18 @@ struct FluxPhaseTests {
     #expect(next.pendingChanges.isEmpty)
   }
 
+  @Test("does not read an object that was handed over")
+  func skipsQuery() throws {
+    var cluster = try K3sCaseCluster("server master-1 server\nphase flux 1 once")
+    cluster.objects = [try object("v1 ConfigMap a b")]
+    let resources = Array(try cluster.desired(hosts: ["master-1"]).resources)
+    let facts = resources.compactMap { $0 as? ClusterObject }.map(LiveObject.fact)
+    let kubectl = try FakeKubectl()
+    try kubectl.answer("get", #"{"left.1":"configmap__a__b","ready.flux":"flux"}"#)
+    #expect(try kubectl.ask(facts) == [.same(unfinished: nil)])
+    #expect(kubectl.calls.count == 1)
+  }
+
   @Test("applies a Flux object after its source and its dependencies, and tolerates a cycle")
   func order() throws {
     let type = "kustomize.toolkit.fluxcd.io/v1 Kustomization"

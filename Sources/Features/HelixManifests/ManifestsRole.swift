@@ -47,7 +47,12 @@ package enum ManifestsRole: BuiltInRole {
 
   /// Returns the phase's objects; none if some are unknown, because the others may depend on them.
   private static func applicableObjects(of phase: ManifestPhase) -> [ManifestObject] {
-    phase.unbuilt.isEmpty ? phase.objects : []
+    guard phase.unbuilt.isEmpty else { return [] }
+    return phase.objects.map { object in
+      var object = object
+      object.isAppliedOnce = phase.isAppliedOnce
+      return object
+    }
   }
 
   private static func noManifestsError(_ call: RoleCall) -> Diagnostic {

@@ -12,13 +12,14 @@ enum ObjectsQuery {
     let substitute = StrategySwitch(for: manifest).map {
       JSONText.write(.mapping($0.rollingUpdateManifest))
     }
+    let key: String = manifest.isAppliedOnce ? "once:\(AppliedObjects.key(of: manifest))" : "-"
     return [
       object.options.forcesConflicts ? "--force-conflicts" : "-",
       #"kind "\#(manifest.kind)" in version "\#(manifest.apiVersion)""#,
       manifest.namespace.map { #"namespaces "\#($0)""# } ?? "-",
       rollout?.subjectKey ?? "-", rollout?.check.rawValue ?? "-",
       rollout?.subject.identityJSON ?? "-",
-      oneLine(object.json), substitute.map(oneLine) ?? "",
+      oneLine(object.json), substitute.map(oneLine) ?? "", key,
     ].joined(separator: "\t")
   }
 
@@ -29,5 +30,5 @@ enum ObjectsQuery {
   static let script = renderScript(
     PackageResources.query_objects_sh,
     ["comparison": renderScript(PackageResources.compare_objects_awk)],
-    using: [.kubectl, .serverSideApply, .rolloutState])
+    using: [.kubectl, .serverSideApply, .rolloutState, .phaseRecord])
 }

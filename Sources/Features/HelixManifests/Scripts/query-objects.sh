@@ -14,6 +14,7 @@
 #   7  that object as JSON
 #   8  the manifest
 #   9  the substitute manifest of a `StrategySwitch`; empty if there is none
+#  10  `once:KEY` for an object in a `once` phase
 
 # The program compare-objects.awk.
 comparison=${comparison?}
@@ -21,6 +22,7 @@ comparison=${comparison?}
 . kubectl.sh
 . server-side-apply.sh
 . rollout-state.sh
+. phase-record.sh
 
 # The observation defines the nonce, `helix_begin` and `helix_end`.
 : "${helix_nonce:?}"
@@ -147,6 +149,14 @@ if ! helix_served; then
   for helix_number in $(helix_column 1); do helix_answer "$helix_number" unserved; done
   exit
 fi
+# Handed-over objects are reported as `same` without being read. Each would differ in its field managers and be
+# printed twice, and large CRDs would exceed the output limit.
+case $helix_all in *"${helix_tab}once:"*)
+  helix_all=$({ helix_read_record '{.data}' | tr ',' '\n'; printf '\n%s\n' "$helix_all"; } | awk -F '\t' '
+    NF == 1 && split($0, part, "\"") && part[2] ~ /^left\./ { left["once:" part[4]] }
+    NF > 1 { print (($10 in left) ? "left " $1 : $0) }')
+  for helix_number in $(printf '%s\n' "$helix_all" | sed -n 's/^left //p'); do helix_answer "$helix_number" same; done ;;
+esac
 for helix_force in - --force-conflicts; do
   helix_some=$(printf '%s\n' "$helix_all" | grep "^[0-9]*$helix_tab$helix_force$helix_tab") || continue
   [ "$helix_force" != - ] || helix_force=
