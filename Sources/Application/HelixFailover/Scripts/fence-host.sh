@@ -3,6 +3,8 @@
 # It continues after a failure, because the disk may be read-only, and fails only if k3s cannot be stopped.
 
 active_site=${active_site?}
+# See `NetworkCleanup`.
+set -- "$@"
 
 . kill-k3s.sh
 status=0
@@ -12,7 +14,7 @@ for unit in $(helix_k3s_units); do
   systemctl stop "$unit.service" || status=1
   systemctl disable --quiet "$unit.service" || true
 done
-helix_kill_k3s
+helix_kill_k3s "$@"
 # k3s must stay disabled after a power loss.
 timeout 10 sync /etc/rancher/helix-moved /etc/rancher /etc/systemd/system/multi-user.target.wants 2>/dev/null || true
 exit "$status"

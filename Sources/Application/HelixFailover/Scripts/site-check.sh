@@ -87,4 +87,7 @@ systemctl is-active --quiet k3s.service || exit 0
 every_node helix.infra/moved=:NoExecute --overwrite
 sleep 30
 systemctl stop k3s.service
-[ ! -x /usr/local/bin/k3s-killall.sh ] || /usr/local/bin/k3s-killall.sh >/dev/null 2>&1
+. clean-network.sh
+# See `NetworkCleanup`.
+set -- "$@"
+[ ! -x /usr/local/bin/k3s-killall.sh ] || helix_kill_pods /usr/local/bin/k3s-killall.sh "$@"

@@ -10,6 +10,7 @@ import HelixSpec
 struct K3sStop: Resource {
   let host: HostName
   let movedTo: SiteName?
+  var cleanup = NetworkCleanup.withoutEndpoint
 
   var address: ResourceAddress { ResourceAddress(host: host, kind: "k3s-place") }
   var requiredFacts: [FactQuery] { [FactQuery(K3sHostState.fact, on: host)] }
@@ -55,7 +56,8 @@ struct K3sStop: Resource {
     .run(
       titled: "stop k3s and all containers",
       renderScript(
-        PackageResources.fence_host_sh, ["active_site": activeSite.rawValue], using: [.killK3s]))
+        PackageResources.fence_host_sh, ["active_site": activeSite.rawValue],
+        arguments: cleanup.arguments, using: [.killK3s]))
   }
 }
 

@@ -20,6 +20,7 @@ struct SiteCheck: Resource {
   ///
   /// The pre-start check already inherits those variables from the k3s unit.
   let usesEnvironment: Bool
+  let cleanup: NetworkCleanup
 
   var address: ResourceAddress { ResourceAddress(host: host, kind: "k3s-place-check") }
   var dependencies: [Dependency] { Dependency.on(after) }
@@ -56,7 +57,8 @@ struct SiteCheck: Resource {
     [
       FileWrite(path: SiteCheckFiles.request, content: request, mode: "0600"),
       FileWrite(
-        path: SiteCheckFiles.script, content: TemplateText(SiteCheckFiles.text(at: site))),
+        path: SiteCheckFiles.script,
+        content: TemplateText(SiteCheckFiles.text(at: site, cleanup: cleanup))),
       FileWrite(
         path: SiteCheckFiles.dropIn,
         content: "[Service]\nExecCondition=/bin/sh \(SiteCheckFiles.script)\n"),
@@ -108,13 +110,16 @@ extension ScriptLibrary {
 
 extension SiteCheckFiles {
   /// Returns the text of the check script for a site's servers.
-  static func text(at site: SiteName) -> String {
-    """
-    # Checks whether this server's site is the active one; \(GeneratedFile.marker)
-    # usage: place-check [leave]
-    \(renderScript(PackageResources.site_check_sh, ["here": site.rawValue], using: [.siteGeneration]))
+  static func text(at site: SiteName, cleanup: NetworkCleanup = .withoutEndpoint) -> String {
+    let script = renderScript(
+      PackageResources.site_check_sh, ["here": site.rawValue], arguments: cleanup.arguments,
+      using: [.siteGeneration, .cleanNetwork])
+    return """
+      # Checks whether this server's site is the active one; \(GeneratedFile.marker)
+      # usage: place-check [leave]
+      \(script)
 
-    """
+      """
   }
 }
 
@@ -127,11 +132,13 @@ extension SiteCheck {
       aws.targets.contains(where: \.isSite),
       let bucket = try SnapshotBucket(spec, inventory), bucket.hasKeys
     else { return [] }
-    return spec.k3s.servers.filter(hosts.contains).map {
+    let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
+    return cluster.servers.filter { hosts.contains($0.host) }.map {
       SiteCheck(
-        host: $0, bucket: bucket, cluster: spec.name.value, site: inventory.site,
-        after: [ResourceAddress(host: $0, kind: K3sUnit.kind)],
-        usesEnvironment: inventory.k3sEnvironment != nil)
+        host: $0.host, bucket: bucket, cluster: spec.name.value, site: inventory.site,
+        after: [ResourceAddress(host: $0.host, kind: K3sUnit.kind)],
+        usesEnvironment: inventory.k3sEnvironment != nil,
+        cleanup: NetworkCleanup(cluster.node($0, .server, at: spec.name.location)))
     }
   }
 }

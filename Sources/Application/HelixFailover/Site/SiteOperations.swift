@@ -85,7 +85,10 @@ struct FenceSite: ClusterOperation {
     let generations = cluster.servers.map {
       StoredGeneration(host: $0.host, generation: generation)
     }
-    return generations + cluster.members.map { K3sStop(host: $0.host, movedTo: movedTo) }
+    return generations
+      + cluster.nodes(at: spec.name.location).map {
+        K3sStop(host: $0.host, movedTo: movedTo, cleanup: NetworkCleanup($0))
+      }
   }
 }
 

@@ -111,13 +111,15 @@ package enum NodeScripts {
   }
 
   /// Returns the instruction that uninstalls k3s and deletes its data.
-  package static func uninstallInstruction(_ role: K3sNodeRole) -> Instruction {
+  package static func uninstallInstruction(
+    _ role: K3sNodeRole, cleanup: NetworkCleanup = .withoutEndpoint
+  ) -> Instruction {
     let script = renderScript(
       PackageResources.uninstall_node_sh,
       [
         "installed_script": K3sPaths.uninstallScript(role), "role": role.rawValue,
         "default_service": role.service,
-      ],
+      ], arguments: cleanup.arguments,
       using: [
         .killK3s, .deletedMounts, .removeKeepalived,
         ScriptLibrary("k3s-uninstall.sh", Array(uninstall(role).utf8)),
@@ -141,5 +143,8 @@ extension ScriptLibrary {
   /// Defines `helix_kill_k3s`, which stops k3s and its containers.
   package static let killK3s = ScriptLibrary(
     "kill-k3s.sh", PackageResources.kill_k3s_sh,
-    using: [.dataDir, ScriptLibrary("k3s-killall.sh", Array(NodeScripts.genericKillScript.utf8))])
+    using: [
+      .dataDir, .cleanNetwork,
+      ScriptLibrary("k3s-killall.sh", Array(NodeScripts.genericKillScript.utf8)),
+    ])
 }

@@ -7,18 +7,27 @@ installed_script=${installed_script?}
 # `server` or `agent`, and the default name of its unit.
 role=${role?}
 default_service=${default_service?}
+# See `NetworkCleanup`.
+set -- "$@"
 
 . kill-k3s.sh
 . deleted-mounts.sh
 . remove-keepalived.sh
 
-helix_kill_k3s
+helix_kill_k3s "$@"
 
 mounted=$(helix_deleted_mounts)
 if [ -n "$mounted" ]; then
   printf '%s\n' 'unmount these first, or their contents would be deleted:' "$mounted" >&2
   exit 78
 fi
+
+# A later installation would use Cilium's CNI configuration. Cilium renames those of other plugins (cilium
+# cilium-dbg/cmd/post_uninstall_cleanup.go).
+rm -f /etc/cni/net.d/05-cilium.conf /etc/cni/net.d/05-cilium.conflist
+for file in /etc/cni/net.d/*.cilium_bak; do
+  [ ! -f "$file" ] || [ -e "${file%.cilium_bak}" ] || mv "$file" "${file%.cilium_bak}"
+done
 
 # An uninstall script only removes the unit with the default name, and keeps the data if it finds another one.
 service=$(helix_k3s_service "$role")

@@ -55,7 +55,7 @@ extension NodeRemoval {
       \(ScriptLibrary.killK3s)
       unit=$(helix_k3s_service \(node.role.rawValue)).service
       if systemctl cat "$unit" >/dev/null 2>&1; then systemctl disable --quiet --now "$unit"; fi
-      helix_kill_k3s
+      helix_kill_k3s \(NetworkCleanup(node).arguments.map(shellQuoted).joined(separator: " "))
       rm -f \(K3sPaths.noRestartDropIn)
       """
     return singleStep(
@@ -87,7 +87,7 @@ extension NodeRemoval {
     guard let node = found.nodeToUninstall else { return [] }
     return singleStep(
       "uninstall", "uninstall k3s on \(node.host)", on: node.host,
-      [NodeScripts.uninstallInstruction(node.role)])
+      [NodeScripts.uninstallInstruction(node.role, cleanup: NetworkCleanup(node))])
   }
 
   private func singleStep(

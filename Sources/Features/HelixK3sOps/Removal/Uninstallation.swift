@@ -56,7 +56,7 @@ struct Uninstallation: Resource {
         steps: [
           step(
             "uninstall", "uninstall k3s on \(host)", on: host,
-            [NodeScripts.uninstallInstruction(role)])
+            [NodeScripts.uninstallInstruction(role, cleanup: NetworkCleanup(node))])
         ]))
   }
 
