@@ -39,7 +39,13 @@ struct JoinScriptTests {
     let stubs = [
       "cloud-init": #"case $2 in *label) echo burst-1 ;; *) echo 7 ;; esac"#,
       "curl": #"[ "$4" != -o ] || printf abc >"$5""#, "getent": "echo 192.0.2.11 STREAM",
-      "ip": "echo 192.0.2.11 dev wg0 src 100.64.0.7 uid 0", "hostname": "", "chown": "",
+      "ip": """
+      case $* in
+      *default | *203.0.113.11) echo default via 203.0.113.1 dev eth0 proto static ;;
+      *) echo 192.0.2.11 dev wg0 src 100.64.0.7 uid 0 ;;
+      esac
+      """,
+      "hostname": "", "chown": "",
       "systemctl": "echo \"$*\" >>\(host.path("systemctl.log"))",
     ]
     for (name, body) in stubs { try host.stub(name, body) }
@@ -90,6 +96,18 @@ struct JoinScriptTests {
     #expect((pool.action != .none) == (entry == "agent x"))
     let warns = plan.warnings.contains { $0.summary.hasSuffix("secret files: /etc/a") }
     #expect(warns == (entry == "agent {key}"))
+  }
+
+  @Test(
+    "sets flannel-iface only if a VPN leads to the servers",
+    arguments: [("192.0.2.11", "flannel-iface: wg0\n"), ("203.0.113.11", "")])
+  func flannelInterface(peer: String, setting: String) throws {
+    var script = try makeJoinScript()
+    script.flannelPeer = peer
+    let booted = try boot(script)
+    let config = host.root.text(of: "etc/rancher/k3s/config.yaml.d/machine.yaml")
+    #expect(
+      booted.status == 0 && config.hasSuffix("linode://7\n\(setting)"), "\(booted.all)\(config)")
   }
 
   @Test("does not install a download with the wrong checksum")

@@ -19,7 +19,7 @@ extension EndToEndTests {
         try #require(result.status == 0, "\(result.all)")
       }
       for number in 1...2 {
-        // Use lo instead of eth0: k3s exits if flannel-iface has several addresses and node-ip is not set.
+        // On eth0, the inventory address would become the node-ip.
         try shell("master-\(number)", "ip address add 10.77.0.11\(number)/32 dev lo")
         let key = try lab.shell(
           "master-\(number)", "cut -d ' ' -f 1,2 /etc/ssh/ssh_host_ed25519_key.pub")

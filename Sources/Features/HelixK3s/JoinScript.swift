@@ -40,6 +40,8 @@ package struct JoinScript {
   /// The k3s binary, and its image archives if the cluster installs them.
   package let installs: [ArtifactInstall]
   package var token: TemplateText
+  /// The address whose route selects `flannel-iface`; nil leaves flannel on the default route.
+  package var flannelPeer: String?
 
   package init(
     cluster: K3sCluster, group: Group, mirror: String, installs: [ArtifactInstall],
@@ -144,8 +146,9 @@ package struct JoinScript {
     let writes =
       files.map { writeCommand($0.path, $0.mode, $0.content) }
       + declaredFiles.map(writeCommand(for:))
+    let flannel = flannelPeer.map { [renderScript(PackageResources.join_flannel_sh, ["peer": $0])] }
     let start =
-      setup.scripts.map { "(\n\($0)\n)" }
+      ((flannel ?? []) + setup.scripts).map { "(\n\($0)\n)" }
       + [ServiceSteps.startScript("\(K3sNodeRole.agent.service).service")]
     return """
       #!/bin/sh

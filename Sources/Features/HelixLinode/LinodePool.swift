@@ -50,8 +50,9 @@ package struct LinodePool: Resource {
   }
 
   package var requiredFacts: [FactQuery] {
-    api.requiredFacts + cluster.servers.map { FactQuery(ClockReading.fact, on: $0.host) }
-      + cluster.volumeQueries
+    let flannel: [FactQuery] = pool.userData == nil ? [] : FlannelNetwork.facts(of: cluster)
+    let clocks = cluster.servers.map { FactQuery(ClockReading.fact, on: $0.host) }
+    return api.requiredFacts + clocks + cluster.volumeQueries + flannel
       + [
         FactQuery(machinesFact, on: .linode), FactQuery(typeFact, on: .linode),
         FactQuery(imageFact, on: .linode),
@@ -172,9 +173,13 @@ extension LinodePool {
   func template(_ facts: inout FactReader) throws(Diagnostic) -> PoolTemplate {
     let artifacts = artifacts(&facts)
     let installs = try JoinScript.installs(of: artifacts, in: cluster, group: name, facts)
-    let script = JoinScript(
+    var script = JoinScript(
       cluster: cluster, pool: pool, mirror: mirror, installs: installs,
       token: "\(learned: Self.joinToken)")
+    // Only user data can connect a machine to another network.
+    if pool.userData != nil {
+      script.flannelPeer = try FlannelNetwork.peerOfPools(in: cluster, &facts)
+    }
     do throws(Diagnostic) {
       try MachineTemplate.check(
         userDataSize: script.userData(of: pool).displayText.utf8.count, of: name)

@@ -4,17 +4,17 @@ import HelixSpec
 
 /// Builds a node's config from the inventory's settings and the settings added by helix-infra.
 package struct NodeSettings {
-  private let node: K3sNode
+  let node: K3sNode
   private let joinConfig: NodeMembership.JoinConfig
-  private let declaredSettings: K3sSettings
+  let declaredSettings: K3sSettings
   /// The current settings in the host's config file and unit.
-  private let installedSettings: K3sSettings
-  private let state: K3sHostState
-  private let clusterState: ClusterState
-  /// The host's own addresses; empty if it could not report them.
-  private let addresses: [String]
+  let installedSettings: K3sSettings
+  let state: K3sHostState
+  let clusterState: ClusterState
+  let machine: MachineFacts
+  let flannel: FlannelNetwork
   /// Whether the config file was deleted after helix-infra installed the node.
-  private let isConfigMissing: Bool
+  let isConfigMissing: Bool
 
   package static func facts(of node: K3sNode) -> [FactQuery] {
     node.settingsQueries + [FactQuery(MachineFacts.fact, on: node.host)]
@@ -33,8 +33,16 @@ package struct NodeSettings {
       .replaceableSettings
     state = try facts.read(K3sHostState.fact, on: node.host)
     clusterState = try ClusterState.read(node.cluster, &facts)
-    addresses = try facts.read(MachineFacts.fact, on: node.host).addresses
+    machine = try facts.read(MachineFacts.fact, on: node.host)
+    flannel = try FlannelNetwork.read(node.cluster, &facts)
     isConfigMissing = !config.exists && unit.isManaged
+  }
+
+  /// The host's own addresses; empty if it could not report them.
+  private var addresses: [String] { machine.addresses }
+
+  var hasRegistered: Bool {
+    clusterState.isMember(node.role, state) || state.agentCA != nil && state.hasNodePassword
   }
 
   package func settings(_ corrections: Corrections) -> K3sSettings {
@@ -45,6 +53,9 @@ package struct NodeSettings {
     settings["token-file"] = .text(K3sPaths.token)
     settings["node-name"] = .text(node.name)
     settings["node-ip"] = declaredSettings["node-ip"] ?? nodeIP(corrections)
+    if let name = flannelInterface(for: settings["node-ip"]) {
+      settings["flannel-iface"] = .text(name)
+    }
     if node.role == .server { settings["tls-san"] = certificateNames(settings, corrections) }
     switch joinConfig {
     case .clusterInit:
@@ -96,10 +107,9 @@ extension NodeSettings {
 extension NodeSettings {
   /// Returns the `node-ip` to configure: a registered node's current address, or a new node's inventory address.
   private func nodeIP(_ corrections: Corrections) -> K3sConfigValue? {
-    let automatic = defaultNodeIP.map(K3sConfigValue.text)
-    let hasRegistered =
-      clusterState.isMember(node.role, state) || state.agentCA != nil && state.hasNodePassword
-    if node.cluster.startsWithSQLite { return nil }
+    let required = addressOfFlannelInterface
+    let automatic = required ?? defaultNodeIP.map(K3sConfigValue.text)
+    if node.cluster.startsWithSQLite, required == nil { return nil }
     guard hasRegistered else { return automatic }
     if let words = installedSettings["node-ip"]?.words {
       let current = K3sConfigValue(words: words, isList: words.count > 1)
@@ -107,6 +117,10 @@ extension NodeSettings {
       let isOnHost = addresses.isEmpty || current.items.contains(where: addresses.contains)
       if isOnHost { return current }
       return automatic ?? (state.datastore == .sqlite && corrections == .written ? nil : current)
+    }
+    // A node in a crash loop may be failing for lack of the setting, so it cannot wait for a restart.
+    if let required, corrections == .written || state.unit(node.role).crashLoop != nil {
+      return required
     }
     // Leave `node-ip` unset with SQLite, so that k3s adapts to address changes. Only etcd needs a fixed address.
     if state.datastore == .sqlite, !isConfigMissing { return nil }
@@ -142,12 +156,17 @@ extension NodeSettings {
   /// k3s exits if `node-ip` lacks an IP family used by `cluster-cidr` (pkg/agent/run.go). If `node-ip` is unset, k3s
   /// detects an address for each family (pkg/util/net.go, `GetHostnameAndIPs`).
   private func matchesPodIPFamily(_ address: String) -> Bool {
+    podNetworks.allSatisfy { $0.contains(":") == address.contains(":") }
+  }
+
+  /// The networks in `cluster-cidr`; empty if it is not set.
+  var podNetworks: [String] {
     let onServers = node.cluster.servers.lazy.compactMap { [clusterState] server in
       clusterState.states[server.host]?.settings.valueOutsideConfigFile(.server, "cluster-cidr")
     }
     let networks =
       onServers.first.map(K3sConfigValue.text) ?? node.cluster.serverSettings["cluster-cidr"]
-    return (networks?.items ?? []).allSatisfy { $0.contains(":") == address.contains(":") }
+    return networks?.items ?? []
   }
 }
 

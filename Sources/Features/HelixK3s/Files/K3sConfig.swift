@@ -16,6 +16,7 @@ struct K3sConfig: CorrectableResource {
     let certificate = CertificateNameCheck(node).map { FactQuery($0.validityFact, on: node.host) }
     let agentToken = ImmutableKeys.agentTokenFileFact(of: node).map { FactQuery($0, on: node.host) }
     return NodeSettings.facts(of: node) + [arguments, certificate, agentToken].compactMap(\.self)
+      + FlannelNetwork.facts(of: node.cluster)
   }
 
   /// The inputs of one comparison.
@@ -72,7 +73,9 @@ struct K3sConfig: CorrectableResource {
   {
     if let refusal = try refusal(inputs, &facts) { return PartOutcome(.refused(refusal)) }
     let postponed = try postponedCorrectionWarning(inputs, &facts)
-    let warning = inputs.effectiveSettings?.unsplitLabelWarning(on: node) ?? postponed
+    let warning =
+      inputs.effectiveSettings?.unsplitLabelWarning(on: node) ?? postponed
+      ?? inputs.settings.flannelWarning
     guard let difference = try difference(inputs) else {
       return PartOutcome(
         .unchanged(reason: "already up to date", warning: warning ?? inputs.access.warning))
@@ -271,7 +274,7 @@ struct K3sConfig: CorrectableResource {
     -> [Diagnostic]
   {
     let arguments = ComponentArguments(node)
-    var warnings = [inputs.access.warning]
+    var warnings = [inputs.access.warning, inputs.settings.defaultRouteWarning]
     // Skip the flag check if the version changes. The new version may have flags that the installed binary lacks.
     if inputs.context.versionChange == nil, let fact = arguments.unknownFlagsFact {
       warnings.append(arguments.warning(try facts.read(fact, on: node.host)))
