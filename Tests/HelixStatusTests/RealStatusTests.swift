@@ -51,6 +51,8 @@ struct RealStatusTests {
     #expect(agent.isCordoned && agent.message == "no network")
     #expect(agent.planHashes == [UpgradePlanObject.agentPlanName: "abc"])
     #expect(messages.conditions?["status-server"]?.isServer == true)
+    #expect(
+      messages.conditions?["status-server"]?.flannelAddresses.first == IPAddress("192.0.2.10"))
     #expect(messages.plans.filter { $0.namespace == api.namespace }.map(\.hash) == ["abc"])
     #expect(
       messages.pods?.pods.filter { $0.namespace == api.namespace }.map(\.reason)

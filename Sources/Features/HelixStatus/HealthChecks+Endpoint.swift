@@ -1,7 +1,26 @@
 import HelixCluster
 import HelixModel
+import HelixSpec
 
 extension HealthChecks {
+  /// The errors for servers whose flannel has taken the virtual IP as the node's address.
+  var flannelAddressProblems: [Diagnostic] {
+    let cluster = statusFacts.cluster
+    guard cluster.usesVirtualIP, cluster.providesNetwork, let endpoint = cluster.endpoint,
+      let address = IPAddress(endpoint)
+    else { return [] }
+    return cluster.servers.filter {
+      statusFacts.apiFacts?.conditions?[$0.nodeName]?.flannelAddresses.contains(address) == true
+    }.map { server in
+      Diagnostic(
+        "flannel on \(server.host) uses virtual IP \(endpoint) as the node's address",
+        reason: "traffic for the node's pods goes to the server that holds the virtual IP",
+        remedy: "run helix-infra apply to update keepalived's health check, then restart k3s:"
+          + " helix-infra node restart \(server.host)",
+        at: server.place)
+    }
+  }
+
   /// Returns an error for an endpoint that accepts connections but fails API requests.
   ///
   /// Returns nil if no server is ready. In that case the servers are the cause, and other checks report them.

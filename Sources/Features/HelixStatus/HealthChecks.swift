@@ -24,6 +24,7 @@ struct HealthChecks {
     all +=
       [quorumProblem].compactMap(\.self) + unfinishedWorkWarnings + clusterProblems
       + componentProblems + failedListRequestProblems
+    all += flannelAddressProblems
     all += snapshotScheduleWarnings + backupWarnings + parseErrors
     return all.filter { $0.severity == .error } + all.filter { $0.severity != .error }
   }

@@ -14,9 +14,11 @@ struct VirtualIPTests {
   private static let assignedOutput = "holds\n\(unassignedOutput)"
 
   /// Plans three servers with the given fact output; servers not in `answers` report the virtual IP as free.
-  private func plan(_ answers: [HostName: String], profile: String = "fresh") throws -> Plan {
+  private func plan(_ answers: [HostName: String], profile: String = "fresh", setting: String = "")
+    throws -> Plan
+  {
     var cluster = try K3sCaseCluster(
-      (1...3).map { "server master-\($0) \(profile)" }.joined(separator: "\n"))
+      (1...3).map { "server master-\($0) \(profile)\n" }.joined() + setting)
     cluster.endpoint = Self.address
     cluster.usesVirtualIP = true
     let observation = try cluster.observation { host, fact in
@@ -134,6 +136,7 @@ struct VirtualIPTests {
     let script = try #require(try writtenFiles("k3s-api", plan(answers))["master-1"])
     let host = try ShellHost()
     try host.program("sleep", ":")
+    try host.stub("ip", "echo 2: eth0 inet 192.0.2.1/24 scope global eth0")
     // curl(1): 7 is a refused connection, 22 an HTTP error with --fail, 28 a timeout, and 58 a bad certificate.
     try host.program(
       "curl",
@@ -153,6 +156,61 @@ struct VirtualIPTests {
       """)
     #expect((try host.run(.run(script: script)).status == 0) == passes)
     #expect(try host.calls.allSatisfy { $0 == "1" || $0.contains("--noproxy *") })
+  }
+
+  @Test(
+    "fails the health check while a starting flannel would prefer the virtual IP",
+    .needsRootOrUserNamespace,
+    arguments: [
+      // The lifetime of the server's address, the seconds since flannel and k3s started, and the state of the unit.
+      ("forever", nil, 20, "activating", true), ("3600", nil, 20, "active", false),
+      ("3600", 10, 20, "active", true), ("3600", 30, 20, "active", false),
+      ("3600", nil, 400, "activating", false), ("3600", nil, 400, "active", true),
+    ] as [(String, Int?, Int, String, Bool)])
+  func waitsForFlannel(lifetime: String, flannel: Int?, k3s: Int, state: String, passes: Bool)
+    throws
+  {
+    let script = try #require(try writtenFiles("k3s-api", plan([:]))["master-1"])
+    let host = try ShellHost(directories: ["run/flannel"])
+    try host.install(script, at: "/check")
+    try host.stub("curl", "")
+    try host.stub(
+      "systemctl",
+      """
+      case "$4 $5" in
+      'Id k3s.service') echo k3s.service ;;
+      'ActiveState k3s.service') echo \(state) ;;
+      'ExecMainStartTimestamp k3s.service') LC_ALL=C date -d '\(k3s) seconds ago' '+%a %F %T %Z' ;;
+      'ActiveEnterTimestampMonotonic k3s.service') echo $((($(cut -d . -f 1 /proc/uptime) - \(k3s)) * 1000000)) ;;
+      *) exit 1 ;;
+      esac
+      """)
+    if let flannel {
+      try host.setModificationTime(of: "run/flannel/subnet.env", to: "\(flannel) seconds ago")
+    }
+    let result = try host.applyIsolated(
+      """
+      ip link add eth0 type veth
+      ip address add 192.0.2.1/24 dev eth0 valid_lft \(lifetime) preferred_lft \(lifetime)
+      ./check && echo true || echo false
+      ip address add \(Self.address)/32 dev eth0
+      ./check && echo true || echo false
+      """)
+    #expect(result.output == "\(passes)\n\(passes)\n", "\(result.all)")
+  }
+
+  @Test("only a cluster with flannel gets the flannel check, which changes no other file")
+  func addsFlannelCheck() throws {
+    let without = try writtenFiles(
+      "k3s-api", plan([:], setting: "server-config flannel-backend none"))
+    let released = try #require(without["master-1"])
+    #expect(released.hasPrefix("#!/bin/sh\nport=") && !released.contains("flannel"))
+    let updated = try plan(runningServerOutputs { _, check in check = released }, profile: "server")
+    let changes = updated.changes.filter { $0.address.kind == VirtualIP.kind }
+    #expect(changes.map(\.fields.count) == [1, 1, 1])
+    let current = try plan(runningServerOutputs(), profile: "server")
+    let added = Set(updated.graph.steps.map(\.id)).subtracting(current.graph.steps.map(\.id))
+    #expect(added.map(\.name) == ["keepalived", "keepalived", "keepalived"])
   }
 
   @Test("the health check supports a custom data directory and IPv6 peers")

@@ -22,6 +22,7 @@ from standin import (
     authorities,
     certificates,
     controlplane,
+    flannel,
     httpclient,
     jointoken,
     nodeconfig,
@@ -187,6 +188,16 @@ class PreflightTest(ConfigTestCase):
             with self.refuses(message):
                 self.check(text, routes=[])
         self.check("flannel-iface: eth0", routes=[])
+
+
+class FlannelTest(ConfigTestCase):
+    def test_prefers_a_permanent_address_to_node_ip(self):
+        for own, added, expected in [({}, {}, "192.0.2.1"), ({"dynamic": True}, {}, "192.0.2.9"),
+                                     ({"dynamic": True}, {"deprecated": True}, "192.0.2.1")]:
+            rows = [{"dev": "eth0", "addr_info": [{"family": "inet", "local": "192.0.2.1", **own},
+                                                  {"family": "inet", "local": "192.0.2.9", **added}]}]
+            with unittest.mock.patch.object(settings, "ip", return_value=rows):
+                self.assertEqual(flannel.public_address(self.load("node-ip: 192.0.2.1")), expected)
 
 
 class RestoreTest(ConfigTestCase):

@@ -15,6 +15,7 @@ import Testing
 ///     server master-1 server
 ///     agent worker-1 silent
 ///     endpoint 192.0.2.10
+///     virtual-ip 192.0.2.10
 ///     endpoint-down
 ///     endpoint-without-etcd
 ///     disconnects master-1
@@ -48,6 +49,7 @@ package struct StatusCase: CustomTestStringConvertible, Sendable {
   package let folder: URL
   private(set) var hosts: [CaseHost] = []
   private var endpoint: String?
+  private var usesVirtualIP = false
   private var endpointIsDown = false
   /// Whether the server behind the endpoint returns its CA certificate but fails API requests.
   private var endpointLacksEtcd = false
@@ -100,6 +102,7 @@ package struct StatusCase: CustomTestStringConvertible, Sendable {
           name: HostName(rest[0]), isServer: word == "server", profile: rest[1],
           address: "192.0.2.\((word == "server" ? 10 : 20) + number)"))
     case "endpoint": endpoint = rest[0]
+    case "virtual-ip": (endpoint, usesVirtualIP) = (rest[0], true)
     case "endpoint-down": endpointIsDown = true
     case "endpoint-without-etcd": endpointLacksEtcd = true
     case "disconnects": disconnectingHost = HostName(rest[0])
@@ -154,6 +157,7 @@ package struct StatusCase: CustomTestStringConvertible, Sendable {
     }
     var spec = self.spec
     spec.upgrade = upgrade
+    spec.k3s.usesVirtualIP = usesVirtualIP
     return try StatusQuery(spec, inventory: inventory, shown: limit ?? hosts.map(\.name))
   }
 

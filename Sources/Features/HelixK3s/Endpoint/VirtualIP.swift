@@ -45,7 +45,9 @@ struct VirtualIP: Resource {
         reason: "a server is unreachable, so the keepalived peer list is not updated")
     }
     let text = keepalivedConfig(state, serverStates)
-    let check = healthCheckScript(serverStates)
+    let unit = facts.observation.value(of: K3sHostState.fact, on: member.host)?.unit(.server)
+    let check = addingFlannelCheck(
+      to: healthCheckScript(serverStates), state, service: unit?.name ?? K3sNodeRole.server.service)
     guard state.config != text || state.healthCheckScript != check || !state.isActive else {
       let activeHolders = serverStates.filter(\.value.hasVirtualIP).keys.sorted()
       return .unchanged(
@@ -63,7 +65,7 @@ struct VirtualIP: Resource {
         + files.filter { $0.1 != $0.2 }.map {
           FieldChange($0.0, diff: unifiedDiff(from: $0.1, to: $0.2)).markedAsGenerated
         },
-      reason: changeReason(state), steps: [step(config: text, check: check)])
+      reason: changeReason(state, config: text), steps: [step(config: text, check: check)])
     // Active peers must list a new server before it sends VRRP advertisements.
     change.dependencies = Dependency.on(
       state.isActive ? [] : serverStates.filter(\.value.isActive).keys.sorted().map(Self.address),
@@ -71,10 +73,10 @@ struct VirtualIP: Resource {
     return .change(change)
   }
 
-  private func changeReason(_ state: VirtualIPState) -> String {
+  private func changeReason(_ state: VirtualIPState, config: String) -> String {
     guard state.isActive else { return "keepalived is not running for virtual IP \(ipAddress)" }
-    return state.hasLegacyCheck
-      ? "this version of helix-infra has a new health check" : "keepalived configuration differs"
+    if state.hasLegacyCheck { return "this version of helix-infra has a new health check" }
+    return state.config == config ? "health check differs" : "keepalived configuration differs"
   }
 
   private func preflightRefusal(_ state: VirtualIPState, _ serverStates: [HostName: VirtualIPState])
@@ -200,6 +202,17 @@ extension VirtualIP {
       PackageResources.vip_check_sh,
       ["port": cluster.apiPort, "tls": cluster.dataDirectory(of: member.host, .server).tls],
       arguments: peerAddresses(serverStates).map(cluster.hostAndPort)) + "\n"
+  }
+
+  /// Returns the health check preceded by Scripts/vip-flannel-check.sh, or unchanged without flannel.
+  private func addingFlannelCheck(to check: String, _ state: VirtualIPState, service: String)
+    -> String
+  {
+    guard cluster.providesNetwork else { return check }
+    let flannel = renderScript(
+      PackageResources.vip_flannel_check_sh,
+      ["address": ipAddress, "interface": state.interface, "service": service])
+    return check.replacing("#!/bin/sh", with: flannel)
   }
 
   /// A script that sets the SELinux type of the health check.

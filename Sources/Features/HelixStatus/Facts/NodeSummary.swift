@@ -17,6 +17,8 @@ struct NodeSummary: Sendable, Hashable {
   /// The reason and message of the `Ready` condition.
   var reason: String
   var message: String
+  /// The addresses to which flannel on other nodes sends the traffic for this node's pods.
+  var flannelAddresses: [IPAddress] = []
 
   private static let pressureTypes = [
     "DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable",
@@ -27,7 +29,12 @@ struct NodeSummary: Sendable, Hashable {
     + #"{.metadata.labels}{"\t"}{.metadata.annotations.\#(CordonAnnotation.path)}{"\t"}"#
     + pressureTypes.map { #"{.status.conditions[?(@.type=="\#($0)")].status}{"\t"}"# }.joined()
     + #"{.status.conditions[?(@.type=="Ready")].reason}{"\t"}"#
-    + #"{.status.conditions[?(@.type=="Ready")].message}{"\n"}{end}"#
+    + #"{.status.conditions[?(@.type=="Ready")].message}{"\n"}\#(flannelRow){end}"#
+
+  private static let flannelRow =
+    #"flannel{"\t"}{.metadata.name}{"\t"}"#
+    + #"{.metadata.annotations.flannel\.alpha\.coreos\.com/public-ip}{"\t"}"#
+    + #"{.metadata.annotations.flannel\.alpha\.coreos\.com/public-ipv6}{"\n"}"#
 
   static func read(_ rows: [[Substring]]) -> [String: NodeSummary] {
     var conditions: [String: NodeSummary] = [:]
@@ -39,6 +46,9 @@ struct NodeSummary: Sendable, Hashable {
         cordonPurpose: row[5].isEmpty ? nil : String(row[5]), pressures: pressures,
         planHashes: parseHashes(row[4]), reason: String(rest.first ?? ""),
         message: rest.dropFirst().joined(separator: " "))
+    }
+    for row in rows where row.first == "flannel" && row.count == 4 {
+      conditions[String(row[1])]?.flannelAddresses = row[2...].compactMap { IPAddress($0) }
     }
     return conditions
   }

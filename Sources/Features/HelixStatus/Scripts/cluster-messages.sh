@@ -5,10 +5,10 @@
 # pods COUNT                       the number of pods that are not ready
 # backups-unlisted ERROR           Velero is installed, but its objects could not be listed
 #
-# All other lines are tab-separated rows: node, plan, restarts, pod, component, unmanaged, installer,
+# All other lines are tab-separated rows: node, flannel, plan, restarts, pod, component, unmanaged, installer,
 # velero-Schedule and velero-Backup.
 
-# The JSONPath template that prints the rows node, plan, component, unmanaged and job.
+# The JSONPath template that prints the rows node, flannel, plan, component, unmanaged and job.
 helix_template=${helix_template?}
 # The JSONPath template that prints the rows velero-Schedule and velero-Backup.
 helix_backup_template=${helix_backup_template?}
@@ -37,6 +37,7 @@ else helix_unlisted "$helix_objects"; fi
 # Nodes. Only the labels of upgrade plans are printed; a node may have a hundred others.
 printf '%s\n' "$helix_objects" | awk '
   BEGIN { FS = OFS = "\t" }
+  $1 == "flannel" && $3 $4 != "" { print }
   $1 != "node" { next }
   { labels = $4; plans = ""
     while (match(labels, "\"plan[.]upgrade[.]cattle[.]io/[^\"]*\":\"[^\"]*\"")) {

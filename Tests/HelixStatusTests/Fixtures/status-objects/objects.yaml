@@ -86,6 +86,7 @@ apiVersion: v1
 kind: Node
 metadata:
   name: status-server
+  annotations: { flannel.alpha.coreos.com/public-ip: 192.0.2.10 }
   labels: { node-role.kubernetes.io/control-plane: "true" }
 status:
   nodeInfo: { kubeletVersion: v1.29.4+k3s1 }

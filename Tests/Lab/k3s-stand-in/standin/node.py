@@ -9,6 +9,7 @@ import sys
 from standin import (
     components,
     containerd,
+    flannel,
     httpclient,
     kubeconfig,
     log,
@@ -66,6 +67,8 @@ class Node:
         tls = httpclient.context(cluster.ca_pem, (self._file("client-kubelet.crt"), self._file("client-kubelet.key")))
         api = httpclient.Client(self.url, tls)
         components.retry(f"Unable to configure node {self.name}", lambda: self._describe(api), 0.5)
+        if shared["flannel-backend"] != "none":
+            flannel.start(self.settings, api, self.name, shared["cluster-cidr"][0])
         if not shared["disable-kube-proxy"]:
             self._start_kube_proxy(shared)
         return api
