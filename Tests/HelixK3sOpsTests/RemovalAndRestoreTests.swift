@@ -124,6 +124,26 @@ struct RemovalAndRestoreTests {
     #expect(files.count == 1 && files.keys.allSatisfy { $0.contains("-before-restore-") })
   }
 
+  @Test("a server with another CA keeps its managed and tracked files, but no certificates")
+  func keepsServerFiles() throws {
+    let server = "var/lib/rancher/k3s/server"
+    try host.write("-----BEGIN CERTIFICATE-----", to: "\(server)/tls/server-ca.crt")
+    for name in ["a/audit.yaml", "psa.yaml", "token"] {
+      try host.write("x", to: "\(server)/\(name)")
+    }
+    for (index, name) in ["a/audit.yaml", "tls/server-ca.crt"].enumerated() {
+      try host.install(
+        "public /\(server)/\(name)\n", at: "/var/lib/helix-infra/k3s-files/\(index).path")
+    }
+    try host.install("/\(server)/psa.yaml id sum\n", at: "/var/lib/helix-infra/k3s-tracked-files")
+    for case .feed(let feed) in try step("detach-master-1", of: "restore-a-snapshot").instructions {
+      try host.root.folder("var/lib/rancher/k3s/agent")
+      try host.output(of: "echo another | {\n\(feed.script)\n}")
+    }
+    let files = try host.files(below: [server])
+    #expect(files.keys.sorted() == ["\(server)/a/audit.yaml", "\(server)/psa.yaml"])
+  }
+
   @Test(
     "a restore restarts the cluster's own agents and stops agents that joined another cluster",
     arguments: [true, false])

@@ -35,6 +35,17 @@ fi
 # The node belonged to another cluster. It keeps those files under another name, and joins like a new machine.
 systemctl stop "$service"
 [ ! -d "$helix_data/server" ] || mv "$helix_data/server" "$helix_data/server-$aside"
+# k3s does not start without the files that its settings name, and its hardening guide puts them in that directory. See
+# `FileMarker` and tracked-files.sh.
+{
+  cut -d ' ' -f 2 /var/lib/helix-infra/k3s-files/*.path || :
+  cut -d ' ' -f 1 /var/lib/helix-infra/k3s-tracked-files || :
+} 2>/dev/null | sort -u | while read -r file; do
+  name=${file#"$helix_data/server/"}
+  case $name in /* | tls/* | cred/*) continue ;; esac
+  [ -f "$helix_data/server-$aside/$name" ] || continue
+  (umask 077 && mkdir -p "${file%/*}") && cp -p "$helix_data/server-$aside/$name" "$file" || exit
+done || exit
 mkdir -m 700 "$helix_data/agent/$aside"
 for file in "$helix_data/agent/"*.crt "$helix_data/agent/"*.key \
   "$helix_data/agent/"*.kubeconfig
