@@ -100,6 +100,22 @@ struct ElasticAgents: Resource {
       mirror: mirror, installs: installs, token: "\(learned: Self.token)")
   }
 
+  /// Returns an error if the join script exceeds the limit of `SecretString` (Secrets Manager API reference).
+  fileprivate func scriptSizeError(_ secrets: any SecretStore) -> Diagnostic? {
+    // `TargetStatus` reports unreadable secrets.
+    guard let script = try? secrets.fill(joinScript([]).script) else { return nil }
+    // The token and the checksums of the downloads are not known before a failover.
+    let reserve = 2048
+    let size = script.value.reveal().count + reserve
+    guard size > 65_536 else { return nil }
+    return Diagnostic(
+      "the join script for the elastic group of \(template.target.name.value) is too large",
+      reason: "it needs about \(size / 1024 + 1) KB and Secrets Manager stores at most 64 KB,"
+        + " so a failover would not start the group",
+      remedy: "shorten the agents' k3s.files, or set role: server on those that agents do not need",
+      at: template.target.name.location)
+  }
+
   private func publishInstructions(_ script: JoinScript) -> [Instruction] {
     // Pipe through `cat`, because the script's stdin is a socket and cannot be opened as /dev/stdin.
     let store = """
@@ -138,5 +154,16 @@ struct ElasticAgents: Resource {
     ]
     return files.map { .write(FileWrite(path: $0, content: TemplateText($1))) }
       + [.run(script: "systemctl daemon-reload\nsystemctl enable --quiet --now \(Self.unit).timer")]
+  }
+}
+
+extension ElasticGroup {
+  /// Returns an error if a failover to this EC2 target could not store the join script.
+  func joinScriptError(_ inventory: Inventory, _ secrets: any SecretStore) -> Diagnostic? {
+    guard let spec = inventory.cluster, case .mirror(let mirror) = spec.k3s.artifacts,
+      let cluster = try? K3sCluster(spec, inventory: inventory, managed: [])
+    else { return nil }
+    return ElasticAgents(group: self, api: ClusterAPI(cluster: cluster), mirror: mirror)
+      .scriptSizeError(secrets)
   }
 }

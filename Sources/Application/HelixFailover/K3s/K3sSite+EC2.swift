@@ -23,6 +23,9 @@ extension K3sSite {
   func addState(_ observation: Observation, to status: inout TargetStatus) throws {
     let target = status.target
     status.problems += target.k3sSettingProblems(home.inventory)
+    if let problem = ElasticGroup(target)?.joinScriptError(home.inventory, home.secrets) {
+      status.problems.append(problem)
+    }
     status.machines = try target.machines(observation).all.count
   }
 
