@@ -67,6 +67,40 @@ struct RequestedRestartTests {
     #expect(upgrading.refusals.map(\.summary) == expected)
   }
 
+  @Test("does not start a binary that another tool has replaced or damaged", arguments: modes)
+  func externalUpgrades(mode: String) throws {
+    let lines = "\(mode) worker-1\nupgrade external\nruns v1.29.1+k3s2\nversion v1.29.15+k3s1"
+    #expect(hosts(mode, in: try plan(lines)) == ["worker-1"])
+    for binary in ["sha256 new\nversion v1.30.3+k3s1\n", "sha256 partial\n"] {
+      let refusals = try plan(lines, answers: ["worker-1/k3s-binary": binary]).refusals
+      #expect(refusals.contains { $0.summary.hasPrefix("the k3s binary on worker-1 is not") })
+    }
+  }
+
+  @Test("applies pending k3s.files with a restart, but not with a reboot", arguments: modes)
+  func pendingFiles(mode: String) throws {
+    let planned = try plan("\(mode) worker-1", "file /etc/a all new")
+    #expect(hosts(mode, in: planned) == ["worker-1"])
+    let files = planned.changedAddresses.filter { $0.hasSuffix("/k3s-files") }
+    #expect(files == (mode == "restart" ? ["worker-1/k3s-files"] : []))
+  }
+
+  @Test("defers a reboot for an edited or deleted file, and warns about a missing unmanaged one")
+  func trackedFilesBeforeReboot() throws {
+    let lines = "reboot master-1\nserver-config kube-apiserver-arg [audit-policy-file=/a]"
+    let state = try K3sScenario.profile("server", "k3s-state") + "file-marker public /a\n"
+    let edited = try plan(lines, answers: ["master-1/k3s-files": "newer /a\nend\n"])
+    let deleted = try plan(lines, "file /a server x", answers: ["master-1/k3s-state": state])
+    for planned in [edited, deleted] {
+      #expect(planned.graph.steps.isEmpty)
+      #expect(
+        planned.deferredScopes.first?.reason == "k3s on master-1 may not start after a reboot")
+    }
+    let missing = try plan(lines, answers: ["master-1/k3s-files": "missing /a\nend\n"])
+    #expect(hosts("reboot", in: missing) == ["master-1"])
+    #expect(missing.warnings.contains { $0.summary.hasSuffix("on master-1: /a") })
+  }
+
   @Test("is refused on a site that has failed over", arguments: modes)
   func inactiveSite(mode: String) throws {
     let state = try K3sScenario.profile("stopped-server", "k3s-state") + "moved pilot-light\n"

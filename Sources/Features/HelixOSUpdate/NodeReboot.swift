@@ -13,14 +13,18 @@ struct NodeReboot: NodeMaintenance {
   let spec: OSUpdateSpec
 
   var dependencies: [Dependency] { maintenanceDependencies }
-  var ownFacts: [FactQuery] { node.restartQueries + budgetQueries }
+  var ownFacts: [FactQuery] { node.restartQueries + node.trackedFileQueries + budgetQueries }
 
   func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     try node.compareInCluster(&facts, waitsForUpgrade: false) {
       (facts, context) throws(Diagnostic) in
       guard try self.node.isRestartRequested(&facts) else { return self.rebootedOutcome(context) }
       if let diagnostic = self.unsafeStartDeferral(context.state) { return .deferred(diagnostic) }
-      return try self.outcome(of: self.work(context), context, &facts)
+      let files = try self.node.trackedFileChanges(&facts)
+      guard files.paths.isEmpty else { return .deferred(self.untestedFilesDeferral(files.paths)) }
+      var work = self.work(context)
+      if let warning = files.warning { work.warnings.append(warning) }
+      return try self.outcome(of: work, context, &facts)
     }
   }
 
@@ -51,6 +55,14 @@ struct NodeReboot: NodeMaintenance {
         ? "a change by an interrupted run has not passed its health check"
         : "\(unit.name) is not enabled",
       remedy: Self.applyClusterRemedy, at: node.place)
+  }
+
+  private func untestedFilesDeferral(_ paths: [String]) -> Diagnostic {
+    Diagnostic(
+      "k3s on \(node.host) may not start after a reboot",
+      reason: "\(shortList(paths)) changed after k3s started",
+      remedy: "review the change, then restart k3s while the pods keep running: "
+        + FixCommand.restart(node.host), at: node.place)
   }
 
   private func changedFileWarnings(_ state: K3sHostState) -> [Diagnostic] {

@@ -1,6 +1,6 @@
-import HelixCluster
-import HelixModel
-import HelixPlan
+package import HelixCluster
+package import HelixModel
+package import HelixPlan
 import HelixRollout
 import HelixSpec
 
@@ -119,6 +119,28 @@ struct K3sFiles: ServicePart {
   }
 }
 
+// MARK: - Reboots
+
+extension K3sNode {
+  /// The facts that `trackedFileChanges` reads.
+  package var trackedFileQueries: [FactQuery] { K3sFiles(node: self)?.ownFacts ?? [] }
+
+  /// Returns the tracked files that have changed since k3s started, and a warning about missing ones.
+  package func trackedFileChanges(_ facts: inout FactReader) throws(Diagnostic)
+    -> (paths: [String], warning: Diagnostic?)
+  {
+    guard let files = K3sFiles(node: self) else { return ([], nil) }
+    let installed = try facts.read(InstalledFiles.fact, on: host)
+    let managed = try facts.read(K3sHostState.fact, on: host).fileMarkers.map(\.file)
+    let deleted = cluster.files(of: role).map(\.path).filter {
+      managed.contains($0) && installed.files[$0] == nil
+    }
+    return (
+      installed.pathsChangedSinceStart + deleted, files.missingFilesWarning(installed.missingPaths)
+    )
+  }
+}
+
 // MARK: - Diagnostics
 
 extension K3sFiles {
@@ -137,7 +159,7 @@ extension K3sFiles {
     }
   }
 
-  private func missingFilesWarning(_ paths: [String]) -> Diagnostic? {
+  fileprivate func missingFilesWarning(_ paths: [String]) -> Diagnostic? {
     guard !paths.isEmpty else { return nil }
     return Diagnostic(
       "k3s settings name files that do not exist on \(node.host): \(paths.joined(separator: ", "))",

@@ -35,8 +35,13 @@ private struct RestartChecks: Resource {
   var address: ResourceAddress { ResourceAddress(.cluster, kind: "node-restart") }
 
   var requiredFacts: [FactQuery] {
-    (nodes.first?.cluster.facts.clusterState ?? [])
-      + nodes.flatMap { [FactQuery(K3sHostState.fact, on: $0.host)] + $0.restartQueries }
+    var queries: [FactQuery] = nodes.first?.cluster.facts.clusterState ?? []
+    for node in nodes {
+      queries.append(FactQuery(K3sHostState.fact, on: node.host))
+      queries.append(FactQuery(InstalledBinary.fact, on: node.host))
+      queries += node.restartQueries
+    }
+    return queries
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -74,6 +79,9 @@ private struct RestartChecks: Resource {
         remedy: "exclude the host from the pattern, or join it first: helix-infra apply",
         at: node.place)
     }
+    if let diagnostic = try replacedBinaryError(of: node, clusterState, &facts) {
+      return diagnostic
+    }
     guard mode == .restart else { return nil }
     let isUpgraded = try UpgradeRound.read(node.cluster, &facts).changes[node.host] != nil
     let binaries = facts.changing(K3sArtifact.kind, on: node.host)
@@ -83,6 +91,25 @@ private struct RestartChecks: Resource {
       reason: "node restart does not replace the k3s binary",
       remedy: "set k3s.version to the running version, or upgrade, which also restarts k3s:"
         + " helix-infra apply", at: node.place)
+  }
+
+  /// Returns an error if k3s would start with another version, without the order and the checks of an upgrade.
+  private func replacedBinaryError(
+    of node: K3sNode, _ clusterState: ClusterState, _ facts: inout FactReader
+  ) throws(Diagnostic) -> Diagnostic? {
+    guard try facts.read(K3sHostState.fact, on: node.host).unit(node.role).isActive,
+      let running = clusterState.nodes[node.name]?.version
+    else { return nil }
+    let installed = try facts.read(InstalledBinary.fact, on: node.host)?.version
+    guard installed != running else { return nil }
+    let tool =
+      node.cluster.isUpgradedExternally ? "the tool that manages upgrades" : "helix-infra apply"
+    return Diagnostic(
+      "the k3s binary on \(node.host) is not the running version \(running)",
+      reason: installed.map { "the \(mode.rawValue) would start \($0)" }
+        ?? "\(K3sPaths.binary) is missing or reports no version, so k3s may not start",
+      remedy: "restore the binary of \(running), or complete the upgrade with \(tool)",
+      at: node.place)
   }
 
   private func resumeWarning(_ skipped: [HostName]) -> Diagnostic {
