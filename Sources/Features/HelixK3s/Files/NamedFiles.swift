@@ -31,8 +31,9 @@ struct NamedFiles {
 
   /// The arguments whose files need no restart by helix-infra.
   ///
-  /// The API server watches its files (kubernetes pkg/kubeapiserver, and k8s.io/apiserver
-  /// pkg/server/dynamiccertificates). kube-proxy exits when its file changes (cmd/kube-proxy/app, `eventHandler`).
+  /// The API server watches its files (k8s.io/apiserver pkg/server/dynamiccertificates and, since 1.30, kubernetes
+  /// pkg/kubeapiserver). kube-proxy exits when its file is written (cmd/kube-proxy/app, `eventHandler`), and k3s exits
+  /// with it (k3s pkg/executor/embed/embed.go).
   private static let reloadedArguments: [String: Set<String>] = [
     "kube-apiserver-arg": [
       "authentication-config", "authorization-config", "client-ca-file", "tls-cert-file",
@@ -54,6 +55,7 @@ struct NamedFiles {
     }
     readAtStartup = files(
       Self.startupKeys.flatMap(settings.words(of:)) + values(Self.startupArguments))
+    // The kubelet reads `resolv-conf` for each pod (kubernetes pkg/kubelet/network/dns, `getHostDNSConfig`).
     reloaded = files(settings.words(of: "resolv-conf") + values(Self.reloadedArguments))
     let encryption = files(values(["kube-apiserver-arg": ["encryption-provider-config"]]))
     // `secrets-encryption` enables the reload (k3s pkg/daemons/control/server.go).
