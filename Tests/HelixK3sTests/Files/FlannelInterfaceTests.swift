@@ -111,6 +111,14 @@ struct FlannelInterfaceTests {
     #expect(peer == (isDerived ? "192.0.2.11" : nil))
   }
 
+  @Test(
+    "a later node stays on the default route if a server uses it explicitly or has no node-ip",
+    arguments: ["node-ip: 192.0.2.11\nflannel-iface: eth0", nil] as [String?])
+  func serverOnDefaultRoute(config: String?) throws {
+    let scenario = try cluster("server master-1 server\nagent worker-1 fresh", config: config)
+    #expect(try written("flannel-iface", on: "worker-1", scenario) == nil)
+  }
+
   @Test("a host on the default route, such as an EC2 instance, does not inherit the setting")
   func notInherited() throws {
     var scenario = try cluster("server master-1 server\nagent worker-1 fresh", config: Self.derived)

@@ -59,7 +59,7 @@ package struct FlannelNetwork: Sendable {
     staysOnDefaultRoute = existing.contains(true)
   }
 
-  /// Returns, for each node that has run k3s, whether it lacks the `flannel-iface` that its address needs.
+  /// Returns, for each node that has run k3s, whether flannel uses the default route although its address is elsewhere.
   private func mismatches(of role: K3sNodeRole, _ cluster: K3sCluster, _ observation: Observation)
     -> [Bool]
   {
@@ -68,10 +68,14 @@ package struct FlannelNetwork: Sendable {
         state.hasNodePassword,
         let machine = observation.value(of: MachineFacts.fact, on: member.host)
       else { return nil }
-      guard state.settings[role, "flannel-iface"] == nil,
-        cluster.settings(of: member.host, role)["flannel-iface"] == nil,
-        let nodeIP = state.settings[role, "node-ip"]
-      else { return false }
+      let declared = cluster.settings(of: member.host, role)["flannel-iface"]?.texts.last
+      let chosen = declared ?? state.settings[role, "flannel-iface"]?.value
+      guard chosen == nil || chosen == machine.defaultInterface else { return false }
+      guard let nodeIP = state.settings[role, "node-ip"] else {
+        // This node is on the default route, but the inventory may use a management network, also by DNS name.
+        let name = machine.interface(with: [member.address])
+        return name == nil ? serverAddress == nil : name != machine.defaultInterface
+      }
       return requiredInterface(for: K3sConfigValue.text(nodeIP.value).items, on: machine) != nil
     }
   }
