@@ -120,6 +120,20 @@ struct ExternalStrategyTests {
     #expect(try installs(scenario) == ["master-1 \(new)"])
   }
 
+  @Test(
+    "a failover without S3 keys only warns if the token is already verified",
+    arguments: [true, false])
+  func withoutKeys(isTokenVerified: Bool) throws {
+    var scenario = try K3sScenario("upgrade external", "server master-1 fresh")
+    scenario.cluster.operation = VerifySnapshot(
+      snapshot: ClusterRecord.Snapshot(name: "daily", folder: "", saved: 0, from: "home"),
+      isTokenVerified: isTokenVerified)
+    let plan = try scenario.plan()
+    let warns = plan.warnings.contains { $0.summary.hasSuffix("to check its k3s version") }
+    #expect(plan.refusals.isEmpty == isTokenVerified, "\(plan.refusals)")
+    #expect(warns == isTokenVerified)
+  }
+
   @Test("an upgrade over SSH warns about foreign UpgradePlans")
   func overSSH() throws {
     var scenario = try threeServers("upgrade ssh", "version v1.29.2+k3s1")

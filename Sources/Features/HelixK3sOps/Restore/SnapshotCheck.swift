@@ -37,7 +37,10 @@ package struct SnapshotCheck: Resource {
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     guard let host = cluster.servers.first?.host,
       let bucket = SnapshotBucket(cluster.settings(of: host, .server)), bucket.hasKeys
-    else { return .refused(missingCredentialsError) }
+    else {
+      guard isTokenVerified else { return .refused(missingCredentialsError) }
+      return .unchanged(reason: "the token is already verified", warning: uncheckedVersionWarning)
+    }
     let download = SnapshotCheckScript.Download(
       name, in: folder, of: bucket, fails: isTokenVerified ? .ifMissing : .always)
     let script = SnapshotCheckScript(
@@ -52,6 +55,14 @@ package struct SnapshotCheck: Resource {
             "check", "download \(name) and check its token on \(host)", on: host,
             [script.instruction(titled: "check that the token decrypts \(name)")], timeout: 3600)
         ]))
+  }
+
+  private var uncheckedVersionWarning: Diagnostic {
+    Diagnostic(
+      "cannot download \"\(name)\" to check its k3s version",
+      reason: "cluster.yaml does not set the S3 credentials",
+      remedy: "check that k3s.version is not older than the version that saved the snapshot",
+      at: location.map { .source($0) }, severity: .warning)
   }
 
   private var missingCredentialsError: Diagnostic {
