@@ -64,6 +64,7 @@ manifests:
     # - { name: cloudflare, files: [playbooks/platform/cloudflare, manifests/cloudflare.sops.yaml] }   # requires edge-and-mesh
     # - { name: security, files: [playbooks/platform/security] }
     # - { name: operations, files: [playbooks/platform/operations] }   # requires deep-telemetry
+    # - { name: mimir, files: [playbooks/platform/mimir, manifests/mimir.sops.yaml] }
     # - { name: flagsmith, files: [playbooks/platform/flagsmith, manifests/flagsmith.sops.yaml] }
     # - name: backup
     #   files: [playbooks/platform/backup, manifests/velero.sops.yaml]

@@ -51,7 +51,7 @@ struct PlatformFilesTests {
       }
     }
     // The user writes these files. A Secret without values needs no encryption.
-    for name in ["cloudflare", "flagsmith", "velero"] {
+    for name in ["cloudflare", "mimir", "flagsmith", "velero"] {
       files["manifests/\(name).sops.yaml"] =
         "{ apiVersion: v1, kind: Secret, metadata: { name: \(name) } }"
     }
@@ -78,13 +78,13 @@ struct PlatformFilesTests {
       names == [
         "network", "base", "core-monitoring", "deep-telemetry", "operational-readiness",
         "storage-and-data", "rabbitmq", "edge-and-mesh", "cloudflare", "security", "operations",
-        "flagsmith", "backup", "backup-schedules", "apps",
+        "mimir", "flagsmith", "backup", "backup-schedules", "apps",
       ])
     let directories = try FileManager.default.contentsOfDirectory(
       atPath: repository.appending(path: Self.folder).path)
     #expect(directories.sorted() == names.dropLast().sorted())
     #expect(phases.first?.objects.map(\.name) == ["cilium"])
-    #expect(phases.flatMap(\.objects).count { $0.kind == "HelmChart" } == 31)
+    #expect(phases.flatMap(\.objects).count { $0.kind == "HelmChart" } == 32)
     let checked = phases.filter { !$0.checks.isEmpty }.compactMap(\.name)
     #expect(checked == ["core-monitoring", "deep-telemetry", "operational-readiness", "backup"])
   }
@@ -92,7 +92,14 @@ struct PlatformFilesTests {
   @Test("credentials are applied in the phase of the chart that needs them")
   func credentials() {
     let owners = phases.filter { phase in phase.objects.contains { $0.kind == "Secret" } }
-    #expect(owners.compactMap(\.name) == ["cloudflare", "flagsmith", "backup"])
+    #expect(owners.compactMap(\.name) == ["cloudflare", "mimir", "flagsmith", "backup"])
+  }
+
+  @Test("istiod has a second replica, so that its disruption budget allows a drain")
+  func istiodReplicas() {
+    let chart = objects(in: "edge-and-mesh").first { $0.name == "istiod" }
+    let values = chart?.body["spec"]?.mapping?["valuesContent"]?.text ?? ""
+    #expect(values.contains("autoscaleMin: 2"))
   }
 
   @Test("no chart is uninstalled when its upgrade fails")

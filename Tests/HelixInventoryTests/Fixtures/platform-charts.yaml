@@ -130,6 +130,8 @@ base:  # istio/istio b9159ca3e5d5 manifests/charts/base
   release: 1.27.9
 istiod:  # istio/istio b9159ca3e5d5 manifests/charts/istio-control/istio-discovery
   release: 1.27.9
+  values:
+    autoscaleMin: an integer
 kiali-server:  # kiali/helm-charts c7b6cf9 docs/kiali-server-2.12.0.tgz; the chart passes external_services to Kiali
   release: 2.12.0
   values:
@@ -183,6 +185,17 @@ mysql-operator:  # mysql/mysql-operator 7e73c9af7b06 helm/mysql-operator
   release: 2.1.5
   values:
     envs.k8sClusterDomain: a string
+mimir-distributed:  # the package with the digest 440254a1696a in grafana/helm-charts gh-pages index.yaml
+  release: 4.3.0
+  values:
+    alertmanager.enabled: a boolean
+    global.extraEnvFrom: a list
+    ingester.zoneAwareReplication.enabled: a boolean
+    mimir.structuredConfig: a mapping
+    minio.enabled: a boolean
+    rollout_operator.enabled: a boolean
+    ruler.enabled: a boolean
+    store_gateway.zoneAwareReplication.enabled: a boolean
 nats:  # nats-io/k8s 957650fba03e helm/charts/nats
   release: 2.14.2
   values:

@@ -20,6 +20,8 @@ spec:
   targetNamespace: istio-system
   createNamespace: true
   failurePolicy: abort
+  valuesContent: |
+    autoscaleMin: 2 # with one replica, the chart's disruption budget blocks every drain of its node
 ---
 # Kiali and Flagger read the sidecars' request metrics from Prometheus.
 apiVersion: monitoring.coreos.com/v1
