@@ -107,6 +107,25 @@ struct InitAdoptionTests {
     #expect(notes[2].remedy?.hasSuffix("init stag -i clusters/stag --limit stag") == true)
     try paste(notes[1].remedy ?? "", creating: "clusters/prod")
     #expect(scratch.text(of: "project/clusters/prod/cluster.yaml").contains("servers: prod\n"))
+    #expect(scratch.text(of: "project/playbooks/helix-prod.yaml").hasPrefix("- hosts: prod\n"))
+  }
+
+  @Test("refuses operations on the servers of another cluster")
+  func serversOfAnotherCluster() throws {
+    try scratch.write(
+      "cluster: prod\nk3s: { version: v1.34.3+k3s1, servers: server, token: { secret: k3s-token } }\n",
+      to: "project/inventory/cluster.yaml")
+    try scratch.write("different\n", to: "project/secrets/k3s-token")
+    try scratch.write("[server]\nprod-1\n", to: "project/inventory/prod")
+    let reset = try helix("reset", "--no-snapshot", "-i", "inventory/hosts")
+    #expect(reset.status == 4 && reset.errors.contains("in inventory/prod instead"), "\(reset.all)")
+
+    let start = #"{"changes":{},"steps":1,"parallelism":1,"cluster":"stag"}"#
+    try scratch.write(
+      #"1 {"started":"20260101T000000Z","seconds":1,"failures":[],"start":\#(start)}"#,
+      to: "lib/helix-infra/history")
+    let restore = try helix("etcd", "restore", "x")
+    #expect(restore.errors.contains(#"a server of cluster "stag""#), "\(restore.all)")
   }
 
   @Test("writes nothing if the project would be invalid")

@@ -138,6 +138,32 @@ struct InventorySelectionTests {
     #expect(inventory.cluster == nil)
   }
 
+  @Test(
+    "warns about a copied cluster directory",
+    arguments: [
+      ("a", "t", "two", 1), ("b", "t", "two", 1), ("b", "u", "two", 0), ("a", "t", "one", 0),
+    ])
+  func copiedDirectory(name: String, token: String, host: String, count: Int) {
+    let reader = ConfiguredReader(files: [
+      "clusters/a/hosts": "[server]\none\n", "clusters/b/hosts": "[server]\n\(host)\n",
+      "clusters/a/cluster.yaml": "cluster: a\nk3s: { servers: [server], token: { secret: t } }",
+      "clusters/b/cluster.yaml":
+        "cluster: \(name)\nk3s: { servers: [server], token: { secret: \(token) } }",
+    ])
+    let selection = InventorySelection("clusters/b", workingDirectory: "/project", reader: reader)
+    #expect(selection.warnings.count == count)
+  }
+
+  @Test("failover files need a suffix only if another cluster has an aws.yaml")
+  func otherFailoverCluster() {
+    let reader = ConfiguredReader(files: [
+      "clusters/a/cluster.yaml": "cluster: a", "clusters/a/aws.yaml": "{}",
+      "clusters/b/cluster.yaml": "cluster: b",
+    ])
+    #expect(!ClusterDirectory.hasOtherFailoverCluster(than: "clusters/a", reader: reader))
+    #expect(ClusterDirectory.hasOtherFailoverCluster(than: "clusters/b", reader: reader))
+  }
+
   @Test("merges multiple sources in order, and reads cluster.yaml only from the first source")
   func multipleSources() throws {
     let inventory = try read(

@@ -80,6 +80,20 @@ struct SupportBundleTests {
     #expect(!files.values.contains { $0.contains("canary") }, "\(files)")
   }
 
+  @Test("includes the cluster's last run, even if the record has no inventory")
+  func lastRunOfCluster() throws {
+    try FileManager.default.moveItem(
+      atPath: root.file("inventory"), toPath: root.folder("clusters") + "/helix")
+    for (day, name) in [(1, "helix"), (2, "other")] {
+      try root.write(
+        #"{"changes":{},"cluster":"\#(name)","event":"run-started","parallelism":1,"steps":1,"time":"2026-01-01T00:00:00.000Z","version":1}"#,
+        to: ".helix-infra/runs/2026010\(day)T000000Z-1.jsonl")
+    }
+    let ran = try runSupportBundle("-o", "b.tar.gz", "-i", "clusters/helix")
+    try #require(ran.status == 0, "\(ran.all)")
+    #expect(try unpack("b.tar.gz")["last-run.jsonl"]?.contains(#""helix""#) == true)
+  }
+
   @Test("support-bundle does not overwrite an existing file")
   func existingFile() throws {
     try root.write("mine", to: "b.tar.gz")

@@ -290,7 +290,7 @@ extension Site {
     let context = try await CommandContext(
       project, settings.connection, secretsDirectory: settings.secretsDirectory,
       events: ui.makeProgress())
-    let plan = try await context.plan().plan
+    let plan = try await context.plan(checksOwnership: false).plan
     await context.close()
     return plan
   }

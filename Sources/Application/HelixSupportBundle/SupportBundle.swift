@@ -34,14 +34,12 @@ package struct SupportBundle {
     files[file] = String(decoding: try document.jsonDocument(), as: UTF8.self)
   }
 
-  /// Adds the newest run record of the cluster with this `Inventory.distinguishingDirectory`.
-  package mutating func addLastRun(of directory: String?) {
+  /// Adds the newest run record that does not name another cluster.
+  package mutating func addLastRun(of cluster: String?) {
     let last = RunHistory.list().last { entry in
       let events = (try? RunHistory.read(entry.path))?.lines.map(\.event) ?? []
-      let arguments =
-        RunExcerpt(started: entry.started, events: events).start?.overview?.arguments ?? ""
-      return directory.map { "\(arguments) ".hasPrefix("--inventory \($0) ") }
-        ?? !arguments.hasPrefix("--inventory ")
+      let recorded = RunExcerpt(started: entry.started, events: events).start?.cluster
+      return recorded == nil || recorded == cluster
     }
     collectPart("last-run.jsonl") { bundle in
       guard let path = last?.path, let bytes = try LocalFile.read(path) else {

@@ -27,11 +27,12 @@ package struct InventorySelection: Sendable {
   package init(_ path: String?, workingDirectory: String, reader: any SourceReader) {
     source = path ?? Self.defaultDirectory
     applyAnsibleSettings(path, workingDirectory: workingDirectory, reader: reader)
-    guard !reader.isFolder(source),
-      let warning = InventoryLayout(source, workingDirectory: workingDirectory, reader: reader)?
-        .sharedClusterFileWarning
+    guard let layout = InventoryLayout(source, workingDirectory: workingDirectory, reader: reader)
     else { return }
-    warnings.append(warning)
+    warnings += layout.copyWarnings
+    if !reader.isFolder(source), let warning = layout.sharedClusterFileWarning {
+      warnings.append(warning)
+    }
   }
 
   private mutating func applyAnsibleSettings(

@@ -160,7 +160,7 @@ package struct ApplyRun: Sendable {
     _ session: CommandContext, lockErrors: [Diagnostic]
   ) async throws -> (Plan, RunOverview?, AppliedState?) {
     let (currentPlan, applied) = try await session.plan(
-      isUnattended: settings.autoApprove && self.saved == nil)
+      isUnattended: settings.autoApprove && self.saved == nil, checksOwnership: parent == nil)
     let saved: SavedPlan? = try self.saved?.resolvingAddresses(as: currentPlan)
     if let saved {
       try saved.refuseIfAlreadyApplied(now: currentPlan)

@@ -147,9 +147,10 @@ package struct CommandContext {
 
   /// Returns the current plan and the applied state stored on the hosts.
   ///
-  /// If `path` is set, the gathered facts are also saved to that file.
+  /// If `path` is set, the gathered facts are also saved to that file. A failover clears `checksOwnership`,
+  /// because it replaces the data of a site, which may have any token.
   package func plan(
-    savingFactsTo path: String? = nil, isUnattended: Bool = false
+    savingFactsTo path: String? = nil, isUnattended: Bool = false, checksOwnership: Bool = true
   ) async throws -> (plan: Plan, applied: AppliedState) {
     let observation = try await observe()
     let warnings = try await runPreflights(observation)
@@ -158,6 +159,9 @@ package struct CommandContext {
       project.desired, observation: observation, fingerprints: fingerprints,
       warnings: warnings + project.warnings + RootOnlyTasks(project.tasks).warnings(observation),
       isUnattended: isUnattended)
+    if checksOwnership, plan.changes.contains(where: \.isDifference) {
+      plan.warnings += try await checkOwnership(observation)
+    }
     plan.cluster = project.inventory.cluster?.name.value
     var applied = AppliedState(observation)
     guard project.operation == nil, project.request.lost == nil else {

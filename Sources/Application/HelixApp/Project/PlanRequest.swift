@@ -1,5 +1,8 @@
+import Foundation
+import HelixInventory
 package import HelixModel
 import HelixPlaybooks
+import HelixSystem
 
 /// The inputs of a plan.
 ///
@@ -53,6 +56,25 @@ package struct PlanRequest: Codable, Sendable, Equatable {
 extension PlanRequest {
   /// The playbook that runs if neither the command line nor cluster.yaml names one.
   package static let defaultPlaybook = "playbooks/site.yaml"
+
+  /// Whether the request sets only the inventory and the playbooks.
+  package var hasNoOptions: Bool { isUnfiltered && extraVariables.isEmpty && lost == nil }
+
+  /// Returns whether both requests select the same hosts files, regardless of how their paths are written.
+  package func hasSameInventory(as other: PlanRequest) -> Bool {
+    resolvedHostsFiles == other.resolvedHostsFiles
+  }
+
+  private var resolvedHostsFiles: [String] {
+    let layout = InventoryLayout(
+      inventory, workingDirectory: LocalFile.workingFolder, reader: DiskSourceReader())
+    return (layout?.hostsFiles ?? [inventory]).map { path -> String in
+      // Resolve only the directory, because different clusters may link to one hosts file.
+      let file = URL(filePath: path).absoluteURL
+      return
+        "\(file.deletingLastPathComponent().resolvingSymlinksInPath().path)/\(file.lastPathComponent)"
+    }
+  }
 
   func playbookOptions(_ extraVariables: Mapping) -> PlaybookOptions {
     PlaybookOptions(

@@ -44,16 +44,18 @@ struct RepositoryClusters {
 
 extension Inventory {
   /// The directory that distinguishes this cluster from others in the repository; nil for the default or only one.
-  package var distinguishingDirectory: String? {
+  var distinguishingDirectory: String? {
     guard source != nil, directory != InventorySelection.defaultDirectory else { return nil }
     let clusters = RepositoryClusters(selecting: directory)
     return clusters.isShared && !clusters.isDefault ? clusters.directory : nil
   }
 
-  /// Returns the path of a file in the state directory that no other cluster in the repository uses.
+  /// Returns the path of a failover file in the state directory that no other cluster in the repository uses.
   package func stateFile(_ name: String) -> String {
     let path = "\(StateDirectory.path)/\(name)"
-    guard let cluster, distinguishingDirectory != nil else { return path }
+    guard let cluster, let own = distinguishingDirectory,
+      ClusterDirectory.hasOtherFailoverCluster(than: own, reader: DiskSourceReader())
+    else { return path }
     return "\(path).\(cluster.name.value)"
   }
 }

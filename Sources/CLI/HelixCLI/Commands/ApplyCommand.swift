@@ -46,8 +46,9 @@ struct ApplyCommand: AsyncParsableCommand {
 
   /// Rejects planning options, because a saved plan always uses the options it was created with.
   private func rejectPlanningOptions(for saved: SavedPlan) throws {
-    guard options.project.request(playbooks: []) == ProjectOptions.defaultRequest,
-      [nil, saved.request.inventory].contains(options.project.inventory)
+    let given = options.project.request(playbooks: [])
+    guard given.hasNoOptions,
+      options.project.inventory == nil || given.hasSameInventory(as: saved.request)
     else {
       throw Failure(
         .invalidInput,

@@ -123,13 +123,6 @@ struct ProjectOptions: ParsableArguments {
   static let defaultPlaybookHelp =
     "default: playbook in cluster.yaml, or \(PlanRequest.defaultPlaybook)"
 
-  /// The request that results from the default options.
-  static var defaultRequest: PlanRequest {
-    let selection = InventorySelection(nil)
-    return PlanRequest(
-      inventory: selection.source, playbooks: [], inventoryWarnings: selection.warnings)
-  }
-
   func request(playbooks: [String]) -> PlanRequest {
     let selection = InventorySelection(inventory)
     return PlanRequest(

@@ -63,7 +63,7 @@ struct SupportBundleCommand: AsyncParsableCommand {
       var known = KnownSecrets(selection.inventory, in: store)
 
       var bundle = try await collect(collector, selection.inventory, store, &known, console)
-      bundle.addLastRun(of: selection.inventory.distinguishingDirectory)
+      bundle.addLastRun(of: selection.inventory.cluster?.name.value)
       var archive = TarArchive(time: Int(now / 1000))
       for (file, text) in bundle.redactedFiles(known, SupportBundleText()) {
         archive.add("\(name)/\(file)", text)

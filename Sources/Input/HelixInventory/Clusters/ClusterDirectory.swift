@@ -10,6 +10,9 @@ package struct ClusterDirectory: Sendable {
   package let name: String
   /// The terms of `k3s.servers` and `k3s.agents`.
   private let nodePatterns: Set<String>
+  private let token: SecretName?
+  /// The paths in `secrets.files`, in a form that is comparable between directories.
+  private let secretFiles: [String]
 
   init?(_ path: String, reader: any SourceReader) {
     let file = "\(path)/cluster.yaml"
@@ -18,7 +21,13 @@ package struct ClusterDirectory: Sendable {
     else { return nil }
     self.path = path
     self.name = name.value
-    let patterns: [String] = ["servers", "agents"].compactMap { top.fields("k3s")?.text($0)?.value }
+    token = top.fields("k3s")?.secret("token")?.value
+    secretFiles = (top.fields("secrets")?.texts("files") ?? []).map {
+      InventoryLayout.normalized("\(path)/../\($0.value)", workingDirectory: "/")
+    }
+    let patterns: [String] = ["servers", "agents"].flatMap { key -> [String] in
+      top.fields("k3s")?.texts(key).map(\.value) ?? []
+    }
     nodePatterns = Set(
       patterns.joined(separator: ",").replacing(":", with: ",").split(separator: ",")
         .map { String($0) })
@@ -53,6 +62,34 @@ package struct ClusterDirectory: Sendable {
       "--inventory \(shellQuoted($0.path))"
     }
     return options.isEmpty ? nil : "select a cluster with \(options.joined(separator: " or "))"
+  }
+
+  /// Returns whether another cluster also has failover targets, whose local files could have the same names.
+  package static func hasOtherFailoverCluster(than directory: String, reader: any SourceReader)
+    -> Bool
+  {
+    others(than: directory, reader: reader).contains { reader.exists("\($0.path)/aws.yaml") }
+  }
+
+  /// Returns a warning if `other` is a different cluster with this cluster's name or token.
+  func copyWarning(about other: ClusterDirectory, reader: any SourceReader) -> Diagnostic? {
+    if name == other.name {
+      // Two directories may describe the same nodes, for example through a symbolic link.
+      guard Set(nodeAddresses(reader: reader)) != Set(other.nodeAddresses(reader: reader)) else {
+        return nil
+      }
+      return Diagnostic(
+        "\(path)/ and \(other.path)/ both define the cluster \(name), with different hosts",
+        reason: "the name identifies a cluster's kubeconfig context and cloud resources",
+        remedy: "if they are different clusters, give the new one its own name and token secret",
+        severity: .warning)
+    }
+    guard let token, token == other.token, secretFiles == other.secretFiles else { return nil }
+    return Diagnostic(
+      "the clusters \(name) and \(other.name) both use the secret \"\(token.rawValue)\" as their token",
+      reason: "the token gives administrator access to both clusters",
+      remedy: "set k3s.token of one cluster to a new secret, and rotate its token if it is running",
+      severity: .warning)
   }
 
   /// Returns the addresses that the static hosts files list for the cluster's nodes.

@@ -54,6 +54,16 @@ package struct InventoryLayout: Sendable {
       severity: .warning)
   }
 
+  /// A warning for each cluster directory that shares this cluster's name or token.
+  var copyWarnings: [Diagnostic] {
+    guard !directory.hasPrefix("/"), let own = ClusterDirectory(directory, reader: reader) else {
+      return []
+    }
+    return ClusterDirectory.others(than: directory, reader: reader).compactMap {
+      own.copyWarning(about: $0, reader: reader)
+    }
+  }
+
   /// Returns whether an unselected file has a host with the name of a selected one, so that they share host_vars.
   package func sharesHostNames() -> Bool {
     !Set(selected.flatMap(\.hosts).map(\.name))
@@ -70,7 +80,8 @@ package struct InventoryLayout: Sendable {
     }
   }
 
-  private var alternatives: [String] {
+  /// The unselected hosts files that use the same group or host names for other machines.
+  package var alternatives: [String] {
     let own = selected
     return unselected.filter { own.contains(where: $0.isAlternative(to:)) }.map(\.path)
   }
