@@ -322,7 +322,15 @@ struct ClusterDescriptionTests {
   func nodeFiles() throws {
     let host = try ShellHost()
     let server = "var/lib/rancher/k3s/server"
-    try host.program("k3s", "echo daemonset kube-system/kube-vip-ds")
+    try host.program(
+      "k3s",
+      """
+      case $* in
+        *'get daemonsets'*) echo daemonset kube-system/kube-vip-ds ;;
+        *'get plans.upgrade.cattle.io'*) echo upgrade-plan system-upgrade/server rancher/k3s-upgrade ;;
+        *) exit 1 ;;
+      esac
+      """)
     try host.write("K10abc::server:pass:word\n", to: "\(server)/token")
     try host.write("K10abc::node:other\n", to: "\(server)/agent-token")
     for name in ["traefik.yaml", "traefik-config.yaml"] {
@@ -332,6 +340,7 @@ struct ClusterDescriptionTests {
     #expect(files.token == SecretValue("pass:word") && files.agentToken == SecretValue("other"))
     #expect(files.manifests == ["traefik-config.yaml"])
     #expect(files.loadBalancers == ["kube-system/kube-vip-ds"])
+    #expect(files.upgradePlans == ["system-upgrade/server"])
     #expect(try host.ask(NodeFiles.fact(.agent, .standard)).token == nil)
   }
 }

@@ -55,14 +55,18 @@ private struct CanaryProject {
   let phase: String
   private let directory: ScratchFolder
   private var secrets: [String: String] = [:]
-  /// The secrets in config.yaml, registries.yaml and the environment file.
+  /// The secrets in config.yaml, registries.yaml, the environment file and `k3s.files`.
   private(set) var valuesOnHost: Set<String> = []
 
   private var keepsOnlyRequiredSecrets: Bool { phase == "remove" }
 
   init(_ phase: String, in directory: ScratchFolder) throws {
     (self.phase, self.directory) = (phase, directory)
+    let file: [String: Any] = [
+      "path": "/etc/rancher/k3s/own", "role": "all", "content": secret("file") ?? "plain",
+    ]
     let k3s: [String: Any] = [
+      "files": [file],
       "version": "v1.34.10+k3s1", "servers": "all",
       "artifacts": ["mirror": "http://192.0.2.11:8000"],
       "server-config": settings(), "environment": ["ANY": secret("variable") ?? "plain"],

@@ -30,4 +30,5 @@ with open("/run/journal", "a") as journal:
 
 variables = shlex.split((directory / "helix-infra.env").read_text(), comments=True)
 registries = yaml.safe_load((directory / "registries.yaml").read_text())
-print(json.dumps(scalars([config, registries]) + [variable.partition("=")[2] for variable in variables]))
+own = (directory / "own").read_text()
+print(json.dumps(scalars([config, registries, own]) + [variable.partition("=")[2] for variable in variables]))
