@@ -260,7 +260,8 @@ final class WorkingCopy {
     let plan = try helix("plan", "--detailed-exitcode")
     #expect(plan.status == 0, "\(plan.all)")
     let hosts = size.servers + size.agents
-    #expect(plan.output.hasSuffix("No changes. \(hosts) hosts match.\n"), "\(plan.all)")
+    let summary = hosts == 1 ? "1 host matches" : "\(hosts) hosts match"
+    #expect(plan.output.hasSuffix("No changes. \(summary).\n"), "\(plan.all)")
   }
 
   /// Returns the checksum of the server CA certificate on a node, which identifies the cluster.
