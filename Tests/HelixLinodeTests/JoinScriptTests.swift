@@ -110,6 +110,29 @@ struct JoinScriptTests {
       booted.status == 0 && config.hasSuffix("linode://7\n\(setting)"), "\(booted.all)\(config)")
   }
 
+  @Test("warns instead of refusing user data that fits only without the choice of flannel-iface")
+  func nearlyFullUserData() throws {
+    var scenario = try K3sScenario(
+      "server master-1 server", "endpoint 192.0.2.10", "pool burst 1 2")
+    func plan(padding: Int) throws -> (size: Int, warns: Bool) {
+      let text = TemplateText("#!/bin/sh\n" + String(repeating: "#", count: padding))
+      scenario.cluster.pools[0].userData = Located(text, at: SourceLocation(file: "linode.yaml"))
+      let plan = try scenario.plan()
+      let sizes = plan.graph.steps.flatMap(\.instructions).compactMap { instruction -> Int? in
+        guard case .provider(let change) = instruction,
+          case .create(let creation)? = change.base as? LinodeChange
+        else { return nil }
+        return creation.userData.displayText.utf8.count
+      }
+      return (
+        try #require(sizes.first), plan.warnings.contains { $0.summary.contains("has no room") }
+      )
+    }
+    let small = try plan(padding: 0)
+    let large = try plan(padding: 16_384 - small.size + 1)
+    #expect(!small.warns && large.warns && large.size < 16_384)
+  }
+
   @Test("does not install a download with the wrong checksum")
   func rejectsWrongChecksum() throws {
     let booted = try boot(

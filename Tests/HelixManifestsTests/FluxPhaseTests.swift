@@ -1,3 +1,4 @@
+import Foundation
 @testable import HelixManifests
 import HelixModel
 import HelixPlan
@@ -137,7 +138,10 @@ struct FluxPhaseTests {
     var phase = oncePhase([try object("v1 ConfigMap a sibling")])
     phase.isAppliedOnce = isOnce
     phase.unbuilt = [
-      UnbuiltKustomization(directory: "m", error: Diagnostic("offline"), secrets: [])
+      UnbuiltKustomization(
+        directory: "m",
+        error: Diagnostic("offline", reason: "git fetch https://me:hunter2@example.org/base"),
+        secrets: [])
     ]
     let later = ManifestPhase(name: "apps", objects: [try object("example.org/v1 Till - later")])
     let applied = """
@@ -154,5 +158,6 @@ struct FluxPhaseTests {
     #expect(
       plan.deferred.first?.address.description == (isSkipped ? nil : "cluster/kustomization:m"))
     #expect(plan.warnings.contains { $0.summary.hasPrefix("offline") } == isSkipped)
+    #expect(!String(decoding: try JSONEncoder().encode(plan), as: UTF8.self).contains("hunter2"))
   }
 }

@@ -116,7 +116,7 @@ package struct LinodePool: Resource {
       approvalStage, withVolumes: volumes?.nodesWithData ?? Set(state.removedNodes))
     let warnings = [
       problem, others.isEmpty ? nil : otherClusterWarning(others),
-      commaInLabelWarning(template, clusterMachines), secretFilesWarning,
+      commaInLabelWarning(template, clusterMachines), secretFilesWarning, template.warning,
     ].compactMap { $0 }
     guard !state.namesToCreate.isEmpty || !state.removals.isEmpty || !state.lostNodes.isEmpty else {
       return .unchanged(reason: poolSummary(state, type), warning: warnings.first)
@@ -158,6 +158,7 @@ struct PoolTemplate {
   let machine: MachineTemplate
   /// The digest that includes the k3s version; it differs from `digest` only if another tool manages upgrades.
   let versionedDigest: String
+  let warning: Diagnostic?
   var digest: String { machine.digest }
 
   /// Treats a machine that was current before a switch to the external strategy as still current.
@@ -180,6 +181,7 @@ extension LinodePool {
     if pool.userData != nil {
       script.flannelPeer = try FlannelNetwork.peerOfPools(in: cluster, &facts)
     }
+    let warning = omitFlannelPeerIfTooLarge(in: &script)
     do throws(Diagnostic) {
       try MachineTemplate.check(
         userDataSize: script.userData(of: pool).displayText.utf8.count, of: name)
@@ -205,7 +207,21 @@ extension LinodePool {
         pool: name, cluster: cluster.name, region: pool.region.value, type: pool.type.value,
         image: pool.image.value, firewall: firewall.label, authorizedKeys: spec.authorizedKeys,
         digest: digest),
-      versionedDigest: versioned)
+      versionedDigest: versioned, warning: warning)
+  }
+
+  /// Keeps user data that is close to Linode's limit valid, and returns a warning if the script has changed.
+  private func omitFlannelPeerIfTooLarge(in script: inout JoinScript) -> Diagnostic? {
+    guard script.flannelPeer != nil else { return nil }
+    // The join token is longer than its placeholder.
+    let size = script.userData(of: pool).displayText.utf8.count + 128
+    guard (try? MachineTemplate.check(userDataSize: size, of: name)) == nil else { return nil }
+    script.flannelPeer = nil
+    return Diagnostic(
+      "the user data of pool \(name) has no room to select flannel's interface",
+      reason: "flannel on new machines uses the default route, even if a VPN leads to the servers",
+      remedy: "shorten the user-data file, or set flannel-iface in k3s.agent-config",
+      at: pool.userData?.location ?? pool.name.location, severity: .warning)
   }
 }
 

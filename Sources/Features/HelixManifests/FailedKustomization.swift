@@ -31,6 +31,8 @@ struct FailedKustomization: PhaseMember {
       ?? Diagnostic(
         "kustomization \(kustomization.directory) was not built",
         remedy: "report this as a bug in helix-infra")
+    // kustomize prints the URL of a remote base, which may contain a password.
+    problem.reason = problem.reason.map { RedactedText($0).description }
     guard case .available(let host) = try api.availability(&facts),
       try isHandedOver(&facts, on: host)
     else { return .deferred(problem) }

@@ -80,6 +80,16 @@ struct ExternalStrategyTests {
     #expect(try scenario.plan().restartedHosts == [])
   }
 
+  @Test("warns if a restart for a setting would start a replaced binary")
+  func restartWithReplacedBinary() throws {
+    var scenario = try threeServers("config debug true")
+    scenario.answers["master-2/k3s-binary"] = "sha256 other\nversion \(new)\n"
+    #expect(
+      try scenario.plan().warnings.map(\.summary).filter { $0.contains("also changes") } == [
+        "the restart of master-2 also changes k3s from \(running) to \(new)"
+      ])
+  }
+
   @Test("gives each node the image archives of its own version")
   func images() throws {
     var scenario = try oneServer("images", "agent worker-1 agent")

@@ -32,6 +32,18 @@ struct ExternalBinary {
       warning: clusterState.declaredVersionWarning)
   }
 
+  /// The warning for a restart that would also start another version.
+  var restartWarning: Diagnostic? {
+    guard let next = installed?.version, let running = clusterState.nodes[node.name]?.version,
+      next != running
+    else { return nil }
+    return Diagnostic(
+      "the restart of \(node.host) also changes k3s from \(running) to \(next)",
+      reason: "another tool has replaced the binary, and a rollback does not restore it",
+      remedy: "complete the upgrade with that tool first, unless \(next) needs this change",
+      at: node.place, severity: .warning)
+  }
+
   /// An upgrade Job overwrites the file in place (k3s-io/k3s-upgrade scripts/upgrade.sh, `replace_binary`).
   private var unknownVersionWarning: Diagnostic {
     Diagnostic(

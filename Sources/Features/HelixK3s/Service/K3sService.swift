@@ -79,7 +79,13 @@ package struct K3sService: K3sResource {
       if self.node.role == .agent {
         steps.isTokenUpdateOptional = try !token.outcome(.postponed, &facts).needsRestart
       }
-      return .change(self.makeChange(steps))
+      var change = self.makeChange(steps)
+      if decision.isRestart,
+        let warning = try ExternalBinary.read(self.node, &facts)?.restartWarning
+      {
+        change.warnings.append(warning)
+      }
+      return .change(change)
     }
   }
 
