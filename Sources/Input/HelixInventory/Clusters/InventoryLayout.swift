@@ -75,14 +75,13 @@ package struct InventoryLayout: Sendable {
   }
 
   private var unselected: [StaticHostsFile] {
-    StaticHostsFile.all(in: directory, reader: reader).filter {
-      !hostsFiles.contains(String($0.path.trimmingPrefix("./")))
-    }
+    StaticHostsFile.all(in: directory, excluding: hostsFiles, reader: reader)
   }
 
   /// The unselected hosts files that use the same group or host names for other machines.
   package var alternatives: [String] {
-    let own = selected
-    return unselected.filter { own.contains(where: $0.isAlternative(to:)) }.map(\.path)
+    let others = unselected
+    let own = others.isEmpty ? [] : selected
+    return others.filter { own.contains(where: $0.isAlternative(to:)) }.map(\.path)
   }
 }

@@ -42,7 +42,9 @@ struct StaticHostsFile {
   }
 
   /// Returns the hosts files in a directory, except for samples such as inventory-sample.yml of k3s-ansible.
-  static func all(in directory: String, reader: any SourceReader) -> [StaticHostsFile] {
+  static func all(in directory: String, excluding paths: [String] = [], reader: any SourceReader)
+    -> [StaticHostsFile]
+  {
     ((try? reader.names(in: directory)) ?? []).filter { name in
       // Filter by name first, because the directory may be the repository's root, with large unrelated files.
       let isPlausible =
@@ -50,6 +52,7 @@ struct StaticHostsFile {
         || [".yaml", ".yml", ".json", ".ini", ".hosts"].contains(where: name.hasSuffix)
       return isPlausible && HostsFileFinder.isCandidate(String(name.trimmingPrefix("hosts-")))
         && !name.contains("sample") && !name.contains("example")
+        && !paths.contains(String("\(directory)/\(name)".trimmingPrefix("./")))
     }.compactMap { StaticHostsFile("\(directory)/\($0)", reader: reader) }
   }
 
