@@ -40,6 +40,7 @@ struct K3sFilesReaderTests {
       ("path: /etc/rancher/k3s/config.yaml.d/a.yaml, content: x", "cannot manage"),
       ("path: /first, content: x", "conflicts"), ("path: /first/a, content: x", "conflicts"),
       ("path: /a", "either"), ("path: /a, content: x, source: b", "either"),
+      ("path: /a, content: { kind: Policy }", "must be text or a secret reference"),
       ("path: /a, source: absent", "does not exist"),
       ("path: /a, content: '-----BEGIN EC PRIVATE KEY-----'", "private key"),
     ])

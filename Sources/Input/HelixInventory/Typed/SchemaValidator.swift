@@ -15,6 +15,13 @@ struct SchemaValidator {
       guard let list = node.list else { return reportTypeMismatch(node, name, schema) }
       for element in list { check(element, is: inner, name: name) }
     case .openMapping: if node.mapping == nil { reportTypeMismatch(node, name, schema) }
+    case .either(.secret, .text) where name == "content" && Self.isEmbeddedDocument(node):
+      problems.append(
+        Diagnostic(
+          "content must be text or a secret reference, but is \(node.displayText)",
+          reason: "without \"|\", YAML parses the file's lines as part of this document",
+          remedy: "write \"content: |\" above the file's lines, or set content: { secret: NAME }",
+          at: node.location))
     case .either(let first, let second):
       let isSecond =
         !Self.matchesType(node, first)
@@ -41,6 +48,12 @@ struct SchemaValidator {
     case .secret, .fields, .mapping, .openMapping: node.mapping != nil
     case .either(let first, let second): matchesType(node, first) || matchesType(node, second)
     }
+  }
+
+  /// Returns whether a node is a list, or a mapping that is not a secret reference.
+  private static func isEmbeddedDocument(_ node: YAMLNode) -> Bool {
+    guard let mapping = node.mapping else { return node.list != nil }
+    return mapping["secret"] == nil
   }
 
   /// Returns whether a node has any of the schema's keys, to choose between two mapping schemas.
