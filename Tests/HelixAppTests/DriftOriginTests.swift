@@ -93,6 +93,16 @@ struct DriftOriginTests {
     return plan.changes[0].origin?.rawValue ?? "unknown"
   }
 
+  @Test("does not attribute a removal to the host if the files have changed")
+  func removalAfterEdit() throws {
+    let restart = FieldChange("process", before: "running", after: "restarted")
+    var plan = try filePlan("a", shownAs: restart)
+    let records = recordsAfterApplying(plan, sources: "1")
+    plan.changes[0].fields.append(FieldChange("/removed", before: "present"))
+    #expect(driftOrigin(plan, records, sources: "2") == "unknown")
+    #expect(driftOrigin(plan, records, sources: "1") == "host")
+  }
+
   @Test(
     "does not attribute drift to the host if a changed secret could explain it",
     arguments: [

@@ -73,7 +73,11 @@ extension AppliedState {
     if hasSameFiles, known[Self.buildKey] == buildID { return .host }
     let recorded = Self.fieldDigests(of: change, steps).filter { known[$0.key] != nil }
     guard !recorded.isEmpty else { return nil }
-    if recorded.allSatisfy({ known[$0.key] == $0.value }) { return .host }
+    if recorded.allSatisfy({ known[$0.key] == $0.value }) {
+      // An edit may have caused a removal, even if the change's other fields are as recorded.
+      let hasRemoval = change.fields.contains { $0.diff == nil && $0.after == nil }
+      return hasRemoval && !hasSameFiles ? nil : .host
+    }
     return hasSameFiles ? nil : .files
   }
 }
