@@ -100,6 +100,13 @@ struct FolderSecretStoreTests {
     #expect(try lookupError(of: "token").summary.contains(words))
   }
 
+  @Test("suggests a SOPS file for a value with several lines")
+  func suggestsSOPSForSeveralLines() throws {
+    try scratch.write("\(canary)\nmore", to: "secrets/token")
+    let remedy: String? = try lookupError(of: "token").remedy
+    #expect(remedy?.contains("SOPS file") == true)
+  }
+
   @Test("rejects a secret file that is not valid UTF-8")
   func rejectsInvalidUTF8() throws {
     try scratch.write(Array(canary.utf8) + [0xC3, 0x28], to: "secrets/token")

@@ -131,8 +131,9 @@ extension FolderSecretStore {
   private func multilineError(_ path: String) -> Diagnostic {
     Diagnostic(
       "\(path) contains multiple lines, a NUL byte or a carriage return",
-      reason: "a secret must be a single line of text",
-      remedy: "remove everything except the value from the file")
+      reason: "a plaintext secret must be a single line of text",
+      remedy: "if the value has several lines, move it to a SOPS file, as described in"
+        + " docs/guides/secrets.md; otherwise, remove everything except the value from the file")
   }
 
   private func invalidUTF8Error(_ path: String) -> Diagnostic {
