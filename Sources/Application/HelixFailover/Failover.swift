@@ -67,6 +67,7 @@ package struct Failover: TargetFailover {
   /// Shows what a failover or failback would do.
   package func plan(isPlanned: Bool) async throws {
     let survey = try await SiteSurvey(home, file)
+    try await home.refuseOtherCluster(survey)
     let repair = try repair(survey)
     if let repair {
       ui.show(.repairOutline(repair))
@@ -94,6 +95,7 @@ package struct Failover: TargetFailover {
     async throws
   {
     let (situation, isRepaired) = try await repairAndReadSituation(recorder)
+    try await home.refuseOtherCluster(situation.survey)
     let isSettled = situation.record.place == destination && situation.record.destination == nil
     // After a repair, return early only if the destination is the primary site. A failover target still needs its hosts
     // file and kubeconfig to be written.
@@ -184,6 +186,7 @@ package struct Failover: TargetFailover {
   ) {
     let survey = try await SiteSurvey(home, file)
     guard let repair = try repair(survey) else { return (try situation(survey), false) }
+    try await home.refuseOtherCluster(survey)
     let site = repair.replacement.record.place
     ui.show(.repairOutline(repair))
     for target in repair.sitesToStop where target != .home {

@@ -1,11 +1,11 @@
 import HelixCluster
 import HelixInventory
 import HelixK3s
-import HelixModel
+package import HelixModel
 import HelixPlan
 import HelixRun
 import HelixSecrets
-import HelixSpec
+package import HelixSpec
 import HelixSystem
 
 /// Detects that the inventory's servers run a different cluster than cluster.yaml describes.
@@ -48,7 +48,81 @@ struct ClusterOwnership {
   }
 }
 
+extension ClusterOwnership {
+  /// Returns whether a run reads the state that the check needs; plays that only configure hosts do not.
+  static func isChecked(on servers: [HostName], reading facts: [HostName: [FactRequest]]) -> Bool {
+    let id: FactID = K3sHostState.fact.request.id
+    return servers.contains { server in (facts[server] ?? []).contains { $0.id == id } }
+  }
+
+  /// Returns a warning for each host whose address is also a node of a cluster with another name.
+  static func claimWarnings(
+    for hosts: [HostName: String], of name: String, others: [(name: String, addresses: [String])]
+  ) -> [Diagnostic] {
+    hosts.sorted { $0.key < $1.key }.compactMap { host -> Diagnostic? in
+      let owner = others.first { $0.name != name && $0.addresses.contains(host.value) }
+      guard let owner else { return nil }
+      return Diagnostic(
+        "\(host.key) has the address \(host.value), which is also a node of cluster \(owner.name)",
+        reason: "this plan starts k3s there for \(name), and a host can belong to only one cluster",
+        remedy: "if both inventories list the same machine, remove it from one of them",
+        severity: .warning)
+    }
+  }
+
+  /// Returns an error only if a fully readable history names another cluster of the repository, and not this one.
+  static func problem(
+    in history: ClusterHistory.Contents, on server: HostName, name: String, otherNames: [String]
+  ) -> Diagnostic? {
+    guard history.problems.isEmpty else { return nil }
+    return ClusterOwnership(
+      name: name, server: server, hasOtherToken: false,
+      recordedNames: (history.runs ?? []).compactMap { $0.start?.cluster },
+      otherNames: otherNames, alternativeFile: nil
+    ).problem
+  }
+}
+
+extension Inventory {
+  /// Throws if the history of `servers` shows that they belong to another cluster of the repository.
+  ///
+  /// The token is ignored, because a failover site may have any token. A connection error skips the check.
+  package func refuseServersOfOtherCluster(
+    _ servers: [HostName], connect: () async throws -> HostConnections
+  ) async throws {
+    guard let name = cluster?.name.value, let server = servers.first else { return }
+    let others: [String] = RepositoryClusters(selecting: directory).others.map(\.name)
+    guard others.contains(where: { $0 != name }), let connections = try? await connect() else {
+      return
+    }
+    let history = await ClusterHistory(servers: servers, shells: connections.shells).read()
+    await connections.close()
+    let problem = ClusterOwnership.problem(in: history, on: server, name: name, otherNames: others)
+    if let problem { throw Failure(.refused, problem) }
+  }
+}
+
 extension CommandContext {
+  /// Returns a warning for each host on which the plan starts k3s, and that another cluster also declares.
+  ///
+  /// This is not an error, because the address may be another machine behind a different bastion or port.
+  func claimedHostWarnings(_ plan: Plan) -> [Diagnostic] {
+    let starts = plan.changes.filter { $0.address.kind == K3sService.kind && $0.action == .create }
+    let started: Set<HostName> = Set(starts.compactMap { $0.address.host })
+    guard !started.isEmpty, let name = project.inventory.cluster?.name.value else { return [] }
+    var addresses: [HostName: String] = [:]
+    for host in project.inventory.hosts
+    where started.contains(host.name) && host.connection.secrets[.address] == nil {
+      addresses[host.name] = host.connection.address
+    }
+    let others = RepositoryClusters(selecting: project.inventory.directory).others
+    return ClusterOwnership.claimWarnings(
+      for: addresses, of: name,
+      others: others.map {
+        (name: $0.name, addresses: $0.nodeAddresses(reader: DiskSourceReader()))
+      })
+  }
+
   /// Throws if the observed servers belong to another cluster, and otherwise returns any warnings.
   func checkOwnership(_ observation: Observation) async throws -> [Diagnostic] {
     guard let cluster = project.inventory.cluster else { return [] }

@@ -17,8 +17,12 @@ extension CommandContext {
 
   func storeSummary(of record: RunRecord) async {
     await record.markShared(with: project.request.inventory)
-    await connections.storeSummary(
-      of: record, on: project.inventory.cluster?.k3s.servers ?? [], timeout: .seconds(3))
+    let servers: [HostName] = project.inventory.cluster?.k3s.servers ?? []
+    var summary: RunExcerpt = await record.excerpt
+    if !ClusterOwnership.isChecked(on: servers, reading: project.desired.requiredFacts) {
+      summary.removeClusterName()
+    }
+    await connections.store(summary, id: record.id, on: servers, timeout: .seconds(3))
   }
 }
 
@@ -27,10 +31,16 @@ extension HostConnections {
   ///
   /// If k3s is not installed on a server, that server's history is deleted instead.
   package func storeSummary(of record: RunRecord, on servers: [HostName], timeout: Duration) async {
+    await store(record.excerpt, id: record.id, on: servers, timeout: timeout)
+  }
+
+  fileprivate func store(
+    _ summary: RunExcerpt, id: String, on servers: [HostName], timeout: Duration
+  ) async {
     // The redactor needs no secret values, because the executor has already redacted the declared secrets.
     let redactor = TextRedactor(values: [])
     await ClusterHistory(servers: servers, shells: shells).store(
-      record.excerpt, id: record.id, marker: K3sPaths.binary, timeout: timeout
+      summary, id: id, marker: K3sPaths.binary, timeout: timeout
     ) { redactor.redacted(journal: $0) }
   }
 }

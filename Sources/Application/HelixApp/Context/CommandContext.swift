@@ -161,6 +161,7 @@ package struct CommandContext {
       isUnattended: isUnattended)
     if checksOwnership, plan.changes.contains(where: \.isDifference) {
       plan.warnings += try await checkOwnership(observation)
+      plan.warnings += claimedHostWarnings(plan)
     }
     plan.cluster = project.inventory.cluster?.name.value
     var applied = AppliedState(observation)

@@ -1,5 +1,6 @@
 import Foundation
 import HelixApp
+import HelixCluster
 import HelixKubernetes
 import HelixModel
 import HelixPlan
@@ -48,10 +49,12 @@ struct Site {
     ).observe(requests, followUp: followUp)
   }
 
-  /// Returns the cluster's status and the highest record generation seen by any server.
+  /// Returns the cluster's status, the highest record generation seen by any server, and the servers with data.
   ///
   /// Unreachable hosts count as down.
-  func survey() async throws -> (status: StatusReport, generation: Int?) {
+  func survey() async throws -> (
+    status: StatusReport, generation: Int?, serversWithData: [HostName]
+  ) {
     guard let cluster = inventory.cluster else { throw Diagnostics([]) }
     let query = try StatusQuery(cluster, inventory: inventory, shown: nodes)
     var requests = query.requiredFacts
@@ -61,8 +64,19 @@ struct Site {
     let observation = try await observe(requests, followUp: query.followUp)
     return (
       query.report(observation, now: Int(Date().timeIntervalSince1970)),
-      SeenGeneration.highest(in: observation)
+      SeenGeneration.highest(in: observation),
+      servers.filter { observation.value(of: K3sHostState.fact, on: $0)?.datastore != nil }
     )
+  }
+
+  /// Throws if the primary servers belong to another cluster; only those that answered the survey are contacted.
+  func refuseOtherCluster(_ survey: SiteSurvey) async throws {
+    let reachable: [HostName] = survey.primaryServersWithData
+    try await inventory.refuseServersOfOtherCluster(reachable) {
+      try await HostConnections(
+        inventory.hosts, settings.connection, reaching: Set(reachable), contacting: [],
+        secrets: secrets)
+    }
   }
 
   var firstServer: HostName? { servers.first }

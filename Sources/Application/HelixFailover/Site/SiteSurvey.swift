@@ -19,6 +19,8 @@ package struct SiteSurvey {
   let record: Result<ClusterRecord, Diagnostic>
   /// The ETag of the stored record; nil if there is none.
   let version: String?
+  /// The reachable servers of the primary site that have a datastore.
+  var primaryServersWithData: [HostName] = []
 
   func machines(of target: SiteName) throws(Diagnostic) -> TargetMachines {
     guard let found = machines[target] else {
@@ -99,7 +101,7 @@ extension SiteSurvey {
   ///
   /// The cluster record is read last, so that a concurrent run cannot make it look outdated.
   init(_ site: Site, _ file: ClusterRecordFile) async throws {
-    let (home, seenAtHome) = try await site.survey()
+    let (home, seenAtHome, serversWithData) = try await site.survey()
     var generations = [seenAtHome]
     var machines: [SiteName: Result<TargetMachines, Diagnostic>] = [:]
     var targets: [SiteName: StatusReport] = [:]
@@ -117,7 +119,7 @@ extension SiteSurvey {
       machines[target] = .success(found)
       let servers = found.all.filter { $0.role == .server }
       guard !servers.isEmpty, servers.allSatisfy({ $0.hostKey != nil }) else { continue }
-      let (report, seen) = try await site.site(of: target, with: servers).survey()
+      let (report, seen, _) = try await site.site(of: target, with: servers).survey()
       targets[target] = report
       generations.append(seen)
     }
@@ -137,7 +139,7 @@ extension SiteSurvey {
     self.init(
       home: home, targets: targets, machines: machines, clusters: clusters, evidence: evidence,
       record: record,
-      version: content.version)
+      version: content.version, primaryServersWithData: serversWithData)
   }
 
   /// Derives the first cluster record.

@@ -30,6 +30,9 @@ package struct RunExcerpt: Hashable, Sendable, Codable {
     for event in events { apply(event) }
   }
 
+  /// Removes the cluster's name, so that the summary is no evidence of which cluster a server belongs to.
+  package mutating func removeClusterName() { start?.cluster = nil }
+
   mutating func apply(_ event: Event) {
     switch event {
     case .runStarted(let phase):
