@@ -93,6 +93,15 @@ struct DriftOriginTests {
     return plan.changes[0].origin?.rawValue ?? "unknown"
   }
 
+  @Test("a staged file counts as applied only after its restart", arguments: [true, false])
+  func stagedFile(isRestarted: Bool) throws {
+    let plan = try fixturePlan("turns-around-agents")
+    let write = try plan.requireStep("worker-1/k3s-config#write").id
+    let restart = try plan.requireStep("worker-1/k3s-service#restart").id
+    let done: Set<StepID> = isRestarted ? [write, restart] : [write]
+    #expect(plan.effectiveSteps(among: done).contains(write) == isRestarted)
+  }
+
   @Test("does not attribute a removal to the host if the files have changed")
   func removalAfterEdit() throws {
     let restart = FieldChange("process", before: "running", after: "restarted")

@@ -205,7 +205,8 @@ package struct CommandContext {
     let isWhole = plan.deferred.isEmpty && project.request.isUnfiltered && project.operation == nil
     let isDone = (summary?.verdict ?? .done) == .done
     var records = applied.records(
-      after: plan, done: Set(done), sources: isWhole && isDone ? project.digest : nil,
+      after: plan, done: plan.effectiveSteps(among: Set(done)),
+      sources: isWhole && isDone ? project.digest : nil,
       settledBy: K3sService.kind)
     SecretFiles.record(after: plan, done: Set(done), in: &records)
     project.managedFiles?.record(after: plan, done: Set(done), in: &records)

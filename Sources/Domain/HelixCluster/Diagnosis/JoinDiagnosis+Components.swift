@@ -36,6 +36,6 @@ extension JoinDiagnosis {
     + components.map { name, key in
       errors(
         "\(name) exited:", cause: "\(name) failed to start",
-        remedy: "check \(key) for the flag or value that the log names", fatal: true)
+        remedy: "check \(key) and the files that it names for the error in the log", fatal: true)
     }
 }

@@ -43,6 +43,32 @@ extension ServicePart {
   }
 }
 
+extension Plan {
+  /// Returns the steps in `done`, except for those that staged files for a restart that did not succeed.
+  package func effectiveSteps(among done: Set<StepID>) -> Set<StepID> {
+    let unfinished = graph.steps.map(\.id).filter {
+      $0.address.kind == K3sService.kind && $0.name == "restart" && !done.contains($0)
+    }
+    let hosts: Set<HostName> = Set(unfinished.compactMap(\.address.host))
+    var effective = done
+    for step in graph.steps {
+      guard let host = step.id.address.host, hosts.contains(host) else { continue }
+      if step.instructions.contains(where: \.stagesFile) { effective.remove(step.id) }
+    }
+    return effective
+  }
+}
+
+extension Instruction {
+  fileprivate var stagesFile: Bool {
+    switch self {
+    case .write(let file): file.path.hasSuffix(K3sPaths.stagedPath(""))
+    case .install(let install): install.path.hasSuffix(K3sPaths.stagedPath(""))
+    default: false
+    }
+  }
+}
+
 /// The result of comparing a `ServicePart`, including the files staged for the next restart.
 package struct PartOutcome: NodeOutcome, Sendable {
   package let comparison: ComparisonOutcome
