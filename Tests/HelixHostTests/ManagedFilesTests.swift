@@ -72,6 +72,28 @@ struct ManagedFilesTests {
     #expect(summaries == ["no longer managed on b: /etc/app/conf"])
   }
 
+  @Test(
+    "rejects a task that writes a path of k3s.files on the same host",
+    arguments: ["/etc/app/conf", "/etc/app"])
+  func conflictWithK3sFiles(dest: String) throws {
+    func load(taskOn host: String) throws {
+      let texts: [String: String] = [
+        "inventory/hosts.ini": "a ansible_host=192.0.2.1\nb ansible_host=192.0.2.2\n",
+        "inventory/cluster.yaml": """
+        cluster: home
+        k3s: { version: v1.31.12+k3s1, servers: a, agents: b, token: { secret: t },
+          files: [{ path: /etc/app/conf, role: server, content: x }] }
+        """,
+        "site.yaml": "- { hosts: \(host), tasks: [{ copy: { dest: \(dest), src: conf } }] }",
+        "files/conf": "x",
+      ]
+      _ = try Project.load(Self.siteRequest, catalogue: .core, reader: TextReader(texts: texts))
+    }
+    try load(taskOn: "b")
+    let error = #expect(throws: Diagnostics.self) { try load(taskOn: "a") }
+    #expect(error?.all.first?.summary == "both a task and k3s.files write /etc/app/conf on a")
+  }
+
   @Test("partial runs and other playbooks neither show nor clear the warning about a removed task")
   func otherRuns() throws {
     var requests = Array(repeating: Self.siteRequest, count: 5) + [Self.request("other.yaml")]

@@ -29,11 +29,9 @@ package struct ManagedFiles {
   package init(tasks: [TaskCall], playbooks: [String], covering: [String]) {
     ownerDigests = playbooks.map(shortDigest).joined(separator: ",")
     coveredPlaybooks = Set(covering.map(shortDigest))
-    let copyModules = FileContentResource.module.names + TemplateFileResource.module.names
     for call in tasks {
       let arguments = Arguments(call)
-      if copyModules.contains(call.module), let dest = try? arguments.path("dest") {
-        let inDirectory = FileContentResource.path(of: call, inDirectory: dest) ?? dest
+      if let (dest, inDirectory) = Self.destinations(of: call) {
         copyDestinations[ResourceAddress(host: call.host, kind: "file", name: dest)] = inDirectory
         declaredPaths[call.host, default: []].formUnion([dest, inDirectory])
       } else if FileStateResource.module.names.contains(call.module),
@@ -52,6 +50,32 @@ package struct ManagedFiles {
         declaredPaths[host, default: []].insert(file.path)
       }
     }
+  }
+
+  /// Returns an error for each entry of `k3s.files` that a task also writes on one of the entry's nodes.
+  package static func conflicts(between tasks: [TaskCall], and k3s: K3sSpec) -> [Diagnostic] {
+    k3s.files.compactMap { file -> Diagnostic? in
+      let hosts: [HostName] = file.roles.flatMap { $0 == .server ? k3s.servers : k3s.agents }
+      for call in tasks {
+        guard let paths = destinations(of: call), hosts.contains(call.host),
+          paths.dest == file.path || paths.inDirectory == file.path
+        else { continue }
+        return Diagnostic(
+          "both a task and k3s.files write \(file.path) on \(call.host)",
+          reason: "the task would change the file without a canary or a rollback",
+          remedy: "remove the task at \(call.location)", at: file.location)
+      }
+      return nil
+    }
+  }
+
+  /// Returns the `dest` of a `copy` or `template` task, and the path it writes if `dest` is a directory.
+  private static func destinations(of call: TaskCall) -> (dest: String, inDirectory: String)? {
+    let copyModules = FileContentResource.module.names + TemplateFileResource.module.names
+    guard copyModules.contains(call.module), let dest = try? Arguments(call).path("dest") else {
+      return nil
+    }
+    return (dest, FileContentResource.path(of: call, inDirectory: dest) ?? dest)
   }
 
   /// Returns warnings about tracked files that no longer have a task.

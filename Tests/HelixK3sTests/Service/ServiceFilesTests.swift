@@ -105,7 +105,7 @@ struct ServiceFilesTests {
     #expect(plan.restartedHosts == (restarts ? ["master-1"] : []))
   }
 
-  @Test("restarts k3s if a task writes a file that a setting names, unless k3s.files has it too")
+  @Test("restarts k3s if a task writes a file that a setting names")
   func taskWritesNamedFile() throws {
     let lines = "server master-1 server\nconfig flannel-conf /etc/a"
     var scenario = try K3sScenario(lines)
@@ -116,9 +116,6 @@ struct ServiceFilesTests {
     let tracked = try plan(scenario, after: copy)
     #expect(tracked.restartedHosts == ["master-1"])
     #expect(!tracked.warnings.contains { $0.summary.contains("/etc/a") })
-    scenario.cluster = try K3sCaseCluster("\(lines)\nfile /etc/a all text")
-    #expect(
-      try plan(scenario, after: copy).refusals.contains { $0.summary.hasPrefix("both a task") })
   }
 
   private func plan(_ scenario: K3sScenario, after task: Copy) throws -> Plan {

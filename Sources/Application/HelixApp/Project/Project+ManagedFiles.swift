@@ -19,6 +19,13 @@ extension Project {
     return files
   }
 
+  /// Throws an error for each file that both a native task and `k3s.files` write.
+  func refuseFileConflicts() throws(Diagnostics) {
+    guard let k3s = inventory.cluster?.k3s else { return }
+    let conflicts = ManagedFiles.conflicts(between: tasks, and: k3s)
+    guard conflicts.isEmpty else { throw Diagnostics(conflicts) }
+  }
+
   /// Returns a playbook identifier that is stable across checkouts.
   ///
   /// The identifier includes the inventory path, because a different inventory may make the playbook write different

@@ -121,6 +121,7 @@ package struct Project {
       plays: plays, hosts: hosts, extraVariableNames: Set(extraVariables.keys),
       desired: try desired.targeting(request.targets), sources: [:],
       warnings: request.inventoryWarnings + inventory.warnings + warnings)
+    try project.refuseFileConflicts()
     project.warnings += try checkConnections(
       of: inventory, about: project.contactedHosts, changing: Array(project.affectedHosts))
     return project

@@ -40,7 +40,7 @@ struct K3sFiles: ServicePart {
   func comparePartUncached(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
     let installed = try facts.read(InstalledFiles.fact, on: node.host)
     let written = ServiceFiles.pathsWrittenByTasks(on: node.host, facts)
-    if let conflict = conflict(installed, writtenByTasks: written) {
+    if let conflict = conflict(installed) {
       return PartOutcome(.refused(conflict))
     }
     let warning = missingFilesWarning(installed.missingPaths.filter { !written.contains($0) })
@@ -144,18 +144,12 @@ extension K3sNode {
 // MARK: - Diagnostics
 
 extension K3sFiles {
-  private func conflict(_ installed: InstalledFiles, writtenByTasks: [String]) -> Diagnostic? {
-    if let file = declared.first(where: { installed.irregularPaths.contains($0.path) }) {
-      return Diagnostic(
+  private func conflict(_ installed: InstalledFiles) -> Diagnostic? {
+    declared.first { installed.irregularPaths.contains($0.path) }.map { file in
+      Diagnostic(
         "\(file.path) on \(node.host) is not a regular file",
         reason: "k3s.files cannot replace a directory or a device",
         remedy: "set path to the full path of the file", at: file.location)
-    }
-    return declared.first { writtenByTasks.contains($0.path) }.map {
-      Diagnostic(
-        "both a task and k3s.files write \($0.path) on \(node.host)",
-        reason: "the task would change the file without a canary or a rollback",
-        remedy: "remove the task", at: $0.location)
     }
   }
 
