@@ -67,6 +67,15 @@ struct RequestedRestartTests {
     #expect(upgrading.refusals.map(\.summary) == expected)
   }
 
+  @Test("does not suggest --limit before the cluster exists")
+  func newCluster() throws {
+    let cluster = try K3sCaseCluster(
+      "server master-1 fresh\nagent worker-1 fresh\nrestart worker-1")
+    let planned = try planCluster(cluster, cluster.observation { _, _ in nil })
+    #expect(planned.refusals.map(\.summary) == ["worker-1 has not joined cluster helix"])
+    #expect(!planned.deferred.contains { "\($0.status)".contains("without --limit") })
+  }
+
   @Test("does not start a binary that another tool has replaced or damaged", arguments: modes)
   func externalUpgrades(mode: String) throws {
     let lines = "\(mode) worker-1\nupgrade external\nruns v1.29.1+k3s2\nversion v1.29.15+k3s1"

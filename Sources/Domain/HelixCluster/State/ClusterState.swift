@@ -222,6 +222,9 @@ extension ClusterState {
     }
     guard node.host != first.host else { return .initialise }
     guard cluster.managedHosts.contains(first.host) else {
+      guard cluster.restartRequest == nil else {
+        throw MembershipError(outcome: .refused(restartRefusal(ofUnjoined: node)))
+      }
       throw MembershipError(outcome: noRunningServerOutcome)
     }
     return .join(
@@ -320,6 +323,15 @@ extension ClusterState {
       "\(node.host) cannot join until cluster \(cluster.name) is running again",
       reason: "no server is responding, so etcd members cannot be added or removed",
       remedy: "apply this plan, then run apply again", at: node.place)
+  }
+
+  /// Returns the error of `node restart` for a host that is not a member.
+  package func restartRefusal(ofUnjoined node: K3sNode) -> Diagnostic {
+    Diagnostic(
+      "\(node.host) has not joined cluster \(cluster.name)",
+      reason: "node restart does not install k3s",
+      remedy: "exclude the host from the pattern, or join it first: helix-infra apply",
+      at: node.place)
   }
 
   private var noRunningServerOutcome: ComparisonOutcome {

@@ -73,11 +73,7 @@ private struct RestartChecks: Resource {
     // In any other state, such as after a failover, the node's own resources report the cause.
     guard clusterState.ca != nil || clusterState.isNew else { return nil }
     guard clusterState.isMember(node.role, try facts.read(K3sHostState.fact, on: node.host)) else {
-      return Diagnostic(
-        "\(node.host) has not joined cluster \(node.cluster.name)",
-        reason: "node restart does not install k3s",
-        remedy: "exclude the host from the pattern, or join it first: helix-infra apply",
-        at: node.place)
+      return clusterState.restartRefusal(ofUnjoined: node)
     }
     if let diagnostic = try replacedBinaryError(of: node, clusterState, &facts) {
       return diagnostic
