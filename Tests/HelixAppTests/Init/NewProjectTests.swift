@@ -110,9 +110,12 @@ struct NewProjectTests {
   @Test("requires a selection, a new name and new hosts next to a cluster in its own directory")
   func besideAnotherCluster() throws {
     try runExpectingSuccess(helixInfra, ["init", "a", "-i", "./inventory/a/"] + Self.hosts)
+    try scratch.write("web\n", to: "project/other/hosts.ini")
     let paths = scratch.files(below: "project")
     for (command, message) in [
       ("validate", "select a cluster with --inventory inventory/a"),
+      ("validate -i a", "select a cluster with --inventory inventory/a"),
+      ("validate -i other/hosts.ini", "--inventory inventory/a, or specify a playbook"),
       ("init a -i inventory/b --server 192.0.2.51", "already defines the cluster"),
       ("init b -i inventory/b --server 192.0.2.21", "is a node of cluster a"),
     ] {

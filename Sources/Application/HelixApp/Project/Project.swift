@@ -87,6 +87,7 @@ package struct Project {
     ).markingLost(request.lost ?? [])
     var request = request
     if request.playbooks.isEmpty {
+      if operation == nil { try refuseUnselectedCluster(inventory, reader: reader) }
       request.playbooks = [inventory.cluster?.playbook?.value ?? PlanRequest.defaultPlaybook]
     }
     var plays: [PlayCall] = []
@@ -125,6 +126,21 @@ package struct Project {
     project.warnings += try checkConnections(
       of: inventory, about: project.contactedHosts, changing: Array(project.affectedHosts))
     return project
+  }
+
+  /// Throws an error that lists the repository's clusters if there is neither a cluster nor a default playbook.
+  private static func refuseUnselectedCluster(
+    _ inventory: Inventory, reader: any SourceReader
+  ) throws(Diagnostics) {
+    let playbook = PlanRequest.defaultPlaybook
+    guard inventory.cluster == nil, (try? reader.text(of: playbook)) == nil,
+      let remedy = ClusterDirectory.selectionRemedy(insteadOf: inventory.directory, reader: reader)
+    else { return }
+    throw Diagnostics(
+      Diagnostic(
+        "playbook \"\(playbook)\" does not exist",
+        reason: "the selected inventory has no cluster.yaml that names another playbook",
+        remedy: "\(remedy), or specify a playbook"))
   }
 
   /// Builds only the kustomizations that the roles apply.

@@ -55,9 +55,11 @@ package struct ClusterDirectory: Sendable {
     return candidates.first { !reader.exists($0) } ?? path
   }
 
-  /// Returns the remedy for a missing default inventory; nil if the repository has no cluster elsewhere.
-  static func selectionRemedy(insteadOf directory: String, reader: any SourceReader) -> String? {
-    guard directory == InventorySelection.defaultDirectory else { return nil }
+  /// Returns the remedy for a directory that is not a cluster; nil if the repository has no cluster elsewhere.
+  package static func selectionRemedy(insteadOf directory: String, reader: any SourceReader)
+    -> String?
+  {
+    guard !reader.exists("\(directory)/cluster.yaml") else { return nil }
     let options = others(than: directory, reader: reader).map {
       "--inventory \(shellQuoted($0.path))"
     }
