@@ -6,10 +6,21 @@ import Testing
 
 @Suite("k3s.files in cluster.yaml")
 struct K3sFilesReaderTests {
+  private struct Reader: SourceReader {
+    let files: [String: String]
+
+    func text(of path: String) throws(Diagnostic) -> String? {
+      guard path != "binary" else { throw Diagnostic("not text", remedy: "save it as UTF-8") }
+      return files[path]
+    }
+
+    func names(in folder: String) -> [String]? { MemoryReader(files: files).names(in: folder) }
+  }
+
   private func read(_ entries: String) throws -> K3sSpec? {
     try InventoryReader.read(
       folder: "inventory",
-      reader: MemoryReader(files: [
+      reader: Reader(files: [
         "inventory/hosts.yaml": "all: { hosts: { a: { level: None } } }",
         "files/containerd.tmpl": "{{ template \"base\" . }}",
         "inventory/cluster.yaml":
@@ -30,6 +41,19 @@ struct K3sFilesReaderTests {
     #expect(texts == ["level: None", "{{ template \"base\" . }}", "‹secret key›"])
     #expect(k3s.files.map(\.roles) == [[.server], [.server, .agent], [.agent]])
     #expect(k3s.secrets.contains(SecretName("key")))
+  }
+
+  @Test(
+    "reports the line and the fix of a common mistake",
+    arguments: [
+      ("content: x, mode: '0644'", "0600"), ("source: binary", "UTF-8"),
+      ("content: '{{ template \"base\" . }}'", "set source"),
+    ])
+  func commonMistake(entry: String, remedy: String) throws {
+    let error = #expect(throws: Diagnostics.self) { try read("{ path: /a, role: all, \(entry) }") }
+    let problem = try #require(error?.all.first)
+    #expect(problem.location?.line == 2)
+    #expect(problem.remedy?.contains(remedy) == true)
   }
 
   @Test(

@@ -211,6 +211,8 @@ struct K3sFilesTests {
     let plan = try scenario().plan()
     #expect(plan.changedAddresses == [])
     #expect(plan.warnings.contains { $0.summary.hasSuffix("on master-1: \(Self.path)") })
+    let wrongRole = try scenario("file \(Self.path) agent x").plan()
+    #expect(wrongRole.warnings.contains { $0.remedy?.contains("to server or all") == true })
   }
 
   @Test(

@@ -155,10 +155,15 @@ extension K3sFiles {
 
   fileprivate func missingFilesWarning(_ paths: [String]) -> Diagnostic? {
     guard !paths.isEmpty else { return nil }
+    let ofOtherRole = node.cluster.files(of: node.role == .server ? .agent : .server)
+    var remedy = "add them to k3s.files in cluster.yaml"
+    if let file = ofOtherRole.first(where: { paths.contains($0.path) }) {
+      remedy = "set the role of \(file.path) in k3s.files to \(node.role.rawValue) or all"
+    }
     return Diagnostic(
       "k3s settings name files that do not exist on \(node.host): \(paths.joined(separator: ", "))",
       reason: "k3s can fail to start without them",
-      remedy: "add them to k3s.files in cluster.yaml, or correct the settings", at: node.place,
+      remedy: "\(remedy), or correct the settings", at: node.place,
       severity: .warning)
   }
 }

@@ -117,7 +117,12 @@ struct ClusterTemplates {
           rendered.sourceText = rendered.value.templateText
         }
       } catch {
-        problems.append(error)
+        var problem = error
+        if key == "content" {
+          let hint = "to copy the text without rendering it, move it to a file and set source"
+          problem.remedy = error.remedy.map { "\($0); \(hint)" } ?? hint
+        }
+        problems.append(problem)
       }
     default: break
     }

@@ -104,7 +104,15 @@ struct K3sFilesReader {
   }
 
   private func read(_ source: Located<String>) throws(Diagnostic) -> String {
-    guard let text = try reader.text(of: source.value) else {
+    let found: String?
+    do throws(Diagnostic) {
+      found = try reader.text(of: source.value)
+    } catch {
+      var problem = error
+      problem.place = .source(source.location)
+      throw problem
+    }
+    guard let text = found else {
       throw Diagnostic(
         "file \(source.value) does not exist",
         reason: "paths are relative to the parent of the inventory directory",

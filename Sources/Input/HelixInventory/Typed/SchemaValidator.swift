@@ -69,6 +69,12 @@ struct SchemaValidator {
         // An optional key without a value counts as absent.
         guard entry.value.value != .null || field.isRequired else { continue }
         check(entry.value, is: field.schema, name: entry.key)
+      } else if name == "files", ["mode", "owner", "group"].contains(entry.key) {
+        problems.append(
+          Diagnostic(
+            "unknown key \"\(entry.key)\" in \(name)",
+            remedy: "remove it; the files of k3s.files always have mode 0600 and belong to root",
+            at: entry.keyLocation))
       } else {
         problems.append(
           Diagnostic(
