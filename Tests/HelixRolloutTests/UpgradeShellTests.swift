@@ -135,6 +135,16 @@ struct UpgradeShellTests {
     #expect(drains.map { $0.split(separator: " ")[3] } == limits.map { "--timeout=\($0)s" })
   }
 
+  @Test("tries three times to delete a node password during an etcd election", arguments: [2, 3])
+  func passwordRetry(failures: Int) throws {
+    let attempts = #"$(grep -c ' delete ' "$ROOT/calls")"#
+    try host.program("sleep", "true")
+    try host.program(
+      "k3s", "[ \(attempts) -gt \(failures) ] || { echo etcdserver: leader changed >&2; exit 1; }")
+    let result = try host.apply([.run(script: NodeDeletion(name: "worker-1").deletePassword)])
+    #expect((result.status == 0) == (failures < 3))
+  }
+
   @Test("limits a drain to 24 hours if its timeout is 0")
   func unlimitedDrain() throws {
     guard case .launch(let script) = try drain(UpgradeSpec.Drain(timeout: 0)).cordonAndDrain[1]

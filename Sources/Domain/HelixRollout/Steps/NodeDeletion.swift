@@ -43,9 +43,14 @@ package struct NodeDeletion {
     """
   }
 
+  /// The script that deletes the password Secret.
+  ///
+  /// It retries, because it often follows the loss of an etcd member, and an election fails pending requests.
   package var deletePassword: String {
-    "NO_PROXY='*' timeout 20 \(K3sPaths.binary) kubectl -n kube-system delete secret "
+    let command =
+      "NO_PROXY='*' timeout 20 \(K3sPaths.binary) kubectl -n kube-system delete secret "
       + "\(shellQuoted("\(name).node-password.k3s")) --ignore-not-found --wait=false"
+    return "attempts=0; until \(command); do [ $((attempts += 1)) -lt 3 ] || exit 1; sleep 3; done"
   }
 
   private var nodeIsDeletedScript: String {
