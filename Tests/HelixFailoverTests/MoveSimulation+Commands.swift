@@ -95,7 +95,12 @@ extension MoveSimulation {
       origin = current.originAfterEKS(active, homeHasData: sites[home]?.data != nil)
     }
     guard let origin else { return }
-    let held = try await acquire(seen) { $0.destination = destination }
+    let sitesInvolved: [SiteName] = [destination, current.place]
+    let target: SiteName? = sitesInvolved.first { $0 != home } ?? current.target
+    let held = try await acquire(seen) {
+      $0.destination = destination
+      $0.target = target
+    }
     log("run \(runs) moves the cluster to \(destination) from \(origin)")
     try await runAndRelease(held) {
       try await ClusterMove(Phases(simulation: self, held: held), held).run(

@@ -54,12 +54,17 @@ extension MoveSimulation {
       }
     }
 
-    func start(_ site: SiteName) async throws {
+    func start(_ site: SiteName, keepsPoolNodes: Bool) async throws {
       let generation = await held.record.number
       try await simulation.step(held, "start \(site)") {
         try $0.start(site, generation: generation)
+        if site == .home { $0.pool.keepsNodes = keepsPoolNodes }
       }
     }
+
+    func startPoolMachines() async throws { await simulation.startPool() }
+
+    func stopPoolMachines(runningAt target: SiteName) async throws { await simulation.stopPool() }
 
     func join(_ site: SiteName) async throws {
       try await simulation.step(held, "join \(site)") {

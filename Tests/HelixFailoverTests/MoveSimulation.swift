@@ -70,6 +70,7 @@ actor MoveSimulation: ClusterRecordStore {
   let skipsChecks: Bool
   /// The targets whose disks were snapshotted, in order.
   var diskSnapshots: [SiteName] = []
+  var pool = Pool()
   private(set) var time = 1
   var random: SeededGenerator
   var nestingDepth = 0

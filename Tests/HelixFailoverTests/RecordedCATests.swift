@@ -1,4 +1,5 @@
 import Foundation
+import HelixModel
 import Testing
 
 @testable import HelixFailover
@@ -14,5 +15,16 @@ struct RecordedCATests {
     record.updateCAHash(reported: ["reinstalled"])
     let stored = try JSONDecoder().decode(ClusterRecord.self, from: JSONEncoder().encode(record))
     #expect(stored.caHash == "rebuilt" && stored.version == 1)
+  }
+
+  @Test("causes a warning while it is missing or outdated, if a drill can store it")
+  func warns() {
+    var record = ClusterRecord(cluster: "c")
+    let warning = record.missingCAHashWarning(reported: ["ca"], target: "warm")
+    #expect(warning?.remedy == "store it with a drill: helix-infra failover drill warm")
+    #expect(record.missingCAHashWarning(reported: [], target: "warm") == nil)
+    record.updateCAHash(reported: ["ca"])
+    #expect(record.missingCAHashWarning(reported: ["ca"], target: "warm") == nil)
+    #expect(record.missingCAHashWarning(reported: ["rebuilt"], target: "warm") != nil)
   }
 }

@@ -257,6 +257,26 @@ struct LinodePoolsTests {
     #expect(linode.requests.contains { $0.hasPrefix("DELETE") })
   }
 
+  @Test("keeps a machine that has volumes and no ready node", arguments: [true, false])
+  func keepsMachineWithVolumes(hasNode: Bool) async throws {
+    let volumes = linode.state.appending(path: "volumes")
+    try Data("worker-1 burst-1".utf8).write(to: volumes)
+    try Data("burst-1".utf8).write(to: linode.state.appending(path: "silent"))
+    let first = try makePools()
+    try await first.increase("burst", by: 1)
+    let id = try #require(try await waitForTargetSize(first).first).id
+    let node = NodeReference(name: "burst-1", providerID: id)
+    if hasNode { try setNodes("burst-1 \(id) Unknown burst") }
+    let pools = try makePools(joinLimit: .zero)
+    for _ in 0..<3 { try await pools.refresh() }
+    await #expect(throws: NodeGroupError.self) { try await pools.delete([node], from: "burst") }
+    try #require(!linode.requests.contains { $0.hasPrefix("DELETE") })
+
+    try Data("burst-10".utf8).write(to: volumes)
+    try await pools.delete([node], from: "burst")
+    #expect(linode.requests.contains { $0.hasPrefix("DELETE") })
+  }
+
   @Test("saves price-based pool priorities for cluster-autoscaler")
   func savesPriorities() async throws {
     _ = try makePools()

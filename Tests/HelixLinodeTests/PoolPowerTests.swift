@@ -49,10 +49,22 @@ struct PoolPowerTests {
     #expect(fixtureText(of: plan).contains("powered off, and still billed: burst-7"))
   }
 
-  @Test("a failback powers on the cluster's machines")
-  func starts() throws {
-    let plan = try PoolPlanCase("start-pool-machines", own, foreign).makePlan()
+  @Test("a failback powers on the cluster's machines", arguments: ["server", "stopped-server"])
+  func starts(server: String) throws {
+    let node = "node burst-3 lost pool=burst provider=linode://103"
+    let plan = try PoolPlanCase("start-pool-machines", own, foreign, node, server: server)
+      .makePlan()
     #expect(changes(plan) == ["power on Linode instance burst-3"])
+  }
+
+  @Test("a failback keeps machines powered off if the restored cluster does not have their nodes")
+  func machinesNewerThanSnapshot() throws {
+    let plan = try PoolPlanCase(
+      "start-pool-machines", own, foreign, "machine 106 burst-6 9000",
+      "node burst-3 lost pool=burst provider=linode://3"
+    ).makePlan()
+    #expect(changes(plan) == ["power off Linode instance burst-6"])
+    #expect(fixtureText(of: plan).contains("still billed: burst-3, burst-6"))
   }
 
   @Test("pool list neither counts nor prices the machines of another cluster with the same name")

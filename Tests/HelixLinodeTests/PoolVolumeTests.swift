@@ -86,4 +86,16 @@ struct PoolVolumeTests {
     let plan = try plan(["current"], lines, isUnattended: true)
     #expect(claimNotes(plan) == [deleted])
   }
+
+  @Test("deletes a machine with PVC data and no node only after an interactive approval")
+  func machineWithoutNode() throws {
+    let pool = "pool burst 1 1\nmachine 1 burst-1 9000\nmachine 2 burst-2 9000"
+    let unattended = try plan([], pool, isUnattended: true)
+    #expect(machineSteps(unattended) == ["create burst-3", "remove burst-2"])
+    let unlisted = try plan([], pool, isUnattended: true, volumes: "")
+    #expect(machineSteps(unlisted) == ["create burst-3"])
+    let approved = try plan([], pool)
+    #expect(machineSteps(approved) == ["create burst-3", "remove burst-2", "remove burst-1"])
+    #expect(claimNotes(approved) == [deleted])
+  }
 }

@@ -57,6 +57,15 @@ struct PoolKubernetesClient: Sendable {
     try await get(NodeList.self, "nodes")?.items.map(\.node) ?? []
   }
 
+  /// Returns whether the node affinity of a PersistentVolume names the node, which does not have to exist.
+  func hasVolumes(on node: String) async throws(NodeGroupError) -> Bool {
+    let terms = ".items[*].spec.nodeAffinity.required.nodeSelectorTerms[*]"
+    let values = try await kubectl(
+      "get", "persistentvolumes", "-o",
+      "jsonpath={\(terms).matchExpressions[*].values[*]} {\(terms).matchFields[*].values[*]}")
+    return values.split(whereSeparator: \.isWhitespace).contains { $0 == node }
+  }
+
   /// Deletes a node and its k3s node password.
   func deleteNode(_ name: String) async throws(NodeGroupError) {
     _ = try await kubectl("delete", "node", "--ignore-not-found", "--", name)

@@ -85,6 +85,7 @@ package struct ClusterMove<Sites: ClusterSites> {
     try await sites.resumeWorkloads(at: destination)
     // Move autoscaling only after the restore. Until then, a pool machine may hold the only copy of a volume. Restored
     // volumes must also not be placed on pool machines.
+    if !sites.hasEtcd(destination) { try await sites.stopPoolMachines(runningAt: destination) }
     try await sites.moveAutoscaling(to: destination)
     try await finishMove(at: destination)
   }
@@ -151,11 +152,14 @@ package struct ClusterMove<Sites: ClusterSites> {
   }
 
   private func startCluster(at destination: SiteName) async throws {
-    try await sites.start(destination)
+    let target: SiteName = await heldRecord.record.target ?? destination
+    let isFailbackFromEKS = destination == .home && !sites.hasEtcd(target)
+    try await sites.start(destination, keepsPoolNodes: isFailbackFromEKS)
     if await heldRecord.record.isHookPending != true { try await forgetFormerSite() }
     if await heldRecord.record.isRestorePending { try await sites.pauseWorkloads(at: destination) }
     try await sites.runPendingHooks(at: destination)
     try await forgetFormerSite()
+    if isFailbackFromEKS { try await sites.startPoolMachines() }
     try await sites.join(destination)
   }
 

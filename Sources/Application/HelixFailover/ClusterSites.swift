@@ -32,7 +32,11 @@ package protocol ClusterSites {
   /// hooks, it disables the scheduler until `join`.
   func restore(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws
   /// Starts the cluster on one server.
-  func start(_ site: SiteName) async throws
+  func start(_ site: SiteName, keepsPoolNodes: Bool) async throws
+  /// Powers on the pool machines that can rejoin the primary site after a failover to EKS.
+  func startPoolMachines() async throws
+  /// Powers off the pool machines that may have volumes, and deletes the others.
+  func stopPoolMachines(runningAt target: SiteName) async throws
   /// Returns whether a hook must adapt the snapshot to the site.
   func hasHooks(for snapshot: ClusterRecord.Snapshot?, at site: SiteName) -> Bool
   /// Runs the hooks, unless they have succeeded since the site last restored a snapshot.

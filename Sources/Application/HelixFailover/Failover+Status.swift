@@ -1,6 +1,7 @@
 import Foundation
 package import HelixApp
 import HelixModel
+import HelixSpec
 
 extension Failover {
   /// Shows the active site and the readiness of the named target, or of all targets if `name` is nil.
@@ -26,6 +27,13 @@ extension Failover {
         record = found
         problems += survey.unexpectedlyRunningSites(by: found).map(found.inactiveSiteRunningError)
         if let warning = survey.declaredVersionWarning(at: found.place, home) {
+          ui.report([warning])
+        }
+        if home.inventory.linode?.pools.isEmpty == false,
+          let eks = targets.first(where: { survey.isEKS($0.name) }),
+          let warning = found.missingCAHashWarning(
+            reported: survey.primaryCAHashes, target: eks.name)
+        {
           ui.report([warning])
         }
         do {

@@ -206,10 +206,12 @@ package struct Failover: TargetFailover {
     for target in repair.sitesToStop where target != .home {
       try survey.writeHostsFile(of: target, home)
     }
+    let caHashes = survey.primaryCAHashes
     _ = try await withHeldRecord(
       repair.replacement, recorder, "Make \(site) the active site of cluster \(cluster)?",
       repairing: repair
-    ) { _ in
+    ) {
+      $0.updateCAHash(reported: caHashes)
     } _: { move, _ in
       try await move.completeRepair(stopping: repair.sitesToStop, target: name)
     }

@@ -114,7 +114,7 @@ package struct LinodePool: Resource {
     state.preferKeeping(volumes?.nodesWithData ?? [])
     // If listing the volumes fails, an unattended run must not delete the machines that earlier runs deferred.
     state.restrictToStage(
-      approvalStage, withVolumes: volumes?.nodesWithData ?? Set(state.removedNodes))
+      approvalStage, withVolumes: volumes?.nodesNamedByVolumes ?? Set(state.removedNodes))
     let warnings = [
       problem, poweredOffWarning(clusterMachines),
       others.isEmpty ? nil : otherClusterWarning(others),

@@ -25,7 +25,7 @@ struct PoolState: Sendable {
   /// A part of a pool's change that is approved separately.
   enum ApprovalStage: Sendable {
     case main
-    /// The replacement of the outdated machines that have local volumes, after the main stage.
+    /// The replacement of the machines that have local volumes, and are outdated or have no node, after the main stage.
     case machinesWithVolumes
   }
 
@@ -71,7 +71,7 @@ struct PoolState: Sendable {
         members.append(machine)
         joiningMachines.append(machine)
       } else if !machine.isPoweredOff {
-        // A powered-off machine may have volumes, although a failback that restores etcd has deleted its node.
+        // A powered-off machine may have volumes, although its node is missing from a restored snapshot.
         removals.append(Removal(machine: machine, reason: .withoutNode))
       }
     }
@@ -124,16 +124,18 @@ struct PoolState: Sendable {
   ///
   /// A machine and its replacement are in the same stage. Otherwise each run that defers the machine would grow the pool.
   mutating func restrictToStage(_ stage: ApprovalStage, withVolumes names: Set<String>) {
-    let later = removals.filter { $0.reason == .outdated && names.contains($0.machine.name) }
+    let later = removals.filter { $0.reason != .surplus && names.contains($0.machine.name) }
+    // A machine without a node does not count towards the size, so its replacement does not wait for the approval.
+    let replaced = later.count { $0.reason == .outdated }
     switch stage {
     case .main:
       removals.removeAll(where: later.contains)
-      namesToCreate = Array(namesToCreate.dropLast(later.count))
+      namesToCreate = Array(namesToCreate.dropLast(replaced))
     case .machinesWithVolumes:
       let finalSize = size
       removals = later
-      namesToCreate = Array(namesToCreate.suffix(later.count))
-      memberCount = finalSize - namesToCreate.count + later.count
+      namesToCreate = Array(namesToCreate.suffix(replaced))
+      memberCount = finalSize - namesToCreate.count + replaced
       (lostNodes, unconfirmedNodes) = ([], [])
     }
   }

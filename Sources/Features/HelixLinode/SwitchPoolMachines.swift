@@ -12,6 +12,9 @@ package enum SwitchPoolMachines: ClusterOperation {
   ///
   /// `recordedCAHash` identifies the machines if no server reports its CA.
   case off(deleting: Set<String>, recordedCAHash: String?)
+  /// Powers on the machines, except those whose nodes are missing from a restored snapshot.
+  ///
+  /// Those cannot rejoin, and the cluster may not know their volumes. They are powered off, which prevents their deletion.
   case on
 
   package func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
@@ -32,7 +35,14 @@ private struct MachinePower: Resource {
 
   var address: ResourceAddress { ResourceAddress(.provider("linode"), kind: "machines") }
   var requiredFacts: [FactQuery] {
-    servers.map { FactQuery(K3sHostState.fact, on: $0) } + [FactQuery(machinesFact, on: .linode)]
+    let queries = servers.flatMap { (server: HostName) -> [FactQuery] in
+      let state = FactQuery(K3sHostState.fact, on: server)
+      guard case .on = request else { return [state] }
+      return [
+        state, FactQuery(NodeList.fact, on: server), FactQuery(ClockReading.fact, on: server),
+      ]
+    }
+    return queries + [FactQuery(machinesFact, on: .linode)]
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -43,18 +53,19 @@ private struct MachinePower: Resource {
     let machines = (identified ?? listed.machines).filter { !$0.isLeaving }.sorted {
       $0.name < $1.name
     }
+    let stranded = try machinesWithoutNode(among: machines, &facts)
     // The name alone proves nothing: if this cluster's pools are empty, every listed machine belongs to another one.
-    guard identified != nil || machines.allSatisfy({ change(of: $0) == nil }) else {
+    guard identified != nil || machines.allSatisfy({ change(of: $0, stranded) == nil }) else {
       return .refused(ambiguityError(machines))
     }
     let steps = machines.compactMap { machine in
-      change(of: machine).map {
+      change(of: machine, stranded).map {
         Step(
           StepID(address, machine.name), title: $0.summary, on: .controller, [.linode($0)],
           timeout: 300)
       }
     }
-    let warning = billingWarning(machines)
+    let warning = stranded.isEmpty ? billingWarning(machines) : strandedWarning(stranded)
     guard !steps.isEmpty else {
       return .unchanged(
         reason: "no Linode instance needs to be started or stopped", warning: warning)
@@ -73,13 +84,33 @@ private struct MachinePower: Resource {
     return machines.isEmpty ? nil : machines
   }
 
-  private func change(of machine: LinodeMachine) -> LinodeChange? {
+  /// Returns the machines that have no node and are not joining.
+  ///
+  /// The result is empty while k3s is stopped: a site that has restored a snapshot is running by now.
+  private func machinesWithoutNode(among machines: [LinodeMachine], _ facts: inout FactReader)
+    throws(Diagnostic) -> [LinodeMachine]
+  {
+    guard case .on = request else { return [] }
+    for server in servers where facts.isReachable(server) {
+      guard let list = try facts.read(NodeList.fact, on: server) else { continue }
+      let now = try facts.read(ClockReading.fact, on: server).hostTime
+      let nodeIDs = Set(list.nodes.values.compactMap(\.providerID))
+      return machines.filter { (machine: LinodeMachine) -> Bool in
+        let isJoining = !machine.isPoweredOff && now - machine.created < PoolState.joinTimeout
+        return !isJoining && !nodeIDs.contains(machine.providerID)
+      }
+    }
+    return []
+  }
+
+  private func change(of machine: LinodeMachine, _ stranded: [LinodeMachine]) -> LinodeChange? {
     let isOff = machine.isPoweredOff
     switch request {
     case .off(let deleted, _) where deleted.contains(machine.name):
       return .delete(id: machine.id, name: machine.name)
-    case .off: return isOff ? nil : .power(.shutdown, id: machine.id, name: machine.name)
-    case .on: return isOff ? .power(.boot, id: machine.id, name: machine.name) : nil
+    case .on where !stranded.contains(machine):
+      return isOff ? .power(.boot, id: machine.id, name: machine.name) : nil
+    case .off, .on: return isOff ? nil : .power(.shutdown, id: machine.id, name: machine.name)
     }
   }
 
@@ -93,6 +124,15 @@ private struct MachinePower: Resource {
       remedy:
         "the failback starts them again; if their data may be lost, delete them in Linode Cloud Manager",
       severity: .warning)
+  }
+
+  private func strandedWarning(_ machines: [LinodeMachine]) -> Diagnostic {
+    let names = machines.map(\.name).joined(separator: ", ")
+    return Diagnostic(
+      "Linode instances without a node stay powered off, and are still billed: \(names)",
+      reason: "they cannot rejoin the cluster, and their disks may have the only copy of a volume",
+      remedy: "in Linode Cloud Manager, clone the disks that you need to another instance;"
+        + " deleting an instance deletes its data", severity: .warning)
   }
 
   private func ambiguityError(_ machines: [LinodeMachine]) -> Diagnostic {

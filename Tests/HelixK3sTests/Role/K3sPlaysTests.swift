@@ -6,6 +6,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 @testable import ResourceTestSupport
+import TestSupport
 import Testing
 
 /// Tests the k3s role across several plays, on hosts outside the cluster, and in targeted plans.
@@ -132,6 +133,29 @@ struct K3sPlaysTests {
     let scripts = try plan.requireStep("cluster/restore#start").instructions.compactMap(\.script)
     let pause = try #require(scripts.firstIndex { $0.contains("pause admission webhooks") })
     #expect(scripts[pause + 1].contains("node-password"))
+  }
+
+  @Test("a restored server keeps unreachable pool nodes only on request", arguments: [false, true])
+  func poolNodes(areKept: Bool) throws {
+    var scenario = try K3sScenario("server master-1 stopped-server")
+    scenario.cluster.operation = StartRestoredServer(keepsPoolNodes: areKept)
+    scenario.answers = ["master-1/k3s-restored": "yes\n"]
+    let host = try ShellHost()
+    try host.program("systemctl", "true")
+    try host.program(
+      "k3s",
+      """
+      case $* in
+      *'get nodes -l !helix.infra/pool '*) echo retired Unknown ;;
+      *'get nodes '*) echo burst-1 Unknown; echo retired Unknown ;;
+      esac
+      """)
+    let step = try scenario.plan().requireStep("cluster/restore#forget")
+    let result = try host.apply(step.instructions)
+    #expect(result.status == 0, "\(result.all)")
+    let calls: String = try host.calls.joined(separator: "\n")
+    #expect(calls.contains("delete node retired"))
+    #expect(calls.contains("delete node burst-1") != areKept)
   }
 
   @Test(

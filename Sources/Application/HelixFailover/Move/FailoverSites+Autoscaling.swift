@@ -10,8 +10,6 @@ extension FailoverSites {
     if hasEtcd(site) {
       try await removeFormerAutoscaler(at: site)
       try await site == .home ? resumePools() : deletePoolMachines(runningAt: site)
-    } else {
-      try await stopPoolMachines(runningAt: site)
     }
     if site != .home { try await startElasticGroup(at: site) }
   }
@@ -64,7 +62,7 @@ extension FailoverSites {
     disposableNodes = (try? await home.objects())?.nodesWithoutData ?? []
   }
 
-  private func stopPoolMachines(runningAt target: SiteName) async throws {
+  func stopPoolMachines(runningAt target: SiteName) async throws {
     guard home.inventory.linode != nil else { return }
     let caHash = await heldRecord.record.caHash
     try await runner.runBestEffort(
@@ -81,11 +79,11 @@ extension FailoverSites {
   /// Starts the machines that a failover to EKS has powered off.
   ///
   /// A Linode outage must not block the failback. `helix-autoscaler` does not delete a machine that stays off.
-  func startPoolMachines(at site: SiteName) async throws {
-    guard site == .home, !hasEtcd(target.name), home.inventory.linode != nil else { return }
+  func startPoolMachines() async throws {
+    guard home.inventory.linode != nil else { return }
     try await runner.runBestEffort(
       "the instances of the Linode pools were not started",
-      remedy: "power them on in Linode Cloud Manager"
+      remedy: "in Linode Cloud Manager, power on those that have a node in: helix-infra pool list"
     ) {
       try await runner.apply(
         "start the instances of the Linode pools", SwitchPoolMachines.on, at: home,

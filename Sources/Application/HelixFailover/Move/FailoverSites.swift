@@ -117,7 +117,7 @@ final class FailoverSites: ClusterSites {
       RestoreSiteData(snapshot: snapshot, disablesScheduler: disablesScheduler), at: loadSite(site))
   }
 
-  func start(_ site: SiteName) async throws {
+  func start(_ site: SiteName, keepsPoolNodes: Bool) async throws {
     try await removeUnusedRestoreMark(at: loadSite(site))
     try await markHooksPending(at: site)
     try await runner.apply(
@@ -125,11 +125,11 @@ final class FailoverSites: ClusterSites {
       FenceSite(movedTo: nil, generation: heldRecord.record.number),
       at: loadSite(site),
       skipsUnreachableHosts: true)
-    try await runner.apply("start k3s", StartRestoredServer(), at: loadSite(site))
+    try await runner.apply(
+      "start k3s", StartRestoredServer(keepsPoolNodes: keepsPoolNodes), at: loadSite(site))
   }
 
   func join(_ site: SiteName) async throws {
-    try await startPoolMachines(at: site)
     try await runner.apply(
       "join the remaining nodes", nil, at: loadSite(site), skipsUnreachableHosts: true)
     try await removeServiceLB(at: site)

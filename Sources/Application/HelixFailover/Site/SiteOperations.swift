@@ -60,6 +60,7 @@ struct RestoreSiteData: ClusterOperation {
 
 /// Starts the server that has restored a snapshot.
 struct StartRestoredServer: ClusterOperation {
+  var keepsPoolNodes = false
   let leavesDrift = true
 
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
@@ -70,6 +71,7 @@ struct StartRestoredServer: ClusterOperation {
       cluster: cluster, name: "", part: .start, location: spec.name.location)
     // A webhook without pods could reject the deletion of Nodes and their passwords, and the server's registration.
     start.beforeFirstWrite = [WebhookPause.instruction]
+    start.keepsPoolNodes = keepsPoolNodes
     return [start]
   }
 }

@@ -32,6 +32,11 @@ package struct ClusterVolumes: Sendable, Hashable {
   /// The nodes that are known to have local volumes.
   package var nodesWithData: Set<String> { Set(entries.compactMap(\.node)) }
 
+  /// `nodesWithData`, and the values of node selectors that match no node, which can be the names of deleted nodes.
+  package var nodesNamedByVolumes: Set<String> {
+    Set(entries.compactMap { $0.node ?? $0.volume.node })
+  }
+
   /// The fact that lists the volumes; its value is nil if the API does not return them.
   package static let fact = Fact<ClusterVolumes?>(
     "k3s-volumes",

@@ -39,7 +39,10 @@ package struct VolumeImpact: Sendable {
   /// A description of each volume that is pinned to a removed node, with its newest backup.
   package var localClaimsDescription: String {
     guard losses != nil else { return "the Kubernetes API did not list the volumes" }
-    return localEntries.map { "\($0.title) (\($0.backupDescription))" }.joined(separator: "; ")
+    // A volume cannot always be attributed to a node that has been deleted.
+    let entries: [ClusterVolumes.Entry] =
+      localEntries.isEmpty ? (losses ?? []).map(\.entry) : localEntries
+    return entries.map { "\($0.title) (\($0.backupDescription))" }.joined(separator: "; ")
   }
 
   /// A warning with the next step for each claim that stays bound to a removed node.

@@ -186,6 +186,7 @@ extension SnapshotRestore {
       [
         "machines": peers.machines.map { "\($0.name) \($0.id)" }.joined(separator: "\n"),
         "declared": cluster.members.map(\.nodeName).joined(separator: " "),
+        "keeps_pool_nodes": keepsPoolNodes,
       ], using: [.dataDir, .kubectl, .webhooks])
     return [
       step(

@@ -20,6 +20,11 @@ package struct SnapshotRestore: Resource {
   package let location: SourceLocation?
   /// The instructions to run as soon as the restored API is ready.
   package var beforeFirstWrite: [Instruction] = []
+  /// Whether to keep the unreachable nodes of Linode pools, whose machines are started later.
+  ///
+  /// A pool machine cannot rejoin without its Node. Its join token has expired, and k3s accepts its client certificate
+  /// only while the Node exists (k3s pkg/nodepassword, `verifyNode`).
+  package var keepsPoolNodes = false
 
   package init(
     cluster: K3sCluster, name: String, sha256: String? = nil, allowsNewerVersion: Bool = false,

@@ -5,6 +5,8 @@
 machines=${machines?}
 # The names of the nodes in the inventory, separated by spaces.
 declared=${declared?}
+# Whether to keep the unreachable nodes of Linode pools.
+keeps_pool_nodes=${keeps_pool_nodes?}
 
 . data-dir.sh
 . kubectl.sh
@@ -25,9 +27,9 @@ done 3<<END
 $machines
 END
 
-# `others` prints the name and the Ready status of each node that is not in the inventory.
+# `others [FLAG…]` prints the name and the Ready status of each node that is not in the inventory.
 others() {
-  helix_kubectl get nodes -o jsonpath='{range .items[*]}{.metadata.name} {.status.conditions[?(@.type=="Ready")].status}{"\n"}{end}' |
+  helix_kubectl get nodes "$@" -o jsonpath='{range .items[*]}{.metadata.name} {.status.conditions[?(@.type=="Ready")].status}{"\n"}{end}' |
     while read -r name ready; do
       case " $declared " in *" $name "*) ;; *) echo "$name $ready" ;; esac
     done
@@ -38,7 +40,7 @@ while [ "$tries" -lt 15 ] && others | grep -qv ' Unknown$'; do
   tries=$((tries + 1))
   sleep 5
 done
-others | while read -r name ready; do
+if $keeps_pool_nodes; then others -l '!helix.infra/pool'; else others; fi | while read -r name ready; do
   [ "$ready" != Unknown ] || helix_despite_webhooks helix_kubectl delete node "$name" --ignore-not-found --wait=false
 done
 
