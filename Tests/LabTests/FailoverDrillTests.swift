@@ -43,12 +43,22 @@ extension EndToEndTests {
       --query '\(FailoverLab.httpsSourcesQuery)' >sources
       """
 
+    /// Saves when each machine's timer last left the active state, as it does in a renewal; 0 means never.
+    private func timerScript(_ lab: Lab) -> String {
+      """
+      for host in worker-3 worker-4; do
+        '\(Lab.script)' exec $host --dir '\(lab.folder.path)' --name '\(lab.name)' -- \
+      sh -c 'systemctl show -P ActiveExitTimestampMonotonic helix-drill-poweroff.timer'
+      done >renewals
+      """
+    }
+
     @Test(
       "a failover drill blocks an unrecognized workload from writing to the production database")
     func blocksWrites() throws {
       let site = try FailoverLab()
       let workingCopy = site.workingCopy
-      try workingCopy.write(Self.checkScript, to: "check")
+      try workingCopy.write(Self.checkScript + "\n" + timerScript(site.lab), to: "check")
       // Without `restore`, the copy has no database, which the web app needs to become ready.
       try site.declareTarget([
         "drill-egress: [10.77.0.11/32]", "quiet: [ledger/app]", "checks: [sh -e check]",
@@ -67,6 +77,10 @@ extension EndToEndTests {
       let report = try String(contentsOf: try #require(reports.first), encoding: .utf8)
       #expect(report.contains("FailedScheduling"), "\(report)")
       #expect(drill.errors.contains("install the power-off timer"), "\(drill.all)")
+      let renewals: [Int] = try String(
+        contentsOf: workingCopy.folder.appending(path: "renewals"), encoding: .utf8
+      ).components(separatedBy: "\n").compactMap { Int($0) }
+      #expect(renewals.count == 2 && !renewals.contains(0), "\(renewals)")
       let rows: [String] = try site.consumeHealthCheckOutput().components(separatedBy: "\n")
       #expect(rows.contains("2311") || rows.contains("2411"), "\(rows)")
       #expect(!rows.contains("2321") && !rows.contains("2421"), "\(rows)")

@@ -43,14 +43,16 @@ struct DrillTimer: Resource {
   }
 
   /// Starts a task that calls `renew` until it is cancelled.
+  ///
+  /// The first call is immediate, so that even a short drill exercises the renewal.
   static func startRenewing(
     every interval: Duration = .seconds(300), _ renew: @escaping @Sendable () async throws -> Void
   ) -> Task<Void, any Error> {
     Task<Void, any Error> {
       while true {
-        try await Task.sleep(for: interval)
         // A machine may be rebooting, and many attempts fit into one countdown.
         try? await renew()
+        try await Task.sleep(for: interval)
       }
     }
   }
