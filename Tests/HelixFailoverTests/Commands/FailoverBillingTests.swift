@@ -62,6 +62,26 @@ struct FailoverBillingTests {
     #expect(try billed("dublin").isEmpty)
   }
 
+  @Test("the status lists the running instances of a drill that was killed before its first login")
+  func killedBeforeLogin() throws {
+    try startInstance()
+    let id = try project.aws(
+      "autoscaling", "describe-auto-scaling-instances", "--output", "text", "--query",
+      "AutoScalingInstances[].InstanceId"
+    ).trimmingCharacters(in: .newlines)
+    try project.aws("ec2", "wait", "instance-running", "--instance-ids", id)
+    // The instance has no node name or host key, and the killed run still holds the record.
+    try project.write {
+      $0.beginDrill(at: "dublin")
+      $0.run = .named("killed")
+    }
+    let listed = try billed("dublin")
+    #expect(listed.map { $0["title"] } == ["an unfinished drill: 1 instance with its disk"])
+    let command = try #require(listed.first?["deleteCommand"])
+    #expect(try run("/bin/sh", ["-c", command], environment: project.environment).status == 0)
+    #expect(try billed("dublin").isEmpty)
+  }
+
   @Test("the outline of a failback that skips the checks keeps all disks without snapshots")
   func keptDisks() throws {
     try startInstance()
