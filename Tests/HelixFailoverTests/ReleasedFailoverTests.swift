@@ -45,7 +45,42 @@ struct ReleasedFailoverTests {
   func stacks(target: String) throws {
     try folder.write(released("platforms/aws.yaml"), to: "inventory/aws.yaml")
     let printed = try helix("failover", "template", target)
-    #expect(try printed.output == released("platforms/stack-\(target).yaml"), "\(printed.errors)")
+    let deployed = try folder.write(released("platforms/stack-\(target).yaml"), to: "deployed")
+    try folder.program(
+      """
+      #!/bin/sh
+      case $2 in
+      describe-stacks) echo '"CREATE_COMPLETE"' ;;
+      get-template) cat \(deployed) ;;
+      *) echo "unexpected request: $2" >&2; exit 254 ;;
+      esac
+
+      """, "aws")
+    let current = try template(of: target)
+    #expect(printed.output == current.text, "\(printed.errors)")
+    let result = try run(
+      script: StackState.fact(current, region: "eu-central-1").request.command,
+      environment: ["PATH": "\(folder.path):/usr/bin:/bin"])
+    #expect(result.status == 0 && result.output == "\"CREATE_COMPLETE\"\n", "\(result.all)")
+  }
+
+  private func template(of name: String) throws -> StackTemplate {
+    let inventory = try Project.inventory(folder.file("inventory"), reader: DiskSourceReader())
+    let target = try #require(inventory.aws?.targets.first { $0.name.value == name })
+    return try FailoverTarget(target.site, in: inventory).template.template
+  }
+
+  @Test(
+    "resources with public addresses depend on the gateway attachment",
+    arguments: [
+      ("ec2", ["Servers", "Agents", "ElasticAgents"]), ("eks", ["Nodes", "ElasticNodes"]),
+      ("ecs", ["Address1", "Address2", "Balancer"]),
+    ])
+  func gatewayDependencies(target: String, expected: [String]) throws {
+    try folder.write(released("platforms/aws.yaml"), to: "inventory/aws.yaml")
+    let dependents: [String] = try template(of: target).resources
+      .filter { $0.attributes.contains("DependsOn: GatewayAttachment") }.map(\.name)
+    #expect(Set(dependents) == Set(expected + ["RouteToInternet"]))
   }
 
   @Test("a released IAM policy lacks only optional actions", .needsMoto)

@@ -56,7 +56,7 @@ extension TargetTemplate {
     let mappings = subnetList.enumerated().map {
       "\n  - { SubnetId: \($1), AllocationId: !GetAtt Address\($0 + 1).AllocationId }"
     }
-    var balancer = StackTemplate.Resource(
+    let balancer = StackTemplate.Resource(
       "Balancer", "AWS::ElasticLoadBalancingV2::LoadBalancer",
       properties: """
         Type: network
@@ -65,7 +65,6 @@ extension TargetTemplate {
         # Every address must answer, also in a zone without a task.
         LoadBalancerAttributes: [{ Key: load_balancing.cross_zone.enabled, Value: "true" }]
         """)
-    if target.network == nil { balancer.attributes = ["DependsOn: GatewayAttachment"] }
     return addresses + [balancer]
   }
 

@@ -28,6 +28,7 @@ struct TargetTemplate {
       stack.resources += firewall(ports: ports, operators: []) + ecsResources
       stack.addresses = balancerAddresses
     }
+    if target.network == nil { stack.resources = stack.resources.map(addingGatewayDependency) }
     return stack
   }
 }
@@ -41,6 +42,26 @@ extension TargetTemplate {
     target.network?.subnets.map(quoted) ?? ["!Ref SubnetA", "!Ref SubnetB"]
   }
   var subnets: String { "[\(subnetList.joined(separator: ", "))]" }
+
+  /// The resource types that must be created after the gateway is attached, and deleted before it is detached.
+  ///
+  /// See "When a DependsOn attribute is required" in the CloudFormation User Guide. It does not list node groups and
+  /// ECS services, but their instances and tasks have public addresses too.
+  private static let gatewayDependents: Set<String> = [
+    "AWS::AutoScaling::AutoScalingGroup", "AWS::EC2::EIP", "AWS::EC2::Route", "AWS::ECS::Service",
+    "AWS::EKS::Nodegroup", "AWS::ElasticLoadBalancingV2::LoadBalancer",
+  ]
+
+  private func addingGatewayDependency(_ resource: StackTemplate.Resource) -> StackTemplate.Resource
+  {
+    // A service that depends on its listener already depends on the attachment, through the load balancer.
+    guard Self.gatewayDependents.contains(resource.type),
+      !resource.attributes.contains(where: { $0.hasPrefix("DependsOn:") })
+    else { return resource }
+    var dependent = resource
+    dependent.attributes.append("DependsOn: GatewayAttachment")
+    return dependent
+  }
 
   private var network: [StackTemplate.Resource] {
     guard target.network == nil else { return [] }
@@ -69,7 +90,7 @@ extension TargetTemplate {
           \(name)
           """),
       .init(
-        "RouteToInternet", "AWS::EC2::Route", "DependsOn: GatewayAttachment",
+        "RouteToInternet", "AWS::EC2::Route",
         properties: """
           RouteTableId: !Ref Routes
           DestinationCidrBlock: 0.0.0.0/0

@@ -21,7 +21,10 @@ case $status in '"ROLLBACK_COMPLETE"' | *_FAILED'"' | *_IN_PROGRESS'"') exit 0 ;
 there=$(helix_aws cloudformation get-template --stack-name "$name" \
   --query TemplateBody --output text) || { printf '%s\n' "$there"; exit 1; }
 case $there in *"$drill_marker"*) template=$(printf '%s' "${drill_variant:-$template}") ;; esac
-if [ "$there" = "$template" ]; then exit 0; fi
+# CloudFormation ignores an update that changes only DependsOn (aws/aws-cdk issue 21496). Such a difference would
+# remain, and every plan and status would create a change set.
+without_order() { printf '%s\n' "$1" | sed '/^    DependsOn: /d'; }
+if [ "$(without_order "$there")" = "$(without_order "$template")" ]; then exit 0; fi
 
 set -- --stack-name "$name" --change-set-name "helix-plan-$$"
 made=$(helix_aws cloudformation create-change-set "$@" --capabilities CAPABILITY_NAMED_IAM \
