@@ -129,11 +129,14 @@ struct VolumeObstacleTests {
       "k3s: { config: { node-label: [disk=ssd] } }")
     try site.updateStack()
     try site.expectReady(without: "matches no node")
+    let limit = "the live cluster, not those in the snapshot or backup"
+    #expect(try site.helix("failover", "status").output.contains(limit))
 
     try site.edit(
       "inventory/hosts.yaml", "localhost: { ansible_connection: local",
       "master-1: { ansible_host: 127.0.0.1, ansible_port: 1")
     let unread = try site.helix("failover", "status")
+    #expect(!unread.output.contains(limit), "\(unread.all)")
     for text in ["pilot: ready, but the cluster was not checked", "- the backups of the volumes"] {
       #expect(unread.status == 0 && unread.output.contains(text), "\(unread.all)")
     }

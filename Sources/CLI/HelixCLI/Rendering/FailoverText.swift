@@ -101,6 +101,15 @@ struct FailoverText {
     ("", "- the pod network, admission webhooks and operators"),
   ]
 
+  /// The limit of the checks of the cluster's objects.
+  ///
+  /// Kubernetes records no time for the removal of a field, and the times in `managedFields` also advance with
+  /// unrelated changes. The status therefore cannot detect that a fix is newer than the snapshot.
+  private static let liveClusterNote = [
+    ("checked", "the objects in the live cluster, not those in the snapshot or backup"),
+    ("", "after you fix an object, save a snapshot and take a new backup"),
+  ]
+
   /// Describes a target's stack, machines and snapshot.
   func status(_ status: TargetStatus, volumes: VolumeCoverage?, lastDrill: Int?) -> String {
     let spec = status.target.target
@@ -125,7 +134,7 @@ struct FailoverText {
     }
     if spec.isSite { lines += section("volumes", volumeLines(volumes)) }
     let isUnchecked = spec.isSite && volumes == nil
-    if isUnchecked { lines += Self.clusterChecks }
+    if spec.isSite { lines += isUnchecked ? Self.clusterChecks : Self.liveClusterNote }
     lines += section("billed", retainedResourceLines(status.retainedResources))
     let drill = lastDrill.map {
       "last passed \(DurationText(seconds: max(0, now - $0)).oneUnit()) ago"
