@@ -183,10 +183,25 @@ extension HealthChecks {
   /// Warnings about the data that a failover would lose.
   private var recoveryPointWarnings: [Diagnostic] {
     guard report.status == .running, statusFacts.hasListedSnapshots else { return [] }
+    let activeTarget = statusFacts.query.activeTarget
+    if let activeTarget, statusFacts.latestUploadedSnapshotTime == nil {
+      // A target has its own S3 directory, and k3s deletes the ETCDSnapshotFile objects of any other (k3s
+      // pkg/etcd/snapshot.go, `reconcileSnapshotData`). The restored snapshot is still in the bucket.
+      return failedUploadWarnings + [
+        Diagnostic(
+          "site \(activeTarget) has no usable snapshot of its own in S3 yet",
+          reason: "if its servers are lost, all changes to etcd since the failover are lost",
+          remedy: "save a snapshot: helix-infra etcd save", severity: .warning)
+      ]
+    }
     return failedUploadWarnings
       + statusFacts.query.targets.compactMap { target in
         let name = target.name.value
-        let remedy = "check that k3s uploads snapshots to S3: helix-infra etcd list"
+        // The newest snapshot of a target may be from an earlier failover.
+        let remedy =
+          activeTarget == nil
+          ? "check that k3s uploads snapshots to S3: helix-infra etcd list"
+          : "save a snapshot: helix-infra etcd save"
         guard let age = report.snapshot?.age else {
           // If k3s is not configured to upload snapshots, the failover target is not enabled yet.
           guard statusFacts.cluster.serverSettings["etcd-s3"] != nil else { return nil }

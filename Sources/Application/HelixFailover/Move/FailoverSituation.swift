@@ -283,8 +283,7 @@ extension Failover {
   func noSnapshotError(_ site: SiteName) -> Diagnostic {
     let missing = MissingSnapshot(
       site: site, bucket: snapshots.bucket.name, token: snapshots.cluster.k3s.token.value,
-      saveCommand: "helix-infra etcd save"
-        + (site == .home ? "" : " -i \(shellQuoted(home.hostsFile(of: site).path))"))
+      saveCommand: home.saveSnapshotCommand(at: site))
     do {
       return missing.error(
         newest: try snapshots.newestPerSite([site]).first?.name,

@@ -175,6 +175,13 @@ struct Site {
     TargetHostsFile(target, beside: inventory)
   }
 
+  /// Returns the command that saves a snapshot at a site; the receiver must be the primary site.
+  func saveSnapshotCommand(at site: SiteName) -> String {
+    let hasHostsFile = site != .home && platform(of: site).hasEtcd
+    return "helix-infra etcd save"
+      + (hasHostsFile ? " -i \(shellQuoted(hostsFile(of: site).path))" : "")
+  }
+
   /// Returns a target's site with these machines, without writing its hosts file.
   func site(of target: SiteName, with machines: [TargetMachine]) throws -> Site {
     let file = hostsFile(of: target)

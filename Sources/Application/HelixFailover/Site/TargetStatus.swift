@@ -92,7 +92,8 @@ package struct TargetStatus {
     }
     guard let newest = record?.newerSnapshot(than: usable) ?? usable ?? latest else {
       throw Diagnostic(
-        "no snapshot is available for a failover", remedy: "save a snapshot: helix-infra etcd save",
+        "no snapshot is available for a failover",
+        remedy: "save a snapshot: \(home.saveSnapshotCommand(at: site))",
         at: location)
     }
     let token = try snapshots.token(of: newest)
@@ -107,7 +108,7 @@ package struct TargetStatus {
       reason: "aws.yaml allows a maximum age of \(DurationText(seconds: limit).oneUnit())",
       remedy:
         "schedule more frequent snapshots with etcd-snapshot-schedule-cron, or save one now:"
-        + " helix-infra etcd save",
+        + " \(home.saveSnapshotCommand(at: site))",
       at: location)
   }
 }
