@@ -42,6 +42,7 @@ struct FailoverBillingTests {
     ] {
       #expect(lines.contains { $0.contains(text) }, "\(result.all)")
     }
+    #expect(lines.contains { $0.hasSuffix("  billed while idle: nothing") }, "\(result.all)")
     #expect(result.all.contains("out of standard support"), "\(result.all)")
     #expect(try billed("warm") == [["title": "the stack: 1 EKS control plane"]])
   }

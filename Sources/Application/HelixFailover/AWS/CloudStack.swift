@@ -74,7 +74,7 @@ struct CloudStack: Resource {
       var creation = change(
         .create, "stack does not exist",
         template.resources.map { FieldChange($0.name, after: shortTypeName($0.type)) })
-      creation.fields.insert(FieldChange("billed while idle", after: billed), at: 0)
+      creation.fields.insert(FieldChange("billed while idle", note: billed), at: 0)
       creation.warnings = versionWarnings(&facts)
       return .change(creation)
     case .changed(let changes):
@@ -95,7 +95,7 @@ struct CloudStack: Resource {
       update.disruption =
         replaced.isEmpty ? nil : "replaces \(replaced.joined(separator: ", "))"
       if let billed = IdleCosts.summary(of: changes.filter { $0.action == "Add" }.map(\.type)) {
-        update.fields.insert(FieldChange("also billed while idle", after: billed), at: 0)
+        update.fields.insert(FieldChange("also billed while idle", note: billed), at: 0)
       }
       if changes.contains(where: { $0.type == "AWS::EKS::Cluster" }) {
         update.warnings = versionWarnings(&facts)
