@@ -118,7 +118,7 @@ struct TargetSettingsTests {
       "token: null", "cluster-cidr: 10.9.0.0/16", "service-cidr: null", "cluster-dns: 10.43.0.11",
       "cluster-domain: a.b", "secrets-encryption: false", "etcd-s3-folder: a",
       "disable+: [traefik]",
-      "disabel: null", "disabel: [traefik]",
+      "disabel: null", "disabel: [traefik]", "node-ip: eth0",
     ])
   func refusedOverrides(setting: String) throws {
     let errors = try #require(throws: Diagnostics.self) {

@@ -31,6 +31,12 @@ struct TargetPreview {
     path = file.path
   }
 
+  /// The warnings about the values in the target's `k3s` section, which only the target's inventory contains.
+  var overrideWarnings: [Diagnostic] {
+    let file: String = target.target.name.location.file
+    return inventory.warnings.filter { $0.location?.file == file && !home.warnings.contains($0) }
+  }
+
   /// Loads the preparation playbook; nil if the target has none.
   func preparation(_ request: PlanRequest, _ catalogue: Catalogue) throws -> Project? {
     try target.preparation(request, hostsFile: path, catalogue, reader: reader)
@@ -64,6 +70,12 @@ extension FailoverTarget {
         reason: "paths in aws.yaml are relative to the working directory",
         remedy: "create the playbook, or correct the path", at: playbook.location)
     }
+    if try reader.isDirectory(at: playbook.value) {
+      throw Diagnostic(
+        "the preparation playbook \"\(playbook.value)\" is a directory",
+        reason: "prepare names one playbook", remedy: "add the name of the file",
+        at: playbook.location)
+    }
     let own = request.selecting(playbook: playbook.value, inventory: hostsFile)
     let project = try attributingErrors {
       try Project.load(own, catalogue: catalogue, reader: reader)
@@ -94,23 +106,29 @@ extension FailoverTarget {
 }
 
 extension Project {
-  /// Validates the preparation playbooks and k3s overrides of the failover targets.
+  /// Validates the failover targets that have a preparation playbook, k3s overrides or a hook.
+  ///
+  /// - Returns: The warnings.
   package func validateFailoverTargets(
     _ catalogue: Catalogue, vault: AnsibleVault, environment: () throws -> ExtraEnvironment
-  ) async throws {
-    guard !inventory.isAtTarget, inventory.cluster != nil else { return }
+  ) async throws -> [Diagnostic] {
+    guard !inventory.isAtTarget, inventory.cluster != nil else { return [] }
+    var problems: [Diagnostic] = []
     for spec in inventory.siteTargets
-    where spec.preparationPlaybook != nil || !spec.k3s.entries.isEmpty {
+    where spec.preparationPlaybook != nil || !spec.k3s.entries.isEmpty || spec.hook != nil {
       do {
         let preview = try TargetPreview(
           FailoverTarget(spec.site, in: inventory), beside: inventory, vault: vault)
-        let errors = try TargetSettingChecks(preview, preparation: nil).overriddenArgumentErrors
-        guard errors.isEmpty else { throw Diagnostics(errors) }
-        try await preview.preparation(request, catalogue)?.checkAnsibleSyntax(
-          environment: environment)
+        let preparation = try preview.preparation(request, catalogue)
+        problems += try TargetSettingChecks(preview, preparation: preparation).problems
+        try await preparation?.checkAnsibleSyntax(environment: environment)
       } catch let problem as Diagnostic {
-        throw Diagnostics(problem)
+        problems.append(problem)
+      } catch let errors as Diagnostics {
+        problems += errors.all
       }
     }
+    if problems.contains(where: { $0.severity == .error }) { throw Diagnostics(problems) }
+    return problems
   }
 }

@@ -23,6 +23,7 @@ struct TargetSettingChecks {
   private let preparation: Project?
   private let omittedVariables: [String]
   private let omittedSettings: [String]
+  private let overrideWarnings: [Diagnostic]
 
   init(_ preview: TargetPreview, preparation: Project?) throws {
     target = preview.target.target
@@ -32,6 +33,7 @@ struct TargetSettingChecks {
       preview.inventory.failoverSpecs().cluster, inventory: preview.inventory, managed: [])
     self.preparation = preparation
     omittedSettings = preview.inventory.omittedSettings
+    overrideWarnings = preview.overrideWarnings
     let groups = Set(preview.inventory.hosts.flatMap(\.groups))
     let variables = InheritedVariables(hostsFiles: preview.home.hostsFiles)
     omittedVariables = preview.home.groups.filter { groups.contains($0.name) }.flatMap(
@@ -45,7 +47,8 @@ struct TargetSettingChecks {
       elasticWarning, hookWarning,
     ]
     let lists: [[Diagnostic]] = [
-      overriddenArgumentErrors, sharedSettingProblems, fileProblems, single.compactMap { $0 },
+      overrideWarnings, overriddenArgumentErrors, sharedSettingProblems, fileProblems,
+      single.compactMap { $0 },
     ]
     return lists.flatMap { $0 }
   }
@@ -62,7 +65,7 @@ struct TargetSettingChecks {
 // MARK: - Differences between the sites
 
 extension TargetSettingChecks {
-  var overriddenArgumentErrors: [Diagnostic] {
+  private var overriddenArgumentErrors: [Diagnostic] {
     var errors: [Diagnostic] = []
     let primaryNodes = home.nodes(at: location)
     for node in nodes + elasticNodes {
@@ -129,12 +132,19 @@ extension TargetSettingChecks {
   /// Checks the hook's program in advance, because the hook first runs after the active site has stopped.
   private var hookWarning: Diagnostic? {
     guard let hook = target.hook, let program = words(of: hook.value).first,
-      program.contains("/"), isPlain(program, and: "/._-"),
-      !DiskSourceReader().isExecutable(program)
+      program.contains("/"), isPlain(program, and: "/._-")
     else { return nil }
+    let reader = DiskSourceReader()
+    let reason = "a failover would stop the primary site, and then fail before any pod starts"
+    if (try? reader.isDirectory(at: program)) == true {
+      return Diagnostic(
+        "the hook \"\(program)\" is a directory", reason: reason,
+        remedy: "set hook to the path of a program", at: hook.location, severity: .warning)
+    }
+    guard !reader.isExecutable(program) else { return nil }
     return Diagnostic(
       "the hook \"\(program)\" is missing or not executable",
-      reason: "a failover would stop the primary site, and then fail before any pod starts",
+      reason: reason,
       remedy:
         "correct the path, which is relative to the working directory, or run: chmod +x \(program)",
       at: hook.location, severity: .warning)

@@ -43,6 +43,8 @@ struct TargetHostsFile {
     guard read.cluster?.k3s.servers.count == servers,
       read.cluster?.k3s.agents.count == machines.count - servers
     else {
+      let declared: SourceLocation? = inventory.siteTargets.first { $0.site == target }?.name
+        .location
       throw Diagnostic(
         "k3s.servers and k3s.agents in cluster.yaml do not select the instances of \(target)",
         reason:
@@ -50,7 +52,7 @@ struct TargetHostsFile {
         remedy: cluster.k3s.agents.isEmpty && machines.count > servers
           ? "set agents: 0 for the target in aws.yaml, because the primary site has no agents"
           : "set k3s.servers and k3s.agents in cluster.yaml to group names",
-        at: .source(cluster.k3s.version.location))
+        at: .source(declared ?? cluster.location))
     }
   }
 

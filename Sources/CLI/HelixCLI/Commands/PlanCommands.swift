@@ -247,7 +247,9 @@ struct ValidateCommand: AsyncParsableCommand {
         try hasPassword ? vault.environment() : ExtraEnvironment()
       }
       try await project.checkAnsibleSyntax(environment: environment)
-      try await project.validateFailoverTargets(.all, vault: vault, environment: environment)
+      let warnings = try await project.validateFailoverTargets(
+        .all, vault: vault, environment: environment)
+      console.report(warnings)
       let resources = Array(project.desired.resources)
       console.writeOutput(
         "Valid: \(counted(project.inventory.hosts.count, "host")), "

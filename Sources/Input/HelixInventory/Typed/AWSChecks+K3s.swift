@@ -27,9 +27,18 @@ extension AWSDocument {
     {
       return Diagnostic("unknown k3s flag \"\(name)\"", remedy: remedy, at: entry.keyLocation)
     }
-    guard ClusterTemplates.containsTemplate(entry.value) else { return nil }
+    guard ClusterTemplates.containsTemplate(entry.value) else { return addressProblem(entry) }
     return Diagnostic(
       "templates are not supported in aws.yaml", reason: "this file is read without host variables",
       remedy: "replace the template with a literal value", at: entry.value.location)
+  }
+
+  /// An error, unlike in cluster.yaml, because k3s first reads an override after the primary site has stopped.
+  private static func addressProblem(_ entry: Mapping.Entry) -> Diagnostic? {
+    guard let address = SiteAddresses.invalidAddresses(in: entry).first else { return nil }
+    return Diagnostic(
+      "\(entry.key) must be an IP address, but is \"\(address.value)\"",
+      reason: "k3s would fail to start at the target",
+      remedy: "remove it; k3s detects the address of each instance", at: entry.keyLocation)
   }
 }
