@@ -39,6 +39,14 @@ struct RehearsalScriptTests {
     for options in [["--allow", "0.0.0.0/0"], ["--region"], ["--directory", "bin"]] {
       #expect(try account.execute(command + options).status == 64)
     }
+    let mistakes: [(options: [String], message: String)] = [
+      (["--k3s-version", "--no-role"], "--k3s-version has no value"),
+      (["--allow=0.0.0.0/0"], "--allow must not include every address"),
+    ]
+    for mistake in mistakes {
+      let result = try account.execute(command + mistake.options)
+      #expect(result.status == 64 && result.errors.contains(mistake.message), "\(result.all)")
+    }
     account.deniedOperation = "list-buckets"
     let denied = try account.rehearse(installation: "exit 1")
     #expect(denied.status == 4 && denied.errors.contains("- bucket: unknown"), "\(denied.all)")
