@@ -100,7 +100,9 @@ struct TargetSettingsTests {
     let found = try preview(
       k3s: "config: { debug: true, node-label: [a=b] }, server-config: { disable: [servicelb] }",
       vars: "k3s_config: { node-label+: [c=d] }",
-      target: "k3s: { config: { node-label: [e=f] }, server-config: { debug: null, disable: [] } }")
+      target:
+        "k3s: { config: { node-label: [e=f] }, server-config: { debug: null, disable: [], node-ip: null } }"
+    )
     let server = try serverSettings(found.inventory)
     #expect(server.words(of: "node-label") == ["e=f"])
     #expect(server["debug"] == nil && server["disable"] == nil)

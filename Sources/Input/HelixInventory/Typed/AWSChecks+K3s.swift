@@ -35,7 +35,8 @@ extension AWSDocument {
 
   /// An error, unlike in cluster.yaml, because k3s first reads an override after the primary site has stopped.
   private static func addressProblem(_ entry: Mapping.Entry) -> Diagnostic? {
-    guard let address = SiteAddresses.invalidAddresses(in: entry).first else { return nil }
+    guard entry.value.value != .null, let address = SiteAddresses.invalidAddresses(in: entry).first
+    else { return nil }
     return Diagnostic(
       "\(entry.key) must be an IP address, but is \"\(address.value)\"",
       reason: "k3s would fail to start at the target",
