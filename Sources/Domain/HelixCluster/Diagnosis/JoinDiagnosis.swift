@@ -305,7 +305,8 @@ package enum JoinDiagnosis {
       "Failed to set annotations and labels",
       cause: "k3s cannot label its node, and starts no pod network until it can",
       remedy: "if the log shows an invalid label, write one label per item of node-label in the"
-        + " config files and the unit on \(hostPlaceholder), then restart k3s"),
+        + " config files and the unit on \(hostPlaceholder), then restart k3s; if it shows a failed"
+        + " webhook call, set that webhook's failurePolicy to Ignore until the node is ready"),
     errors(
       "cni plugin not initialized", cause: "no network plugin is installed",
       remedy: "install a CNI plugin, or remove flannel-backend: none from k3s.server-config"),

@@ -55,7 +55,8 @@ helix_set_webhooks() (
 #
 # For example, Rancher's webhook checks every deletion of a Secret (rancher/webhook
 # pkg/resources/core/v1/secret/validator.go). The pause ends with the command, because no later step is certain to run.
-# shellcheck disable=SC2086  # Each configuration is one word.
+# Call it from a background script, which survives the loss of the connection.
+# shellcheck disable=SC2030,SC2086  # The command runs in this subshell. Each configuration is one word.
 helix_despite_webhooks() (
   paused='' names=''
   trap '[ -z "$paused" ] || helix_set_webhooks resume $paused >/dev/null || exit 1' EXIT
@@ -74,3 +75,7 @@ helix_despite_webhooks() (
   done
   [ -z "$output" ] || printf '%s\n' "$output"
 )
+
+# Succeeds within the command of `helix_despite_webhooks` if a webhook is paused for it.
+# shellcheck disable=SC2031
+helix_has_paused_webhooks() { [ -n "$paused" ]; }

@@ -146,6 +146,8 @@ extension SnapshotRestore {
     ]
     start += beforeFirstWrite
     start.append(Self.deletePassword(of: server.nodeName))
+    // A move has paused all webhooks, and resumes them itself.
+    if part == .whole { start.append(Self.admitServer(server.nodeName)) }
     let recordCA: [Instruction] = [
       .learn(
         JoinPoint.Identity.name,
@@ -165,18 +167,6 @@ extension SnapshotRestore {
     ]
   }
 
-  /// Deletes a node's password, because the snapshot may contain the password of an earlier machine.
-  static func deletePassword(of node: String) -> Instruction {
-    .run(
-      script: """
-        # delete the node password
-        \(ScriptLibrary.kubectl)
-        \(ScriptLibrary.webhooks)
-        delete_password() { \(NodeDeletion(name: node).deletePassword); }
-        helix_despite_webhooks delete_password
-        """)
-  }
-
   /// Deletes stale Node objects.
   ///
   /// A Node is stale if another machine now has its name, or if it is both unreachable and absent from the inventory.
@@ -191,7 +181,7 @@ extension SnapshotRestore {
     return [
       step(
         "forget", "delete stale Node objects using the API on \(host)", on: host,
-        [.run(titled: "delete stale Node objects", script)], timeout: 900)
+        [.launch(BackgroundScript("delete stale Node objects", script: script, timeout: 900))])
     ]
   }
 
