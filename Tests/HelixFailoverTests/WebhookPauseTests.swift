@@ -11,9 +11,9 @@ import Testing
 // The pause affects every webhook of the shared control plane.
 @Suite("pausing admission webhooks on a real Kubernetes API server", RealAPI.required, .serialized)
 struct WebhookPauseTests {
-  private let cluster: VolumeCluster
-  private let original = "Ignore Fail 10 7"
-  private let paused = "Ignore Ignore 10 3"
+  let cluster: VolumeCluster
+  let original = "Ignore Fail 10 7"
+  let paused = "Ignore Ignore 10 3"
 
   init() throws { cluster = try VolumeCluster() }
 
@@ -21,7 +21,7 @@ struct WebhookPauseTests {
     "validatingwebhookconfiguration \(cluster.namespace)-\(name)"
   }
 
-  private func policies(_ name: String) throws -> String {
+  func policies(_ name: String) throws -> String {
     try cluster.get(
       configuration(name), "{.webhooks[*].failurePolicy} {.webhooks[*].timeoutSeconds}")
   }
@@ -70,7 +70,11 @@ struct WebhookPauseTests {
     #expect(try policies("vault") == original)
     #expect(try cluster.get("deployments shop vault", "{.items[*].spec.replicas}") == "0 1")
     let objects = try cluster.objects()
-    let warnings = WebhookPause(objects: objects).unavailableWarnings
+    let warnings = WebhookPause(objects: objects).unavailableWarnings(.all, inventory: "b.yaml")
+    let command = "run: helix-infra exec --inventory b.yaml --become master-1 -- "
+    #expect(warnings.first?.remedy?.contains(command) == true)
+    let inDrill = WebhookPause(objects: objects).unavailableWarnings(.drill, inventory: "b.yaml")
+    #expect(inDrill.first?.remedy?.contains("kubectl") == false)
     #expect(warnings.map { $0.summary.contains("vault.example.org") } == [true])
     #expect(objects.webhooks.pausedSince == nil)
   }
@@ -94,12 +98,14 @@ struct WebhookPauseTests {
     #expect(try cluster.get("deployment issuer", "{.spec.replicas}") == "0")
   }
 
-  @Test("recreates only stateless pods, and only if their replacements can be admitted", .long)
+  @Test(
+    "recreates stateless pods if their replacements can be admitted, and names the others", .long)
   func missedPods() throws {
     let apps = try VolumeCluster()
     try apps.create("{ apiVersion: v1, kind: ServiceAccount, metadata: { name: app } }")
     try cluster.create(
-      PauseManifests.webhook("mesh", kind: "Mutating", on: "pods", in: apps.namespace),
+      PauseManifests.webhook("mesh", kind: "Mutating", on: "pods", in: apps.namespace)
+        .replacing("[exempt]", with: "[exempt, agent]"),
       PauseManifests.webhook("policy", on: "pods", in: apps.namespace),
       PauseManifests.readyEndpoint(of: "mesh"))
     try cluster.api.perform(WebhookPause.instruction)
@@ -108,6 +114,7 @@ struct WebhookPauseTests {
       ("db", "ReplicaSet", "volumes: [{ name: a, \(PauseManifests.mount("a")) }],"),
       ("exempt", "ReplicaSet", ""), ("queue", "StatefulSet", ""), ("web", "ReplicaSet", ""),
       ("files", "ReplicaSet", "volumes: [{ name: a, hostPath: { path: /srv } }],"),
+      ("member", "StatefulSet", "volumes: [{ name: a, emptyDir: {} }],"), ("task", "Job", ""),
     ]
     for (name, kind, spec) in pods {
       // The garbage collector keeps an object whose owner has an unknown type.
@@ -118,11 +125,28 @@ struct WebhookPauseTests {
           spec: { \(spec) serviceAccountName: app, containers: [{ name: app, image: app }] } }
         """)
     }
-    #expect(try WebhookPause(objects: cluster.objects()).recreationPhase == nil)
+    func missed(mayServeTraffic: Bool = false) throws -> MissedPods {
+      let pause = WebhookPause(objects: try cluster.objects())
+      let fact = try #require(MissedPods.fact(of: pause, mayServeTraffic: mayServeTraffic))
+      return try cluster.api.server.ask(fact)
+    }
+    func named(_ found: MissedPods) -> [String] {
+      found.warnings.map {
+        $0.summary.replacing("admission webhooks may have missed these pods: ", with: "")
+          .replacing("\(apps.namespace)/", with: "")
+      }
+    }
+    let blocked = try missed()
+    #expect(blocked.recreationPhase == nil)
+    #expect(named(blocked).last == "agent, queue, web")
     try cluster.create(PauseManifests.readyEndpoint(of: "policy"))
-    try cluster.run(WebhookPause(objects: cluster.objects()).recreationPhase)
+    let serving = try missed(mayServeTraffic: true)
+    #expect(serving.recreationPhase == nil)
+    let starting = try missed()
+    #expect(named(starting) == ["cni, files", "task", "db, member"])
+    try cluster.run(starting.recreationPhase)
     try resume(.all)
-    #expect(try apps.get("pods", "{.items[*].metadata.name}") == "agent cni db exempt files queue")
+    #expect(try apps.get("pods", "{.items[*].metadata.name}") == "cni db exempt files member task")
   }
 
   @Test("etcd restore deletes a node password despite a webhook, and restores its policy", .long)
@@ -142,7 +166,7 @@ struct WebhookPauseTests {
       try kubectl("delete secret \(secret) --dry-run=server").contains("failed calling webhook")
     }
     try #require(isBlocked)
-    try cluster.api.perform(SnapshotRestore.deletePassword(of: cluster.namespace))
+    try launch(SnapshotRestore.deletePassword(of: cluster.namespace))
     #expect(try kubectl("get secret \(secret)").contains("NotFound"))
     #expect(try policies("rancher") == original)
   }

@@ -15,6 +15,15 @@ struct PauseStatusTests {
       try site.setTarget(
         "restore: { velero: { schedule: daily }, exclude: [default/cache], \(pause) }")
     }
+    // The user's current context belongs to another cluster.
+    func paste(_ fix: String) throws {
+      try site.shell(
+        """
+        sed 's/^current-context:.*/current-context: other/; /^contexts:/s/name: test/name: home/' "$KUBECONFIG" >user-config
+        export KUBECONFIG="$PWD/user-config"
+        \(fix.components(separatedBy: "run: ").last ?? "")
+        """)
+    }
     try site.addBackedUpClaim("data")
     try site.apply(
       VolumeCluster.volume("cache"), PauseManifests.controller("operator", of: "databases"),
@@ -35,10 +44,10 @@ struct PauseStatusTests {
       kubectl annotate validatingwebhookconfiguration default-vault 'helix.infra/paused={"webhooks":[{"name":"vault.example.org","failurePolicy":"Fail"}]}'
       """#)
     let resumption = try site.expectObstacle("default-vault are paused", .warning)
-    try site.shell(resumption.components(separatedBy: "run: ").last ?? "")
+    try paste(resumption)
     for name in ["vault", "lan"] {
       let remedy = try site.expectObstacle("admission webhook \(name).example.org", .warning)
-      try site.shell(remedy.components(separatedBy: "run: ").last ?? "")
+      try paste(remedy)
     }
     try site.expectReady(without: "local provisioner", "the operator of", "admission webhook")
   }

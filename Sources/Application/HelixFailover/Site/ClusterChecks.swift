@@ -20,7 +20,8 @@ struct ClusterChecks {
     // The cluster can leave EKS only for the primary site.
     guard !objects.api.isEKS else { return [] }
     let checks: [[Diagnostic]] = [
-      PauseCheck(objects: objects, target: target.target).warnings, ciliumFindings,
+      PauseCheck(objects: objects, target: target.target, cluster: target.template.cluster)
+        .warnings, ciliumFindings,
       backupLocationFindings, diskSizeFindings, placementFindings, hostPathWarnings,
     ]
     return checks.flatMap { $0 }

@@ -8,6 +8,10 @@ import HelixSpec
 struct PauseCheck {
   let objects: ClusterObjects
   let target: AWSSpec.Target
+  /// The name of the cluster, and so of its kubeconfig context.
+  let cluster: String
+
+  private var kubectl: String { "kubectl --context \(shellQuoted(cluster))" }
 
   var warnings: [Diagnostic] {
     let webhooks = target.platform == .ec2 ? objects.webhooks.all.compactMap(webhookWarning) : []
@@ -19,7 +23,7 @@ struct PauseCheck {
       warning(
         "the admission webhooks of \($0.configuration) are paused, and fail open",
         "a move or restore has not finished, or the cluster has a snapshot from such a time",
-        fix: "finish the move; if none is in progress, run: \($0.resumeCommand)")
+        fix: "finish the move; if none is in progress, run: \($0.resumeCommand(using: kubectl))")
     }.uniqued()
   }
 
@@ -65,7 +69,8 @@ struct PauseCheck {
 
   private func webhookWarning(_ webhook: AdmissionWebhooks.Webhook) -> Diagnostic? {
     let summary = "admission webhook \(webhook.name) may be unavailable at \(target.name.value)"
-    let alternative = "or, to admit requests without it, run: \(webhook.failOpenCommand)"
+    let alternative =
+      "or, to admit requests without it, run: \(kubectl) \(webhook.failOpenArguments)"
     if let url = webhook.url, let evidence = OnSiteServices(siteHosts: []).evidence(for: url) {
       return warning(
         summary, "it fails closed, and \(evidence)",

@@ -10,25 +10,23 @@ struct AdmissionWebhooks: Sendable {
     /// The Service that the API server calls; nil if it calls `url`.
     let service: ObjectName?
     let url: String?
-    /// Whether the API server calls the webhook for new pods.
-    let checksNewPods: Bool
     /// Whether the webhook fails open because of a pause.
     let isPaused: Bool
-    /// The namespace and pod selectors in kubectl's syntax; nil unless the webhook mutates new pods.
-    let mutatedPods: (namespaces: String, pods: String)?
+    /// The namespace and pod selectors in kubectl's syntax; nil unless the webhook is called for new pods.
+    let checkedPods: (namespaces: String, pods: String)?
 
-    /// The kubectl commands that end the pause of the webhook's configuration.
-    var resumeCommand: String {
+    /// Returns the commands that end the pause of the webhook's configuration; `kubectl` selects the cluster.
+    func resumeCommand(using kubectl: String) -> String {
       let object = shellQuoted(configuration)
-      let saved = #"kubectl get \#(object) -o jsonpath='{\#(Column.resumePatch.rawValue)}'"#
-      return "kubectl patch \(object) -p \"$(\(saved))\""
-        + " && kubectl annotate \(object) \(PausableObject.annotation)-"
+      let saved = #"\#(kubectl) get \#(object) -o jsonpath='{\#(Column.resumePatch.rawValue)}'"#
+      return "\(kubectl) patch \(object) -p \"$(\(saved))\""
+        + " && \(kubectl) annotate \(object) \(PausableObject.annotation)-"
     }
 
-    /// The kubectl command that makes the webhook fail open permanently.
-    var failOpenCommand: String {
+    /// The kubectl arguments that make the webhook fail open permanently.
+    var failOpenArguments: String {
       let patch = #"{"webhooks":[{"name":"\#(name)","failurePolicy":"Ignore"}]}"#
-      return "kubectl patch \(shellQuoted(configuration)) -p \(shellQuoted(patch))"
+      return "patch \(shellQuoted(configuration)) -p \(shellQuoted(patch))"
     }
   }
 
@@ -101,8 +99,6 @@ extension AdmissionWebhooks.Webhook {
     let reference: Mapping? = client?["service"]?.mapping
     let rules = (fields["rules"]?.list ?? []).compactMap(\.mapping)
     let checksPods = rules.contains(where: matchesNewPods)
-    let mutatesPods = checksPods && row.kind.hasPrefix("Mutating")
-    checksNewPods = checksPods
     isPaused = fields["failurePolicy"]?.text != "Fail"
     self.name = name
     configuration = "\(row.kind.lowercased())/\(row.name.name)"
@@ -110,8 +106,8 @@ extension AdmissionWebhooks.Webhook {
       ObjectName(namespace: $0["namespace"]?.text ?? "", name: $0["name"]?.text ?? "")
     }
     url = client?["url"]?.text
-    mutatedPods =
-      mutatesPods
+    checkedPods =
+      checksPods
       ? (selectorText(fields["namespaceSelector"]), selectorText(fields["objectSelector"])) : nil
   }
 }

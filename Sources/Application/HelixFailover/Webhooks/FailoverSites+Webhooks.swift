@@ -1,5 +1,7 @@
 import HelixApp
+import HelixKubernetes
 import HelixModel
+import HelixPlan
 
 /// The phases that pause and resume admission webhooks.
 extension FailoverSites {
@@ -22,15 +24,20 @@ extension FailoverSites {
       try await runner.apply(phase, at: site, skipsUnreachableHosts: true)
     }
     let resumed = WebhookPause(objects: try await site.objects())
-    ui.report(resumed.unavailableWarnings)
+    ui.report(resumed.unavailableWarnings(scope, inventory: site.path))
     // The source of a move, also of a cancelled one, may have served traffic since an earlier pause.
     let isDestination = await heldRecord.record.destination == name
     let isStarting = scope == .drill || (isDestination && outline?.origin != .neverLeft)
-    if isStarting, let phase = resumed.recreationPhase {
+    if let fact = MissedPods.fact(of: resumed, mayServeTraffic: !isStarting) {
       try await runner.runBestEffort(
-        "pods that started during the pause may lack the changes of mutating webhooks",
-        remedy: "restart the workloads that need those changes"
-      ) { try await runner.apply(phase, at: site, skipsUnreachableHosts: true) }
+        "admission webhooks may have missed the pods that started during the pause",
+        remedy: "restart the workloads that need their changes or checks"
+      ) {
+        let missed = try await site.read(fact, on: resumed.objects.api.host)
+        ui.report(missed.warnings)
+        guard let phase = missed.recreationPhase else { return }
+        try await runner.apply(phase, at: site, skipsUnreachableHosts: true)
+      }
     }
     try await runner.apply(resumed.completionPhase, at: site, skipsUnreachableHosts: true)
     return resumed.objects

@@ -1,3 +1,4 @@
+import HelixK3sOps
 import HelixKubernetes
 import HelixModel
 import HelixPlan
@@ -8,7 +9,7 @@ struct WebhookPause {
   ///
   /// Annotations are not enough, because Kyverno replaces those of its configurations (kyverno/kyverno
   /// pkg/controllers/webhook/controller.go).
-  static let marker = "helix-paused"
+  static let marker = SnapshotRestore.webhookPauseMarker
 
   /// The instruction that pauses the webhooks on a server.
   ///
@@ -38,7 +39,7 @@ struct WebhookPause {
   }
 
   /// The webhooks to resume, which excludes those that a drill has stopped.
-  private var resumable: [AdmissionWebhooks.Webhook] {
+  var resumable: [AdmissionWebhooks.Webhook] {
     let stopped = webhooks.filter { backends(of: $0).contains(where: \.isStoppedByDrill) }
       .map(\.configuration)
     return webhooks.filter { !stopped.contains($0.configuration) }
@@ -96,37 +97,22 @@ struct WebhookPause {
       instructions: (start?.instructions ?? []) + instructions)
   }
 
-  /// The warnings about webhooks that have regained their policy without serving.
-  var unavailableWarnings: [Diagnostic] {
-    resumable.filter { !objects.webhooks.isServing($0) }.map {
-      Diagnostic(
-        "admission webhook \($0.name) is unavailable, so the requests that it matches are rejected",
-        reason: "Service \($0.service?.description ?? "") has no ready endpoint",
-        remedy: "fix its pods; or, to admit requests without it, run: \($0.failOpenCommand)",
+  /// Returns the warnings about webhooks that have regained their policy without serving.
+  ///
+  /// The fix names the site's inventory, because the user's kubeconfig may point at another site. A drill prints no
+  /// command, because its copy of the cluster is temporary.
+  func unavailableWarnings(_ scope: WorkloadPause.Scope, inventory: String) -> [Diagnostic] {
+    resumable.filter { !objects.webhooks.isServing($0) }.map { webhook -> Diagnostic in
+      let command: String = FixCommand.kubectl(webhook.failOpenArguments, on: objects.api.host)
+        .replacing(" exec --become ", with: " exec --inventory \(shellQuoted(inventory)) --become ")
+      return Diagnostic(
+        "admission webhook \(webhook.name) is unavailable, so the requests that it matches are rejected",
+        reason: "Service \(webhook.service?.description ?? "") has no ready endpoint",
+        remedy: scope == .drill
+          ? "make sure that its pods can run at the target, then repeat the drill"
+          : "fix its pods; or, to admit requests without it, run: \(command)",
         severity: .warning)
     }
-  }
-
-  /// The phase that recreates the stateless pods that may lack a mutation, such as a sidecar.
-  ///
-  /// It is nil if no webhook mutates pods, or if an unavailable one could reject their replacements.
-  var recreationPhase: PhaseChange? {
-    let selectors = resumable.compactMap(\.mutatedPods).map { "\($0.namespaces)|\($0.pods)\n" }
-    guard let since = objects.webhooks.pausedSince, !selectors.isEmpty,
-      resumable.filter(\.checksNewPods).allSatisfy(objects.webhooks.isServing)
-    else { return nil }
-    // The webhooks depend on the pods in these namespaces.
-    let skipped = ["kube-system"] + webhooks.compactMap { $0.service?.namespace }.uniqued()
-    let title = "recreate the pods that mutating webhooks have missed"
-    let recreation = StdinScript(
-      title,
-      script: renderScript(
-        PackageResources.recreate_pods_sh,
-        ["since": since, "skipped": skipped.joined(separator: " ")], using: [.kubectl]),
-      input: TemplateText(selectors.uniqued().joined()))
-    return PhaseChange(
-      type: "pause", title: title, host: objects.api.host,
-      reason: "they were created during the pause", instructions: [.feed(recreation)])
   }
 
   /// The phase that deletes the marker.
