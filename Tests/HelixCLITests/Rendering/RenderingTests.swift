@@ -170,6 +170,21 @@ struct RenderingTests {
         """)
   }
 
+  @Test(
+    "does not quote a source line that has a plaintext credential",
+    arguments: [
+      ("  token:   hunter", false), ("  etcd-s3-secret-key: 'a b'", false),
+      ("web ansible_port=x ansible_password=abc", false), ("proxy: http://a:b@proxy", false),
+      ("  token: { secret: k3s.token }", true), ("  token: {secret: k3s.token}", true),
+      ("    secret: k3s.token", true), (#"ansible_password: "{{ vault_password }}""#, true),
+      ("  token-file: /etc/token", true),
+    ])
+  func credentialInSource(line: String, isQuoted: Bool) {
+    let text = DiagnosticText { _ in [Substring(line)] }.render(
+      Diagnostic("invalid", at: SourceLocation(file: "a.yaml", line: 1, column: 3, length: 1)))
+    #expect(isQuoted ? text.contains(line) : text == "a.yaml:1:3: error: invalid")
+  }
+
   @Test("truncates a long source line around the marker")
   func longLine() {
     let line =

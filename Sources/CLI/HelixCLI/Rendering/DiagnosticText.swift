@@ -1,3 +1,4 @@
+import HelixCluster
 import HelixInventory
 import HelixModel
 
@@ -52,7 +53,9 @@ struct DiagnosticText {
     // Never quote an encrypted file, because it may contain a plaintext secret by mistake.
     guard !EncryptedVariables.isEncryptedFile(location.file) else { return [] }
     let lines = source(location.file)
-    guard lines.indices.contains(location.line - 1) else { return [] }
+    guard lines.indices.contains(location.line - 1),
+      !hasLiteralCredential(lines[location.line - 1], near: location.column)
+    else { return [] }
     let (line, column) = excerpt(of: lines[location.line - 1], around: location.column)
     let number = String(location.line)
     let gutter = String(repeating: " ", count: max(0, 4 - number.count)) + number
@@ -67,6 +70,17 @@ struct DiagnosticText {
       style.paint("\(gutter) | ", .faint) + printable(line),
       style.paint("\(blank) | ", .faint) + indent.joined() + style.paint(marker, .red),
     ]
+  }
+
+  /// Returns whether a line has a plaintext credential, as opposed to the name of a secret or a template.
+  private func hasLiteralCredential(_ line: Substring, near column: Int) -> Bool {
+    let nearby: String = line.prefix(column + 2048).suffix(4096).split(separator: " ")
+      .filter { $0 != "secret:" }.joined(separator: " ").replacing("{secret:", with: "{")
+    // The scanner ignores a plain word after a colon, because in a log it is usually part of a sentence.
+    let bytes = Array(nearby.replacing(": ", with: "=").utf8)
+    return CredentialPatterns.ranges(in: bytes).contains { (value: Range<Int>) -> Bool in
+      !"{[".utf8.contains(bytes[value.lowerBound])
+    }
   }
 
   /// Strips a trailing CR and truncates a long line around `column`; also returns the adjusted column.
