@@ -125,6 +125,7 @@ struct FailoverRecordTests {
     #expect(
       moved.status == 1 && moved.errors.contains("cannot access the cluster record"), "\(moved.all)"
     )
+    #expect(moved.errors.contains(#"fix: check the name of the bucket "backups""#))
   }
 
   @Test("refuses an unattended failover while another run holds the lock")

@@ -12,6 +12,7 @@ struct TargetValidationTests {
       ("prepare: playbooks", #"error: the preparation playbook "playbooks" is a directory"#),
       ("k3s: { server-config: { disable: [treafik] } }", #"warning: "treafik" in the"#),
       ("k3s: { config: { protect-kernel-defaults: true } }", "error: nothing sets the kernel"),
+      ("k3s: { config: { node-name: a } }", "error: a failover target cannot override"),
       ("agents: 2, k3s: { config: { debug: true } }", "error: k3s.servers and k3s.agents"),
     ])
   func mistakes(setting: String, message: String) throws {

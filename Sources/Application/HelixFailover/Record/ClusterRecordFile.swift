@@ -158,6 +158,13 @@ struct ClusterRecordFile: ClusterRecordStore {
         "cannot access the cluster record of \(cluster)", reason: reason,
         remedy: AWSCommand.denialRemedy)
     }
+    if reason.contains("(NoSuchBucket)") {
+      return Diagnostic(
+        "cannot access the cluster record of \(cluster)", reason: reason,
+        remedy:
+          "check the name of the bucket \"\(bucket.name)\"; if it is new, list it under buckets in aws.yaml,"
+          + " and apply the playbook that has the role helix.infra.aws_failover")
+    }
     let credentials =
       bucket.hasKeys
       ? "etcd-s3-access-key and etcd-s3-secret-key in cluster.yaml" : "its credentials"

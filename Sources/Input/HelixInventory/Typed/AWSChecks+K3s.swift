@@ -12,7 +12,9 @@ extension AWSDocument {
 
   private static func overrideProblem(_ entry: Mapping.Entry) -> Diagnostic? {
     let name = entry.flagName
-    if let reason = AWSSpec.K3sOverrides.reasonToKeep(name) {
+    let generated: String? =
+      ["node-name", "server"].contains(name) ? "helix-infra sets it for each instance" : nil
+    if let reason = AWSSpec.K3sOverrides.reasonToKeep(name) ?? generated {
       return Diagnostic(
         "a failover target cannot override \"\(name)\"", reason: reason, remedy: "remove it",
         at: entry.keyLocation)
