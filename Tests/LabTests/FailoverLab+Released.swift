@@ -66,9 +66,10 @@ extension FailoverLab {
     guard !Lab.isOfficialK3s else { return }
     for (host, role) in [("worker-3", "server"), ("worker-4", "agent")] {
       let installed = try lab.shell(host, "grep -v '^#' /etc/rancher/k3s/config.yaml").output
-      let recorded = try Self.released("config-\(role).yaml").split(separator: "\n").filter {
-        !$0.hasPrefix("#")
-      }
+      // A new file marks its secrets. Plans compare values, so the released spelling causes no restart.
+      let marked: String = try Self.released("config-\(role).yaml").replacingOccurrences(
+        of: "'not-looked-at'", with: #""not-looked-at" # secret"#)
+      let recorded = marked.split(separator: "\n").filter { !$0.hasPrefix("#") }
       #expect(installed.split(separator: "\n") == recorded)
     }
   }
