@@ -72,14 +72,14 @@ struct DiagnosticText {
     ]
   }
 
-  /// Returns whether a line has a plaintext credential, as opposed to the name of a secret or a template.
+  /// Returns whether a line has a plaintext credential, as opposed to a secret's name, a template or a vault tag.
   private func hasLiteralCredential(_ line: Substring, near column: Int) -> Bool {
     let nearby: String = line.prefix(column + 2048).suffix(4096).split(separator: " ")
       .filter { $0 != "secret:" }.joined(separator: " ").replacing("{secret:", with: "{")
     // The scanner ignores a plain word after a colon, because in a log it is usually part of a sentence.
     let bytes = Array(nearby.replacing(": ", with: "=").utf8)
     return CredentialPatterns.ranges(in: bytes).contains { (value: Range<Int>) -> Bool in
-      !"{[".utf8.contains(bytes[value.lowerBound])
+      !"{[".utf8.contains(bytes[value.lowerBound]) && !bytes[value].elementsEqual("!vault".utf8)
     }
   }
 
