@@ -107,12 +107,13 @@ struct FailoverBillingTests {
       "--desired-capacity", "1")
   }
 
-  /// Stops the instance as the drill's timer would, so that the status does not try to log in.
+  /// Names the instance as a move would, and stops it, so that the status does not try to log in.
   private func stopInstance() throws {
     let script = """
       set -e
       id=$(aws autoscaling describe-auto-scaling-instances --output text --query 'AutoScalingInstances[].InstanceId')
       aws ec2 wait instance-running --instance-ids "$id"
+      aws ec2 create-tags --resources "$id" --tags Key=helix-node,Value=dublin-server-1
       aws ec2 stop-instances --instance-ids "$id"
       aws ec2 wait instance-stopped --instance-ids "$id"
       """
