@@ -114,6 +114,10 @@ struct FailoverBillingTests {
       id=$(aws autoscaling describe-auto-scaling-instances --output text --query 'AutoScalingInstances[].InstanceId')
       aws ec2 wait instance-running --instance-ids "$id"
       aws ec2 create-tags --resources "$id" --tags Key=helix-node,Value=dublin-server-1
+      # EC2 lists a new tag with a delay.
+      for _ in $(seq 30); do
+        aws ec2 describe-instances --instance-ids "$id" | grep dublin-server-1 && break
+      done
       aws ec2 stop-instances --instance-ids "$id"
       aws ec2 wait instance-stopped --instance-ids "$id"
       """
