@@ -67,6 +67,15 @@ struct PoolPowerTests {
     #expect(fixtureText(of: plan).contains("still billed: burst-3, burst-6"))
   }
 
+  @Test("a failback starts no machine if a running server cannot list the nodes")
+  func unknownNodes() throws {
+    let cluster = try PoolPlanCase("start-pool-machines", own).cluster
+    let observation = try cluster.observation { _, fact in fact.rawValue == "k3s-nodes" ? "" : nil }
+    let plan = try planCluster(cluster, observation)
+    #expect(plan.graph.steps.isEmpty)
+    #expect(plan.refusals.contains { $0.summary.contains("which Linode instances have a node") })
+  }
+
   @Test("pool list neither counts nor prices the machines of another cluster with the same name")
   func report() throws {
     let cluster = try PoolPlanCase(own, foreign).cluster

@@ -87,6 +87,7 @@ private struct MachinePower: Resource {
   /// Returns the machines that have no node and are not joining.
   ///
   /// The result is empty while k3s is stopped: a site that has restored a snapshot is running by now.
+  /// If k3s is running but lists no nodes, no machine is safe to start.
   private func machinesWithoutNode(among machines: [LinodeMachine], _ facts: inout FactReader)
     throws(Diagnostic) -> [LinodeMachine]
   {
@@ -99,6 +100,15 @@ private struct MachinePower: Resource {
         let isJoining = !machine.isPoweredOff && now - machine.created < PoolState.joinTimeout
         return !isJoining && !nodeIDs.contains(machine.providerID)
       }
+    }
+    guard machines.contains(where: \.isPoweredOff) else { return [] }
+    for server in servers where facts.isReachable(server) {
+      let unit = try facts.read(K3sHostState.fact, on: server).unit(.server)
+      guard unit.isRunning || unit.crashLoop != nil else { continue }
+      throw Diagnostic(
+        "cannot determine which Linode instances have a node: the API on \(server) does not respond",
+        reason: "an instance that starts without a node is replaced, and its disk is deleted",
+        remedy: "find the cause with: helix-infra status")
     }
     return []
   }
