@@ -118,7 +118,8 @@ struct ClaimReplacementTests {
     #expect(try WorkloadPause(objects: cluster.objects()).resume(.drill) == nil)
   }
 
-  @Test("replaces only node-bound claims and retains their volumes, even after an interruption")
+  @Test(
+    "replaces only node-bound claims and retains their volumes, even after an interruption", .long)
   func replacement() throws {
     try cluster.create(
       VolumeCluster.volume("uploads"), VolumeCluster.volume("logs", .hostPath),

@@ -72,7 +72,7 @@ struct VeleroRestoreTests {
       volumes: objects.volumes(for: restore))
   }
 
-  @Test("requires a completed PodVolumeBackup for each claim that is not excluded")
+  @Test("requires a completed PodVolumeBackup for each claim that is not excluded", .long)
   func coverage() throws {
     func coverage(_ restore: AWSSpec.Restore?, _ backup: String? = nil) throws -> VolumeCoverage {
       VolumeCoverage(try cluster.objects(), VolumeCluster.target(restore), backup: backup)

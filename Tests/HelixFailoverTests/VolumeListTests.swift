@@ -35,7 +35,7 @@ struct VolumeListTests {
       """)
   }
 
-  @Test("reads each claim's storage and its newest usable backup")
+  @Test("reads each claim's storage and its newest usable backup", .long)
   func storageAndBackups() throws {
     try cluster.create(
       VolumeCluster.volume("db"), VolumeCluster.volume("ebs", .network),

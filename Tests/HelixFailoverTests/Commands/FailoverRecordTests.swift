@@ -17,7 +17,7 @@ struct FailoverRecordTests {
   private static let otherRun = RunIdentity(
     id: "1", user: "bob", host: "laptop", pid: 1, command: "failover", started: "today")
 
-  @Test("a second failover restores the active target's snapshot, not the primary site's")
+  @Test("a second failover restores the active target's snapshot, not the primary site's", .long)
   func secondTarget() throws {
     _ = try project.uploadSnapshot("home", hoursAgo: 50)
     let saved = try project.uploadSnapshot("helix-frankfurt", hoursAgo: 2)
@@ -83,7 +83,8 @@ struct FailoverRecordTests {
   }
 
   @Test(
-    "while a volume restore is pending, 'plan' fails and 'failover back' prints the backup name")
+    "while a volume restore is pending, 'plan' fails and 'failover back' prints the backup name",
+    .long)
   func pendingRestore() throws {
     let name = try project.uploadSnapshot("home", hoursAgo: 1)
     try project.write {
@@ -145,7 +146,7 @@ struct FailoverRecordTests {
       status.output.contains("The active site of home is home; a move to dublin is incomplete"))
   }
 
-  @Test("resumes an interrupted failover with the original command line")
+  @Test("resumes an interrupted failover with the original command line", .long)
   func resumedMove() throws {
     let old = try project.uploadSnapshot("home", hoursAgo: 30)
     _ = try project.uploadSnapshot("home", hoursAgo: 1)

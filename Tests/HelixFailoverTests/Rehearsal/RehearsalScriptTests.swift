@@ -25,7 +25,8 @@ struct RehearsalScriptTests {
     exit 4
     """
 
-  @Test("creates nothing without approval, valid options and permission to list its resources")
+  @Test(
+    "creates nothing without approval, valid options and permission to list its resources", .long)
   func refusals() throws {
     var account = try RehearsalAccount()
     for answer in ["no\n", ""] {
