@@ -70,7 +70,9 @@ struct PoolPowerTests {
   @Test("a failback starts no machine if a running server cannot list the nodes")
   func unknownNodes() throws {
     let cluster = try PoolPlanCase("start-pool-machines", own).cluster
-    let observation = try cluster.observation { _, fact in fact.rawValue == "k3s-nodes" ? "" : nil }
+    let observation = try cluster.observation { _, fact in
+      fact.rawValue == "k3s-nodes" ? "silent\n" : nil
+    }
     let plan = try planCluster(cluster, observation)
     #expect(plan.graph.steps.isEmpty)
     #expect(plan.refusals.contains { $0.summary.contains("which Linode instances have a node") })
