@@ -161,7 +161,8 @@ package struct ApplyRun: Sendable {
   ) async throws -> (Plan, RunOverview?, AppliedState?) {
     let (currentPlan, applied) = try await session.plan(
       isUnattended: settings.autoApprove && self.saved == nil, checksOwnership: parent == nil)
-    let saved: SavedPlan? = try self.saved?.resolvingAddresses(as: currentPlan)
+    let saved: SavedPlan? = try self.saved?.restoringPasswords(from: currentPlan)
+      .resolvingAddresses(as: currentPlan)
     if let saved {
       try saved.refuseIfAlreadyApplied(now: currentPlan)
       try saved.refuseChangedFacts(now: currentPlan, key: session.fingerprints)

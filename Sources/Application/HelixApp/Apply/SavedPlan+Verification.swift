@@ -14,16 +14,27 @@ extension SavedPlan {
     let addresses = differingChanges(now: plan)
     guard addresses.isEmpty else {
       if let diagnostic = keyMismatchError(now: key) { throw Failure(.refused, diagnostic) }
-      throw Failure(
-        .refused,
-        addresses.map { address in
-          Diagnostic(
-            "saved plan is stale: \(address) now needs a different change",
-            reason: "the state that the plan is based on has changed",
-            remedy: "run helix-infra plan again, then review and apply the new plan",
-            at: .resource(address))
-        })
+      throw Failure(.refused, addresses.map(Self.differentChangeError))
     }
+  }
+
+  /// Refuses the saved plan if a step differs only in its rollback, which `differingChanges` does not compare.
+  func refuseDifferingRollbacks(now: Plan) throws {
+    let present = Dictionary(grouping: now.graph.steps, by: \.id.description)
+    for step in plan.graph.steps {
+      guard let other = present[step.id.description]?.first else { continue }
+      if other.undo != step.undo, other.instructions == step.instructions {
+        throw Failure(.refused, Self.differentChangeError(step.id.address))
+      }
+    }
+  }
+
+  private static func differentChangeError(_ address: ResourceAddress) -> Diagnostic {
+    Diagnostic(
+      "saved plan is stale: \(address) now needs a different change",
+      reason: "the state that the plan is based on has changed",
+      remedy: "run helix-infra plan again, then review and apply the new plan",
+      at: .resource(address))
   }
 
   func refuseChangedSources(now: [String: String]) throws {

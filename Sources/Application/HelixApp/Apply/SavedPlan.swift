@@ -139,7 +139,7 @@ extension SavedPlan {
         guard present[key] != usedFact.summary, seen.insert(key).inserted else { return nil }
         return ChangedFact(
           host: usedFact.host, fact: usedFact.fact, address: change.address,
-          before: usedFact.summary, now: present[key])
+          before: URLLogins.hidden(in: usedFact.summary), now: present[key].map(URLLogins.hidden))
       }
     }
   }

@@ -59,14 +59,15 @@ struct PlanCommand: AsyncParsableCommand {
         request: project.request, sources: project.sources, hosts: project.hosts, plan: plan,
         key: session.fingerprints)
       console.report(plan.warnings)
+      if json || out != nil, let warning = saved.storedPasswordWarning { console.report([warning]) }
       if json {
-        console.writeOutput(try saved.jsonDocument(console.remedies))
+        console.writeOutput(try saved.redactedDocument(console.remedies))
       } else {
         console.writeOutput(
           detail.text(of: plan, hostCount: project.hosts.count, style: console.output))
       }
       // Only the owner may read the plan, because it contains host names and file contents.
-      if let out { try OwnerOnlyFile.write(try saved.jsonDocument(), to: out) }
+      if let out { try OwnerOnlyFile.write(try saved.redactedDocument(), to: out) }
       guard plan.refusals.isEmpty else { throw Failure(.refused) }
       if let allUnreachableError = await reachability.allUnreachableError {
         throw Failure(.failed, allUnreachableError)
@@ -128,7 +129,7 @@ struct ShowCommand: AsyncParsableCommand {
     try await Console(common).reportingErrors { console in
       let saved = try SavedPlan.read(path: plan)
       let console = console.selectingInventory(of: saved)
-      guard !json else { return console.writeOutput(try saved.jsonDocument(console.remedies)) }
+      guard !json else { return console.writeOutput(try saved.redactedDocument(console.remedies)) }
       console.report(saved.plan.warnings)
       console.writeOutput(
         detail.text(of: saved.plan, hostCount: saved.hosts.count, style: console.output))

@@ -24,7 +24,7 @@ struct PlanLine: Hashable {
   var role = Role.plain
 
   init(_ text: String, _ colour: Style.Colour? = nil, role: Role = .plain) {
-    self.text = text
+    self.text = URLLogins.hidden(in: text)
     self.colour = colour
     self.role = role
   }

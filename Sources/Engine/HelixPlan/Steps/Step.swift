@@ -92,7 +92,7 @@ package struct Step: Hashable, Sendable, Codable {
     healthyVoterOnSuccess: HostName? = nil, timeout: Int = 120
   ) {
     self.id = id
-    self.title = title
+    self.title = URLLogins.hidden(in: title)
     self.host = host
     self.after = after
     self.follows = follows

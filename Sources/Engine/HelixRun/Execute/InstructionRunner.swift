@@ -70,12 +70,13 @@ struct InstructionRunner: Sendable {
   }
 
   func note(_ text: String) async {
-    await events.report(.note(.init(step: step.id, text: text)))
+    await events.report(.note(.init(step: step.id, text: URLLogins.hidden(in: text))))
   }
 
   /// Reports what the step is doing now.
   func report(status text: String) async {
-    await events.report(.note(.init(step: step.id, text: text, isStatus: true)))
+    await events.report(
+      .note(.init(step: step.id, text: URLLogins.hidden(in: text), isStatus: true)))
   }
 }
 
@@ -246,7 +247,9 @@ extension InstructionRunner {
 
 extension Instruction {
   /// A description of the instruction, for events and errors.
-  package var summary: String {
+  package var summary: String { URLLogins.hidden(in: unredactedSummary) }
+
+  private var unredactedSummary: String {
     switch self {
     case .run(let script): leadingComment(of: script) ?? "run \(firstLine(of: script))"
     case .launch(let launch): launch.title
@@ -279,9 +282,11 @@ private func leadingComment(of script: String) -> String? {
 
 /// Returns the lines of a script, truncated for use as titles.
 ///
-/// Truncating before redaction is safe, because scripts contain no secret values.
+/// Truncating before redaction is safe, because scripts contain no declared secrets.
 private func titleLines(of script: String) -> [String] {
-  plainLines(script).filter { !$0.isEmpty }.map { $0.count > 160 ? "\($0.prefix(160))…" : $0 }
+  plainLines(script).filter { !$0.isEmpty }.map(URLLogins.hidden).map {
+    $0.count > 160 ? "\($0.prefix(160))…" : $0
+  }
 }
 
 /// Returns the reason and the fix for a well-known exit status.

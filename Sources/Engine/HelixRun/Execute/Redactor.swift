@@ -1,4 +1,5 @@
 package import HelixModel
+import HelixPlan
 
 /// Removes secret values from messages.
 ///
@@ -70,19 +71,22 @@ package struct Redactor: Sendable {
 
   /// Redacts complete lines as one text, so that a multi-line secret matches in full.
   func redacted(lines: [String]) -> RedactedOutput {
-    RedactedOutput(text: redacted(lines.joined(separator: "\n")))
+    RedactedOutput(text: withoutLogins(lines.joined(separator: "\n")))
   }
+
+  /// Redacts the secret values, and the plaintext logins of URLs.
+  private func withoutLogins(_ text: String) -> String { URLLogins.hidden(in: redacted(text)) }
 
   /// Redacts a diagnostic, then truncates its evidence; call it once, with all known secrets.
   func redacted(_ diagnostic: Diagnostic) -> Diagnostic {
     var clean = diagnostic
-    clean.summary = redacted(diagnostic.summary)
-    clean.reason = diagnostic.reason.map(redacted)
-    clean.remedy = diagnostic.remedy.map(redacted)
+    clean.summary = withoutLogins(diagnostic.summary)
+    clean.reason = diagnostic.reason.map(withoutLogins)
+    clean.remedy = diagnostic.remedy.map(withoutLogins)
     if case .host(let name, let address?) = diagnostic.place, redacted(address) != address {
       clean.place = .host(name, address: nil)
     }
-    clean.evidence?.command = redacted(diagnostic.evidence?.command ?? "")
+    clean.evidence?.command = withoutLogins(diagnostic.evidence?.command ?? "")
     clean.evidence?.lastLines = redacted(lines: diagnostic.evidence?.lastLines ?? []).lastLines
     return clean
   }

@@ -127,7 +127,8 @@ struct ClusterChecks {
     }
     problems.append(
       Diagnostic(
-        "invalid mirror URL \"\(mirror.value)\"", reason: "a mirror must be an HTTP or HTTPS URL",
+        "invalid mirror URL" + (mirror.value.contains("@") ? "" : " \"\(mirror.value)\""),
+        reason: "a mirror must be an HTTP or HTTPS URL",
         remedy: "start the URL with https://, or use \"folder\" for a local directory",
         at: mirror.location))
   }

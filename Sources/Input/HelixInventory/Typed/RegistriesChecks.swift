@@ -73,7 +73,7 @@ struct RegistriesChecks {
       where endpoint.text?.contains("@") == true {
         warn(
           "an endpoint of \"\(registry.key)\" has credentials in plain text",
-          "they appear in saved plans and in every checkout",
+          "they appear in every checkout",
           "move them to configs.REGISTRY.auth, with password: { secret: NAME }",
           at: endpoint.location)
       }
