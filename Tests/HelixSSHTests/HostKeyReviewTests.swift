@@ -149,4 +149,15 @@ struct HostKeyReviewTests {
     let down = SSHError.jumpHost(settings, .tunnelRefused(to: "b", detail: "no route to host"))
     #expect(!down.diagnostic(settings).isAccessDenied)
   }
+
+  @Test("every untrusted host key or certificate is a permanent failure, unlike a refused login")
+  func untrustedHost() {
+    let settings = SSHSettings(host: "a", address: "192.0.2.1", port: 22, user: "ops")
+    let untrusted: [SSHError] = [
+      .hostKey(.onlyUnsupported(name: "a", known: [])), .openSSH(.certificate(reason: "expired")),
+      .jumpHost(settings, .openSSH(.changedKey(nil, known: []))),
+    ]
+    for error in untrusted { #expect(error.diagnostic(settings).isUntrustedHost) }
+    #expect(!SSHError.loginRefused(LoginAttempts()).diagnostic(settings).isUntrustedHost)
+  }
 }

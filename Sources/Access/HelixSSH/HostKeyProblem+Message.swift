@@ -1,13 +1,4 @@
-package import HelixModel
-
-extension SSHShellProvider {
-  /// Returns whether a diagnostic reports an untrusted key from a host or its jump host.
-  ///
-  /// Retrying does not fix such an error. The check matches the text of the messages below, which both transports use.
-  package static func isHostKeyError(_ diagnostic: Diagnostic) -> Bool {
-    diagnostic.summary.contains("the host key ")
-  }
-}
+import HelixModel
 
 extension HostKeyProblem {
   /// Returns the user-facing message.

@@ -10,7 +10,18 @@ extension SSHError {
       at: .host(settings.host, address: settings.target),
       evidence: evidence(command))
     diagnostic.isAccessDenied = isAccessDenied
+    diagnostic.isUntrustedHost = isUntrustedHost
     return diagnostic
+  }
+
+  private var isUntrustedHost: Bool {
+    switch self {
+    // A read error can be temporary, as when the process has too many open files.
+    case .hostKey(.unreadable), .openSSH(.password), .openSSH(.other): false
+    case .hostKey, .openSSH: true
+    case .jumpHost(_, let error): error.isUntrustedHost
+    default: false
+    }
   }
 
   private var isAccessDenied: Bool {

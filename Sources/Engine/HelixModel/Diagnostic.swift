@@ -48,6 +48,8 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
   ///
   /// Such a failure does not mean that the host is down. This property is not encoded.
   package var isAccessDenied = false
+  /// Whether the key of the host or its jump host is not trusted, so that a retry cannot help (not encoded).
+  package var isUntrustedHost = false
   /// Whether the host started to read its facts, but timed out (not encoded).
   package var isSlowHost = false
   /// Whether the host responded, so that no fix may treat it as lost.

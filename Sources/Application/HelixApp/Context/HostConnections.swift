@@ -67,7 +67,7 @@ package struct HostConnections {
       hosts: hosts, remote: remoteShellProvider, ansible: ansible, localHosts: localHosts,
       sudoPasswords: options.sudoPasswords,
       isPermanent: {
-        SSHShellProvider.isHostKeyError($0) || BecomeProblem.isAboutRefusedPassword($0)
+        $0.isUntrustedHost || BecomeProblem.isAboutRefusedPassword($0)
       })
   }
 
