@@ -214,6 +214,22 @@ struct AWSStacksTests {
     #expect(result.all.contains("template has changed") != isInUse, "\(result.all)")
   }
 
+  @Test("defers a maximum below the size of the elastic group", arguments: [1, 2])
+  func smallerElasticGroup(maximum: Int) throws {
+    try writeTargets(Self.pilotLight.replacing(" }", with: ", autoscale: { max: \(maximum) } }"))
+    let result = try plan(
+      """
+      *describe-stacks*--query*Tags*) echo '[{"name": "helix-home-pilot-light", "tags": []}]' ;;
+      *describe-auto-scaling-groups*) echo '[{"name": "helix-home-pilot-light-elastic", "size": 2}]' ;;
+      \(Self.commonResponses)
+      *describe-stacks*) echo '"UPDATE_COMPLETE"' ;;
+      *describe-change-set*--query*Status*) echo '"CREATE_COMPLETE"' ;;
+      *describe-change-set*) echo '[{"Action": "Modify", "LogicalResourceId": "ElasticAgents",
+        "ResourceType": "AWS::AutoScaling::AutoScalingGroup"}]' ;;
+      """)
+    #expect(result.all.contains("would terminate instances") == (maximum == 1), "\(result.all)")
+  }
+
   @Test("refuses to update a stack during another update or after a failed rollback")
   func refusesUnavailableStack() throws {
     for status in ["UPDATE_IN_PROGRESS", "UPDATE_ROLLBACK_FAILED"] {

@@ -45,4 +45,13 @@ struct MovePoolTests {
     #expect(trace.allSatisfy { !$0.hasSuffix("the pool") })
     #expect(await simulation.pool.keepsNodes == false)
   }
+
+  @Test("a failback that discards an EC2 target starts the machines")
+  func discardedTarget() async throws {
+    await simulation.disableFaults()
+    try await simulation.move(to: "a")
+    await simulation.stopPool()
+    try await simulation.move(to: .home, discardsTarget: true)
+    #expect(await simulation.pool.isPoweredOn)
+  }
 }

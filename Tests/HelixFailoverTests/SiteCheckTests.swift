@@ -37,7 +37,13 @@ struct SiteCheckTests {
     _ = try folder.program("#!/bin/sh\ncat <<'END'\n\(record)\nstatus \(status)\nEND\n", "curl")
     _ = try folder.program("#!/bin/sh\necho \"$*\" >>\(folder.path)/calls\n", "systemctl")
     _ = try folder.program(
-      "#!/bin/sh\necho \"$*\" >>\(folder.path)/calls\n[ \"$2\" != get ] || echo master-1\n", "k3s")
+      """
+      #!/bin/sh
+      # The timer may have k3s's proxy, which does not reach the API.
+      [ "$NO_PROXY" = '*' ] || exit 1
+      echo "$*" >>\(folder.path)/calls
+      [ "$2" != get ] || echo master-1
+      """, "k3s")
     _ = try folder.program("#!/bin/sh\n", "sleep")
     return try run("set -- \(argument)\n\(SiteCheckFiles.text(at: "home"))")
   }

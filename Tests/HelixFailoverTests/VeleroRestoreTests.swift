@@ -297,6 +297,42 @@ struct VeleroRestoreTests {
     #expect(try state() == "false true;ReadWrite ;")
   }
 
+  @Test("leaves Velero no backup of the former site to fail or to finalize")
+  func unfinishedBackups() throws {
+    let phases = ["Finalizing", "New", "Queued", "ReadyToStart", "WaitingForPluginOperations"]
+    let backups = phases.map {
+      Self.manifest("Backup", "name: \($0.lowercased())", "spec: {}, status: { phase: \($0) }")
+    }
+    try cluster.create(
+      backups.joined(separator: "\n---\n"), Self.manifest("Backup", "name: created", "spec: {}"))
+    try createBackup("running", day: 2, phase: "InProgress", ["files uploads InProgress -"])
+    let volume = try cluster.get("podvolumebackups.velero.io", "{.items[*].metadata.name}")
+    try cluster.api.kubectl(
+      #"patch podvolumebackups.velero.io \#(volume) --type merge -p '{"metadata":{"finalizers":["velero.io/a"]}}'"#
+    )
+    try cluster.run(WorkloadPause(objects: cluster.objects()).initialPausePhase(for: restore))
+    #expect(
+      try cluster.get(
+        "backups.velero.io,podvolumebackups.velero.io",
+        "{range .items[*]}{.metadata.name} {.status.phase};{end}")
+        == "finalizing Completed;waitingforpluginoperations PartiallyFailed;")
+  }
+
+  @Test(
+    "lists the newer backups of a location that is neither synchronized nor marked as the default")
+  func unsynchronizedLocation() throws {
+    let location = "backupstoragelocations.velero.io s3"
+    try cluster.api.kubectl(
+      #"patch \#(location) --type merge -p '{"spec":{"default":null,"backupSyncPeriod":"0s"}}'"#)
+    try cluster.run(WorkloadPause(objects: cluster.objects()).initialPausePhase(for: restore))
+    let phases = try veleroPhases()
+    #expect(
+      try cluster.run(phases.readinessPhase(for: nil)).contains(
+        "Velero has listed the backups in location s3"))
+    try cluster.run(WorkloadPause(objects: phases.objects).resume(.all))
+    #expect(try cluster.get(location, "{.spec.backupSyncPeriod}") == "0s")
+  }
+
   @Test("restores and verifies each claim without starting the application", .long)
   func restoreFiles() throws {
     try createBackup("monday", day: 1, Self.completedVolumeBackups)

@@ -190,6 +190,13 @@ struct VolumeCoverageTests {
       objects.protectionPhase(extending: []) == nil, "the site's own volumes keep their policy")
   }
 
+  @Test("refuses a drill with an old Velero whose Deployment has another name")
+  func renamedVelero() throws {
+    let cells: [PausableObject.Column: String] = [.images: "velero/velero:v1.15.2"]
+    let objects = try parseObjects([row("Deployment", "velero/backup-velero", cells)])
+    #expect(objects.veleroProblem(in: "velero", for: .drill) != nil)
+  }
+
   @Test("renames an old volume's directory if the local-path provisioner would reuse it")
   func reusedDirectory() throws {
     let folder = try ScratchFolder()

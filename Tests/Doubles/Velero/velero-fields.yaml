@@ -53,6 +53,7 @@ spec:
                 config: { type: object, additionalProperties: { type: string } }
                 objectStorage: { type: object, properties: { bucket: { type: string } } }
                 default: { type: boolean }
+                backupSyncPeriod: { type: string }
                 accessMode: { type: string, enum: [ReadOnly, ReadWrite] }
             status:
               type: object

@@ -161,6 +161,22 @@ struct UninstallTests {
     #expect(result.errors.contains("another error") && !result.all.contains("cmdline"))
   }
 
+  @Test("detaches the volumes of a lost server, and waits for only one of them")
+  func hungMounts() throws {
+    try install(.current)
+    try host.stub(
+      "timeout",
+      #"[ "$1 $3" != '-s 20' ] || { shift 3; set -- -s KILL 3 "$@"; }; exec /usr/bin/timeout "$@""#)
+    try host.stub(
+      "umount",
+      #"case $* in *'-l '*) exec /bin/umount "$@" ;; esac; echo hung >>attempts; sleep 10; exit 32"#
+    )
+    let mounts = ["a", "b"].map { mount(at: "/var/lib/kubelet/pods/\($0)") }
+    let result = try uninstall(after: mounts.joined(separator: "\n"))
+    #expect(result.status == 0 && isShareIntact && !isInstalled, "\(result.all)")
+    #expect(host.root.text(of: "attempts") == "hung\n")
+  }
+
   @Test("containerd's own mounts do not block the removal")
   func containerdMounts() throws {
     try install(.current)
