@@ -147,6 +147,25 @@ struct RotationShellTests {
     #expect(try host.calls.allSatisfy { !$0.contains("-value") })
   }
 
+  @Test("k3s's rotation commands connect to a custom API port")
+  func customPort() throws {
+    try host.write("    server: https://192.0.2.11:7443\n", to: "etc/rancher/k3s/k3s.yaml")
+    for program in ["sleep", "journalctl"] { try host.program(program, "true") }
+    try host.program(
+      "k3s",
+      """
+      [ "${K3S_URL-}" = https://127.0.0.1:7443 ] || { echo 'connection refused' >&2; exit 1; }
+      echo '{"stage": "prepare", "hashmatch": true}'
+      """)
+    let steps =
+      try instructions("store", of: "rotate-ca-after-a-restore")
+      + [.run(script: SecretsKeyRotation.Command.prepare.script)]
+    for instruction in steps {
+      let result = try host.apply([instruction])
+      #expect(result.status == 0, "\(result.all)")
+    }
+  }
+
   @Test("each stage of a Secrets key rotation resumes after an interrupted run")
   func resumesEachStage() throws {
     // `prepare` and `rotate` take effect but exit with an error, as when the client times out.

@@ -17,6 +17,7 @@ struct SnapshotS3Tests {
   ///
   /// As in k3s, nothing is saved if the bucket is unavailable (pkg/etcd/snapshot_handler.go), and a retention of 0
   /// disables the config secret (pkg/etcd/s3/s3.go). The file `old` selects a version without `--etcd-s3-retention`.
+  /// Other versions prune the files in `bucket` that start with the snapshot's name (`SnapshotRetention`).
   init() throws {
     host = try ShellHost()
     try host.write("", to: "unit")
@@ -27,6 +28,7 @@ struct SnapshotS3Tests {
       config=$ROOT/etc/rancher/k3s/config.yaml
       s3=$(sed -n 's/^etcd-s3: //p' "$config")
       fail() { echo "level=fatal msg=$1" >&2; exit 1; }
+      retention=5
       shift 2
       while [ $# -gt 0 ]; do
         case $1 in
@@ -36,6 +38,7 @@ struct SnapshotS3Tests {
         --etcd-s3) s3=true ;;
         --etcd-s3=*) s3=${1#*=} ;;
         --etcd-s3-retention=*)
+          retention=${1#*=}
           [ ! -e "$ROOT/old" ] || fail "flag provided but not defined: $1"
           ! grep -q config-secret "$config" || fail 's3 bucket name was not set' ;;
         *) fail "flag provided but not defined: $1" ;;
@@ -46,6 +49,11 @@ struct SnapshotS3Tests {
       [ ! -e "$ROOT/broken" ] || fail 'failed to check etcd status'
       # File times come from a coarser clock than `date`.
       touch -d '+1 second' "$directory/$name-master-1-1766200000"
+      [ "$s3" = true ] || exit 0
+      mkdir -p "$ROOT/bucket"
+      touch "$ROOT/bucket/$name-master-1-1766200000"
+      [ -e "$ROOT/old" ] || [ "$retention" = 0 ] ||
+        ls -t "$ROOT/bucket/$name"* | tail -n "+$((retention + 1))" | xargs rm -f
       """)
   }
 
@@ -99,6 +107,19 @@ struct SnapshotS3Tests {
     let result = try save(SafetySnapshot(), config: config, files: ["broken"])
     #expect(result.status == 1 && !result.all.contains("warning"), "\(result.all)")
     #expect(try attempts.count == count)
+  }
+
+  @Test(
+    "`etcd save` deletes no snapshot in S3",
+    arguments: [bucket, "etcd-s3: true\netcd-s3-config-secret: s3\n"])
+  func keepsOlderSnapshots(config: String) throws {
+    let older = (1...5).flatMap {
+      ["bucket/etcd-master-1-176610000\($0)", "bucket/etcd-snapshot-master-1-176610000\($0)"]
+    }
+    let operation = SaveSnapshot(name: "etcd", copyDirectory: nil)
+    let result = try save(operation, config: config, files: older)
+    #expect(result.status == 0, "\(result.all)")
+    #expect(try host.files(below: ["bucket"]).count == older.count + 1)
   }
 
   @Test("`etcd save` fails if the bucket is unavailable")

@@ -67,6 +67,33 @@ struct OSUpdateRolloutTests {
     #expect(packages.aptError == "Unmet dependencies.")
   }
 
+  private func singleServer(updating package: String) throws -> K3sScenario {
+    var scenario = try K3sScenario(
+      "os-update", "server master-1 server",
+      "server-config kube-apiserver-arg [audit-policy-file=/a]")
+    scenario.answers["master-1/os-packages"] = "age 1\nupdate \(package) 2 1\nend\n"
+    return scenario
+  }
+
+  @Test(
+    "defers an update that reboots a node whose k3s service is disabled",
+    arguments: [("linux-image-amd64", true), ("vim", false)])
+  func unsafeReboot(package: String, isDeferred: Bool) throws {
+    var scenario = try singleServer(updating: package)
+    let state = try K3sScenario.profile("server", "k3s-state")
+    scenario.answers["master-1/k3s-state"] = state.replacing("enabled", with: "disabled")
+    #expect(try scenario.plan().graph.steps.contains { $0.id.name == "update" } != isDeferred)
+  }
+
+  @Test("warns if the reboot activates an edited file that k3s reads")
+  func editedFile() throws {
+    var scenario = try singleServer(updating: "linux-image-amd64")
+    scenario.answers["master-1/k3s-files"] = "newer /a\nend\n"
+    let plan = try scenario.plan()
+    #expect(plan.graph.steps.contains { $0.id.name == "reboot" })
+    #expect(plan.warnings.contains { $0.reason == "/a changed after k3s started" })
+  }
+
   @Test("reboots servers one at a time and agents within the concurrency limit")
   func rebootOrder() throws {
     let agents = (1...5).map { "agent worker-\($0) agent\n" }.joined()

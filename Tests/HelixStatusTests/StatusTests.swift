@@ -35,6 +35,14 @@ struct StatusTests {
     #expect(report.problems.map { "\($0.severity): \($0.summary)" } == [expected])
   }
 
+  @Test("does not report a lost quorum if servers are unreachable only over SSH")
+  func unreachableMajority() throws {
+    let fixture = try #require(StatusCase.all.first { $0.testDescription == "two-servers-silent" })
+    let report = try fixture.report()
+    #expect(!report.isHealthy && report.etcd?.spare == 1)
+    #expect(!StatusText().render(report).contains("lost"))
+  }
+
   @Test("merges warnings from several hosts if they have the same message and fix")
   func equalWarnings() throws {
     var report = try healthyReport()
