@@ -277,6 +277,59 @@ struct LinodePoolsTests {
     #expect(linode.requests.contains { $0.hasPrefix("DELETE") })
   }
 
+  @Test(
+    "keeps a ready node out of scale-down until its volumes are deleted", arguments: [true, false])
+  func keepsReadyNodeWithVolumes(isAnnotatedByUser: Bool) async throws {
+    let key = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
+    let annotations = linode.state.appending(path: "annotations-burst-1")
+    try JSONEncoder().encode(isAnnotatedByUser ? [key: "true"] : [:]).write(to: annotations)
+    let isAnnotated = {
+      try String(contentsOf: annotations, encoding: .utf8).contains("scale-down-disabled")
+    }
+    let pools = try makePools()
+    try await pools.increase("burst", by: 1)
+    let node = NodeReference(name: "burst-1", providerID: try await waitForTargetSize(pools)[0].id)
+    let volumes = linode.state.appending(path: "volumes")
+    try Data("burst-1".utf8).write(to: volumes)
+    await #expect(throws: NodeGroupError.self) { try await pools.delete([node], from: "burst") }
+    try await pools.refresh()
+    #expect(try isAnnotated())
+    #expect(linode.machines == ["burst-1"])
+
+    try Data().write(to: volumes)
+    try await pools.refresh()
+    #expect(try isAnnotated() == isAnnotatedByUser)
+  }
+
+  @Test("keeps a machine whose node and volumes a restore has dropped", arguments: [true, false])
+  func keepsMachineAfterRestore(isRestarted: Bool) async throws {
+    let first = try makePools()
+    try await first.increase("burst", by: 1)
+    let id = try await waitForTargetSize(first)[0].id
+    if isRestarted {
+      linode.kill()
+      let file = linode.state.appending(path: "state.json")
+      try String(contentsOf: file, encoding: .utf8)
+        .replacingOccurrences(of: #""created": "20"#, with: #""created": "19"#)
+        .write(to: file, atomically: true, encoding: .utf8)
+      try linode.start()
+    }
+    let pools = try makePools(joinLimit: .zero)
+    if !isRestarted { try await pools.refresh() }
+    try Data("burst-1".utf8).write(to: linode.state.appending(path: "silent"))
+    for _ in 0..<2 { try await pools.refresh() }
+    await #expect(throws: NodeGroupError.self) {
+      try await pools.delete([NodeReference(name: id, providerID: id)], from: "burst")
+    }
+    #expect(!linode.requests.contains { $0.hasPrefix("DELETE") })
+  }
+
+  @Test("kubectl bypasses the service's proxy")
+  func bypassesProxy() async throws {
+    let environment = linode.environment.merging(["HTTPS_PROXY": linode.address]) { $1 }
+    #expect(try await PoolKubernetesClient(environment: environment).nodes().isEmpty)
+  }
+
   @Test("saves price-based pool priorities for cluster-autoscaler")
   func savesPriorities() async throws {
     _ = try makePools()

@@ -1,6 +1,7 @@
 import HelixModel
 import HelixPlan
 @testable import ResourceTestSupport
+import TestSupport
 import Testing
 
 @Suite("local volumes on pool machines")
@@ -9,7 +10,7 @@ struct PoolVolumeTests {
   ///
   /// `machines` lists the template that each machine was created from, starting with burst-1.
   private func plan(
-    _ machines: [String], _ lines: String..., isUnattended: Bool = false,
+    _ machines: [String], _ lines: String..., isUnattended: Bool = false, uptime: Int = 86_400,
     volumes: String = ListedVolume.answer([ListedVolume("shop/db", on: "burst-1", backupAge: 600)])
   ) throws -> Plan {
     let nodes = zip(1..., machines).flatMap { number, template in
@@ -20,7 +21,10 @@ struct PoolVolumeTests {
     }
     let base = ["endpoint 192.0.2.10", "server master-1 server"]
     let cluster = try K3sCaseCluster((base + lines + nodes).joined(separator: "\n"))
-    let observation = try cluster.observation { $1 == "k3s-volumes" ? volumes : nil }
+    let state =
+      try "started \(1_700_000_000 - uptime)\n" + K3sScenario.profile("server", "k3s-state")
+    let answers = ["k3s-volumes": volumes, "k3s-state": state]
+    let observation = try cluster.observation { answers[$1.rawValue] }
     return try planCluster(cluster, observation, isUnattended: isUnattended)
   }
 
@@ -78,9 +82,9 @@ struct PoolVolumeTests {
   }
 
   @Test(
-    "lists the affected PVCs when scaling to zero, removing a pool or deleting all pool machines",
+    "lists the affected PVCs when scaling to zero or removing a pool",
     arguments: [
-      "pool burst 0 1\nscale burst 0", "pool other 0 0", "pool burst 1 1\ndelete-pool-machines",
+      "pool burst 0 1\nscale burst 0", "pool other 0 0",
     ])
   func otherDeletions(lines: String) throws {
     let plan = try plan(["current"], lines, isUnattended: true)
@@ -97,5 +101,64 @@ struct PoolVolumeTests {
     let approved = try plan([], pool)
     #expect(machineSteps(approved) == ["create burst-3", "remove burst-2", "remove burst-1"])
     #expect(claimNotes(approved) == [deleted])
+  }
+
+  @Test("--auto-approve keeps a machine without a node if a restore may have dropped its volumes")
+  func machineOlderThanRestore() throws {
+    let pool = "pool burst 0 1\nmachine 2 burst-2 9000\nmachine 3 burst-3 2000"
+    #expect(
+      machineSteps(try plan([], pool, isUnattended: true, uptime: 3000)) == ["remove burst-3"])
+    let approved = try plan([], pool, uptime: 3000)
+    #expect(machineSteps(approved) == ["remove burst-3", "remove burst-2"])
+    #expect(approved.warnings.map(\.summary) == ["replacing burst-2 can delete local volumes"])
+  }
+
+  @Test(
+    "a failover to EC2 powers off the machines that may have volumes",
+    arguments: [
+      (ListedVolume.answer([ListedVolume("shop/db", on: "burst-1")]), "delete"),
+      (
+        ListedVolume.answer([
+          ListedVolume("shop/db", on: "burst-1", [.phase: "Released", .reclaimPolicy: "Retain"])
+        ]), "delete"
+      ),
+      (
+        ListedVolume.answer([ListedVolume("shop/db", on: nil, [.driver: "driver.longhorn.io"])]),
+        "power off"
+      ),
+      ("", "power off"),
+    ] as [(String, String)])
+  func failover(volumes: String, secondAction: String) throws {
+    let plan = try plan(
+      ["current", "current"], "pool burst 1 3", "machine 3 burst-3 9000 offline",
+      "delete-pool-machines", isUnattended: true, volumes: volumes)
+    #expect(
+      Set(plan.graph.steps.map(\.title).filter { $0.contains("Linode instance") })
+        == ["power off Linode instance burst-1", "\(secondAction) Linode instance burst-2"])
+    #expect(fixtureText(of: plan).contains("still billed: burst-1, burst-"))
+    #expect(fixtureText(of: plan).contains(volumes.isEmpty ? "volumes" : "claim shop/db"))
+  }
+
+  @Test(
+    "keeps a drained machine that has received a volume since the plan",
+    arguments: [
+      ("db", "burst-1", "", true), ("new", "burst-10", "", true), ("new", "burst-1", "Pod", true),
+      ("new", "burst-1", "StatefulSet", false),
+    ])
+  func newVolume(claim: String, node: String, owner: String, isDeleted: Bool) throws {
+    let steps = try plan(["current"], "pool burst 0 0").graph.steps
+    let scripts = steps.flatMap(\.instructions).compactMap { instruction -> String? in
+      if case .run(let script) = instruction { script } else { nil }
+    }
+    let check = try #require(scripts.firstIndex { $0.contains("has no new volume") })
+    #expect(scripts[check + 1].contains("delete node"))
+    let kubectl = try FakeKubectl()
+    try kubectl.answer(
+      "get",
+      "PersistentVolumeClaim|shop|\(claim)|\(owner)|Bound|/| \n"
+        + "PersistentVolume||pv-\(claim)||Bound|shop/\(claim)|\(node) \n")
+    let result = try kubectl.perform(scripts[check])
+    #expect((result.status == 0) == isDeleted, "\(result.all)")
+    #expect(result.errors.contains("shop/new") != isDeleted)
   }
 }

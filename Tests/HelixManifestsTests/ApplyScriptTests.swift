@@ -36,6 +36,19 @@ struct ApplyScriptTests {
     #expect(calls == words(of: verbs))
   }
 
+  @Test("applies nothing if the record of handed-over objects cannot be read")
+  func unreadableRecord() throws {
+    let script = renderScript(
+      PackageResources.apply_object_sh,
+      [
+        "helix_force": "", "left_path": "{.data.left}", "preparation": "nothing",
+        "strategy_patch": "", "completion_patch": "",
+      ], using: [.kubectl, try WaitCase.manifest("v1 Pod").library, .phaseRecord, .serverSideApply])
+    try kubectl.answer("get", "", failing: "etcdserver: leader changed")
+    #expect(try kubectl.perform("exec </dev/null\n\(script)").status != 0)
+    #expect(kubectl.calls.count == 1)
+  }
+
   @Test("skips a Secret at apply time if it was handed over to another manager")
   func handedOverSecret() throws {
     let script = renderScript(

@@ -1,0 +1,90 @@
+import HelixKubernetes
+@testable import HelixManifests
+import HelixModel
+import HelixPlan
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("pruning keeps declared custom resources")
+struct DeclaredObjectPruningTests {
+  /// Plans one declared object, while the record has another entry.
+  private func plan(declared: String, recorded: String, isClusterScoped: Bool = false) throws
+    -> Plan
+  {
+    var cluster = try K3sCaseCluster("server master-1 server")
+    cluster.objects = [try #require(AppliedObjects.object(declared))]
+    let key = AppliedObjects.key(of: try #require(AppliedObjects.object(recorded)))
+    let scope = isClusterScoped ? "stale \(key) global\n" : ""
+    let answers = [
+      "phases": "whole\n", "object": "same\nwhole\n",
+      "applied-objects": "entry \(key) \(recorded)\n\(scope)stale \(key) ours\nwhole\n",
+    ]
+    return try planCluster(cluster, cluster.observation { answers[$1.rawValue] })
+  }
+
+  @Test(
+    "prunes after a change of the namespace only if the live object is another one",
+    arguments: [
+      ("-", "default", false, false), ("default", "-", false, false), ("shop", "-", true, false),
+      ("shop", "blog", true, false), ("shop", "blog", false, true), ("-", "shop", false, true),
+    ])
+  func changedNamespace(old: String, new: String, isClusterScoped: Bool, isPruned: Bool) throws {
+    let plan = try plan(
+      declared: "example.org/v1 Database \(new) db", recorded: "example.org/v1 Database \(old) db",
+      isClusterScoped: isClusterScoped)
+    #expect(plan.refusals.isEmpty)
+    #expect(plan.pendingChanges.contains { $0.action == .delete } == isPruned)
+  }
+
+  @Test(
+    "keeps a CRD while the manifests have an object of its kind",
+    arguments: [
+      ("Database", "databases", true), ("Policy", "policies", true),
+      ("Database", "databasebackups", false),
+    ])
+  func definition(kind: String, plural: String, isKept: Bool) throws {
+    let plan = try plan(
+      declared: "example.org/v1 \(kind) shop db",
+      recorded: "apiextensions.k8s.io/v1 CustomResourceDefinition - \(plural).example.org")
+    #expect(plan.pendingChanges.contains { $0.action == .delete } != isKept)
+    #expect(
+      plan.warnings.map(\.summary) == (isKept ? ["CRD \(plural).example.org is not pruned"] : []))
+  }
+}
+
+extension RealObjectsTests {
+  @Test(
+    "keeps a cluster-scoped custom resource whose manifest loses its namespace", .long,
+    arguments: RealAPI.versions)
+  func ignoredNamespace(version: String) throws {
+    let api = try RealAPI(version)
+    let deletion =
+      "\(ScriptLibrary.kubectl)\nhelix_kubectl -n kube-system delete configmap \(AppliedObjects.name)"
+    _ = try api.server.perform(deletion)
+    defer { _ = try? api.server.perform(deletion) }
+    let spec = """
+      "spec":{"group":"scope.example.org","scope":"Cluster","names":{"kind":"Vault","plural":"vaults"},
+      "versions":[{"name":"v1","served":true,"storage":true,
+      "schema":{"openAPIV3Schema":{"type":"object","x-kubernetes-preserve-unknown-fields":true}}}]}
+      """
+    let type = "apiextensions.k8s.io/v1 CustomResourceDefinition"
+    try api.kubectl("create -f -", input: Self.manifest(type, "vaults.scope.example.org", spec))
+    try #require(try pollBlocking { try api.attempt("kubectl get vaults").status == 0 })
+    var manifest = try api.object(
+      Self.manifest("scope.example.org/v1 Vault", "main", #""spec":{"size":1}"#)
+    ).manifest
+    for namespace in [api.namespace, nil] {
+      manifest.namespace = namespace
+      let record = AppliedObjectsConfigMap(
+        api: api.api, objects: [manifest], prune: true, location: nil)
+      let resources: [any Resource] = [
+        record, ClusterObject(api: api.api, manifest: manifest), ObjectPruning(record: record),
+      ]
+      try api.apply(api.plan(resources))
+      try api.kubectl("get vault main")
+      #expect(try api.plan(resources).pendingChanges.isEmpty)
+    }
+  }
+}
