@@ -119,6 +119,25 @@ extension EndToEndTests {
       try expectRollback(of: "worker-1", quoting: /worker-1 is no longer Ready/)
     }
 
+    @Test("rolls back a pause image or a mirror with which no new pod could start", .long)
+    func imagePulls() throws {
+      func mirror(port: Int, in text: String) -> String {
+        let mirrors = "{ \"10.77.0.1:8008\": { endpoint: [\"http://10.77.0.1:\(port)\"] } }"
+        return text.replacing("\nk3s:\n", with: "\nk3s:\n  registries: { mirrors: \(mirrors) }\n")
+      }
+      try workingCopy.writeInventory(servers: 1, agents: 1)
+      let cluster = try workingCopy.clusterText()
+      let working = mirror(port: 8000, in: cluster)
+      try workingCopy.editClusterFile { $0 = working }
+      try workingCopy.formCluster()
+      // containerd falls back from a mirror to the registry itself, so nothing listens on that port.
+      try deploy("web", on: "master-1", image: "10.77.0.1:8008/lab/web:1")
+      try workingCopy.set("pause-image: lab/missing:1", of: "agent", in: working)
+      try expectRollback(of: "worker-1", quoting: /cannot pull the pause image lab.missing:1/)
+      try workingCopy.editClusterFile { $0 = mirror(port: 8009, in: cluster) }
+      try expectRollback(of: "master-1", quoting: /can no longer pull 10.77.0.1:8008/)
+    }
+
     /// Runs apply, and expects the change to be rolled back on `node`.
     ///
     /// No other node may restart, and no pressure condition may remain.
@@ -145,7 +164,8 @@ extension EndToEndTests {
     }
 
     private func deploy(
-      _ name: String, on node: String, container: String = "", waits: Bool = true
+      _ name: String, on node: String, image: String = "lab/web:1", container: String = "",
+      waits: Bool = true
     ) throws {
       try workingCopy.kubectl(
         """
@@ -162,7 +182,7 @@ extension EndToEndTests {
               tolerations: [{ key: node.kubernetes.io/not-ready, operator: Exists }]
               containers:
                 - name: main
-                  image: lab/web:1
+                  image: \(image)
                   \(container)
         END
         """)

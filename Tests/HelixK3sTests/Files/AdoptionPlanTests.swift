@@ -156,6 +156,21 @@ struct AdoptionPlanTests {
     )
   }
 
+  @Test("keeps a private copy of the original config.yaml when it migrates a stopped node")
+  func stoppedNodeKeepsOriginal() throws {
+    let (original, copy) = ("# tuned by hand\ndebug: false\n", "\(Self.config).before-helix")
+    var agent = Self.agent
+    agent.files[Self.config] = original
+    var scenario = try scenario("agent-config debug true", agent: agent)
+    scenario.answers["worker-1/k3s-state"]?.replace("k3s-agent active", with: "k3s-agent inactive")
+    let step = try scenario.plan().requireStep("worker-1/k3s-config#write")
+    let host = try ShellHost()
+    try host.write(original, to: Self.config)
+    for _ in 1...2 { #expect(try host.apply(step.instructions).status == 0) }
+    #expect(try host.read(copy) == original && host.read(Self.config) != original)
+    #expect(try host.output(of: "stat -c %a \(copy)") == "600\n")
+  }
+
   @Test(
     "after an installer rewrites the unit, k3s restarts only if its arguments have changed")
   func rewrittenUnit() throws {

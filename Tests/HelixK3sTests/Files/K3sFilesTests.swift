@@ -196,6 +196,17 @@ struct K3sFilesTests {
     #expect(try scenario().plan().restartedHosts == ["master-1"])
   }
 
+  @Test("warns that an edited file has no rollback, unless k3s.files declares it")
+  func warnsWithoutRollback() throws {
+    try record(scenario())
+    try host.write("new", to: Self.path)
+    let warnings = try scenario().plan().warnings
+    let warning = try #require(warnings.first { $0.summary.contains(Self.path) })
+    #expect(warning.reason?.contains("the cluster's API is down") == true)
+    #expect(warning.remedy?.contains("k3s.files") == true)
+    #expect(try !scenario("file \(Self.path) server newer").plan().warnings.contains(warning))
+  }
+
   @Test("ignores an edit that precedes the start of k3s", arguments: ["2001-01-01", "2101-01-03"])
   func externalRestart(day: String) throws {
     try record(scenario())

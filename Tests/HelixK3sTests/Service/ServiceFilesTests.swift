@@ -103,6 +103,7 @@ struct ServiceFilesTests {
       + "watches \(Self.file)\nwatches \(Self.directory)/*.conf\n"
     let plan = try plan(scenario, after: Copy(path: path, field: field))
     #expect(plan.restartedHosts == (restarts ? ["master-1"] : []))
+    #expect(plan.warnings.contains { $0.remedy?.contains("k3s.environment") == true } == restarts)
   }
 
   @Test("restarts k3s if a task writes a file that a setting names")
@@ -115,7 +116,8 @@ struct ServiceFilesTests {
     let copy = Copy(path: "/etc/a", field: "content")
     let tracked = try plan(scenario, after: copy)
     #expect(tracked.restartedHosts == ["master-1"])
-    #expect(!tracked.warnings.contains { $0.summary.contains("/etc/a") })
+    let warnings = tracked.warnings.map(\.summary).filter { $0.contains("/etc/a") }
+    #expect(warnings == ["the change to /etc/a cannot be rolled back"])
   }
 
   private func plan(_ scenario: K3sScenario, after task: Copy) throws -> Plan {

@@ -49,19 +49,21 @@ def varint(value: int) -> bytes:
     return bytes([value]) if value < 128 else bytes([128 + value % 128]) + varint(value // 128)
 
 
-def encode(field: int, value: int | str) -> bytes:
+def encode(field: int, value: int | str | bytes) -> bytes:
     if isinstance(value, int):
         return varint(field * 8 + VARINT) + varint(value)
-    return varint(field * 8 + LENGTH_DELIMITED) + varint(len(value.encode())) + value.encode()
+    data = value.encode() if isinstance(value, str) else value
+    return varint(field * 8 + LENGTH_DELIMITED) + varint(len(data)) + data
 
 
-def call(socket: str, method: str, fields: list[tuple[int, int | str]], timeout: float) -> Message:
-    """Call a method of the RuntimeService. A timeout of 0 means none."""
+def call(socket: str, method: str, fields: list[tuple[int, int | str | bytes]], timeout: float,
+         service: str = "RuntimeService") -> Message:
+    """Call a method of a service. A timeout of 0 means none."""
     request = b"".join(encode(*field) for field in fields)
     ran = subprocess.run(
         ["curl", "--silent", "--show-error", "--http2-prior-knowledge", "--noproxy", "*", "--unix-socket", socket,
          "--max-time", str(timeout), "--header", "Content-Type: application/grpc", "--header", "TE: trailers",
-         "--dump-header", "/dev/stderr", "--data-binary", "@-", f"http://localhost/runtime.v1.RuntimeService/{method}"],
+         "--dump-header", "/dev/stderr", "--data-binary", "@-", f"http://localhost/runtime.v1.{service}/{method}"],
         input=len(request).to_bytes(5, "big") + request, capture_output=True)
     trailers = dict(re.findall(r"^grpc-(\w+): (.*?)\r?$", ran.stderr.decode(), re.MULTILINE))
     if trailers.get("status") != "0":

@@ -1,7 +1,7 @@
 """`k3s crictl`: the commands that helix-infra uses, against the real containerd. Any other is an error.
 
-Options and output are those of cri-tools cmd/crictl (container.go, exec.go and util.go). Field numbers are those of
-cri-api pkg/apis/runtime/v1/api.proto.
+Options and output are those of cri-tools cmd/crictl (container.go, exec.go, image.go and util.go). Field numbers are
+those of cri-api pkg/apis/runtime/v1/api.proto.
 """
 
 import argparse
@@ -46,6 +46,22 @@ def execute(options: argparse.Namespace) -> None:
     print(result.text(1), result.text(2), sep="\n")
 
 
+def request_image(method: str, image: str, timeout: float) -> cri.Message:
+    return cri.call(paths.CONTAINERD_SOCKET, method, [(1, cri.encode(1, image))], timeout, "ImageService")
+
+
+def pull(options: argparse.Namespace) -> None:
+    """Pull an image. The request timeout does not apply."""
+    print("Image is up to date for", request_image("PullImage", options.image, 0).text(1))
+
+
+def inspect_image(options: argparse.Namespace) -> None:
+    identifier = request_image("ImageStatus", options.image, options.request_timeout).message(1).text(1)
+    if not identifier:
+        raise cri.RPCError(f'no such image "{options.image}" present')
+    print(json.dumps({"status": {"id": identifier}}, indent=2))
+
+
 def parse(arguments: list[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser("crictl", allow_abbrev=False)
     parser.add_argument("--timeout", "-t", dest="request_timeout", type=reconciler.parse_duration, default=2)
@@ -59,13 +75,16 @@ def parse(arguments: list[str]) -> argparse.Namespace:
     executor.add_argument("--timeout", type=int, default=0)
     executor.add_argument("id")
     executor.add_argument("words", nargs=argparse.REMAINDER)
+    for name in ("pull", "inspecti"):
+        commands.add_parser(name, allow_abbrev=False).add_argument("image")
     return parser.parse_args(arguments)
 
 
 def run(arguments: list[str]) -> int:
     options = parse(arguments)
+    commands = {"ps": list_containers, "stop": stop, "exec": execute, "pull": pull, "inspecti": inspect_image}
     try:
-        {"ps": list_containers, "stop": stop, "exec": execute}[options.command](options)
+        commands[options.command](options)
     except cri.RPCError as problem:
         log.fatal(str(problem))
     return 0
