@@ -9,7 +9,7 @@ extension EtcdDataDiscard {
   static let applyRemedy =
     "if its address has changed, update it in the inventory; then run: helix-infra apply"
   private static let twoServerGuide =
-    "docs/guides/add-and-remove-nodes.md#rejoin-one-of-two-servers"
+    "docs/guides/rejoin-a-server.md#rejoin-one-of-two-servers"
 
   func refusal(_ clusterState: ClusterState, _ facts: inout FactReader) throws(Diagnostic)
     -> Diagnostic?
