@@ -58,6 +58,8 @@ func module(
 }
 
 /// Tests read their excluded directories from the source tree, so nothing is copied.
+///
+/// `swift test` also builds the executable. A dependency on it would recompile the tests whenever it is linked.
 func tests(_ name: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [])
   -> Target
 {
@@ -74,10 +76,12 @@ func testLibrary(_ name: String, _ dependencies: [Target.Dependency] = [], path:
 }
 
 func program(
-  _ name: String, _ dependencies: [Target.Dependency], path: String, exclude: [String] = []
+  _ name: String, _ dependencies: [Target.Dependency], path: String, exclude: [String] = [],
+  plugins: [Target.PluginUsage] = []
 ) -> Target {
   .executableTarget(
-    name: name, dependencies: dependencies, path: path, exclude: exclude, swiftSettings: strict)
+    name: name, dependencies: dependencies, path: path, exclude: exclude, swiftSettings: strict,
+    plugins: plugins)
 }
 
 let package = Package(
@@ -94,7 +98,8 @@ let package = Package(
     .package(url: "https://github.com/jpsim/Yams", exact: "6.2.2"),
   ],
   targets: [
-    program("helix-infra", ["HelixCLI"], path: "Sources/CLI/helix-infra"),
+    program("helix-infra", ["HelixCLI", "HelixRun"], path: "Sources/CLI/helix-infra", plugins: ["BuildCommit"]),
+    .plugin(name: "BuildCommit", capability: .buildTool()),
     module(
       "HelixCLI", in: "CLI",
       [
@@ -234,7 +239,7 @@ let package = Package(
       "DocsTests",
       [
         "HelixCLI", "HelixInventory", "HelixModel", "HelixSpec", "HelixYAML", "TestSupport",
-        "helix-infra", argumentParser,
+        argumentParser,
       ]),
     tests(
       "HelixAdoptionTests",
@@ -268,7 +273,7 @@ let package = Package(
         "HelixApp", "HelixCLI", "HelixCluster", "HelixFailover", "HelixInventory", "HelixK3s",
         "HelixModel", "HelixPlan", "HelixRun", "HelixSSH", "HelixSecrets", "HelixSpec",
         "HelixStatus", "HelixUpgradeController", "RecordedHosts", "ResourceTestSupport",
-        "TestSupport", "helix-infra",
+        "TestSupport",
       ], exclude: ["Fixtures", "Scripts"]),
     tests(
       "HelixClusterTests",
@@ -393,7 +398,7 @@ let package = Package(
       ], exclude: ["Fixtures"]),
     tests("HelixYAMLTests", ["HelixModel", "HelixYAML", "TestSupport", yams]),
     tests("HouseRulesTests"),
-    tests("LabTests", ["TestSupport", "helix-infra"], exclude: ["Layouts", "Twins"]),
+    tests("LabTests", ["TestSupport"], exclude: ["Layouts", "Twins"]),
     tests(
       "ResourceTestSupport",
       [

@@ -1,6 +1,12 @@
 private import HelixCLI
+private import HelixRun
 
 @main
 enum Entry {
-  static func main() async { await HelixInfra.runProcess() }
+  static func main() async {
+    // Plugins/BuildCommit generates `buildCommit`.
+    await Build.$commit.withValue(buildCommit.isEmpty ? nil : buildCommit) { () async -> Void in
+      await HelixInfra.runProcess()
+    }
+  }
 }

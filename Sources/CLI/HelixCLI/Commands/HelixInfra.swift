@@ -2,6 +2,7 @@ package import ArgumentParser
 import Glibc
 package import HelixApp
 import HelixModel
+import HelixRun
 import HelixSSH
 import HelixSystem
 
@@ -9,8 +10,6 @@ import HelixSystem
 ///
 /// The `helix-infra` executable only calls `runProcess()`.
 package struct HelixInfra: AsyncParsableCommand {
-  package static let version = "0.1.0"
-
   package static let configuration = CommandConfiguration(
     commandName: "helix-infra",
     abstract: "Plan and apply k3s clusters over SSH.",
@@ -26,7 +25,7 @@ package struct HelixInfra: AsyncParsableCommand {
         helix-infra plan
         helix-infra apply
       """,
-    version: version,
+    version: Build.version,
     groupedSubcommands: [
       CommandGroup(
         name: "Plan and apply",

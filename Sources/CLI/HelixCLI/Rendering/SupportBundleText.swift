@@ -1,10 +1,11 @@
 import HelixModel
+import HelixRun
 import HelixStatus
 import HelixSupportBundle
 
 /// The text of a support bundle's files, without colours.
 struct SupportBundleText: SupportBundleRenderer {
-  var version: String { HelixInfra.version }
+  var version: String { Build.version + (Build.commit.map { "\ncommit \($0)" } ?? "") }
 
   func text(of report: StatusReport) -> String { StatusText().render(report) }
   func text(of diagnostic: Diagnostic) -> String { DiagnosticText().render(diagnostic) }

@@ -15,6 +15,9 @@ package actor RunRecord: EventSink {
     /// The time of the event in the format of `UTCTime.text`.
     package let time: String
     package let event: Event
+    /// The version of the program that wrote the record, on `run-started` lines.
+    package var buildVersion: String?
+    package var buildCommit: String?
   }
 
   package nonisolated let path: String
@@ -89,9 +92,13 @@ package actor RunRecord: EventSink {
 
   private func append(_ event: Event) {
     excerpt.apply(event)
-    let line = Line(
+    var line = Line(
       version: Self.currentVersion, time: UTCTime(milliseconds: clock.wallTime).text,
       event: event)
+    if case .runStarted = event {
+      line.buildVersion = Build.version
+      line.buildCommit = Build.commit
+    }
     do {
       let bytes = try encoder.encode(line) + [UInt8(ascii: "\n")]
       try LocalFile.write(bytes, to: descriptor)
@@ -118,12 +125,14 @@ package actor RunRecord: EventSink {
 }
 
 extension RunRecord.Line: Codable {
-  private enum Key: String, CodingKey { case version, time }
+  private enum Key: String, CodingKey { case version, time, buildVersion, buildCommit }
 
   package func encode(to encoder: any Encoder) throws {
     var container = encoder.container(keyedBy: Key.self)
     try container.encode(version, forKey: .version)
     try container.encode(time, forKey: .time)
+    try container.encodeIfPresent(buildVersion, forKey: .buildVersion)
+    try container.encodeIfPresent(buildCommit, forKey: .buildCommit)
     try event.encode(to: encoder)
   }
 
@@ -131,6 +140,8 @@ extension RunRecord.Line: Codable {
     let container = try decoder.container(keyedBy: Key.self)
     version = try container.decode(Int.self, forKey: .version)
     time = try container.decode(String.self, forKey: .time)
+    buildVersion = try container.decodeIfPresent(String.self, forKey: .buildVersion)
+    buildCommit = try container.decodeIfPresent(String.self, forKey: .buildCommit)
     event = try Event(from: decoder)
   }
 }
