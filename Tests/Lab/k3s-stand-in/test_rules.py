@@ -23,13 +23,17 @@ from standin import (
     certificates,
     controlplane,
     flannel,
+    helmcharts,
     httpclient,
+    join,
     jointoken,
     nodeconfig,
+    nodepassword,
     objectstore,
     paths,
     pki,
     preflight,
+    server,
     settings,
     snapshot,
     vault,
@@ -88,8 +92,8 @@ class SettingsTest(ConfigTestCase):
                 self.load(**arguments)
 
     def test_the_snapshot_command_of_old_versions_uses_the_configured_server(self):
-        for version, server in (("v1.29.4+k3s1", "https://peer"), ("v1.30.3+k3s1", "")):
-            self.assertEqual(self.load("server: https://peer", command="etcd-snapshot", version=version)["server"], server)
+        for version, url in (("v1.29.4+k3s1", "https://peer"), ("v1.30.3+k3s1", "")):
+            self.assertEqual(self.load("server: https://peer", command="etcd-snapshot", version=version)["server"], url)
 
     def test_a_token_file_overrides_the_token(self):
         paths.write(f"{self.folder}/token", " file\n")
@@ -343,3 +347,28 @@ class CertificateTest(unittest.TestCase):
                     ({"tls/service.key": new["tls/service.key"]}, "ServiceKey: old ServiceAccount signing key not in")):
                 with self.assertRaisesRegex(ValueError, reason):
                     authorities.check(old, {**old, **change})
+
+
+class SlowMachine(ConfigTestCase):
+    def test_a_server_retries_its_own_supervisor(self):
+        runtime = unittest.mock.Mock(settings=self.load())
+        for name in ("paths", "etcd"):
+            self.contexts.enter_context(unittest.mock.patch.object(server, name))
+        answers = [join.JoinError("failed to get CA certs: context deadline exceeded"), "cluster"]
+        with unittest.mock.patch.object(join, "trust", side_effect=answers), unittest.mock.patch("time.sleep"), \
+                unittest.mock.patch.object(server.node, "Node") as node:
+            server.start_node(runtime)
+        node.return_value.start.assert_called_once_with("cluster")
+
+    def test_a_failed_deletion_of_a_node_password_only_warns(self):
+        api = unittest.mock.Mock()
+        api.request.side_effect = httpclient.WireError("context deadline exceeded")
+        nodepassword.delete(api, "master-1")
+        self.assertIn("context deadline exceeded", self.log.getvalue())
+
+    def test_a_server_retries_a_crd_that_timed_out(self):
+        answers = [httpclient.WireError("context deadline exceeded"), None, None]
+        with unittest.mock.patch.object(helmcharts.addoncrds, "install", side_effect=answers) as install, \
+                unittest.mock.patch.object(helmcharts, "reconciler"), unittest.mock.patch("time.sleep"):
+            helmcharts.start(unittest.mock.Mock(), self.load(), "master-1", lambda: False)
+        self.assertEqual(install.call_count, 3)

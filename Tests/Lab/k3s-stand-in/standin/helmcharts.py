@@ -4,9 +4,10 @@ import base64
 import hashlib
 import json
 import re
+import time
 
-from standin import addoncrds, reconciler, version
-from standin.httpclient import HTTPError
+from standin import addoncrds, log, reconciler, timing, version
+from standin.httpclient import HTTPError, WireError
 
 NAME = "helm-controller"
 API = "/apis/helm.cattle.io/v1"
@@ -31,15 +32,25 @@ def start(connect, settings, node_name, is_leader):
     """Create the CRDs, and handle charts while this server is the leader."""
     api = connect({"User-Agent": f"{NAME}@{node_name}"})  # the field manager; k3s pkg/util/client.go
     for crd in addoncrds.helm_charts(VERSION):
-        try:
-            addoncrds.install(api, crd)
-        except HTTPError as problem:
-            if problem.status != 409:  # another server is starting, and wrote it first
-                raise
+        while not install_crd(api, crd):
+            time.sleep(timing.RETRY)
     registry = settings["system-default-registry"]  # k3s pkg/server/server.go
     image = settings["helm-job-image"] or (f"{registry}/{IMAGE}" if registry else IMAGE)
     controller = ChartController(api, image, settings["https-listen-port"], is_leader)
     reconciler.Loop(NAME, connect, [f"{API}/helmcharts", f"{API}/helmchartconfigs", JOBS], controller.sync)
+
+
+def install_crd(api, crd):
+    """Return False if the API did not answer: our client's short timeout must not end k3s."""
+    try:
+        addoncrds.install(api, crd)
+    except HTTPError as problem:
+        if problem.status != 409:  # another server is starting, and wrote it first
+            raise
+    except WireError as problem:
+        log.info(f"Creating CRD {crd['metadata']['name']}: {problem}")
+        return False
+    return True
 
 
 class ChartController:

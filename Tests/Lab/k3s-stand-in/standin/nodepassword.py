@@ -41,8 +41,11 @@ def ensure(api, name, password):
 
 
 def delete(api, name):
-    """Forget the password of a node."""
-    api.request("DELETE", f"{SECRETS}/{name}.node-password.k3s")
+    """Forget the password of a node. A failure is only logged (k3s pkg/cluster/managed.go, deleteNodePasswdSecret)."""
+    try:
+        api.request("DELETE", f"{SECRETS}/{name}.node-password.k3s")
+    except WireError as problem:
+        log.warning(f"failed to delete old node password secret: {problem}")
 
 
 def follow_deleted_nodes(api, is_leader):

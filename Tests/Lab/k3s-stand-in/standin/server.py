@@ -7,6 +7,7 @@ import threading
 
 from standin import (
     addons,
+    agent,
     bootstrap,
     components,
     controlplane,
@@ -15,7 +16,6 @@ from standin import (
     encryption,
     etcd,
     frontdoor,
-    join,
     kubeconfig,
     log,
     members,
@@ -104,7 +104,8 @@ def write_kubeconfig(settings, layout):
 def start_node(runtime):
     """Run this server's own node, and mark it as a control-plane node with an etcd member."""
     settings, layout = runtime.settings, runtime.layout
-    cluster = join.trust(local_url(settings), paths.read(layout.token_file("agent-token")).strip())
+    # A server runs the same agent code, which retries (k3s pkg/agent/run.go).
+    cluster = agent.trust(local_url(settings), paths.read(layout.token_file("agent-token")).strip())
     node.Node(settings, layout, controlplane.api_port(settings)).start(cluster)
     # k3s pkg/server/server.go, setNodeLabelsAndAnnotations, and pkg/etcd/metadata_controller.go.
     roles = ["control-plane", "etcd", *(["master"] if minor(VERSION) < (1, 34) else [])]
