@@ -125,9 +125,13 @@ final class Lab {
   }
 
   /// Runs a shell command as root inside a node.
+  ///
+  /// The command is sent on stdin, because it may contain a canary that a `ProcessWatch` searches for.
   func shell(_ node: String, _ command: String) throws -> ProcessResult {
     try run(
-      Self.script, ["exec", node, "--name", name, "--dir", folder.path, "--", "sh", "-c", command])
+      Self.script,
+      ["exec", node, "--name", name, "--dir", folder.path, "--", "sh", "-c", #"eval "$(cat)""#],
+      input: command)
   }
 
   /// Returns the arguments that make `script` run a program in the lab's network.

@@ -113,7 +113,8 @@ extension EndToEndTests {
         host,
         """
         echo '\(line)' >>/run/say
-        timeout 60 sh -c "until journalctl -t k3s -o cat | grep -qxF '\(line)'; do sleep 0.1; done"
+        echo '\(line)' >/run/expected
+        timeout 60 sh -c "until journalctl -t k3s -o cat | grep -qxFf /run/expected; do sleep 0.1; done"
         """)
     }
 

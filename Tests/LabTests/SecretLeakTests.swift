@@ -5,12 +5,17 @@ import Testing
 extension EndToEndTests {
   @Suite("secret leaks", .long)
   struct SecretLeakTests {
+    /// The cluster token, with a canary prefix that no other test uses.
+    ///
+    /// The process watch also sees other labs, where the units of other installers export `Lab.token`.
+    private static let token = "canary5e-k3s-token"
+
     /// The strings that indicate a leak: the Linode token and the canary prefix.
     ///
     /// The prefix is included as plain text and in all three base64 alignments.
     private static let searchStrings: [String] = {
-      let canary = Array("canary0f".utf8)
-      return ["canary0f", FakeLinode.token]
+      let canary = Array("canary5e".utf8)
+      return ["canary5e", FakeLinode.token]
         + (0..<3).map { before in
           let text = Data([UInt8](repeating: 0, count: before) + canary).base64EncodedString()
           let end = (before + canary.count) * 8 / 6
@@ -22,8 +27,9 @@ extension EndToEndTests {
     ///
     /// The playbook has one delegated play and one native play. The vault also holds the sudo password of worker-1.
     private func writeCanaries(_ workingCopy: WorkingCopy) throws {
-      try workingCopy.writeSecret("s3-key", "canary0f-s3")
-      try workingCopy.writeSecret("registry", "canary0f-registry")
+      try workingCopy.writeSecret("k3s-token", Self.token)
+      try workingCopy.writeSecret("s3-key", "canary5e-s3")
+      try workingCopy.writeSecret("registry", "canary5e-registry")
       try workingCopy.editClusterFile { text in
         text = text.replacingOccurrences(
           of: "  artifacts:\n",
@@ -38,10 +44,10 @@ extension EndToEndTests {
       try workingCopy.write("[defaults]\nvault_password_file = .vault-key\n", to: "ansible.cfg")
       try workingCopy.write("knock knock\n", to: ".vault-key")
       try workingCopy.write(
-        "vault_password: canary0f-vault\nvault_become: canary0f-sudo\n",
+        "vault_password: canary5e-vault\nvault_become: canary5e-sudo\n",
         to: "inventory/group_vars/worker/vault.yaml")
       try workingCopy.write(
-        "sops_password: canary0f-sops\n", to: "inventory/group_vars/worker/own.sops.yaml")
+        "sops_password: canary5e-sops\n", to: "inventory/group_vars/worker/own.sops.yaml")
       let encrypted = try workingCopy.runInLab(
         "/bin/sh",
         [
@@ -88,14 +94,14 @@ extension EndToEndTests {
       let sudoers = "/etc/sudoers.d/zz-asks"
       let configured = try lab.shell(
         "worker-1",
-        "echo ops:canary0f-sudo | chpasswd && echo 'ops ALL=(ALL) PASSWD: ALL' > \(sudoers)")
+        "echo ops:canary5e-sudo | chpasswd && echo 'ops ALL=(ALL) PASSWD: ALL' > \(sudoers)")
       try #require(configured.status == 0, "\(configured.all)")
       defer { _ = try? lab.shell("worker-1", "rm -f \(sudoers)") }
       func runWithTypedPassword(_ arguments: String...) throws -> ProcessResult {
         try workingCopy.runInLab(
           "python3",
           ExpectScript.arguments(
-            typing: "canary0f-sudo\n", at: "password: ",
+            typing: "canary5e-sudo\n", at: "password: ",
             into: [helixInfra] + arguments + [
               "-K", "playbooks/site.yaml", "playbooks/canary.yaml",
             ]))
@@ -139,13 +145,13 @@ extension EndToEndTests {
       }
       // The test is only meaningful if the secrets reached the hosts.
       for node in workingCopy.hosts {
-        let token = try lab.shell(node, "grep -lF \(Lab.token) /etc/rancher/k3s/* | wc -l")
+        let token = try lab.shell(node, "grep -lF \(Self.token) /etc/rancher/k3s/* | wc -l")
         #expect(token.output == "1\n", "\(node): \(token.all)")
       }
       let written = try lab.shell(
-        "worker-1", "grep -c canary0f-vault /root/vault /root/native; base64 -d /root/sops")
+        "worker-1", "grep -c canary5e-vault /root/vault /root/native; base64 -d /root/sops")
       #expect(
-        written.output == "/root/vault:1\n/root/native:1\nme:canary0f-sops", "\(written.all)")
+        written.output == "/root/vault:1\n/root/native:1\nme:canary5e-sops", "\(written.all)")
     }
   }
 }

@@ -103,7 +103,7 @@ extension EndToEndTests {
           """
           group=$(sed -n 's/^0:://p' "/proc/$(systemctl show -p MainPID --value \(unit))/cgroup")
           echo $$ >"/sys/fs/cgroup$group/cgroup.procs"
-          systemd-cat sh -c 'echo "\(Self.messageWithSecrets)"; sleep 1'
+          echo '\(Self.messageWithSecrets)' | systemd-cat sh -c 'read -r line; echo "$line"; sleep 1'
           journalctl -u \(unit) | grep -q canary0f-foreign
           """)
       }
