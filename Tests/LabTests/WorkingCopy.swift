@@ -11,6 +11,8 @@ final class WorkingCopy {
   var clusterPath = "inventory/cluster.yaml"
   /// The numbers of servers and agents in the inventory.
   var size = (servers: 3, agents: 4)
+  /// The helix-infra that runs the commands.
+  var binary = helixInfra
 
   init(_ lab: Lab) throws {
     self.lab = lab
@@ -51,7 +53,7 @@ final class WorkingCopy {
   }
 
   func start(_ arguments: [String]) throws -> RunningProcess {
-    try start(helixInfra, arguments)
+    try start(binary, arguments)
   }
 
   func start(_ program: String, _ arguments: [String]) throws -> RunningProcess {
@@ -190,7 +192,7 @@ final class WorkingCopy {
 
   /// Returns a cache key for the cluster, derived from the inventory and the build time of helix-infra.
   private func fingerprint() throws -> String {
-    let built = try FileManager.default.attributesOfItem(atPath: helixInfra)[.modificationDate]
+    let built = try FileManager.default.attributesOfItem(atPath: binary)[.modificationDate]
     let inventory = try run(
       "/bin/sh", ["-c", #"cat inventory/* | sha256sum - | cut -c 1-16"#], in: folder)
     let date = (built as? Date)?.timeIntervalSince1970 ?? 0
@@ -263,6 +265,15 @@ final class WorkingCopy {
     let hosts = size.servers + size.agents
     let summary = hosts == 1 ? "1 host matches" : "\(hosts) hosts match"
     #expect(plan.output.hasSuffix("No changes. \(summary).\n"), "\(plan.all)")
+  }
+
+  /// Requires that no change in the output of `plan --json` interrupts a host; a failure shows `text`.
+  func requireNoInterruption(in json: String, text: String) throws {
+    struct Change: Decodable { let disruption: String? }
+    struct Plan: Decodable { let changes: [Change] }
+    struct Document: Decodable { let plan: Plan }
+    let plan = try JSONDecoder().decode(Document.self, from: Data(json.utf8)).plan
+    try #require(plan.changes.allSatisfy { $0.disruption == nil }, "\(text)")
   }
 
   /// Returns the checksum of the server CA certificate on a node, which identifies the cluster.
