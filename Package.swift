@@ -98,7 +98,9 @@ let package = Package(
     .package(url: "https://github.com/jpsim/Yams", exact: "6.2.2"),
   ],
   targets: [
-    program("helix-infra", ["HelixCLI", "HelixRun"], path: "Sources/CLI/helix-infra", plugins: ["BuildCommit"]),
+    program(
+      "helix-infra", ["HelixCLI", "HelixRun"], path: "Sources/CLI/helix-infra",
+      plugins: ["BuildCommit"]),
     .plugin(name: "BuildCommit", capability: .buildTool()),
     module(
       "HelixCLI", in: "CLI",
@@ -397,7 +399,7 @@ let package = Package(
         "HelixSpec", "HelixUpgradeController", "ResourceTestSupport", "TestSupport",
       ], exclude: ["Fixtures"]),
     tests("HelixYAMLTests", ["HelixModel", "HelixYAML", "TestSupport", yams]),
-    tests("HouseRulesTests"),
+    tests("HouseRulesTests", ["TestSupport"]),
     tests("LabTests", ["TestSupport"], exclude: ["Layouts", "Twins"]),
     tests(
       "ResourceTestSupport",

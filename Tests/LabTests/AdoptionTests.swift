@@ -85,6 +85,22 @@ extension EndToEndTests {
       try adoption.upgrade(to: Lab.patchRelease)
     }
   }
+
+  @Suite(
+    "adoption of a cluster from k3s's own install script",
+    .enabled(if: Lab.isOfficialK3s, "only with scripts/test --real-k3s"))
+  struct InstallScriptAdoptionTests {
+    @Test("adopts the cluster without a restart, changes a setting and upgrades")
+    func adoptsCluster() throws {
+      let adoption = try Adoption(
+        "install-script", servers: [.server("nuc")], agent: .agent("attic"))
+      try adoption.adopt()
+      try adoption.changeSetting()
+      // `patchRelease` follows only the default version.
+      guard ProcessInfo.processInfo.environment["LAB_K3S_VERSION"] == nil else { return }
+      try adoption.upgrade(to: Lab.patchRelease)
+    }
+  }
 }
 
 /// The test steps shared by all installer layouts.
@@ -130,7 +146,8 @@ private struct Adoption {
     try helix("init")
     try addLabSettings()
     try expectNoCredentialStaged()
-    try expectPlanWithoutInterruptions()
+    try workingCopy.requireNoInterruption(
+      in: helix("plan", "--json").output, text: helix("plan").all)
     try helix("apply", "--auto-approve")
     #expect(try cluster.nodes.map(cluster.invocationID(of:)) == invocations)
     #expect(try cluster.nodes.map(cluster.launchConfiguration(of:)) == launches)
@@ -243,16 +260,6 @@ private struct Adoption {
       text.replace("\nk3s:\n", with: "\nk3s:\n  artifacts: { mirror: http://10.77.0.1:8000 }\n")
       text += "rollout: { watch: 5s }\n"
     }
-  }
-
-  private func expectPlanWithoutInterruptions() throws {
-    struct Change: Decodable { let disruption: String? }
-    struct Plan: Decodable { let changes: [Change] }
-    struct Document: Decodable { let plan: Plan }
-    let text = try helix("plan").all
-    let json = try helix("plan", "--json").output
-    let plan = try JSONDecoder().decode(Document.self, from: Data(json.utf8)).plan
-    try #require(plan.changes.allSatisfy { $0.disruption == nil }, "\(text)")
   }
 
   private func expectConverged(on version: String) throws {

@@ -53,7 +53,8 @@ struct ForeignCluster {
     let archive = try run(
       "/bin/sh", ["-c", "tar -cz . | base64 -w 0"],
       in: directory.appending(path: "hosts/\(node.machine)"))
-    let script = try String(contentsOf: Self.layouts.appending(path: "install"), encoding: .utf8)
+    let installer = Lab.isOfficialK3s ? "install-official" : "install"
+    let script = try String(contentsOf: Self.layouts.appending(path: installer), encoding: .utf8)
     try shell(
       on: node,
       """
@@ -73,7 +74,7 @@ struct ForeignCluster {
   func waitUntilRegistered(_ node: Node) throws {
     let annotated = """
       journalctl _SYSTEMD_INVOCATION_ID="$(systemctl show -p InvocationID --value \(node.unit))" |
-        grep -q 'Annotations and labels have been set'
+        grep -qE 'Annotations and labels have (been|already) set'
       """
     let ready = "k3s kubectl wait --for=condition=Ready --timeout=10s node/\(node.name)"
     let isRegistered = try pollBlocking {

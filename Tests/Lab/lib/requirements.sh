@@ -9,9 +9,16 @@ readonly REQUIREMENTS=(
   dpkg-deb:dpkg apt-get:apt zstd:zstd curl:curl sysctl:procps nft:nftables
 )
 
+# missing_controllers FILE: prints the cgroup controllers that k3s needs and the file lacks, each after a space.
+# k3s exits without them (pkg/cgroups/cgroups_linux.go, validateCgroupsV2; for pids, pkg/daemons/agent/agent_linux.go).
+missing_controllers() {
+  local controller
+  for controller in cpu cpuset memory pids; do grep -qsw "$controller" "$1" || printf ' %s' "$controller"; done
+}
+
 # missing_requirement: prints in one line why this machine cannot hold a lab, or nothing.
 missing_requirement() {
-  local entry
+  local entry missing
   if [[ $(uname -s) != Linux ]]; then
     printf 'the lab needs Linux'
   elif ((EUID != 0)); then
@@ -24,8 +31,10 @@ missing_requirement() {
     done
     if ! unshare --mount --net true 2>/dev/null; then
       printf 'the lab needs namespaces, and this machine refuses to make them'
-    elif [[ ${LAB_K3S:-} == official ]] && ! grep -qsw memory /sys/fs/cgroup/cgroup.controllers; then
-      printf 'the official k3s needs cgroup v2 with the memory controller on this machine; run without --real-k3s'
+    elif [[ ${LAB_K3S:-} == official ]]; then
+      missing=$(missing_controllers /sys/fs/cgroup/cgroup.controllers)
+      [[ -z $missing ]] ||
+        printf 'the official k3s needs cgroup v2 controllers that this machine lacks:%s; run without --real-k3s' "$missing"
     fi
   fi
 }
