@@ -101,8 +101,9 @@ def main() -> int:
     for failure in failures:
         print(f"\n{failure}")
     print()
+    width = max(len(row[0]) for row in rows)
     for row in [("part", "time", "passed", "failed", "skipped"), *rows]:
-        print(f"{row[0]:<12}" + "".join(f"{cell:>9}" for cell in row[1:]))
+        print(f"{row[0]:<{width}}" + "".join(f"{cell:>9}" for cell in row[1:]))
     return 1 if failures else 0
 
 

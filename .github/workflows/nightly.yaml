@@ -6,13 +6,15 @@ on:
 permissions: { contents: read }
 
 jobs:
+  long:
+    uses: ./.github/workflows/long-tests.yaml
+
   test:
     name: ${{ matrix.option }} ${{ matrix.k3s }}
     strategy:
       fail-fast: false
       matrix:
         include:
-          - option: --long
           - option: --package
           # The default version, which includes the upgrade test.
           - option: --real-k3s

@@ -4,9 +4,12 @@ on:
 permissions: { contents: read }
 
 jobs:
+  long:
+    uses: ./.github/workflows/long-tests.yaml
+
   test:
     strategy:
-      matrix: { option: [--long, --package] }
+      matrix: { option: ["", --package] }
     uses: ./.github/workflows/run-tests.yaml
     with:
       option: ${{ matrix.option }}
@@ -51,7 +54,7 @@ jobs:
           path: dist/*-image-*
 
   release:
-    needs: [test, image]
+    needs: [long, test, image]
     runs-on: ubuntu-24.04
     permissions: { contents: write }
     steps:

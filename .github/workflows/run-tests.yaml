@@ -18,6 +18,8 @@ jobs:
       LAB_K3S_VERSION: ${{ inputs.k3s }}
     steps:
       - uses: actions/checkout@v6
+        # The group `released` builds an earlier commit.
+        with: { fetch-depth: 0 }
       - name: Install Swift
         run: |
           release=swift-$SWIFT_VERSION-RELEASE

@@ -1,0 +1,38 @@
+# Runs each group of Tests/long-groups.txt, for the nightly and release workflows.
+name: long-tests
+on:
+  workflow_call:
+permissions: { contents: read }
+
+jobs:
+  test:
+    name: ${{ matrix.group }}
+    strategy:
+      fail-fast: false
+      matrix:
+        group:
+          - input
+          - cluster
+          - kubernetes
+          - aws
+          - aws-readiness
+          - tools
+          - commands
+          - hosts
+          - provisioning
+          - adoption
+          - upgrades
+          - maintenance
+          - rollbacks
+          - secrets
+          - recovery
+          - released
+          - outages
+          - failover
+          - failover-applications
+          - failover-volumes
+          - failover-eks
+          - failover-rehearsal
+    uses: ./.github/workflows/run-tests.yaml
+    with:
+      option: --long ${{ matrix.group }}
