@@ -62,6 +62,7 @@ struct SimulateCommand: AsyncParsableCommand {
       let requests = try FaultRequest.read(faults)
       let plan = try await Plan.read(plans, options, console)
       guard plan.refusals.isEmpty else { throw Self.refusal(of: plan) }
+      if !plan.deferred.isEmpty { console.report([Self.deferralWarning]) }
       let setup = SimulationSetup(plan)
       let batch = SimulationBatch(
         setup: setup, faults: faults.isEmpty ? nil : try FaultRequest.resolve(requests, in: setup),
@@ -77,6 +78,10 @@ struct SimulateCommand: AsyncParsableCommand {
       guard report.violations.isEmpty else { throw Failure(.failed) }
     }
   }
+
+  private static let deferralWarning = Diagnostic(
+    "deferred changes are not simulated", reason: "the plan has no steps for them",
+    remedy: "resolve the causes that the plan lists, then simulate a new plan", severity: .warning)
 
   private static func refusal(of plan: Plan) -> Failure {
     // Omit connection errors, which were already printed during fact gathering.
