@@ -95,6 +95,22 @@ struct SupportRedactionTests {
   }
 
   @Test(
+    "redacts the rest of a value after journald dropped its first or last line",
+    arguments: [
+      "E1227 11:00:15.928 EnvVar{Name:A,Value:canary\ncanary\ncanary",
+      "canary\ncanary\ncanary,ValueFrom:nil,}",
+      "EnvVar{Name:A,Value:a,ValueFrom:nil,}\ncanary\ncanary,ValueFrom:nil,}",
+      "EnvVar{Name:A,Value:a\ncanary\nEnvVar{Name:B,Value:b,ValueFrom:nil,}",
+      "Container{Name:a,Command:[sh -c a\ncanary",
+    ])
+  func droppedLine(messages: String) {
+    let record = "I1227 11:00:15.928 kept"
+    let text = patternRedactor.redacted(journal: "\(record)\n\(messages)\n\(record)")
+    #expect(!text.contains("canary"), "\(text)")
+    #expect(text.hasPrefix("\(record)\n") && text.hasSuffix("\n\(record)"), "\(text)")
+  }
+
+  @Test(
     "does not redact ordinary diagnostic text",
     arguments: [
       "Slow SQL (total time: 1s): SELECT 1", "Command:[] and ports [80 443]",

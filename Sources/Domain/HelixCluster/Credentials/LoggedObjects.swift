@@ -84,27 +84,37 @@ package struct LoggedObjects {
     return fields.flatMap { objects.valueRanges(of: $0) } + objects.byteLists
   }
 
-  /// Returns the byte ranges of values that are cut off at the start or end of a journal excerpt.
+  /// Returns the byte ranges of values whose first or last line is missing from a journal excerpt.
+  ///
+  /// This can happen anywhere, because journald drops lines above its rate limit (journald.conf(5)).
   package static func truncatedValues(in excerpt: [UInt8]) -> [Range<Int>] {
-    let lines = excerpt.split(separator: 0x0A)
-    let firstRecord = lines.first { startsRecord($0) }?.startIndex ?? excerpt.count
-    let lastRecord = lines.last { startsRecord($0) }?.startIndex ?? 0
-    let head = LoggedObjects(text: Array(excerpt[..<firstRecord]))
-    let tail = LoggedObjects(text: Array(excerpt[lastRecord...]))
-    var values: [Range<Int>] = []
-    for field in fields where field.isMultiline {
-      if let end = head.closings(of: field).first,
-        end < head.valueStartPositions(of: field).first ?? .max
-      {
-        values.append(0..<end)
-      }
-      if let start = tail.valueStartPositions(of: field).last,
-        start > tail.closings(of: field).last ?? -1
-      {
-        values.append(lastRecord + start..<excerpt.count)
-      }
+    let objects = LoggedObjects(text: excerpt)
+    let records = excerpt.split(separator: 0x0A).filter { startsRecord($0) }.map(\.startIndex)
+    return fields.filter(\.isMultiline).flatMap {
+      objects.truncatedValues(of: $0, records: records)
     }
-    return values.filter { !$0.isEmpty }
+  }
+
+  /// Extends each value that lacks a delimiter to the nearest delimiter or start of a record.
+  private func truncatedValues(of field: Field, records: [Int]) -> [Range<Int>] {
+    enum Boundary: Comparable { case record, opening, closing }
+    var boundaries: [(Int, Boundary)] = valueStartPositions(of: field).map { ($0, .opening) }
+    boundaries += closings(of: field).map { ($0, .closing) }
+    guard !boundaries.isEmpty else { return [] }
+    boundaries += (records + [text.count + 1]).map { ($0, .record) }
+    var values: [Range<Int>] = []
+    var openValue: Int?
+    var nextLine = 0
+    for (position, boundary) in boundaries.sorted(by: <) {
+      if boundary == .closing {
+        if openValue == nil, nextLine < position { values.append(nextLine..<position) }
+      } else if let openValue, openValue < position - 1 {
+        values.append(openValue..<position - 1)
+      }
+      openValue = boundary == .opening ? position : nil
+      nextLine = lineRange(at: position).upperBound + 1
+    }
+    return values
   }
 
   /// Returns whether a line starts a k3s, Go or systemd log record, ignoring the journal's time and source prefix.
