@@ -9,6 +9,8 @@ package enum SecretFiles {
   /// The applied-state entries stored on each host.
   package typealias Records = [HostName: [String: String]]
 
+  private typealias ObservedFile = (path: String, content: String, isPrivate: Bool)
+
   private static let recordKeyPrefix = "secret in "
 
   /// Records "1" for each file that contains a secret after a run, and "0" for each file written without a secret.
@@ -37,30 +39,59 @@ package enum SecretFiles {
   /// differs from its desired content, so redacting its checksum cannot cause a spurious change.
   package static func detect(
     in observation: Observation, tasks: [TaskCall], addingTo records: inout Records,
-    hasSecret: (String) -> Bool
+    looksLikeCredential: (String) -> Bool, hasSecret: (String) -> Bool
   ) {
     for (host, calls) in Dictionary(grouping: tasks, by: \.host) {
       guard case .answered(let answers) = observation.hosts[host] else { continue }
       let declared = Set(calls.compactMap { diffableContent(of: $0) })
-      var differing: [(path: String, content: String)] = []
+      var differing: [ObservedFile] = []
       for (id, answer) in answers {
         guard let path = path(in: id, named: "file"),
           let separator = answer.output.firstRange(of: "\n\n")
         else { continue }
         let content = String(answer.output[separator.upperBound...])
-        if !declared.contains(content) { differing.append((path, content)) }
+        guard !declared.contains(content) else { continue }
+        let mode = (try? Fact.file(path).parse(answer))?.mode
+        differing.append(
+          (
+            path, content,
+            isPrivate: mode.flatMap { Int($0, radix: 8) }.map { $0 & 0o004 == 0 } ?? false
+          ))
       }
       guard !differing.isEmpty else { continue }
       let plain = Set(declared.flatMap { lines(of: $0) })
       for file in differing {
-        let removed = lines(of: file.content).filter { !plain.contains($0) }
+        let removed = lines(of: file.content).filter { !plain.contains($0) }.joined(separator: "\n")
+        let record = records[host] ?? [:]
         guard !removed.isEmpty,
-          mayContainPreviouslyWrittenSecret(file, calls, record: records[host] ?? [:])
-            || hasSecret(removed.joined(separator: "\n"))
+          mayContainPreviouslyWrittenSecret(file, calls, record: record)
+            || replacesForeignContent(of: file, calls, record: record)
+              && (file.isPrivate || looksLikeCredential(removed))
+            || hasSecret(removed)
         else { continue }
         records[host, default: [:]][recordKeyPrefix + file.path] = "1"
       }
     }
+  }
+
+  /// Returns whether a task replaces content that helix-infra did not write.
+  ///
+  /// Files that other resources edit, such as /etc/fstab, are excluded, because their plans need the content.
+  private static func replacesForeignContent(
+    of file: ObservedFile, _ calls: [TaskCall], record: [String: String]
+  ) -> Bool {
+    calls.contains { call in
+      contentKey(of: call, writing: file.path).map { record[$0] != shortDigest(file.content) }
+        ?? false
+    }
+  }
+
+  /// Returns the key of a task's content in the applied state, or nil if the task does not write the path.
+  private static func contentKey(of call: TaskCall, writing path: String) -> String? {
+    guard let dest = try? Arguments(call).path("dest"),
+      path == dest || path == call.sourceName.map({ "\(dest)/\($0)" })
+    else { return nil }
+    return "\(ResourceAddress(host: call.host, kind: "file", name: dest))\tcontent"
   }
 
   /// Returns whether an older version of helix-infra may have written a secret to the file.
@@ -69,14 +100,11 @@ package enum SecretFiles {
   /// file's current content nor its desired content, the file probably contains a secret. A file that has changed both
   /// on the host and in its task is a false positive.
   private static func mayContainPreviouslyWrittenSecret(
-    _ file: (path: String, content: String), _ calls: [TaskCall], record: [String: String]
+    _ file: ObservedFile, _ calls: [TaskCall], record: [String: String]
   ) -> Bool {
     guard record[recordKeyPrefix + file.path] == nil else { return false }
     return calls.contains { call in
-      guard let dest = try? Arguments(call).path("dest"),
-        file.path == dest || file.path == call.sourceName.map({ "\(dest)/\($0)" }),
-        case let address = ResourceAddress(host: call.host, kind: "file", name: dest),
-        let applied = record["\(address)\tcontent"]
+      guard let key = contentKey(of: call, writing: file.path), let applied = record[key]
       else { return false }
       return applied != shortDigest(file.content)
         && applied != diffableContent(of: call).map(shortDigest)

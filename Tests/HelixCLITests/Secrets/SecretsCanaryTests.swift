@@ -49,6 +49,32 @@ struct SecretsCanaryTests {
     #expect(plan.all.contains(expected) && !plan.all.contains("canary-value"), "\(plan.all)")
   }
 
+  @Test("plan hides old content that is private or looks like a credential")
+  func undeclaredSecrets() throws {
+    let fixture = try SecretsFixture()
+    let hidden = [
+      "canary", "password: canary", "PrivateKey = canary", "requirepass canary", "ann:$6$canary",
+      "machine a login b password canary", "url=db://a:canary@b",
+      "canary01234567890123456789012345",
+    ]
+    let shown = [
+      "PasswordAuthentication yes", "passwd: files systemd", "proxy_pass http://a;",
+      "# Change the password every year.",
+    ]
+    var playbook = "- hosts: all\n  gather_facts: false\n  tasks:\n"
+    for (number, old) in (hidden + shown).enumerated() {
+      let path = "\(fixture.folder.path)/\(number).conf"
+      try fixture.write(old, to: "\(number).conf")
+      try #require(chmod(path, number == 0 ? 0o640 : 0o644) == 0)
+      playbook += "    - copy: { dest: \(path), content: new }\n"
+    }
+    try fixture.write(playbook, to: "playbooks/site.yaml")
+    try fixture.write(
+      "all: { hosts: { localhost: { ansible_connection: local } } }", to: "inventory/hosts.yaml")
+    let plan = try fixture.helix(["plan"]).all
+    #expect(!plan.contains("canary") && shown.allSatisfy { plan.contains("-\($0)") }, "\(plan)")
+  }
+
   /// Runs the secrets commands on the canary (a recognizable secret value) and returns their results.
   ///
   /// The result of the successful `decrypt` is omitted, because it contains the canary.

@@ -108,7 +108,10 @@ package struct CommandContext {
   private func withholdSecretFiles(from observation: inout Observation) {
     var records = AppliedState(observation).recordedDigests
     var cached: Redactor?
-    SecretFiles.detect(in: observation, tasks: project.tasks, addingTo: &records) { text in
+    SecretFiles.detect(
+      in: observation, tasks: project.tasks, addingTo: &records,
+      looksLikeCredential: CredentialPatterns.appear(inFile:)
+    ) { text in
       let redactor = cached ?? declaredSecretsRedactor()
       cached = redactor
       return redactor.redacted(text) != text
