@@ -14,7 +14,7 @@ private let oracleDirectory = ProcessInfo.processInfo.environment["HELIX_ORACLES
   "Ansible check mode", .enabled(if: oracleDirectory != nil, "ansible is not in $HELIX_ORACLES/bin")
 )
 struct AnsibleCheckTests {
-  private let folder: ScratchFolder
+  let folder: ScratchFolder
 
   init() throws {
     folder = try ScratchFolder()
@@ -28,13 +28,12 @@ struct AnsibleCheckTests {
       """, to: "hosts.yaml")
   }
 
-  private func check(
-    _ playbook: String, plays: Int = 1, servers: [HostName] = ["s1", "s2", "s3"],
-    withoutSudo: String = ""
-  ) throws -> AnsibleCheck {
+  func command(for playbook: String, plays: Int = 1, servers: [HostName] = []) throws
+    -> AnsibleCommand
+  {
     try folder.write(playbook, to: "site.yaml")
     let here = SourceLocation(file: "site.yaml", line: 1, column: 1)
-    let command = AnsibleCommand(
+    return AnsibleCommand(
       plays: (0..<plays).compactMap { number in
         let call = PlayCall(
           name: "play", hosts: [], items: [], location: here,
@@ -47,16 +46,31 @@ struct AnsibleCheckTests {
       options: AnsibleOptions(
         inventory: ["hosts.yaml"], playbooks: ["site.yaml"], limit: nil, tags: [], skipTags: [],
         extraVariables: [], builtInRoles: [.k3s]), servers: servers)
-    let answer = try run(
-      "/bin/sh", ["-c", command.check.request.command], in: URL(filePath: folder.path),
-      environment: [
-        "PATH": "\(oracleDirectory ?? "")/bin:/usr/bin:/bin", "HOME": folder.path,
-        "ANSIBLE_VAULT_PASSWORD_FILE": folder.file("vault-key"), "HELIX_WITHOUT_SUDO": withoutSudo,
-      ])
+  }
+
+  /// Runs a script in the project, with the vault password unless the test has deleted it.
+  func runScript(_ script: String, withoutSudo: String = "") throws -> ProcessResult {
+    var environment = [
+      "PATH": "\(oracleDirectory ?? "")/bin:/usr/bin:/bin", "HOME": folder.path,
+      "HELIX_WITHOUT_SUDO": withoutSudo, "SOPS_AGE_KEY_FILE": folder.file("age-key"),
+    ]
+    if FileManager.default.fileExists(atPath: folder.file("vault-key")) {
+      environment["ANSIBLE_VAULT_PASSWORD_FILE"] = folder.file("vault-key")
+    }
+    return try run(
+      "/bin/sh", ["-c", script], in: URL(filePath: folder.path), environment: environment)
+  }
+
+  func check(
+    _ playbook: String, plays: Int = 1, servers: [HostName] = ["s1", "s2", "s3"],
+    withoutSudo: String = ""
+  ) throws -> AnsibleCheck {
+    let command = try command(for: playbook, plays: plays, servers: servers)
+    let answer = try runScript(command.check.request.command, withoutSudo: withoutSudo)
     return try command.check.parse(FactAnswer(status: Int(answer.status), output: answer.output))
   }
 
-  private func runAnsibleVault(_ arguments: String...) throws -> String {
+  func runAnsibleVault(_ arguments: String...) throws -> String {
     let result = try run(
       "\(oracleDirectory ?? "")/bin/ansible-vault",
       arguments + ["--vault-password-file", folder.file("vault-key")],

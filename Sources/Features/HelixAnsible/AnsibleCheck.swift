@@ -1,3 +1,4 @@
+import HelixCluster
 import HelixModel
 import HelixPlan
 
@@ -82,7 +83,7 @@ struct AnsibleCheck: Sendable {
           Task(
             host: HostName(field(0)), name: field(1),
             source: field(2).replacing(directory, with: ""),
-            outcome: outcome, reason: field(4), diff: field(5)))
+            outcome: outcome, reason: field(4), diff: Self.hidingOldCredentials(field(5))))
       case "helix-failed":
         throw Diagnostic(
           field(0), remedy: field(1).isEmpty ? nil : field(1),
@@ -100,6 +101,18 @@ struct AnsibleCheck: Sendable {
     else {
       throw AnsibleFailure(lines: otherLines, status: answer.status, command: command).diagnostic
     }
+  }
+
+  /// Hides the removed and unchanged lines of a diff if one of them looks like a credential.
+  private static func hidingOldCredentials(_ diff: String) -> String {
+    func isOld(_ line: Substring) -> Bool {
+      line.hasPrefix(" ") || line.hasPrefix("-") && !line.hasPrefix("--- before")
+    }
+    let lines = diff.split(separator: "\n", omittingEmptySubsequences: false)
+    let old = lines.filter(isOld).map { String($0.dropFirst()) }.joined(separator: "\n")
+    guard CredentialPatterns.appear(inFile: old) else { return diff }
+    return lines.map { isOld($0) ? "\($0.prefix(1))‹not shown›" : String($0) }.joined(
+      separator: "\n")
   }
 
   /// A sorted summary, which does not depend on the order in which hosts respond.
@@ -134,6 +147,13 @@ struct AnsibleFailure {
     let first = lines.lazy.compactMap { line -> String? in
       ["[ERROR]: ", "ERROR! "].first(where: line.hasPrefix).map { String(line.dropFirst($0.count)) }
     }.first
+    // Ansible has no exit status for this failure; the text is from its parsing/vault/__init__.py.
+    if let first, first.contains("no vault secrets") {
+      return Diagnostic(
+        "no vault password decrypts a file of the play", reason: first,
+        remedy: "pass --vault-password-file FILE, or set vault_password_file in ansible.cfg",
+        at: source.map { .source($0) })
+    }
     return Diagnostic(
       first ?? "ansible-playbook failed with exit status \(status)",
       reason: first == nil ? lines.last : "ansible-playbook rejected the playbook",

@@ -55,6 +55,8 @@ struct AnsibleCommand: Sendable {
         "helix_roles": roles.joined(separator: " "),
         "helix_plays": positions.joined(separator: " "),
         "helix_servers": servers.map(\.rawValue).joined(separator: " "),
+        "helix_decryptions_py": String(decoding: PackageResources.decryptions_py, as: UTF8.self),
+        "helix_disclosure_py": String(decoding: PackageResources.disclosure_py, as: UTF8.self),
         "helix_pause_py": String(decoding: PackageResources.pause_py, as: UTF8.self),
         "helix_report_py": String(decoding: PackageResources.report_py, as: UTF8.self),
         "helix_secrets_py": String(decoding: PackageResources.secrets_py, as: UTF8.self),

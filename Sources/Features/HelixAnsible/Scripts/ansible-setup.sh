@@ -6,6 +6,8 @@ helix_roles=${helix_roles?}
 helix_plays=${helix_plays?}
 helix_servers=${helix_servers?}
 # The source of each plugin.
+helix_decryptions_py=${helix_decryptions_py?}
+helix_disclosure_py=${helix_disclosure_py?}
 helix_pause_py=${helix_pause_py?}
 helix_report_py=${helix_report_py?}
 helix_secrets_py=${helix_secrets_py?}
@@ -20,6 +22,8 @@ helix_setup() {
   mkdir -p "$collection/plugins/action" "$collection/plugins/callback" "$collection/plugins/plugin_utils"
   printf '%s\n' "$helix_pause_py" >"$collection/plugins/action/pause.py"
   printf '%s\n' "$helix_report_py" >"$collection/plugins/callback/report.py"
+  printf '%s\n' "$helix_decryptions_py" >"$collection/plugins/plugin_utils/decryptions.py"
+  printf '%s\n' "$helix_disclosure_py" >"$collection/plugins/plugin_utils/disclosure.py"
   printf '%s\n' "$helix_secrets_py" >"$collection/plugins/plugin_utils/secrets.py"
   printf '%s\n' "$helix_templates_py" >"$collection/plugins/plugin_utils/templates.py"
   # Ansible requires UTF-8.

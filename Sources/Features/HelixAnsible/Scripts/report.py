@@ -41,8 +41,13 @@ from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.callback import CallbackBase
 from ansible.template import Templar
 from ansible.utils.helpers import pct_to_int
+from ansible_collections.helix.infra.plugins.plugin_utils.disclosure import (
+    Disclosure,
+    is_private,
+    without_old_lines,
+)
 from ansible_collections.helix.infra.plugins.plugin_utils.secrets import Secrets, as_list, unmasked
-from ansible_collections.helix.infra.plugins.plugin_utils.templates import Kind, Templates
+from ansible_collections.helix.infra.plugins.plugin_utils.templates import module_of, registered_by
 
 DOCUMENTATION = """
 name: report
@@ -82,13 +87,16 @@ WITHOUT_PYTHON = {"raw", "script"}
 # Whose hosts are known only when they have run.
 GROUPS = {"add_host", "group_by"}
 LONGEST_DIFF = 20_000
-MADE_OF_SECRET = "diff hidden: it contains a value derived from a secret"
+ERROR_LINES = 5
 SUDO_BLOCKED = "sudo was not run, because its password was refused"
 # Ansible does not recognize the prompt of sudo-rs (ansible/ansible issues 86441 and 86849).
 PROMPT_TIMEOUT = re.compile(
     "waiting for (privilege escalation|become success or become password) prompt"
 )
 PROMPT_REMEDY = "if the host has sudo-rs, set ansible_become_exe: sudo.ws"
+# The errors of parsing/vault/__init__.py and parsing/dataloader.py.
+VAULT_FAILURE = re.compile("no vault secrets|A vault password .*must be specified|undecryptable")
+VAULT_REMEDY = "pass --vault-password-file FILE, or set vault_password_file in ansible.cfg"
 
 
 def block_sudo(manager: Any) -> None:
@@ -109,6 +117,17 @@ def sudo_outcome(text: str) -> str | None:
     return "prompt" if PROMPT_TIMEOUT.search(text) else None
 
 
+def error_of(result: Any) -> str:
+    """Return the cause of a failure; the message of a command only repeats that it failed."""
+    output = result.get("stderr") or result.get("stdout")
+    if output and "non-zero return code" in str(result.get("msg")):
+        return str(output)
+    if result.get("failed_when_result") is True and result.get("stderr"):
+        return str(result["stderr"])
+    keys = ("msg", "reason", "module_stderr", "stderr", "module_stdout", "censored")
+    return next((str(result[key]) for key in keys if result.get(key)), "")
+
+
 def tasks(play: Any) -> Iterator[Any]:
     """Return the tasks of a play, as far as they are known before it runs."""
 
@@ -120,17 +139,6 @@ def tasks(play: Any) -> Iterator[Any]:
                 yield element
 
     yield from inside([*play.compile(), *play.handlers, *play.compile_roles_handlers()])
-
-
-def module_of(task: Any) -> str:
-    """Return the short name of a task's module."""
-    return str(task.action).rpartition(".")[2]
-
-
-def registered_by(task: Any) -> list[str]:
-    """Return the variables that a task registers; ansible-core 2.22 stores them as the keys of a mapping."""
-    names = task.register or []
-    return [names] if isinstance(names, str) else list(names)
 
 
 def command_of(task: Any) -> str:
@@ -204,7 +212,7 @@ def vital(hook: Callable[..., None]) -> Callable[..., None]:
             hook(self, *arguments)
         except Exception as error:
             # Its text may hold a value, which nobody masks before the secrets are known.
-            text = f": {self.secrets.masked(str(error))}" if self.secrets else ""
+            text = f": {self.secrets.masked(str(error))}" if self.knows_secrets else ""
             refuse(f"the helix-infra callback plugin failed: {type(error).__name__}{text}")
 
     return guarded
@@ -232,10 +240,9 @@ class CallbackModule(CallbackBase):
         self.told: set[str] = set()
         # Whether an earlier play decides which hosts a later one has.
         self.groups_grow = False
-        self.secrets: Secrets | None = None
-        self.play: Any = None
-        # Variables that tasks have set to what they made of secrets.
-        self.made: set[str] = set()
+        self.secrets = Secrets()
+        self.knows_secrets = False
+        self.disclosure = Disclosure(self.secrets)
         # What registered variables a host lacks, because the check could not run their tasks.
         self.unknown: dict[str, set[str]] = defaultdict(set)
         # What tasks say themselves of what a check changes in them: check_mode, ignore_errors, until, retries.
@@ -260,7 +267,7 @@ class CallbackModule(CallbackBase):
 
     def say(self, kind: str, *fields: str) -> None:
         """Print one event without secrets; those of a run are shown as they come, in one line."""
-        texts = [self.secrets.masked(field) if self.secrets else field for field in fields]
+        texts = [self.secrets.masked(field) for field in fields]
         print_event(kind, *(text if self.is_check else " ".join(text.split()) for text in texts))
 
     # What to run
@@ -278,7 +285,13 @@ class CallbackModule(CallbackBase):
         playbook._entries[:] = places.values()
         if not places:
             return
-        self.secrets = Secrets(playbook, tasks)
+        try:
+            self.secrets.scan(playbook, tasks)
+        except Exception as error:
+            if VAULT_FAILURE.search(str(error)):
+                refuse("no vault password decrypts the variables of the play", VAULT_REMEDY)
+            raise
+        self.knows_secrets = True
         block_sudo(playbook._entries[0].get_variable_manager())
         for play in places.values():
             self.answer(play)
@@ -297,7 +310,7 @@ class CallbackModule(CallbackBase):
             name = prompt["name"]
             if name in self.answers:
                 prompt["default"] = self.answers[name]
-            if self.secrets and boolean(prompt.get("private", True)):
+            if boolean(prompt.get("private", True)):
                 self.secrets.learn(name, given.get(name, self.answers.get(name)))
             if "default" not in prompt and name not in given:
                 refuse(
@@ -360,12 +373,13 @@ class CallbackModule(CallbackBase):
         name = f"{place}:{server}"
         if name not in self.told:
             self.told.add(name)
-            self.say("gate", name, play.get_name(), server)
+            # The rendered name may contain a derived secret.
+            self.say("gate", name, str(play.get_ds().get("name") or play.get_name()), server)
 
     @vital
     def v2_playbook_on_play_start(self, play: Any) -> None:
         """Wait until a server may be stopped."""
-        self.play = play
+        self.disclosure.play = play
         place = self.gated.get(play._uuid)
         if place is None:
             return
@@ -384,7 +398,7 @@ class CallbackModule(CallbackBase):
         if self.is_check and is_meta:
             self.stay(task)
         elif not self.is_check and not is_meta:
-            self.say("note", task.get_name())
+            self.say("note", self.disclosure.name(task))
 
     @vital
     def v2_runner_on_start(self, host: Any, task: Any) -> None:
@@ -392,6 +406,7 @@ class CallbackModule(CallbackBase):
 
         Not at the start of a task: before 2.19 each host has its own copy of one behind included tasks.
         """
+        self.disclosure.start(host, task)
         waits = {"minutes", "seconds"} & set(task.args)
         if module_of(task) == "pause" and (self.is_check or not waits):
             task.name, task.action = task.name or "pause", "helix.infra.pause"
@@ -423,7 +438,14 @@ class CallbackModule(CallbackBase):
                     continue
                 self.told.add(f"{task._uuid}:{host}")
                 place = str(task.get_path())
-                self.say("task", host, task.get_name(), place, "unknown", f"when: {conditions}")
+                self.say(
+                    "task",
+                    host,
+                    self.disclosure.name(task),
+                    place,
+                    "unknown",
+                    f"when: {conditions}",
+                )
 
     # What came of it
 
@@ -433,11 +455,12 @@ class CallbackModule(CallbackBase):
         if not self.is_check:
             self.say(
                 "note",
-                f"{host}: {task.get_name()}: {outcome}" + (f": {reason}" if reason else ""),
+                f"{host}: {self.disclosure.name(task)}: {outcome}"
+                + (f": {reason}" if reason else ""),
             )
             return
         if diff:
-            diff = self.shown(result, diff)
+            diff = self.disclosure.diff(result, diff)
         if outcome == "same" and (task._uuid, host) in self.ran:
             outcome = "ran"
         if outcome in ("changed", "same") and (names := self.missing(task, host)):
@@ -456,36 +479,15 @@ class CallbackModule(CallbackBase):
                 )
         if outcome not in ("reads", "same"):
             place = str(task.get_path())
-            self.say("task", host, task.get_name(), place, outcome, reason, diff[:LONGEST_DIFF])
-
-    def shown(self, result: Any, diff: str) -> str:
-        """Return a difference without secrets."""
-        if not self.secrets:
-            return diff
-        if self.makes_from_secrets(result):
-            path = result._task.args.get("dest") or result._task.args.get("path") or "difference"
-            return f"--- before\n+++ after: {path}\n{MADE_OF_SECRET}\n"
-        masked = self.secrets.masked_result(diff)
-        if masked == diff and "$REDACTED$" not in diff:
-            return diff
-        # The removed lines may contain an older secret.
-        return re.sub(r"(?m)^-(?!-- before).*", "-‹not shown›", masked)
-
-    def makes_from_secrets(self, result: Any) -> bool:
-        """Return whether a task makes a value from a secret that masking cannot find."""
-        if not self.secrets or not self.secrets.names:
-            return False
-        try:
-            return Templates(self.secrets, self.play, result, self.made).kind() == Kind.MADE
-        except Exception:  # What cannot be followed may be anything.
-            return True
-
-    def learn_made(self, result: Any) -> None:
-        """Remember the variables that a task sets to what it makes from secrets."""
-        task = result._task
-        names = {*(task.args if module_of(task) == "set_fact" else []), *registered_by(task)}
-        if names and self.makes_from_secrets(result):
-            self.made |= names
+            self.say(
+                "task",
+                host,
+                self.disclosure.name(task),
+                place,
+                outcome,
+                reason,
+                diff[:LONGEST_DIFF],
+            )
 
     def missing(self, task: Any, host: str) -> list[str]:
         """Return what a task needs that a check has not found out."""
@@ -498,12 +500,10 @@ class CallbackModule(CallbackBase):
         """Report what has changed, or would."""
         values = unmasked(result)
         for path in values.get("ansible_included_var_files") or []:
-            if self.secrets:
-                self.secrets.read(path)
-        if self.is_check:
-            self.learn_made(result)
+            self.secrets.read(path)
+        self.disclosure.track(result)
         if self.is_check and (questions := self.questions(result._result)):
-            self.say("ask", questions[0])
+            self.say("ask", "a pause" if self.disclosure.derives(result) else questions[0])
             self.tell(result, "reads")
         elif not values.get("changed"):
             if self.is_check:
@@ -512,7 +512,9 @@ class CallbackModule(CallbackBase):
         else:
             items = values.get("results") or [values]
             diffs = [
-                self.diff(item) for item in items if isinstance(item, dict) and item.get("diff")
+                self.diff(item, result._task)
+                for item in items
+                if isinstance(item, dict) and item.get("diff")
             ]
             self.tell(result, "changed", diff="".join(diffs))
 
@@ -521,16 +523,21 @@ class CallbackModule(CallbackBase):
         items = [values, *(values.get("results") or [])]
         return [item["question"] for item in items if isinstance(item, dict) and "question" in item]
 
-    def diff(self, item: Any) -> str:
+    def diff(self, item: Any, task: Any) -> str:
         """Return a difference, with the file's own name instead of that of a temporary one."""
         arguments = (item.get("invocation") or {}).get("module_args") or {}
         name = f"+++ after: {arguments.get('dest')}"
-        return re.sub(
-            r"(?m)^\+\+\+ after: .*/ansible-local-.*", lambda _: name, self._get_diff(item["diff"])
-        )
+        hides_content = is_private(arguments.get("mode") or task.args.get("mode"))
+        text = ""
+        for part in as_list(item["diff"]):
+            # The diff of a file's attributes has mappings instead of text.
+            is_hidden = hides_content and isinstance(part.get("before"), (bytes, str))
+            text += without_old_lines(self._get_diff(part)) if is_hidden else self._get_diff(part)
+        return re.sub(r"(?m)^\+\+\+ after: .*/ansible-local-.*", lambda _: name, text)
 
     def v2_runner_on_skipped(self, result: Any) -> None:
         """Tell what a check passes over from what need not run."""
+        self.disclosure.track(result)
         if not self.is_check:
             return
         values = result._result
@@ -563,12 +570,18 @@ class CallbackModule(CallbackBase):
         ]
         keys = ("msg", "reason", "module_stderr", "stderr", "module_stdout")
         texts = [str(item.get(key) or "") for item in items for key in keys]
-        reason = next((text for text in texts if text and text != "One or more items failed"), "")
-        reason = self.secrets.masked_result(reason) if self.secrets else reason
+        reason = self.reason(result, items)
+        self.disclosure.track(result)
         own = self.own.get(result._task._uuid)
         if outcome := sudo_outcome(" ".join(texts)):
             reason = SUDO_BLOCKED if outcome == "password" else reason
             self.tell(result, outcome if self.is_check else "failed", reason)
+        elif VAULT_FAILURE.search(" ".join(texts)):
+            reason = "no vault password decrypts a value of the task"
+            if own and not own[1]:
+                refuse(reason, VAULT_REMEDY, str(result._task.get_path()))
+            reason += f"; {VAULT_REMEDY}"
+            self.tell(result, "unknown" if self.is_check else "failed", reason)
         elif own and own[1] and (result._task._uuid, result._host.name) in self.ran:
             self.tell(result, "same")  # The run ignores it, too.
         elif re.search(r"python\S* *(:|was)? *(No such file|not found)", " ".join(texts)):
@@ -577,9 +590,21 @@ class CallbackModule(CallbackBase):
         else:
             self.tell(result, "unknown" if self.is_check else "failed", reason)
         if not ignore_errors:
+            self.disclosure.track_failure(result)
             self.failures[result._host.name] = (
-                f"{result._task.get_name()}: {reason} ({result._task.get_path()})"
+                f"{self.disclosure.name(result._task)}: {reason} ({result._task.get_path()})"
             )
+
+    def reason(self, result: Any, items: list[Any]) -> str:
+        """Return the exit code and the error of a failed task, or of its first failed item."""
+        # ansible-core 2.22 removes "failed" from the items, and keeps "exception".
+        failures = [item for item in items if item.get("failed") or item.get("exception")]
+        failed = next((item for item in failures if "results" not in item), items[0])
+        text = self.disclosure.error(result, error_of(failed))
+        if not failed.get("rc"):
+            return text
+        text = "\n".join(text.strip().split("\n")[-ERROR_LINES:])
+        return f"exit code {failed['rc']}: {text}".removesuffix(": ")
 
     def v2_runner_on_unreachable(self, result: Any) -> None:
         """Report a host that does not answer."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import contextlib
 import json
 import os
 import pathlib
@@ -11,16 +12,22 @@ from collections.abc import Callable, Iterator
 from typing import Any
 from urllib.parse import quote
 
+import yaml
 from ansible import context
+from ansible.errors import AnsibleError
 from ansible.template import Templar
+from ansible_collections.helix.infra.plugins.plugin_utils.decryptions import (
+    LARGEST_SECRET,
+    Decryptions,
+)
 
 try:
     from ansible.module_utils.secrets import mask_secrets
 except ImportError:  # Before ansible-core 2.22.
     mask_secrets = str
 
-# More than anybody encrypts.
-LARGEST_SECRET = 1 << 20
+# The name of a secret that is not the value of a variable.
+UNNAMED = "decrypted value"
 # Shorter ones would take ordinary words out.
 SHORTEST_SECRET = 4
 
@@ -71,17 +78,46 @@ def base64_forms(text: str) -> Iterator[str]:
         yield from (part, part.replace("+", "-").replace("/", "_"))
 
 
+def is_short(value: Any) -> bool:
+    """Return whether a value is too short to be masked."""
+    return 0 < len(str(value).strip()) < SHORTEST_SECRET
+
+
+def parsed(text: str) -> Any:
+    """Return the mapping or list in a YAML or JSON text, or None."""
+    for load in (json.loads, lambda text: yaml.load(text, TaggedLoader)):
+        try:
+            values = load(text)
+        except Exception:
+            continue
+        return values if isinstance(values, (dict, list)) else None
+    return None
+
+
+class TaggedLoader(yaml.SafeLoader):
+    """Reads a scalar with one of Ansible's tags, such as !unsafe, as a string."""
+
+
+TaggedLoader.add_constructor(None, TaggedLoader.construct_scalar)
+
+
 class Secrets:
     """The values that vault and SOPS protect."""
 
-    def __init__(self, playbook: Any, tasks: Callable[[Any], Iterator[Any]]) -> None:
+    def __init__(self) -> None:
         # The names of values by all that is looked for, and whether that is base64.
         self.forms: dict[tuple[str, bool], str] = {}
         self.names: set[str] = set()
-        # Names with values that are too short to be looked for.
-        self.short: set[str] = set()
+        # The values that are too short to be masked, by name.
+        self.short: dict[str, set[str]] = {}
         # The longest first, so that no part is left of a value that begins with another one.
         self.order: list[tuple[str, bool]] = []
+        self.decryptions = Decryptions()
+        # The plaintexts that each task has decrypted, by task ID.
+        self.decrypted: dict[str, set[str]] = {}
+
+    def scan(self, playbook: Any, tasks: Callable[[Any], Iterator[Any]]) -> None:
+        """Find the secrets of a playbook before it runs, with the names of their variables."""
         self.loader = playbook._loader
         self.manager = playbook._entries[0].get_variable_manager()
         self.inventory = self.manager._inventory
@@ -89,11 +125,14 @@ class Secrets:
         places |= {role._role_path for play in playbook._entries for role in play.roles}
         for source in self.inventory._sources:
             places.add(source if os.path.isdir(source) else os.path.dirname(source) or ".")
+        # Ansible has already decrypted these files, such as the variables of a role's dependencies.
+        paths = set(self.loader._FILE_CACHE)
         for place in {os.path.realpath(place) for place in places if place}:
             for folder, folders, files in os.walk(place):
                 folders[:] = [name for name in folders if not name.startswith(".")]
-                for name in files:
-                    self.read(os.path.join(folder, name))
+                paths.update(os.path.join(folder, name) for name in files)
+        for path in sorted(paths):
+            self.read(path)
         self.learn_encrypted("", self.manager.extra_vars)
         for text in context.CLIARGS.get("extra_vars") or []:
             if text.startswith("@"):
@@ -118,7 +157,8 @@ class Secrets:
     def read(self, path: str) -> None:
         """Find the secrets in a file."""
         try:
-            if os.path.getsize(path) > LARGEST_SECRET:
+            # Reading a named pipe would block, or consume the data of another program.
+            if not os.path.isfile(path) or os.path.getsize(path) > LARGEST_SECRET:
                 return
             text = pathlib.Path(path).read_bytes()
         except OSError:  # An editor's lock, for example.
@@ -156,7 +196,21 @@ class Secrets:
             for element in value:
                 self.learn_encrypted(name, element)
         elif is_encrypted(value):
-            self.learn(name, str(value))
+            # Ansible reports a missing password if a task uses the value.
+            with contextlib.suppress(AnsibleError):
+                self.learn(name, str(value))
+
+    def learn_decrypted(self) -> None:
+        """Remember what Ansible has decrypted since the last call."""
+        for task, text in self.decryptions.take():
+            if text in self.decrypted.setdefault(task, set()):
+                continue
+            self.decrypted[task].add(text)
+            values = parsed(text)
+            self.learn(UNNAMED, values)
+            # A task may copy the file with its comments; outside tasks, Ansible only loads variables.
+            if task or values is None:
+                self.learn(UNNAMED, text)
 
     def learn(self, name: str, value: Any) -> None:
         """Remember a value with all that is in it."""
@@ -169,14 +223,16 @@ class Secrets:
                 self.learn(name, element)
         elif value is not None and not isinstance(value, bool):
             text = str(value)
-            if 0 < len(text.strip()) < SHORTEST_SECRET:
-                self.short.add(name)
+            if is_short(text):
+                self.short.setdefault(name, set()).add(text)
             for part in {text, *text.splitlines()}:
                 if len(part.strip()) < SHORTEST_SECRET:
                     continue
                 for one in (part, part.strip()):
-                    self.forms.update({(form, False): name for form in forms(one)})
-                    self.forms.update({(form, True): name for form in base64_forms(one)})
+                    keys = [(form, False) for form in forms(one)]
+                    for key in keys + [(form, True) for form in base64_forms(one)]:
+                        if name != UNNAMED or key not in self.forms:
+                            self.forms[key] = name
                     self.order = []
 
     def masked_result(self, text: str) -> str:
@@ -185,6 +241,7 @@ class Secrets:
 
     def masked(self, text: str) -> str:
         """Return a text without secrets."""
+        self.learn_decrypted()
         names: list[str] = []
         self.order = self.order or sorted(self.forms, key=lambda form: (-len(form[0]), form))
         for form, is_base64 in self.order:

@@ -7,13 +7,21 @@ from __future__ import annotations
 
 import os
 import pathlib
+import re
 from collections.abc import Iterable, Mapping
 from enum import IntEnum
 from typing import Any
 
+from ansible.errors import AnsibleFileNotFound
+from ansible.parsing.splitter import parse_kv
 from ansible.template import Templar
-from ansible_collections.helix.infra.plugins.plugin_utils.secrets import Secrets, is_encrypted
-from jinja2 import Environment, nodes
+from ansible_collections.helix.infra.plugins.plugin_utils.secrets import (
+    Secrets,
+    as_list,
+    is_encrypted,
+    is_short,
+)
+from jinja2 import Environment, TemplateSyntaxError, nodes
 
 # Modules whose src is a template.
 TEMPLATES = {"template", "win_template"}
@@ -30,6 +38,26 @@ JOINING = (
     nodes.Pair, nodes.TemplateData, nodes.Tuple,
 )  # fmt: skip
 METHODS = {"get", "items", "strip", "values"}
+# The keywords and arguments whose values are expressions without braces.
+CONDITIONS = ("when", "changed_when", "failed_when", "until", "that", "var")
+# An error of Ansible's template engine, which may quote any operand.
+EVALUATION_ERROR = re.compile("conditional|expression|(filter|lookup|test) plugin", re.IGNORECASE)
+
+
+def module_of(task: Any) -> str:
+    """Return the short name of a task's module."""
+    return str(task.action).rpartition(".")[2]
+
+
+def registered_by(task: Any) -> list[str]:
+    """Return the variables that a task registers; ansible-core 2.22 stores them as the keys of a mapping."""
+    names = task.register or []
+    return [names] if isinstance(names, str) else list(names)
+
+
+def loops_of(source: Mapping[str, Any]) -> list[Any]:
+    """Return the loop expressions in the source of a task."""
+    return [value for key, value in source.items() if key == "loop" or key.startswith("with_")]
 
 
 class Kind(IntEnum):
@@ -45,27 +73,89 @@ class Kind(IntEnum):
 class Templates:
     """The templates of one task on one host."""
 
-    def __init__(self, secrets: Secrets, play: Any, result: Any, made: set[str]) -> None:
+    def __init__(
+        self, secrets: Secrets, play: Any, host: Any, task: Any, values: Any, made: set[str]
+    ) -> None:
         self.secrets = secrets
-        self.task = result._task
-        self.items = [one for one in result._result.get("results") or [] if isinstance(one, dict)]
+        self.task = task
+        self.items = [one for one in values.get("results") or [] if isinstance(one, dict)]
         self.variables = secrets.manager.get_vars(
-            play=play, host=result._host, task=self.task, include_hostvars=False
+            play=play, host=host, task=task, include_hostvars=False
         )
         self.known = dict.fromkeys(made, Kind.MADE)
         self.files: set[str] = set()
+        # The error that is being judged, if any.
+        self.error = ""
+        # What the result of a lookup may contain.
+        self.decrypted = max(
+            map(self.of_plaintext, secrets.decrypted.get(task._uuid, [])), default=Kind.NOTHING
+        )
+        self.source = task.get_ds() or {}
+        # The sources of the task and of the blocks, includes and play around it.
+        sources = []
+        while task:
+            sources.append(task.get_ds())
+            task = task._parent
+        self.sources = [one for one in [*sources, play.get_ds()] if isinstance(one, Mapping)]
+        for source in reversed(self.sources):
+            if loops := loops_of(source):
+                is_lookup = not {"loop", "with_dict", "with_items"} & set(source)
+                name = (source.get("loop_control") or {}).get("loop_var", "item")
+                self.known[name] = self.of([loops, self.decrypted if is_lookup else None])
+
+    def arguments(self) -> list[Any]:
+        """Return the task's arguments as they are written."""
+        return [
+            value
+            for key, value in self.source.items()
+            if key in ("args", "action")
+            or key not in self.task.fattributes
+            and not key.startswith("with_")
+        ]
+
+    def argument_values(self, *names: str) -> list[Any]:
+        """Return the written values of some arguments."""
+        mappings = [
+            parse_kv(one) if isinstance(one, str) else one or {} for one in self.arguments()
+        ]
+        return [one[name] for one in mappings for name in names if name in one]
 
     def kind(self) -> Kind:
         """Return the worst that the task's arguments and its template have."""
-        source = self.task.get_ds() or {}
-        loops = [value for key, value in source.items() if key == "loop" or key.startswith("with_")]
-        for one in self.items[:1]:
-            self.known[one.get("ansible_loop_var", "item")] = self.of(loops)
-        arguments = [value for key, value in source.items() if key not in self.task.fattributes]
-        arguments += [source.get(key) for key in ("args", "action", "local_action")]
-        if str(self.task.action).rpartition(".")[2] in TEMPLATES:
-            arguments += map(self.of_file, self.paths())
-        return self.of([one for one in arguments if one not in loops])
+        files = map(self.of_file, self.paths()) if module_of(self.task) in TEMPLATES else []
+        # A task such as copy decrypts its src without any template.
+        copied = self.decrypted if "src" in self.task.args else Kind.NOTHING
+        return self.of([*self.arguments(), *files, copied])
+
+    def of_path(self) -> Kind:
+        """Return what the path that the task writes has."""
+        return self.of(self.argument_values("dest", "path") or self.arguments())
+
+    def of_name(self) -> Kind:
+        """Return what the task's name has; Ansible renders it outside the worker."""
+        self.decrypted = Kind.MADE
+        return self.of(self.source.get("name"))
+
+    def of_inputs(self) -> Kind:
+        """Return the worst that the task's module receives or its result repeats."""
+        keywords = ("environment", "module_defaults", "delegate_to", "become_user", "remote_user")
+        inherited = [source.get(key) for source in self.sources for key in keywords]
+        return self.of([self.kind(), inherited, loops_of(self.source), self.source.get("notify")])
+
+    def of_error(self, text: str) -> Kind:
+        """Return the worst that an error of the task may quote."""
+        self.error = text
+        conditions = []
+        if EVALUATION_ERROR.search(text):
+            written = [source.get(key) for source in self.sources for key in CONDITIONS]
+            for value in written + self.argument_values(*CONDITIONS):
+                conditions += [one for one in as_list(value) if isinstance(one, str)]
+        templates = [one if "{{" in one else "{{ " + one + " }}" for one in conditions]
+        return max(self.of_inputs(), self.of(templates))
+
+    def of_plaintext(self, text: str) -> Kind:
+        """Return whether masking finds a decrypted text; it is empty if it was too large to record."""
+        return Kind.MADE if not text or is_short(text) or "\ufffd" in text else Kind.SECRET
 
     def paths(self) -> set[str]:
         """Return the templates that the task has rendered."""
@@ -84,18 +174,25 @@ class Templates:
             return value
         if isinstance(value, Mapping):
             return max(
-                (max(self.of(one), self.of_key(key)) for key, one in value.items()),
+                (max(self.of(one), self.of_entry(key, one)) for key, one in value.items()),
                 default=Kind.NOTHING,
             )
         if isinstance(value, (list, tuple, set)):
             return max(map(self.of, value), default=Kind.NOTHING)
         if is_encrypted(value):
-            return Kind.SECRET
+            return Kind.MADE if is_short(value) else Kind.SECRET
+        if isinstance(value, (int, float)) and not isinstance(value, bool):
+            value = str(value)
         if not isinstance(value, str):
             return Kind.NOTHING
         if "{{" in value or "{%" in value:
             return self.of_template(value)
         return Kind.SECRET if self.secrets.masked(value) != value else Kind.NOTHING
+
+    def of_entry(self, name: Any, value: Any) -> Kind:
+        """Return whether an entry of a mapping is a short secret, and does not only share its name."""
+        short = self.secrets.short.get(str(name))
+        return Kind.MADE if short and short & set(map(str, as_list(value))) else Kind.NOTHING
 
     def of_key(self, name: Any) -> Kind:
         """Return what a name says of its value."""
@@ -111,7 +208,10 @@ class Templates:
     def of_file(self, name: Any) -> Kind:
         """Return what a template in a file has."""
         places = [*self.task.get_search_path(), *map(os.path.dirname, self.files)]
-        path = self.secrets.loader.path_dwim_relative_stack(places, "templates", name)
+        try:
+            path = self.secrets.loader.path_dwim_relative_stack(places, "templates", name)
+        except AnsibleFileNotFound:
+            return Kind.NOTHING if "Could not find" in self.error else Kind.MADE
         if path in self.files:  # It includes itself.
             return Kind.NOTHING
         self.files.add(path)
@@ -120,7 +220,10 @@ class Templates:
 
     def of_template(self, text: str) -> Kind:
         """Return what a template has."""
-        tree = Environment(extensions=["jinja2.ext.do", "jinja2.ext.loopcontrols"]).parse(text)
+        try:
+            tree = Environment(extensions=["jinja2.ext.do", "jinja2.ext.loopcontrols"]).parse(text)
+        except TemplateSyntaxError:
+            return Kind.NOTHING if "Syntax error in" in self.error else Kind.MADE
         names: dict[str, Kind] = {}
 
         def give(target: nodes.Node, kind: Kind) -> None:
@@ -139,7 +242,7 @@ class Templates:
             if isinstance(node, nodes.Name):
                 return names[node.name] if node.name in names else self.of_variable(node.name)
             if isinstance(node, (nodes.Compare, nodes.Not, nodes.Test)):
-                return Kind.NOTHING
+                return worst(node.iter_child_nodes() if EVALUATION_ERROR.search(self.error) else [])
             if isinstance(node, nodes.Getattr):
                 return element(node, node.attr)
             if isinstance(node, nodes.Getitem) and not isinstance(node.arg, nodes.Slice):
@@ -147,6 +250,8 @@ class Templates:
             parts = worst(node.iter_child_nodes())
             if isinstance(node, nodes.Filter):
                 name = node.name.rpartition(".")[2]
+                if name in ("decrypt", "unvault"):
+                    return max(self.decrypted, Kind.SECRET)
                 if name in KEEPING and not (name == "map" and node.args):
                     return parts
                 is_alone = parts == Kind.SECRET and not worst([*node.args, *node.kwargs])
@@ -154,9 +259,10 @@ class Templates:
             if isinstance(node, nodes.Call) and isinstance(node.node, nodes.Name):
                 # A lookup may render another template, or name a variable.
                 words = {str(getattr(one, "value", "")).rpartition(".")[2] for one in node.args}
-                return (
-                    Kind.MADE if words & {"template", "vars", *self.secrets.names} else made(parts)
-                )
+                if words & {"template", "vars", *self.secrets.names - {"sops"}}:
+                    return Kind.MADE
+                is_lookup = node.node.name in ("lookup", "q", "query")
+                return max(made(parts), self.decrypted if is_lookup else Kind.NOTHING)
             if isinstance(node, nodes.Call):
                 return parts if getattr(node.node, "attr", "") in METHODS else made(parts)
             return parts if isinstance(node, JOINING) else made(parts)
