@@ -30,6 +30,13 @@ struct ManualTests {
     #expect(Set(pages).subtracting(linked).sorted() == [])
   }
 
+  @Test("the index of decisions links to every decision record")
+  func decisionIndex() {
+    let index = Page("docs/decisions/README.md")
+    let pages = Page.all.map(\.path).filter { $0.hasPrefix("docs/decisions/") }
+    #expect(Set(pages).subtracting(index.links.map(\.path)) == [index.path])
+  }
+
   @Test("every page referenced in messages, comments and examples exists")
   func namedPages() throws {
     let found = try run(
