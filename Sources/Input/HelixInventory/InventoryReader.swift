@@ -30,6 +30,7 @@ package enum InventoryReader {
       warnings: ansible.warnings)
     inventory.source = source
     inventory.vaultedValues = VaultedValues(reader)
+    inventory.localhostVariables = ansible.localhostVariables
     inventory.hostsFiles = ansible.hostsFiles
     // Host references in cluster.yaml can be validated only if the hosts files had no errors.
     var documents = TypedDocumentReader(

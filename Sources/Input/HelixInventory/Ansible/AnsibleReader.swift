@@ -16,6 +16,7 @@ struct AnsibleReader {
   /// These errors are fatal only if the run uses the host.
   private var hostProblems: [HostName: [Diagnostic]] = [:]
   private(set) var hostsFiles: [String] = []
+  private(set) var localhostVariables = Mapping()
   private var undecryptedFiles: [HostName: UndecryptedFile] = [:]
   /// The output of `ansible-inventory`; nil if there is no dynamic inventory.
   private var inventoryOutput: InventoryOutput?
@@ -51,7 +52,7 @@ struct AnsibleReader {
         files.variables(in: "host_vars", known: draft.hostNames.map(\.rawValue)))
       problems += files.problems
       warnings += files.warnings
-      for host in draft.hostNames where !files.undecryptedFiles.isEmpty {
+      for host in draft.hostNames + [.controller] where !files.undecryptedFiles.isEmpty {
         let owners =
           ["host_vars/\(host)"] + draft.groupsByPrecedence(of: host).map { "group_vars/\($0)" }
         undecryptedFiles[host] =
@@ -60,6 +61,9 @@ struct AnsibleReader {
     }
     var precedence = VariablePrecedence(
       draft: draft, groupFiles: groupFiles, hostFiles: hostFiles)
+    // The implicit localhost has the variables of `all` (Ansible's "Implicit 'localhost'").
+    localhostVariables =
+      undecryptedFiles[.controller]?.variables ?? precedence.variables(of: .controller)
     var hosts = draft.hostNames.compactMap { host($0, in: draft, &precedence) }
     let groups = draft.groupNames.compactMap { draft.groups[$0] }.map { parsed -> HelixSpec.Group in
       var group = HelixSpec.Group(
@@ -98,8 +102,9 @@ struct AnsibleReader {
   ///
   /// This must run last, because a template can refer to any host's variables.
   private mutating func readConnections(of hosts: inout [Host], in groups: [HelixSpec.Group]) {
-    let names = SharedVariables(
-      Inventory(hosts: hosts, groups: groups), folder: folder, extraVariables: extraVariables)
+    var inventory = Inventory(hosts: hosts, groups: groups)
+    inventory.localhostVariables = localhostVariables
+    let names = SharedVariables(inventory, folder: folder, extraVariables: extraVariables)
     let templates = ConnectionTemplates(names, reader: reader)
     var defaults = Mapping()
     do throws(Diagnostic) {

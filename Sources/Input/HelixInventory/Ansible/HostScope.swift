@@ -11,12 +11,21 @@ package final class SharedVariables: Sendable {
   package let extraVariables: Mapping
   let hosts: [String: Host]
   let groups: GroupLists
+  /// Ansible's implicit localhost: the machine that runs helix-infra.
+  package let localhost: Host
 
   package init(_ inventory: Inventory, folder: String? = nil, extraVariables: Mapping) {
     self.folder = folder
     self.extraVariables = extraVariables
     hosts = Dictionary(inventory.hosts.map { ($0.name.rawValue, $0) }) { first, _ in first }
     groups = GroupLists(inventory)
+    // The inventory's become settings are meant for the nodes, so they do not select the user on this machine.
+    var variables = Mapping(
+      inventory.localhostVariables.entries.filter { !$0.key.hasPrefix("ansible_become") })
+    variables.undecryptedFile = inventory.localhostVariables.undecryptedFile
+    localhost = Host(
+      name: .controller, connection: Connection(address: HostName.controller.rawValue), groups: [],
+      variables: variables, location: SourceLocation(file: "localhost"))
   }
 }
 
@@ -114,7 +123,8 @@ private struct HostVariables: VariableScope {
   let shared: SharedVariables
 
   func member(_ name: String) -> Member? {
-    shared.hosts[name].map { .scope(HostScope($0, shared)) }
+    let implicit = name == HostName.controller.rawValue ? shared.localhost : nil
+    return (shared.hosts[name] ?? implicit).map { .scope(HostScope($0, shared)) }
   }
 
   var memberNames: [String] { shared.hosts.keys.sorted() }

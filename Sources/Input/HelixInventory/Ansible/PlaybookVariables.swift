@@ -37,6 +37,7 @@ extension InventoryReader {
     let problems = ansible.problems(withNodesOf: inventory)
     guard let ansibleInventory, problems.isEmpty else { throw Diagnostics(problems.uniqued()) }
     var seen = inventory
+    seen.localhostVariables = ansible.localhostVariables
     seen.warnings = (inventory.warnings + ansible.warnings).uniqued()
     let hosts = Dictionary(
       ansibleInventory.hosts.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })

@@ -75,7 +75,11 @@ struct VariableFileLoader {
     for (owner, candidates) in ordered where existing.contains(owner) {
       found[owner] = read(candidates, of: owner, in: root)
     }
-    let unused = ordered.filter { !existing.contains($0.key) }
+    let localhost = HostName.controller.rawValue
+    if kind == "host_vars", found[localhost] == nil, let candidates = sources[localhost] {
+      found[localhost] = readImplicitHost(candidates, in: root)
+    }
+    let unused = ordered.filter { found[$0.key] == nil }
     for (owner, candidates) in unused.prefix(Self.maxWarnings) {
       warnAboutUnmatchedFiles("\(root)/\(candidates[0])", owner: owner, kind: kind, known: known)
     }
@@ -86,6 +90,18 @@ struct VariableFileLoader {
   }
 
   // MARK: - File selection
+
+  /// Reads the files of the implicit localhost; their errors are warnings, because most runs do not use that host.
+  private mutating func readImplicitHost(_ candidates: [String], in root: String) -> FileVariables {
+    let earlier = problems.count
+    let variables = read(candidates, of: HostName.controller.rawValue, in: root)
+    for var problem in problems[earlier...] {
+      problem.severity = .warning
+      warnings.append(problem)
+    }
+    problems.removeSubrange(earlier...)
+    return variables
+  }
 
   private mutating func read(
     _ candidates: [String], of owner: String, in root: String

@@ -119,13 +119,8 @@ struct InventoryScope {
     var hosts: [HostName: HostScope] = [:]
     for host in inventory.hosts { hosts[host.name] = HostScope(host, shared) }
     if hosts[.controller] == nil {
-      hosts[.controller] = HostScope(Self.controller, shared)
+      hosts[.controller] = HostScope(shared.localhost, shared)
     }
     self.hosts = hosts
   }
-
-  /// Ansible's implicit localhost: the machine that runs helix-infra.
-  private static let controller = Host(
-    name: .controller, connection: Connection(address: HostName.controller.rawValue), groups: [],
-    variables: Mapping(), location: SourceLocation(file: "localhost"))
 }

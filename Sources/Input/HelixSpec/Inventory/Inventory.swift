@@ -9,6 +9,8 @@ package struct Inventory: Sendable {
   /// The hosts, in the order in which Ansible lists them.
   package var hosts: [Host]
   package var groups: [Group]
+  /// The variables of Ansible's implicit localhost, which is not in `hosts`.
+  package var localhostVariables = Mapping()
   @Indirect package var cluster: ClusterSpec?
   @Indirect package var linode: LinodeSpec?
   @Indirect package var aws: AWSSpec?
