@@ -51,10 +51,20 @@ struct SetCommand: AsyncParsableCommand {
       let file = try AtomicFile.readArgument(file)
       let document = try context.decryptor.open(file, format: format.format(of: file.path))
       let value = try value(of: Data(LocalFile.read(STDIN_FILENO)))
+      if !json, case .text([]) = value, (try? document.extracted(steps))?.isEmpty == false {
+        throw Failure(.invalidInput, emptyInputError)
+      }
       var random = SystemRandomNumberGenerator()
       let changed = try document.setting(steps, to: value, tools: context.tools, random: &random)
       if let changed { try file.replace(with: changed) }
     }
+  }
+
+  private var emptyInputError: Diagnostic {
+    Diagnostic(
+      "stdin is empty, so the value of \(path) in \(file) would be erased",
+      reason: "the command that provides the value may have failed",
+      remedy: "provide the value; to store an empty string, pass \"\" on stdin with --json")
   }
 
   /// Returns a new YAML document containing only the value from stdin, at the given key path.
