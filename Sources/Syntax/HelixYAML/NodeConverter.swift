@@ -272,7 +272,10 @@ extension NodeConverter {
 
   private mutating func reportUnknown(_ tag: String, at place: SourceLocation) {
     let standard = "tag:yaml.org,2002:"
-    let shown = tag.hasPrefix(standard) ? "!!" + tag.dropFirst(standard.count) : tag
+    let name = tag.hasPrefix(standard) ? "!!" + tag.dropFirst(standard.count) : tag
+    // Any other tag may be an unquoted password.
+    let isKnown = name.hasPrefix("!!") || ["!", "!secret", "!unsafe", "!vault"].contains(name)
+    let shown = isKnown ? name : "!…"
     guard !isManifest else {
       warnings.append(
         Diagnostic(

@@ -1,6 +1,8 @@
 internal import HelixModel
 
 /// Converts a YAML syntax error to a diagnostic with a suggested fix.
+///
+/// Messages do not quote the invalid text, because it is often an unquoted password.
 struct SyntaxProblem {
   private struct Message {
     var summary: String
@@ -75,12 +77,6 @@ struct SyntaxProblem {
 
   // MARK: - Messages
 
-  private func word(at offset: Int) -> String {
-    String(
-      decoding: bytes[min(offset, bytes.count)...].prefix { !" ,]}\"\r\n".utf8.contains($0) },
-      as: UTF8.self)
-  }
-
   private func character(at offset: Int) -> Unicode.Scalar {
     String(decoding: bytes[offset...].prefix(4), as: UTF8.self).unicodeScalars.first ?? " "
   }
@@ -96,12 +92,12 @@ struct SyntaxProblem {
         reason: "YAML allows only printable characters", remedy: "remove it")
     case .badAnchor:
       Message(
-        summary: "\"\(word(at: offset))\" is read as an anchor or alias",
+        summary: "the value is read as an anchor or alias",
         reason: "a value that begins with & or * has a special meaning in YAML",
         remedy: "put the value in quotes")
     case .undefinedAnchor:
       Message(
-        summary: "the alias \(word(at: offset)) refers to an undefined anchor",
+        summary: "the alias refers to an undefined anchor",
         reason: "an anchor (&name) must come before its aliases",
         remedy: "define the anchor, or quote the text if it should begin with an asterisk")
     case .invalidTokenStart:
@@ -111,7 +107,7 @@ struct SyntaxProblem {
         remedy: "put the value in quotes")
     case .invalidEscape:
       Message(
-        summary: "invalid escape sequence \"\(word(at: offset))\"",
+        summary: "invalid escape sequence",
         remedy: "write \\\\ for a backslash, or use single quotation marks")
     case .unclosedQuote:
       Message(summary: "unclosed quotation mark", remedy: "add the closing quotation mark")

@@ -75,6 +75,18 @@ struct SecretsCanaryTests {
     #expect(!plan.contains("canary") && shown.allSatisfy { plan.contains("-\($0)") }, "\(plan)")
   }
 
+  @Test(
+    "a YAML error does not quote the data of a Secret",
+    arguments: ["canary: x", "*canary", "*.canary", "!canary", #""\canary""#, "a\n  DB: canary"])
+  func invalidSecret(value: String) throws {
+    let fixture = try SecretsFixture()
+    try fixture.write("all: { hosts: { a: } }", to: "inventory/hosts.yaml")
+    try fixture.write(
+      "object:\n stringData:\n  DB: \(value)\n kind: Secret\n", to: "inventory/group_vars/all.yaml")
+    let output = try fixture.helix(["validate"]).all
+    #expect(output.contains("all.yaml:") && !output.contains("anary"), "\(output)")
+  }
+
   /// Runs the secrets commands on the canary (a recognizable secret value) and returns their results.
   ///
   /// The result of the successful `decrypt` is omitted, because it contains the canary.

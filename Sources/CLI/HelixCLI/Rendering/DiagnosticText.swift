@@ -54,7 +54,8 @@ struct DiagnosticText {
     guard !EncryptedVariables.isEncryptedFile(location.file) else { return [] }
     let lines = source(location.file)
     guard lines.indices.contains(location.line - 1),
-      !hasLiteralCredential(lines[location.line - 1], near: location.column)
+      !hasLiteralCredential(lines[location.line - 1], near: location.column),
+      !mayBeSecretData(location.line - 1, in: lines)
     else { return [] }
     let (line, column) = excerpt(of: lines[location.line - 1], around: location.column)
     let number = String(location.line)
@@ -70,6 +71,20 @@ struct DiagnosticText {
       style.paint("\(gutter) | ", .faint) + printable(line),
       style.paint("\(blank) | ", .faint) + indent.joined() + style.paint(marker, .red),
     ]
+  }
+
+  /// Returns whether a line may be in the data of a Kubernetes Secret; the file need not be valid YAML.
+  private func mayBeSecretData(_ index: Int, in lines: [Substring]) -> Bool {
+    func compact(_ line: Substring) -> String {
+      String(decoding: line.utf8.filter { !" \t\r\"'".utf8.contains($0) }, as: UTF8.self)
+    }
+    let start = lines[..<index].lastIndex { $0.hasPrefix("---") } ?? 0
+    let document = lines[start...index] + lines[(index + 1)...].prefix { !$0.hasPrefix("---") }
+    guard document.contains(where: { $0.contains("Secret") && compact($0).contains("kind:Secret") })
+    else { return false }
+    return lines[start...index].contains {
+      compact($0).lowercased().replacing("metadata:", with: "").contains("data:")
+    }
   }
 
   /// Returns whether a line has a plaintext credential, as opposed to a secret's name, a template or a vault tag.
