@@ -22,6 +22,9 @@ struct DeclaredSecretsTests {
     let found = try run(
       "grep", ["-rao", ".\\{0,60\\}kanarie.\\{0,20\\}", directory.file("workstation")])
     #expect(found.output == "" && found.status == 1)
+    // Passwords that cluster.yaml has in plain text must not spread to other files either.
+    let copies = try run("grep", ["-rl", "klartext", directory.file("workstation")])
+    #expect(copies.output == directory.file("workstation/inventory/cluster.yaml") + "\n")
 
     // Verify that the commands ran and the canaries reached the host. Otherwise the search above proves nothing.
     #expect(!ran.output.contains(" 64\n"), "\(ran.output)")
@@ -68,7 +71,7 @@ private struct CanaryProject {
     let k3s: [String: Any] = [
       "files": [file],
       "version": "v1.34.10+k3s1", "servers": "all",
-      "artifacts": ["mirror": "http://192.0.2.11:8000"],
+      "artifacts": ["mirror": "http://u:klartext@192.0.2.11:8000"],
       "server-config": settings(), "environment": ["ANY": secret("variable") ?? "plain"],
       "registries": RegistriesChecks.sections.mapValues {
         ["docker.io": fillingSecrets($0, "registries") ?? [:]]
@@ -132,6 +135,8 @@ private struct CanaryProject {
         ? [secret(flag.name, prefix: "client-id="), "ordinary=\(phase)"].compactMap(\.self) as [Any]
         : secret(flag.name)
     }
+    let plaintext: [Any] = ["url=http://u:klartext@192.0.2.11", "a-password=klartext-\(phase)"]
+    settings["etcd-arg"] = (settings["etcd-arg"] as? [Any] ?? []) + plaintext
     return settings
   }
 
