@@ -318,6 +318,7 @@ struct NewProjectTests {
       ("home --server 192.0.2.11 --k3s-version 1.33", "is not a k3s version"),
       ("home --server 192.0.2.11 --vip 192.0.2.300", "192.0.2.300"),
       ("home --server 192.0.2.11 --vip 192.0.2.11", "is the address of a host"),
+      ("home --server 192.0.2.11 --vip 192.0.2.10/24", "without a prefix length"),
       ("home --vip 192.0.2.10", "require --server"),
       ("home --agent 192.0.2.21", "require --server"),
       ("home --server 192.0.2.11 --user {{x}}", "invalid user name"),

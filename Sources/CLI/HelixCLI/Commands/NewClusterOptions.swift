@@ -48,6 +48,12 @@ struct NewClusterOptions: ParsableArguments {
           reason: "init does not store variables",
           remedy: "omit the option, and add the variables to the inventory afterwards"))
     }
+    if let vip, vip.contains("/") {
+      throw Diagnostics(
+        Diagnostic(
+          "invalid virtual IP \"\(vip)\"", reason: "--vip takes an address without a prefix length",
+          remedy: "pass an address such as 192.168.1.10"))
+    }
     if let vip, (server + agent).contains(vip) {
       throw Diagnostics(
         Diagnostic(

@@ -1,4 +1,5 @@
 import ArgumentParser
+import FoundationEssentials
 import HelixApp
 import HelixFailover
 import HelixModel
@@ -49,6 +50,7 @@ struct PlanCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await Console(options.common).reportingErrors { console in
+      try [out, keepAnswers].compactMap(\.self).forEach(refuseReplacingYAML)
       let reachability = ReachabilityCounter()
       let session = try await options.context(
         playbooks: playbooks, events: MultiplexEventSink([Progress(console), reachability]))
@@ -75,6 +77,18 @@ struct PlanCommand: AsyncParsableCommand {
       let isDone = plan.pendingChanges.isEmpty && plan.deferred.isEmpty
       if detailedExitcode, !isDone { throw Failure(.changesPending) }
     }
+  }
+
+  /// Protects a playbook that follows an output option whose own value was omitted.
+  private func refuseReplacingYAML(at path: String) throws(Diagnostics) {
+    guard ProjectOptions.isPlaybook(path),
+      let first = FileManager.default.contents(atPath: path)?.first, first != UInt8(ascii: "{")
+    else { return }
+    throw Diagnostics(
+      Diagnostic(
+        "the output would overwrite \"\(path)\"",
+        reason: "it is a YAML file, not the output of an earlier plan",
+        remedy: "put another file name directly after the option, as in --out next.plan"))
   }
 }
 
