@@ -69,6 +69,7 @@ extension LinodePools {
     do {
       let id = try await client.create(
         machine, from: pool.template, cluster: caHash, userData: userData)
+      joinHistory.addCreatedMachine(id)
       knownMachines?.add(
         LinodeMachine(
           id: id, name: machine, pool: name, cluster: LinodeMachine.caHashPrefix(caHash),

@@ -27,7 +27,7 @@ extension LinodePools {
   /// The size is lowered first, so that no machine is recreated if the process exits during the deletion.
   ///
   /// - Returns: The machines and nodes to delete.
-  /// - Throws: If a node is not in the pool, is powered off, or has volumes and is not ready. Nothing is changed then.
+  /// - Throws: If a node is not in the pool, or its machine may have volumes. Nothing is changed then.
   private func markForDeletion(
     _ nodes: [NodeReference], _ pool: PoolConfiguration.Pool
   ) async throws(NodeGroupError) -> [PoolMember] {
@@ -45,20 +45,7 @@ extension LinodePools {
       }
     }
     let machines = leaving.compactMap(\.machine)
-    for machine in machines where poweredOffTimes[machine.id] != nil {
-      throw NodeGroupError(
-        .refused,
-        "instance \(machine.name) is or was recently powered off, and may have the only copy of a volume"
-      )
-    }
-    // A machine that has failed to rejoin after a failback looks unneeded, because its pods were evicted.
-    let readyIDs = Set(listed.filter(\.isReady).compactMap(\.linodeID))
-    for machine in machines where !readyIDs.contains(machine.providerID) {
-      guard try await cluster.hasVolumes(on: machine.name) else { continue }
-      throw NodeGroupError(
-        .refused,
-        "instance \(machine.name) has no ready node, and may have the only copy of a volume")
-    }
+    try await requireNoVolumes(on: machines, nodes: listed)
     let lost = leaving.compactMap(\.orphanedProviderID)
     let counted = machines.count { !known.isLeaving($0) } + lost.count
     let size = max(0, known.targetSize(pool) - counted - cancelled.count)
@@ -125,17 +112,17 @@ extension LinodePools {
 
   /// Deletes machines that did not join the cluster in time, so that their pools create replacements.
   ///
-  /// A machine with volumes has lost its node instead, and only an approved plan deletes it.
+  /// Only an approved plan deletes a machine that may have lost its node instead.
   func replaceUnjoinedMachines(_ nodes: Set<String>) async {
     let unjoined = (knownMachines?.machines ?? []).filter { machine in
       knownMachines?.isLeaving(machine) == false && !nodes.contains(machine.providerID)
-        && !machine.isPoweredOff
+        && !machine.isPoweredOff && joinHistory.hasNeverJoined(machine)
     }
     let overdue = machinesWithoutNode.overdueItems(unjoined.map(\.id))
     for machine in unjoined where overdue.contains(machine.id) {
       guard !isPaused, let nodes = try? await cluster.nodes(),
         !nodes.contains(where: { $0.linodeID == machine.providerID }),
-        (try? await cluster.hasVolumes(on: machine.name)) == false
+        (try? await cluster.nodesWithVolumes().contains(machine.name)) == false
       else { continue }
       log(
         "replacing \(machine.name), which did not join the cluster in time; its Linode"

@@ -43,6 +43,7 @@ public actor LinodePools {
   ///
   /// cluster-autoscaler does not replace these machines if their pool is at its minimum size.
   var machinesWithoutNode: AbsenceTracker<Int>
+  var joinHistory = JoinHistory()
   /// The time at which each machine was last seen powered off, until it has had time to rejoin.
   ///
   /// These machines are never deleted. A failover to EKS powers off machines that may have the only copy of a volume, and
@@ -168,9 +169,12 @@ extension LinodePools {
         guard let pool = node.pool, let id = node.linodeID else { return nil }
         return KnownMachines.PoolNode(name: node.name, id: id, pool: pool)
       }, listed: Set(found.machines.map(\.providerID)).union(deletedIDs).union(drained))
+    let nodeIDs = Set(nodes.compactMap(\.linodeID))
+    joinHistory.update(ours, nodeIDs: nodeIDs)
     trackPoweredOffMachines(among: ours)
+    await protectNodesWithVolumes(among: nodes)
     await deleteOrphanedNodes(nodes, of: Set(found.machines.map(\.providerID)))
-    await replaceUnjoinedMachines(Set(nodes.compactMap(\.linodeID)))
+    await replaceUnjoinedMachines(nodeIDs)
   }
 
   private func trackPoweredOffMachines(among machines: [LinodeMachine]) {

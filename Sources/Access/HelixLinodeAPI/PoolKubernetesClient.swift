@@ -16,6 +16,9 @@ struct PoolKubernetesClient: Sendable {
     let isReady: Bool
     /// Whether helix-infra is draining the node in order to delete its machine.
     let isBeingRemoved: Bool
+    let isScaleDownDisabled: Bool
+    /// Whether `helix-autoscaler`, and not a user, has disabled the scale-down.
+    let hasVolumeProtection: Bool
 
     /// The provider ID, or nil if the node is not a Linode.
     ///
@@ -24,6 +27,10 @@ struct PoolKubernetesClient: Sendable {
   }
 
   private static let priorityConfigMapName = "cluster-autoscaler-priority-expander"
+  /// The annotation that excludes a node from scale-down (kubernetes/autoscaler, `HasNoScaleDownAnnotation`).
+  fileprivate static let scaleDownDisabledKey =
+    "cluster-autoscaler.kubernetes.io/scale-down-disabled"
+  fileprivate static let volumeProtectionKey = "helix.infra/has-volumes"
 
   /// Returns the desired pool sizes, which helix-infra and all servers share.
   func sizes() async throws(NodeGroupError) -> [String: Int] {
@@ -58,13 +65,20 @@ struct PoolKubernetesClient: Sendable {
     try await get(NodeList.self, "nodes")?.items.map(\.node) ?? []
   }
 
-  /// Returns whether the node affinity of a PersistentVolume names the node, which does not have to exist.
-  func hasVolumes(on node: String) async throws(NodeGroupError) -> Bool {
-    let terms = ".items[*].spec.nodeAffinity.required.nodeSelectorTerms[*]"
+  /// Returns the values in the node affinities of volumes that are or were claimed, including names of deleted nodes.
+  func nodesWithVolumes() async throws(NodeGroupError) -> Set<String> {
+    let terms = ".items[?(@.spec.claimRef)].spec.nodeAffinity.required.nodeSelectorTerms[*]"
     let values = try await kubectl(
       "get", "persistentvolumes", "-o",
       "jsonpath={\(terms).matchExpressions[*].values[*]} {\(terms).matchFields[*].values[*]}")
-    return values.split(whereSeparator: \.isWhitespace).contains { $0 == node }
+    return Set(values.split(whereSeparator: \.isWhitespace).map { String($0) })
+  }
+
+  func setVolumeProtection(of node: String, to isProtected: Bool) async throws(NodeGroupError) {
+    let change = isProtected ? "=true" : "-"
+    _ = try await kubectl(
+      "annotate", "node", "--overwrite", "--", node, Self.scaleDownDisabledKey + change,
+      Self.volumeProtectionKey + change)
   }
 
   /// Deletes a node and its k3s node password.
@@ -119,7 +133,8 @@ struct PoolKubernetesClient: Sendable {
   private func run(
     _ arguments: [String], input: [UInt8] = []
   ) async throws(NodeGroupError) -> String {
-    let environment = environment.map { "\($0)=\($1)" }
+    // The service's proxy is for Linode. With `bind-address`, the API is not on loopback, so Go would use the proxy.
+    let environment = environment.merging(["NO_PROXY": "*"]) { $1 }.map { "\($0)=\($1)" }
     let result = await withCheckedContinuation { continuation in
       // Waiting for a process blocks, which is not allowed on Swift's cooperative thread pool.
       DispatchQueue.global().async {
@@ -170,11 +185,15 @@ private struct NodeList: Decodable {
     let spec: Spec?
     let status: Status?
 
+    private func isSet(_ annotation: String) -> Bool { metadata.annotations?[annotation] == "true" }
+
     var node: PoolKubernetesClient.Node {
       PoolKubernetesClient.Node(
         name: metadata.name, providerID: spec?.providerID, pool: metadata.labels?[PoolSizes.label],
         isReady: (status?.conditions ?? []).contains { $0.type == "Ready" && $0.status == "True" },
-        isBeingRemoved: metadata.annotations?["helix.infra/cordoned"] == "removal")
+        isBeingRemoved: metadata.annotations?["helix.infra/cordoned"] == "removal",
+        isScaleDownDisabled: isSet(PoolKubernetesClient.scaleDownDisabledKey),
+        hasVolumeProtection: isSet(PoolKubernetesClient.volumeProtectionKey))
     }
   }
 
