@@ -6,8 +6,9 @@ package import HelixPlan
 import HelixRollout
 package import HelixSpec
 
-/// Deletes all machines of the cluster's pools after a failover, because Linode also bills idle machines.
+/// Deletes the machines of the cluster's pools after a failover, because Linode also bills idle machines.
 ///
+/// A machine that may have a volume is powered off instead, because its disk can have data that no backup has.
 /// Nodes are not drained, because the machines belong to the stopped site and cannot reach the failover site's API.
 package struct DeletePoolMachines: ClusterOperation {
   package init() {}
@@ -59,24 +60,50 @@ struct StrandedMachines: Resource {
     let nodes = clusterState.nodes.filter { _, node in
       node.pool != nil && node.providerID?.hasPrefix("linode://") == true
     }
-    guard !clusterMachines.isEmpty || !nodes.isEmpty else {
-      return .unchanged(reason: "the cluster has no Linode instances")
+    let listed = try clusterState.volumes(&facts)
+    // A machine that is already off was kept by an earlier move, so the cluster may no longer list its volumes.
+    let kept = clusterMachines.filter { (machine: LinodeMachine) -> Bool in
+      machine.isPoweredOff || listed?.entries.contains { $0.mayHaveData(on: machine.name) } != false
     }
-    let names = clusterMachines.map(\.name).joined(separator: ", ")
-    var fields: [FieldChange] = []
-    if !clusterMachines.isEmpty { fields.append(FieldChange(names, before: "Linode instance")) }
+    let deleted = clusterMachines.filter { !kept.contains($0) }
+    let stopped = kept.filter { !$0.isPoweredOff }
+    let steps =
+      stopped.map(shutdownStep) + deletionSteps(deleted, nodes, clusterState, on: server.host)
+    guard !steps.isEmpty else {
+      return .unchanged(
+        reason: "the cluster has no running Linode instances", warning: billingWarning(kept))
+    }
+    let names = deleted.map(\.name).joined(separator: ", ")
+    var fields = stopped.map { FieldChange($0.name, before: $0.status, after: "powered off") }
+    if !deleted.isEmpty { fields.append(FieldChange(names, before: "Linode instance")) }
     if !nodes.isEmpty {
       fields.append(FieldChange(nodes.keys.sorted().joined(separator: ", "), before: "node"))
     }
     let volumes = VolumeImpact(
-      ofRemoving: Set(clusterMachines.map(\.name)).union(nodes.keys).sorted(), disk: .deleted,
-      from: try clusterState.volumes(&facts))
+      ofRemoving: Set(stopped.map(\.name)).union(nodes.keys).sorted(), disk: .abandoned,
+      from: listed)
     return .change(
       ResourceChange(
         .delete, fields: fields + volumes.fields, reason: "the cluster has moved to another site",
         disruption: volumes.disruption(
-          after: clusterMachines.isEmpty ? nil : "deletes \(names) without draining"),
-        steps: deletionSteps(clusterMachines, nodes, clusterState, on: server.host)))
+          after: deleted.isEmpty ? nil : "deletes \(names) without draining"),
+        warnings: [billingWarning(kept)].compactMap(\.self), steps: steps))
+  }
+
+  private func shutdownStep(_ machine: LinodeMachine) -> Step {
+    let change = LinodeChange.power(.shutdown, id: machine.id, name: machine.name)
+    return Step(
+      StepID(address, "stop-\(machine.name)"), title: change.summary, on: .controller,
+      [.linode(change)], timeout: 300)
+  }
+
+  private func billingWarning(_ machines: [LinodeMachine]) -> Diagnostic? {
+    guard !machines.isEmpty else { return nil }
+    return Diagnostic(
+      "powered-off Linode instances are still billed: \(machines.map(\.name).joined(separator: ", "))",
+      reason: "they are kept because their disks may have volume data that no backup has",
+      remedy: "in Linode Cloud Manager, clone the disks that you need, then delete the instances",
+      severity: .warning)
   }
 
   /// Returns the deletion steps.

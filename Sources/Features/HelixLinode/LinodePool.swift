@@ -112,6 +112,10 @@ package struct LinodePool: Resource {
     if let problem, problem.severity == .error { return .refused(problem) }
     let volumes = state.removedNodes.isEmpty ? nil : try clusterState.volumes(&facts)
     state.preferKeeping(volumes?.nodesWithData ?? [])
+    state.findUnknownVolumes(
+      serverStarts: clusterState.runningServers.compactMap {
+        clusterState.states[$0.host]?.startTime
+      })
     // If listing the volumes fails, an unattended run must not delete the machines that earlier runs deferred.
     state.restrictToStage(
       approvalStage, withVolumes: volumes?.nodesNamedByVolumes ?? Set(state.removedNodes))
@@ -130,7 +134,7 @@ package struct LinodePool: Resource {
         names: state.namesToCreate, template: template.machine,
         cluster: clusterState.identity.map { TemplateText($0) }
           ?? "\(learned: JoinPoint.Identity.name)",
-        userData: template.script.userData(of: pool)), on: host)
+        userData: template.script.userData(of: pool)), volumes: volumes, on: host)
     change.warnings = warnings
     addVolumeImpact(volumes, of: state, to: &change)
     return .change(change)
@@ -284,7 +288,8 @@ extension LinodePool {
     return Diagnostic(
       "instances of pool \(name) are powered off, and still billed: \(names.joined(separator: ", "))",
       reason: "the autoscaler keeps them, because their disks may have the only copy of a volume",
-      remedy: "power them on in Linode Cloud Manager; if one has no node, copy its data first",
+      remedy:
+        "in Linode Cloud Manager, power on those that have a node; copy the data of the others, then delete them",
       at: pool.name.location, severity: .warning)
   }
 

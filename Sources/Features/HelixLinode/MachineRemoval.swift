@@ -12,8 +12,11 @@ struct MachineRemoval {
   let machine: LinodeMachine
   /// The machine's node; nil if the machine is not a node of the cluster.
   let node: LiveNode?
+  /// The volumes at the time of the plan; nil if the plan reports them as unknown.
+  let volumes: ClusterVolumes?
 
-  init(_ machine: LinodeMachine, in clusterState: ClusterState) {
+  init(_ machine: LinodeMachine, in clusterState: ClusterState, volumes: ClusterVolumes?) {
+    self.volumes = volumes
     cluster = clusterState.cluster
     self.machine = machine
     let node = clusterState.nodes[machine.name]
@@ -28,6 +31,15 @@ struct MachineRemoval {
         location: location), purpose: "removal", drain: UpgradeSpec.Drain())
   }
 
+  private var newVolumeCheck: [Instruction] {
+    guard let volumes else { return [] }
+    let planned = volumes.entries.filter { $0.mayHaveData(on: machine.name) }.map(\.volume.name)
+    let script = renderScript(
+      PackageResources.check_new_volumes_sh,
+      ["node": machine.name, "planned": planned.joined(separator: " ")], using: [.kubectl])
+    return [.run(titled: "check that \(machine.name) has no new volume", script)]
+  }
+
   /// Returns the step that removes the machine.
   ///
   /// The step belongs to the resource at `address` and runs on `server`, which must be reachable.
@@ -36,7 +48,7 @@ struct MachineRemoval {
     var instructions: [Instruction] = []
     if let node {
       if node.isReporting { instructions += drain.cordonAndDrain }
-      instructions += deletion.instructions(machineID: node.machineID)
+      instructions += newVolumeCheck + deletion.instructions(machineID: node.machineID)
     } else {
       // Delete the node password. k3s stores it when a machine requests certificates, even if the machine never joins.
       instructions.append(.run(script: deletion.deletePassword))
@@ -79,15 +91,16 @@ struct FormerPools: Resource {
       return .deferred(LinodePool.nodeListUnavailable(of: api.cluster))
     }
     let names = former.map(\.name).joined(separator: ", ")
-    let volumes = VolumeImpact(
-      ofRemoving: former.map(\.name), disk: .deleted, from: try clusterState.volumes(&facts))
+    let listed = try clusterState.volumes(&facts)
+    let volumes = VolumeImpact(ofRemoving: former.map(\.name), disk: .deleted, from: listed)
     return .change(
       ResourceChange(
         .delete, fields: [FieldChange(names, before: "Linode instance")] + volumes.fields,
         reason: "pool was removed from linode.yaml",
         disruption: volumes.disruption(after: "drains \(names)"), warnings: volumes.warnings,
         steps: former.map { machine in
-          MachineRemoval(machine, in: clusterState).step(of: address, on: server, after: [])
+          MachineRemoval(machine, in: clusterState, volumes: listed)
+            .step(of: address, on: server, after: [])
         }))
   }
 }

@@ -48,6 +48,8 @@ struct PoolState: Sendable {
   private(set) var unknownNodes: [String] = []
   /// The lost nodes that the cluster has not marked as unreachable yet.
   private(set) var unconfirmedNodes: [String] = []
+  /// The machines whose nodes and volumes may be missing because a snapshot was restored.
+  private(set) var machinesWithUnknownVolumes: [String] = []
 
   /// - Parameters:
   ///   - pool: The pool's declaration.
@@ -109,6 +111,16 @@ struct PoolState: Sendable {
     unknownNodes = []
   }
 
+  /// Finds the machines without a node that may predate a restore, given the start times of the running servers.
+  ///
+  /// A restore stops all servers. If one has run since a machine's creation, the cluster knows the machine's volumes.
+  mutating func findUnknownVolumes(serverStarts: [Int]) {
+    let earliest = serverStarts.min() ?? .max
+    machinesWithUnknownVolumes =
+      removals.filter { $0.reason == .withoutNode && $0.machine.created < earliest }.map(
+        \.machine.name)
+  }
+
   /// Chooses which surplus machines to delete, keeping the machines in `names` if possible.
   mutating func preferKeeping(_ names: Set<String>) {
     let order =
@@ -124,6 +136,7 @@ struct PoolState: Sendable {
   ///
   /// A machine and its replacement are in the same stage. Otherwise each run that defers the machine would grow the pool.
   mutating func restrictToStage(_ stage: ApprovalStage, withVolumes names: Set<String>) {
+    let names = names.union(machinesWithUnknownVolumes)
     let later = removals.filter { $0.reason != .surplus && names.contains($0.machine.name) }
     // A machine without a node does not count towards the size, so its replacement does not wait for the approval.
     let replaced = later.count { $0.reason == .outdated }

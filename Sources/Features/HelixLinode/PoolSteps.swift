@@ -9,9 +9,10 @@ import HelixSpec
 extension LinodePool {
   func change(
     _ state: PoolState, _ type: LinodeType, _ clusterState: ClusterState,
-    _ creation: MachineCreation, on server: HostName
+    _ creation: MachineCreation, volumes: ClusterVolumes?, on server: HostName
   ) -> ResourceChange {
-    let steps = PoolSteps(pool: self, state: state, clusterState: clusterState, server: server)
+    let steps = PoolSteps(
+      pool: self, state: state, clusterState: clusterState, volumes: volumes, server: server)
     var change = ResourceChange(
       action(state), fields: fieldChanges(state, type), reason: changeReason(state),
       dependencies: Dependency.on(
@@ -34,9 +35,16 @@ extension LinodePool {
     change.disruption = impact.disruption(after: change.disruption)
     change.warnings += impact.warnings
     guard approvalStage == .machinesWithVolumes else { return }
+    let unrecorded = state.machinesWithUnknownVolumes.joined(separator: ", ")
+    let reasons = [
+      impact.localClaimsDescription,
+      unrecorded.isEmpty
+        ? "" : "if a snapshot was restored, the cluster does not list the volumes of \(unrecorded)",
+    ]
+    let verb = volumes == nil || !unrecorded.isEmpty ? "can delete" : "deletes"
     change.confirmationReason = Diagnostic(
-      "replacing \(nodes.joined(separator: ", ")) \(volumes == nil ? "can delete" : "deletes") local volumes",
-      reason: impact.localClaimsDescription,
+      "replacing \(nodes.joined(separator: ", ")) \(verb) local volumes",
+      reason: reasons.filter { !$0.isEmpty }.joined(separator: "; "),
       remedy: "copy or back up the data, then approve the plan in a terminal or apply a saved plan",
       at: pool.name.location, severity: .warning)
   }
@@ -94,6 +102,7 @@ package struct PoolSteps {
   let pool: LinodePool
   let state: PoolState
   let clusterState: ClusterState
+  let volumes: ClusterVolumes?
   /// The server that runs kubectl.
   let server: HostName
 
@@ -105,7 +114,7 @@ package struct PoolSteps {
     let last = new.last?.id ?? stepID("size")
     return confirmationSteps + [saveDesiredSizeStep] + new
       + state.removals.map {
-        MachineRemoval($0.machine, in: clusterState)
+        MachineRemoval($0.machine, in: clusterState, volumes: volumes)
           .step(of: pool.address, on: server, after: [last])
       }
       + state.lostNodes.map { deleteNodeStep($0) }

@@ -107,7 +107,8 @@ private struct MachinePower: Resource {
       guard unit.isRunning || unit.crashLoop != nil else { continue }
       throw Diagnostic(
         "cannot determine which Linode instances have a node: the API on \(server) does not respond",
-        reason: "an instance that starts without a node is replaced, and its disk is deleted",
+        reason:
+          "an instance without a node cannot rejoin, and must stay powered off to keep its disk",
         remedy: "find the cause with: helix-infra status")
     }
     return []

@@ -14,6 +14,11 @@ package struct ClusterVolumes: Sendable, Hashable {
     /// The node that is known to have the only copy of the data.
     package var node: String? { if case .nodeLocal(let node) = storage { node } else { nil } }
 
+    /// Returns whether the disk of a node has the data, or may have it.
+    package func mayHaveData(on name: String) -> Bool {
+      storage != .external && (node == nil || node == name)
+    }
+
     /// The claim, or the retained volume if the claim has been deleted.
     package var title: String {
       volume.isReleased
