@@ -19,6 +19,8 @@ struct AppliedObjects: Sendable, Hashable {
     case gone
     /// The object is now declared in `secrets.bootstrap`.
     case bootstrap
+    /// The object is still declared, but its namespace is written differently, which changes its key.
+    case redeclared
   }
 
   /// The identity of each object, by key.
@@ -27,6 +29,8 @@ struct AppliedObjects: Sendable, Hashable {
   var stale: [String: Ownership]
   /// The side effects of deleting each stale object, by key.
   var losses: [String: PruningLosses] = [:]
+  /// The keys of the stale objects that the API returns without a namespace.
+  var clusterScopedKeys: Set<String> = []
 
   /// Returns the object's key in the ConfigMap.
   ///
@@ -92,6 +96,10 @@ extension AppliedObjects {
     for line in lines.all("stale") {
       let cells = words(of: line)
       guard cells.count == 2 else { continue }
+      if cells[1] == "global" {
+        applied.clusterScopedKeys.insert(cells[0])
+        continue
+      }
       guard let ownership = Ownership(rawValue: cells[1]) else {
         throw LiveObject.incompleteResponseError
       }
@@ -174,15 +182,31 @@ struct AppliedObjectsConfigMap: Resource {
     var applied = try facts.read(fact, on: host)
     if isPartial { applied.stale = [:] }
     for (key, ownership) in applied.stale where ownership == .ours {
-      guard let object = applied.entries[key].flatMap(AppliedObjects.object),
-        isBootstrapSecret(object)
-      else { continue }
-      applied.stale[key] = .bootstrap
+      guard let object = applied.entries[key].flatMap(AppliedObjects.object) else { continue }
+      if isBootstrapSecret(object) {
+        applied.stale[key] = .bootstrap
+      } else if isDeclared(object, isClusterScoped: applied.clusterScopedKeys.contains(key)) {
+        applied.stale[key] = .redeclared
+      }
     }
     for key in try facts.read(PhaseRecord.fact, on: host).handedOverKeys {
       applied.stale[key] = nil
     }
     return applied
+  }
+
+  /// Returns whether a manifest refers to the same live object as a record with another key.
+  ///
+  /// Without its CRD in the manifests, a custom resource is recorded with its namespace as written. kubectl ignores that
+  /// namespace for a cluster-scoped kind, and otherwise defaults it.
+  private func isDeclared(_ recorded: ManifestObject, isClusterScoped: Bool) -> Bool {
+    let namespace = recorded.namespace ?? "default"
+    return objects.contains { (object: ManifestObject) -> Bool in
+      guard object.name == recorded.name, object.kind == recorded.kind,
+        object.group == recorded.group
+      else { return false }
+      return isClusterScoped || (object.namespace ?? "default") == namespace
+    }
   }
 
   func isBootstrapSecret(_ object: ManifestObject) -> Bool {
@@ -248,6 +272,8 @@ struct AppliedObjectsConfigMap: Resource {
       case .bootstrap:
         fields.append(
           FieldChange("untracked (moved to secrets.bootstrap)", before: displayName(value)))
+      case .redeclared:
+        fields.append(FieldChange("untracked (duplicate entry)", before: displayName(value)))
       case .ours, nil: wanted[key] = value
       }
     }

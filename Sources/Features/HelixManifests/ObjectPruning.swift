@@ -29,7 +29,7 @@ struct ObjectPruning: Resource {
       return .unchanged(reason: "no object was removed from the manifests")
     }
     let names = stale.map { ClusterObject.address(of: $0).name }.joined(separator: ", ")
-    let kept = try keptNamespaces(among: stale, &facts)
+    let kept = try keptObjects(among: stale, &facts)
     return .unchanged(
       reason: record.prune
         ? "objects removed from the manifests: \(stale.count)"
@@ -42,7 +42,7 @@ struct ObjectPruning: Resource {
     guard record.prune, let host else { return [] }
     var later: [ApplyPhase: [ResourceAddress]] = [:]
     var found: [any Resource] = []
-    let kept = try keptNamespaces(among: objects, &facts).map(\.namespace)
+    let kept = try keptObjects(among: objects, &facts).map(\.object)
     for object in objects where !kept.contains(object) {
       let phase = ApplyPhase(of: object)
       // Objects are deleted in the reverse of the apply order.
@@ -55,19 +55,23 @@ struct ObjectPruning: Resource {
     return found
   }
 
-  /// A namespace that was removed from the manifests, and an object that still needs the namespace.
-  private typealias KeptNamespace = (namespace: ManifestObject, user: String)
+  /// A namespace or CRD that was removed from the manifests, and an object that its deletion would also delete.
+  private typealias KeptObject = (object: ManifestObject, user: String)
 
-  private func keptNamespaces(
+  private func keptObjects(
     among stale: [ManifestObject], _ facts: inout FactReader
-  ) throws(Diagnostic) -> [KeptNamespace] {
+  ) throws(Diagnostic) -> [KeptObject] {
     guard let (applied, host) = try record.readAppliedObjects(&facts) else { return [] }
     let handedOver = try facts.read(PhaseRecord.fact, on: host).handedOverKeys.sorted().compactMap {
       applied.entries[$0].flatMap(AppliedObjects.object)
     }
     let objects = record.objects + handedOver
-    return stale.filter { ApplyPhase(of: $0) == .namespaces }.compactMap {
-      namespace -> KeptNamespace? in
+    let definitions = stale.filter { ApplyPhase(of: $0) == .definitions }.compactMap {
+      definition -> KeptObject? in
+      objects.first { $0.isInstance(ofCRD: definition.name) }.map { (definition, $0.title) }
+    }
+    let namespaces = stale.filter { ApplyPhase(of: $0) == .namespaces }.compactMap {
+      namespace -> KeptObject? in
       let name = namespace.name
       if let secret = record.bootstrap.first(where: { $0.namespace == name }) {
         return (namespace, "Secret \(name)/\(secret.name)")
@@ -75,18 +79,21 @@ struct ObjectPruning: Resource {
       let user = objects.first { $0.namespace == name || $0.targetNamespace == name }
       return user.map { (namespace, $0.title) }
     }
+    return namespaces + definitions
   }
 
-  private func warning(about kept: [KeptNamespace]) -> Diagnostic? {
+  private func warning(about kept: [KeptObject]) -> Diagnostic? {
     guard !kept.isEmpty else { return nil }
-    let names = kept.map(\.namespace.name).joined(separator: ", ")
+    let titles = kept.map {
+      "\($0.object.kind == "Namespace" ? "namespace" : "CRD") \($0.object.name)"
+    }
+    let kinds = kept.map(\.object.kind).uniqued().joined(separator: " and the ")
     return Diagnostic(
-      kept.count == 1 ? "namespace \(names) is not pruned" : "namespaces \(names) are not pruned",
-      reason: kept.map { "\($0.user) needs namespace \($0.namespace.name)" }.joined(
-        separator: "; "),
+      "\(titles.joined(separator: ", ")) \(kept.count == 1 ? "is" : "are") not pruned",
+      reason: zip(kept, titles).map { "\($0.user) needs \($1)" }.joined(separator: "; "),
       remedy:
-        "restore the Namespace in the manifests; otherwise it is deleted, with everything in it,"
-        + " once no object needs it", at: .resource(address), severity: .warning)
+        "restore the \(kinds) in the manifests; otherwise it is deleted, with all its objects,"
+        + " once no manifest needs it", at: .resource(address), severity: .warning)
   }
 
   private func staleObjects(
@@ -96,6 +103,16 @@ struct ObjectPruning: Resource {
     let keys = applied.stale.filter { $0.value == .ours }.keys.sorted()
     let objects = keys.compactMap { applied.entries[$0].flatMap(AppliedObjects.object) }
     return (objects.sorted { ApplyPhase(of: $0) > ApplyPhase(of: $1) }, host)
+  }
+}
+
+extension ManifestObject {
+  /// Returns whether a CRD's name is a regular plural of the object's kind, followed by its group.
+  fileprivate func isInstance(ofCRD name: String) -> Bool {
+    let singular = kind.lowercased()
+    return [singular, "\(singular)s", "\(singular)es", "\(singular.dropLast())ies"].contains {
+      "\($0).\(group)" == name
+    }
   }
 }
 

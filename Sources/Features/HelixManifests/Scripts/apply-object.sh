@@ -24,7 +24,10 @@ helix_manifest() { printf '%s\n' "$helix_input"; }
 # not show that (kubernetes/kubectl pkg/cmd/apply/apply.go, `migrateToSSAIfNecessary`).
 helix_remove_annotation() { helix_on_object annotate kubectl.kubernetes.io/last-applied-configuration-; }
 
-if [ -n "$left_path" ] && [ -n "$(helix_read_record "$left_path")" ]; then exit 0; fi
+if [ -n "$left_path" ]; then
+  left=$(helix_read_record "$left_path") || exit
+  [ -z "$left" ] || exit 0
+fi
 case $preparation in
 skipIfExists) if helix_object_exists; then exit 0; fi ;;
 removeAnnotationIfExists) if helix_object_exists; then helix_remove_annotation; fi ;;

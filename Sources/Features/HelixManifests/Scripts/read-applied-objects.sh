@@ -13,7 +13,8 @@ helix_contents() {
 # `helix_ownerships ENTRIES` prints each entry after its object's ownership, using one kubectl call.
 #
 # An object is `unknown` if the call fails without returning it, or if it returns only another object with its
-# name: kubectl corrects the namespace if the record has the wrong scope for the kind.
+# name: kubectl corrects the namespace if the record has the wrong scope for the kind. An object without a namespace
+# has an additional line with `global`.
 helix_ownerships() {
   helix_path='{.apiVersion} {.kind} {.metadata.name} /{.metadata.namespace}'
   helix_path=$helix_path'{range .metadata.managedFields[*]} {.manager}/{.operation}{end}'
@@ -26,6 +27,7 @@ helix_ownerships() {
   printf '%s\n' "$helix_owners" entries "$1" | awk -v missing="$helix_missing" '
     $0 == "entries" { entries = 1; next }
     !entries { named[$3]; owner[$1, $2, $3, $4] = index($0 " ", " helix-infra/Apply ") ? "ours" : "others"; next }
+    owner[$2, $3, $5, "/"] != "" { print "global", $0 }
     { found = owner[$2, $3, $5, "/" ($4 == "-" ? "" : $4)] }
     { print (found != "" ? found : ($5 in named) ? "unknown" : missing), $0 }'
 }
