@@ -83,6 +83,13 @@ rm -f "$state/place-request" "$state/place-check" /etc/systemd/system/k3s.servic
   /etc/systemd/system/helix-place.service /etc/systemd/system/helix-place.timer "$state/place" "$state/place-generation"
 rmdir "/etc/systemd/system/$service.service.d" 2>/dev/null || true
 
+# Remove the autoscaler, whose configuration has the Linode API token; see `AutoscalerService`.
+if [ -d /etc/helix-infra/autoscaler ]; then
+  systemctl disable --quiet --now helix-autoscaler.socket helix-autoscaler.service 2>/dev/null || true
+  rm -rf /etc/systemd/system/helix-autoscaler.socket /etc/systemd/system/helix-autoscaler.service \
+    /usr/local/bin/helix-autoscaler /etc/helix-infra/autoscaler
+fi
+
 # Otherwise the host would keep claiming the virtual IP; see `VirtualIP`.
 helix_remove_keepalived
 
