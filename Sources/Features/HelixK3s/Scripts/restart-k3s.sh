@@ -64,6 +64,7 @@ rollback_heading=${rollback_heading?}
 . restart-service.sh
 . sqlite-upgrade.sh
 . restart-outcome.sh
+. image-pulls.sh
 
 unit=$service.service
 # The workloads before the change, and the digest of the change, for a run that resumes it.
@@ -78,11 +79,16 @@ has_failed_workloads=false
 # Requests that reach a starting server fail. That must not leave the node without a baseline.
 ! $may_overlap_server || helix_baseline_attempts=30
 
+forget_baselines() {
+  helix_forget_baseline "$baseline"
+  rm -f "$baseline.images"
+}
+
 # Keeps the current files, new or restored.
 commit() {
   commit_files
   rm -f "$helix_sqlite_note" "$pending_digest" "$pending_failure" "$etcd_version"
-  helix_forget_baseline "$baseline"
+  forget_baselines
 }
 
 # Restarts k3s with the new files and verifies the result; sets `reason` and `failure` if it fails.
@@ -96,6 +102,7 @@ try_change() {
   fi
   status=0
   helix_verify_change "$node" "$unit" "$baseline" "$watch" "$watch_setting" "$(observed_seconds)" || status=$?
+  [ "$status" != 0 ] || helix_failure=$(verify_images "$baseline.images") || status=1
   reason=$(printf '%s\n' "$helix_failure" | sed -n 1p)
   case $status in
   0) return 0 ;;
@@ -195,7 +202,7 @@ rm -f "$verified"
 
 # 2. Keep the baseline of an interrupted change for an hour. After that, a difference may have any cause.
 saved=$(helix_baseline_time "$baseline" 2>/dev/null || :)
-if [ ! -s "$rollback_log" ] || [ "$(($(date +%s) - ${saved:-0}))" -gt 3600 ]; then helix_forget_baseline "$baseline"; fi
+if [ ! -s "$rollback_log" ] || [ "$(($(date +%s) - ${saved:-0}))" -gt 3600 ]; then forget_baselines; fi
 [ -n "$files" ] || [ ! -s "$rollback_log" ] || digest=$(cat "$pending_digest" 2>/dev/null || echo "$digest")
 if $resumes; then
   # The earlier script has finished since the plan. If it had succeeded, it would have deleted both records.
@@ -232,6 +239,7 @@ fi
 if ! $resumes; then
   # The plan has trusted the recorded checksum. A staged binary was hashed when it arrived.
   case " $files " in *" $binary "*) ;; *) helix_verify_binary || exit 89 ;; esac
+  save_images "$baseline.images"
   { [ -z "$files" ] && [ -e "$baseline" ]; } || helix_before_change "$node" "$baseline"
   # The baseline is slow if the user's checks are, or if another server has just failed.
   failure=

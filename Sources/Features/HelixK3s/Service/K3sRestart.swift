@@ -36,6 +36,8 @@ struct K3sRestart {
 
   /// The number of seconds that k3s may take to become healthy, including any data conversion after an upgrade.
   private static let healthTimeout = 600
+  /// The number of seconds reserved for the pulls of image-pulls.sh.
+  private static let pullTimeout = 600
 
   var instruction: Instruction {
     let title =
@@ -57,7 +59,7 @@ struct K3sRestart {
   /// conditions. Each restart may wait for quorum. With SQLite, a rollback may restart k3s twice, and the data is
   /// copied up to three times. Restarting the containers may then take another hour.
   private var timeout: Int {
-    3 * Self.healthTimeout + verification.timeout + 840
+    3 * Self.healthTimeout + verification.timeout + Self.pullTimeout + 840
       + (snapshot == nil ? 0 : Self.healthTimeout + 3 * SQLiteServer.copyTimeout + 3600)
   }
 
@@ -96,7 +98,7 @@ struct K3sRestart {
       ],
       using: [
         .etcdMembers, .etcdQuorum, .kubectl, verification.library, .stagedFiles, .restartService,
-        .sqliteUpgrade, .restartOutcome,
+        .sqliteUpgrade, .restartOutcome, .imagePulls,
       ])
   }
 
@@ -129,6 +131,8 @@ extension ScriptLibrary {
     using: [.nodeHealth, .k3sJournal, .serviceFiles, .verifyBinary])
   fileprivate static let restartOutcome = ScriptLibrary(
     "restart-outcome.sh", PackageResources.restart_outcome_sh, using: [.newestSnapshot])
+  fileprivate static let imagePulls = ScriptLibrary(
+    "image-pulls.sh", PackageResources.image_pulls_sh)
   static let etcdQuorum = ScriptLibrary(
     "etcd-quorum.sh", PackageResources.etcd_quorum_sh, using: [.etcdLeadership, .etcdConnections])
 }
