@@ -126,6 +126,10 @@ package struct QuorumTracker: Sendable {
       let node = node(of: host)
       // A restart does not restore a member that an earlier step removed.
       if case .voter = step.quorumCost, !votes.voters.contains(node) { return }
+      // A learner has no name until it has started. etcd admits one at a time, so a new voter was that learner.
+      if !votes.voters.contains(node), votes.learners.contains(EtcdStatus.unnamedMember) {
+        votes.remove(EtcdStatus.unnamedMember)
+      }
       votes.assumeHealthy([node])
     } else if step.quorumCost?.changesMembers == true, let subject = step.id.address.host {
       votes.remove(node(of: subject))
