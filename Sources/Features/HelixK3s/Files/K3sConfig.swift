@@ -37,6 +37,11 @@ struct K3sConfig: CorrectableResource {
 
     var context: NodeContext { comparison.context }
     var fingerprints: any Fingerprinter { comparison.fingerprints }
+
+    /// Whether config.yaml is still the file of the tool that installed the node.
+    var hasOriginalConfig: Bool {
+      unit.isAdopted && installedConfig.exists && effectiveSettings?.isMigrated != true
+    }
   }
 
   /// The settings of an adopted node, and the keys whose values the inventory changes.
@@ -195,11 +200,14 @@ struct K3sConfig: CorrectableResource {
     warnings: [Diagnostic]
   ) -> PartOutcome {
     func change(_ placement: StartupFile.Placement) -> ResourceChange {
-      ResourceChange(
-        inputs.installedConfig.exists ? .update : .create, fields: fields, reason: reason,
+      let keepsCopy = placement == .inPlace && difference == .settings && inputs.hasOriginalConfig
+      let backup = keepsCopy ? [OriginalConfig.backup] : []
+      return ResourceChange(
+        inputs.installedConfig.exists ? .update : .create,
+        fields: fields + (keepsCopy ? [OriginalConfig.field] : []), reason: reason,
         warnings: warnings,
         needsRestart: difference == .settings,
-        steps: [writeStep(writeInstructions(inputs, difference, placement))])
+        steps: [writeStep(backup + writeInstructions(inputs, difference, placement))])
     }
     guard difference == .settings else { return PartOutcome(.change(change(.inPlace))) }
     return replace([inputs.access.file(inputs.desiredSettings)], inputs.context, change: change)
