@@ -98,6 +98,10 @@ package struct K3sService: K3sResource {
       {
         change.warnings.append(warning)
       }
+      if decision.isRestart, !otherReasons.isEmpty {
+        let paths = try self.unappliedFiles(&facts) + self.filesChangedByTasks(&facts)
+        change.warnings += ServiceFiles.rollbackWarnings(for: paths, on: self.node, context.state)
+      }
       return .change(change)
     }
   }

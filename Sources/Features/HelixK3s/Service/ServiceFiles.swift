@@ -1,6 +1,7 @@
 import HelixCluster
 package import HelixModel
 package import HelixPlan
+import HelixSpec
 
 /// Detects changes to the environment files and drop-ins of a k3s unit, and to the files that `K3sFiles` tracks.
 ///
@@ -38,6 +39,29 @@ package enum ServiceFiles {
     }
     let tracked = K3sFiles(node: node)?.trackedPaths ?? []
     return ofUnit + pathsWrittenByTasks(on: node.host, facts).filter { tracked.contains($0) }
+  }
+
+  /// Returns a warning for each changed file of the user, because a failed restart cannot restore it.
+  ///
+  /// The warnings name no host, so that a plan shows each once.
+  static func rollbackWarnings(for paths: [String], on node: K3sNode, _ state: K3sHostState)
+    -> [Diagnostic]
+  {
+    let stopsAPI = node.role == .server && node.cluster.servers.count < 3
+    return paths.compactMap { path in
+      let isNamed = node.unmanagedFiles.contains(path)
+      let isOfUnit =
+        !path.contains("helix-infra") && state.watchedFiles.contains { matches(path, $0) }
+      guard isNamed || isOfUnit else { return nil }
+      return Diagnostic(
+        "the change to \(path) cannot be rolled back",
+        reason: "helix-infra has no copy of the previous file; if k3s rejects the new one, "
+          + "\(stopsAPI ? "the cluster's API" : "the first restarted node") is down until you correct it",
+        remedy: "to get a rollback, declare "
+          + (isNamed ? "the file in k3s.files" : "variables in k3s.environment")
+          + " in cluster.yaml",
+        severity: .warning)
+    }
   }
 
   /// Returns all files that earlier tasks in this run will write.
