@@ -15,7 +15,8 @@ struct EarlierTaskTests {
 
   /// Plans consecutive tasks; `answers` contains the host's output by fact name.
   private func plan(
-    _ tasks: [(module: String, arguments: [String: Value])], _ answers: [String: String]
+    _ tasks: [(module: String, arguments: [String: Value])], _ answers: [String: String],
+    sourceName: String? = nil
   ) throws -> Plan {
     var declared = TaskDeclarations()
     let here = SourceLocation(file: "site.yaml", line: 1, column: 1)
@@ -23,11 +24,12 @@ struct EarlierTaskTests {
       let entries = task.arguments.sorted { $0.key < $1.key }.map {
         Mapping.Entry(key: $0.key, keyLocation: here, value: YAMLNode($0.value, at: here))
       }
-      guard let call = declared.withEarlierTasks(TaskCall(task.module, mapping: Mapping(entries)))
+      guard var call = declared.withEarlierTasks(TaskCall(task.module, mapping: Mapping(entries)))
       else {
         return nil
       }
       let resource = try NativeModules.resource(for: call)
+      call.sourceName = sourceName
       declared.add(call, resource.address)
       return resource
     }
@@ -194,6 +196,25 @@ struct EarlierTaskTests {
     #expect(
       try plan([file, service], ["file": existingFile, "unit": Self.runningUnit]).pendingChanges
         == [])
+  }
+
+  @Test("completes a restart that was missed after a copy into a directory")
+  func restartAfterCopyIntoDirectory() throws {
+    let file: (String, [String: Value]) = (
+      "copy", ["dest": .text("/etc/app"), "content": .text("")]
+    )
+    let service: (String, [String: Value]) = (
+      "service", ["name": .text("app"), "state": .text("restarted")]
+    )
+    let answers = [
+      "file": "sort file\nmode 644\nowner root\nuid 0\ngroup root\ngid 0\nsize 0\n"
+        + "sha256 e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855\n\n",
+      "unit": Self.runningUnit.replacing("ssh", with: "app"),
+      "unit-files": "loaded Sat 2026-12-26 09:33:31 UTC\nmodified 1798277612 /etc/app/x.conf\n",
+    ]
+    let restart = try change("service", try plan([file, service], answers, sourceName: "x.conf"))
+    #expect(restart.fields.map(\.after) == ["/etc/app/x.conf"])
+    #expect(restart.usedFacts.contains { $0.fact.rawValue.hasSuffix(" /etc/app/x.conf") })
   }
 
   @Test("rewrites an up-to-date file if an earlier task makes its parent directory a symlink")

@@ -33,6 +33,9 @@ package struct ServiceResource: TaskResource {
   private let refresh: UnitRefresh?
   /// The files written by earlier tasks in the play.
   private let files: [String]
+  /// The paths that those tasks write instead if their `dest` is a directory.
+  private let filesInDirectories: [String]
+  static let fileInDirectoryKind = "file-in-directory"
 
   package init(_ call: TaskCall) throws(Diagnostics) {
     let arguments = Arguments(call)
@@ -47,6 +50,8 @@ package struct ServiceResource: TaskResource {
       default: nil
       }
     files = call.earlierResources.filter { $0.kind == "file" }.map(\.name)
+    filesInDirectories = call.earlierResources.filter { $0.kind == Self.fileInDirectoryKind }.map(
+      \.name)
     mustBeEnabled = arguments.bool("enabled")
     mustBeMasked = arguments.bool("masked")
     reloadsSystemd = arguments.bool("daemon_reload") ?? false
@@ -135,7 +140,7 @@ package struct ServiceResource: TaskResource {
 
   /// The fact that lists the files modified since the unit last loaded them; nil if the task ignores files.
   private var newerFilesFact: Fact<[String]>? {
-    files.isEmpty ? nil : refresh?.newerFiles(among: files, of: unit)
+    files.isEmpty ? nil : refresh?.newerFiles(among: files + filesInDirectories, of: unit)
   }
 
   /// Dependencies on earlier tasks whose files control access to the host.
@@ -252,7 +257,7 @@ package struct ServiceResource: TaskResource {
     guard refresh != nil, observed.isActive || observed.hasCompleted else { return nil }
     var newer: [String] = []
     if let newerFilesFact { newer = try facts.read(newerFilesFact, on: host) }
-    let changed = files.filter {
+    let changed = (files + filesInDirectories).filter {
       facts.changing(ResourceAddress(host: host, kind: "file", name: $0)) != nil
         || newer.contains($0)
     }

@@ -37,6 +37,12 @@ package struct TaskDeclarations {
     if ["file", "package"].contains(address.kind) {
       earlierResources[call.host, default: []].append(address)
     }
+    if address.kind == "file",
+      let path = FileContentResource.path(of: call, inDirectory: address.name)
+    {
+      earlierResources[call.host, default: []].append(
+        ResourceAddress(host: call.host, kind: ServiceResource.fileInDirectoryKind, name: path))
+    }
     guard let first = calls[address] else {
       calls[address] = call
       conflicts.add(call, address)
