@@ -1,3 +1,4 @@
+import HelixLinode
 import HelixModel
 import HelixPlan
 @testable import ResourceTestSupport
@@ -45,6 +46,14 @@ struct PoolFailoverTests {
     for step in plan.graph.steps where step.id.name.hasPrefix("delete-") {
       #expect(step.after.isEmpty && step.instructions.count == 1)
     }
+  }
+
+  @Test("deletes no machine after a failover from a lost site, whose snapshot may lack volumes")
+  func lostSite() throws {
+    var cluster = try PoolPlanCase(deletionConfig, "machine 101 burst-1 600").cluster
+    cluster.operation = DeletePoolMachines(isSnapshotFinal: false)
+    let plan = try planCluster(cluster, cluster.observation { _, _ in nil })
+    #expect(PoolPlanCase.stepNames(of: plan) == ["stop-burst-1"])
   }
 
   @Test("plans no deletions in a second run")

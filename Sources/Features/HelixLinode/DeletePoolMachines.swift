@@ -11,7 +11,10 @@ package import HelixSpec
 /// A machine that may have a volume is powered off instead, because its disk can have data that no backup has.
 /// Nodes are not drained, because the machines belong to the stopped site and cannot reach the failover site's API.
 package struct DeletePoolMachines: ClusterOperation {
-  package init() {}
+  /// Whether the restored snapshot is the site's final one; otherwise any machine may have a newer volume.
+  private let isSnapshotFinal: Bool
+
+  package init(isSnapshotFinal: Bool = true) { self.isSnapshotFinal = isSnapshotFinal }
 
   package func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
@@ -27,7 +30,9 @@ package struct DeletePoolMachines: ClusterOperation {
     }
     let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
     return [
-      StrandedMachines(api: ClusterAPI(cluster: cluster), pools: linode.pools.map(\.name.value))
+      StrandedMachines(
+        api: ClusterAPI(cluster: cluster), pools: linode.pools.map(\.name.value),
+        isSnapshotFinal: isSnapshotFinal)
     ]
   }
 }
@@ -39,6 +44,7 @@ struct StrandedMachines: Resource {
   ///
   /// Machines are also deleted if their pool is no longer declared.
   let pools: [String]
+  let isSnapshotFinal: Bool
 
   var address: ResourceAddress { ResourceAddress(.provider("linode"), kind: "machines") }
   private var machinesFact: Fact<PoolMachines> {
@@ -63,7 +69,8 @@ struct StrandedMachines: Resource {
     let listed = try clusterState.volumes(&facts)
     // A machine that is already off was kept by an earlier move, so the cluster may no longer list its volumes.
     let kept = clusterMachines.filter { (machine: LinodeMachine) -> Bool in
-      machine.isPoweredOff || listed?.entries.contains { $0.mayHaveData(on: machine.name) } != false
+      !isSnapshotFinal || machine.isPoweredOff
+        || listed?.entries.contains { $0.mayHaveData(on: machine.name) } != false
     }
     let deleted = clusterMachines.filter { !kept.contains($0) }
     let stopped = kept.filter { !$0.isPoweredOff }
