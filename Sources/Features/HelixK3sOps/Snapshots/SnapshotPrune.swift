@@ -45,9 +45,13 @@ struct SnapshotPrune: Resource {
   }
 
   /// Returns whether a file name has the k3s snapshot format `NAME-NODE-TIME` for this exact name and node.
+  ///
+  /// With an S3 config Secret, `NODE-TIME` appears twice; see save-snapshot.sh.
   private func matchesSnapshotName(_ file: String, savedOn origin: HostName) -> Bool {
-    let prefix = "\(name)-\(cluster.nodeName(of: origin))-"
-    let time = file.dropFirst(prefix.count).prefix { $0 != "." }
-    return file.hasPrefix(prefix) && !time.isEmpty && time.allSatisfy(\.isNumber)
+    let node = "-\(cluster.nodeName(of: origin))-"
+    guard file.hasPrefix(name + node) else { return false }
+    let times = String(file.dropFirst(name.count + node.count)).replacing(node, with: "")
+      .prefix { $0 != "." }
+    return !times.isEmpty && times.allSatisfy(\.isNumber)
   }
 }

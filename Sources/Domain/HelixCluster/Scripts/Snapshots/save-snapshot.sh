@@ -29,12 +29,16 @@ save() {
   [ -z "$output" ] || printf '%s\n' "$output" >&2
 }
 
-# From a238f33cd, a save prunes the snapshots of its name in S3 (pkg/etcd/snapshot.go, `SnapshotRetention`). Until
-# f4bb1e60c, any retention but the default makes k3s ignore the config secret (pkg/etcd/s3/s3.go, `GetClient`).
+# From a238f33cd, a save prunes the snapshots in S3 that start with its name (pkg/etcd/s3/s3.go, `SnapshotRetention`).
+# The flag cannot disable that with a config secret: k3s either ignores the secret because of the flag, or replaces
+# the request's settings with it (`GetClient`). A name that no other snapshot starts with leaves nothing to prune.
 retention=
-if is_set etcd-s3=flag && ! is_set etcd-s3-config-secret=text; then
+if is_set etcd-s3=flag; then
   case $(timeout 20 /usr/local/bin/k3s etcd-snapshot save --help 2>/dev/null) in
-  *--etcd-s3-retention*) retention=--etcd-s3-retention=0 ;;
+  *--etcd-s3-retention*)
+    if is_set etcd-s3-config-secret=text
+    then name=${prefix##*/}$(date +%s)
+    else retention=--etcd-s3-retention=0; fi ;;
   esac
 fi
 
