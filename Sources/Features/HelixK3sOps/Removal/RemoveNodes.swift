@@ -30,9 +30,10 @@ package struct RemoveNodes: ClusterOperation {
     }
     let leavingNames = leaving.map(\.name)
 
-    let recoverQuorum =
-      isLost
-      ? [QuorumRecovery(cluster: cluster, lostNodeNames: names, location: spec.name.location)] : []
+    let recovery = QuorumRecovery(
+      cluster: cluster, lostNodeNames: names, location: spec.name.location,
+      cloudAgents: CloudAgents(inventory))
+    let recoverQuorum = isLost ? [recovery] : []
     let repointRemainingNodes = all.filter { !leavingNames.contains($0.name) }
       .map { K3sServerURL(node: $0, leavingNodeNames: leavingNames) }
     // Each removal changes the number of voting members, so nodes are removed one at a time.

@@ -12,9 +12,13 @@ struct QuorumRecovery: Resource {
   let cluster: K3sCluster
   let lostNodeNames: [String]
   let location: SourceLocation
+  var cloudAgents: CloudAgents?
 
   private var restore: SnapshotRestore {
-    SnapshotRestore(cluster: cluster, name: "the data that is left", location: location)
+    var restore = SnapshotRestore(
+      cluster: cluster, name: "the data that is left", location: location)
+    restore.cloudAgents = cloudAgents
+    return restore
   }
 
   var address: ResourceAddress { restore.address }
@@ -61,9 +65,12 @@ struct QuorumRecovery: Resource {
     }
     let best = revisions.max { ($0.revision ?? 0) < ($1.revision ?? 0) }
     guard let server = best?.server else { return .unchanged(reason: "no server has etcd data") }
+    // The survivor may have missed writes, and no API can list the volumes.
     var change = restore.change(
       from: .init(server: server, path: nil),
-      .init(agents: cluster.agents.map(\.host).filter(facts.isReachable)))
+      .init(
+        agents: cluster.agents.map(\.host).filter(facts.isReachable), endangeredAgents: cloudAgents)
+    )
     let names = lostNodeNames.joined(separator: ", ")
     change.action = .update
     change.fields =
@@ -74,6 +81,7 @@ struct QuorumRecovery: Resource {
     change.disruption =
       "restarts etcd from the data on \(server.host); writes that reached only \(names) are lost"
       + "; \(restore.containerDisruption)"
+    cloudAgents?.announceStop(in: &change)
     return .change(change)
   }
 

@@ -136,7 +136,7 @@ extension SnapshotRestore {
   }
 
   /// Starts the restored server, waits until it is healthy, and reads and records the CA of the snapshot.
-  func startServer(_ server: K3sCluster.Member) -> [Step] {
+  func startServer(_ server: K3sCluster.Member, _ peers: Peers) -> [Step] {
     let gate = HealthGate(node: node(server), usesSQLite: isSQLite)
     var start: [Instruction] = [
       .run(
@@ -144,10 +144,12 @@ extension SnapshotRestore {
           systemctl enable --quiet k3s.service
           systemctl reset-failed k3s.service 2>/dev/null || true
           systemctl --no-block start k3s.service
-          """),
-      .wait(gate.apiReady),
+          """)
     ]
+    start += peers.endangeredAgents?.stopAutoscalerDuringStart ?? []
+    start.append(.wait(gate.apiReady))
     start += beforeFirstWrite
+    start += peers.endangeredAgents?.stopAutoscaler ?? []
     start.append(Self.deletePassword(of: server.nodeName))
     // A move has paused all webhooks, and resumes them itself.
     if part == .whole { start.append(Self.admitServer(server.nodeName)) }
@@ -174,12 +176,13 @@ extension SnapshotRestore {
   ///
   /// A Node is stale if another machine now has its name, or if it is both unreachable and absent from the inventory.
   func deleteStaleNodes(on host: HostName, _ peers: Peers) -> [Step] {
+    let keptLabel: String = keepsPoolNodes ? CloudAgents.poolLabel : cloudAgents?.label ?? ""
     let script = renderScript(
       PackageResources.restore_delete_nodes_sh,
       [
         "machines": peers.machines.map { "\($0.name) \($0.id)" }.joined(separator: "\n"),
         "declared": cluster.members.map(\.nodeName).joined(separator: " "),
-        "keeps_pool_nodes": keepsPoolNodes,
+        "kept_label": keptLabel,
       ], using: [.dataDir, .kubectl, .webhooks])
     return [
       step(

@@ -9,10 +9,9 @@ import HelixSpec
 extension SnapshotRestore {
   /// Adds the claims that are newer than the snapshot, or on a node that the restore deletes.
   func addVolumeImpact(
-    to change: inout ResourceChange, _ peers: Peers, _ clusterState: ClusterState,
-    _ facts: inout FactReader
-  ) throws(Diagnostic) {
-    let volumes = try clusterState.volumes(&facts)
+    _ volumes: ClusterVolumes?, to change: inout ResourceChange, _ peers: Peers,
+    _ clusterState: ClusterState
+  ) {
     let dropped = droppedNodes(peers, clusterState)
     if volumes == nil || !dropped.isEmpty {
       let impact = VolumeImpact(ofRemoving: dropped, disk: .abandoned, from: volumes)
@@ -27,12 +26,23 @@ extension SnapshotRestore {
     change.disruption = change.disruption.map { "\($0); can strand the data of \(claims)" }
   }
 
+  /// Returns whether a machine outside the inventory may have a volume that is newer than the snapshot.
+  func mayDropVolumesOutsideInventory(_ volumes: ClusterVolumes?) -> Bool {
+    guard let volumes else { return true }
+    let declared = Set(cluster.members.map(\.nodeName)).union(cluster.lostNodes.names)
+    return volumes.entries.contains { entry in
+      guard let node = entry.node ?? entry.volume.node else { return false }
+      return !declared.contains(node) && fieldIfNewerThanSnapshot(entry) != nil
+    }
+  }
+
   /// Returns the nodes that `deleteStaleNodes` is expected to delete.
   private func droppedNodes(_ peers: Peers, _ clusterState: ClusterState) -> [String] {
     let declared = Set(cluster.members.map(\.nodeName))
     let dropped = clusterState.nodes.filter { (node, live) -> Bool in
       guard declared.contains(node) else {
-        return !live.isReporting || cluster.lostNodes.names.contains(node)
+        let isKept = live.pool != nil && cloudAgents?.label == CloudAgents.poolLabel
+        return !(live.isReporting || isKept) || cluster.lostNodes.names.contains(node)
       }
       return !live.machineID.isEmpty
         && peers.machines.contains { $0.name == node && $0.id != live.machineID }

@@ -25,6 +25,8 @@ package struct SnapshotRestore: Resource {
   /// A pool machine cannot rejoin without its Node. Its join token has expired, and k3s accepts its client certificate
   /// only while the Node exists (k3s pkg/nodepassword, `verifyNode`).
   package var keepsPoolNodes = false
+  /// The agents outside the inventory, whose Nodes are kept even if they reconnect late.
+  var cloudAgents: CloudAgents?
 
   package init(
     cluster: K3sCluster, name: String, sha256: String? = nil, allowsNewerVersion: Bool = false,
@@ -59,6 +61,8 @@ package struct SnapshotRestore: Resource {
     var serversWithoutK3s: Set<HostName> = []
     /// The servers that an interrupted restore has left with the replaced data.
     var staleServers: [HostName] = []
+    /// The agents outside the inventory, if they may have volumes that the restored data lacks.
+    var endangeredAgents: CloudAgents?
   }
 
   /// Whether the restore itself restarts the containers.
@@ -74,7 +78,7 @@ package struct SnapshotRestore: Resource {
     let replaceData = isSQLite ? [replaceSQLite(with: source)] : replaceEtcd(with: source, peers)
     let restoreData = [checkSnapshot(source)] + replaceData
     let startCluster = [
-      startServer(server),
+      startServer(server, peers),
       deleteStaleNodes(on: server.host, peers) + prepareToRejoin(server.host, peers),
     ]
     let restartPods =
@@ -148,8 +152,11 @@ package struct SnapshotRestore: Resource {
         guard let state = clusterState.states[host] else { return false }
         return state.serverCA == nil && state.datastore == nil && !state.unit(.server).isRunning
       }
+    let volumes = try clusterState.volumes(&facts)
+    if mayDropVolumesOutsideInventory(volumes) { peers.endangeredAgents = cloudAgents }
     var restore = change(from: source, peers)
-    try addVolumeImpact(to: &restore, peers, clusterState, &facts)
+    addVolumeImpact(volumes, to: &restore, peers, clusterState)
+    peers.endangeredAgents?.announceStop(in: &restore)
     restore.warnings += [mismatch, clusterState.manualContainerRestartWarning].compactMap(\.self)
     if source.installsK3s {
       restore.dependencies = Dependency.on(

@@ -5,8 +5,8 @@
 machines=${machines?}
 # The names of the nodes in the inventory, separated by spaces.
 declared=${declared?}
-# Whether to keep the unreachable nodes of Linode pools.
-keeps_pool_nodes=${keeps_pool_nodes?}
+# The label key of the nodes to keep even if they are unreachable; may be empty.
+kept_label=${kept_label?}
 
 . data-dir.sh
 . kubectl.sh
@@ -40,7 +40,7 @@ while [ "$tries" -lt 15 ] && others | grep -qv ' Unknown$'; do
   tries=$((tries + 1))
   sleep 5
 done
-if $keeps_pool_nodes; then others -l '!helix.infra/pool'; else others; fi | while read -r name ready; do
+if [ -n "$kept_label" ]; then others -l "!$kept_label"; else others; fi | while read -r name ready; do
   [ "$ready" != Unknown ] || helix_despite_webhooks helix_kubectl delete node "$name" --ignore-not-found --wait=false
 done
 

@@ -63,9 +63,10 @@ package struct RestoreSnapshot: ClusterOperation {
     -> [any Resource]
   {
     let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
-    let restore = SnapshotRestore(
+    var restore = SnapshotRestore(
       cluster: cluster, name: name, sha256: sha256, allowsNewerVersion: allowsNewerVersion,
       location: spec.name.location)
+    restore.cloudAgents = CloudAgents(inventory)
     var resources = RestoreInstallation.resources(for: restore, at: spec.name.location)
     resources.append(restore)
     if let kubeconfig = RestoredKubeconfig(after: restore) { resources.append(kubeconfig) }
