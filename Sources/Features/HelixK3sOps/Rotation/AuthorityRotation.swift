@@ -87,8 +87,8 @@ struct AuthorityRotation: Resource {
         "\(shortList(nodes)) will not rejoin the cluster after a reboot",
         reason: "node pool instances keep a join token that contains the hash of the old CA",
         remedy:
-          "after the rotation, drain these nodes one at a time and delete their"
-          + " instances; the node pool replaces them",
+          "after the rotation, replace them one at a time: drain the node, copy the data of its local"
+          + " volumes, and delete the instance, which deletes those volumes",
         severity: .warning)
     ]
   }
@@ -153,6 +153,7 @@ extension AuthorityRotation {
     let script = """
       # store the new CA
       \(ScriptLibrary.dataDir)
+      \(ScriptLibrary.supervisorURL)
       \(K3sPaths.binary) certificate rotate-ca --path=\(Self.directory) ${helix_data_flag:+"$helix_data_flag"} || {
         journalctl -u k3s -n 200 -o cat | grep 'certificate error' | tail -n 1 >&2
         exit 1

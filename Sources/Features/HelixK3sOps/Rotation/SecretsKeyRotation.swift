@@ -128,6 +128,7 @@ struct SecretsKeysMatch: Resource {
     "all servers have the same encryption keys",
     script: """
       \(ScriptLibrary.dataDir)
+      \(ScriptLibrary.supervisorURL)
       \(K3sPaths.binary) secrets-encrypt status -o json ${helix_data_flag:+"$helix_data_flag"} | grep -q '"hashmatch": *true'
       """,
     timeout: 300, interval: 2)
@@ -180,7 +181,7 @@ extension SecretsKeyRotation {
     var script: String {
       renderScript(
         PackageResources.rotate_secrets_key_sh, ["subcommand": rawValue, "result": resultingStage],
-        using: [.dataDir])
+        using: [.dataDir, .supervisorURL])
     }
   }
 }

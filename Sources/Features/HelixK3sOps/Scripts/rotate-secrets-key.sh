@@ -7,6 +7,7 @@ subcommand=${subcommand?}
 result=${result?}
 
 . data-dir.sh
+. supervisor-url.sh
 
 stage() {
   /usr/local/bin/k3s secrets-encrypt status -o json ${helix_data_flag:+"$helix_data_flag"} |
