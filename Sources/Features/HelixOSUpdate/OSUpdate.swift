@@ -21,7 +21,7 @@ package struct OSUpdate: K3sResource, NodeMaintenance {
   }
 
   package var ownFacts: [FactQuery] {
-    [FactQuery(PendingPackages.fact, on: node.host)] + budgetQueries
+    [FactQuery(PendingPackages.fact, on: node.host)] + node.trackedFileQueries + budgetQueries
   }
 
   package func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -38,8 +38,28 @@ package struct OSUpdate: K3sResource, NodeMaintenance {
       guard let actions = packages.requiredActions(self.spec) else {
         return self.upToDateOutcome(context, packages)
       }
-      return try self.outcome(of: self.work(actions, packages), context, &facts)
+      var work = self.work(actions, packages)
+      // If this run also changes the k3s service, the current state does not predict the start after the reboot.
+      if actions.reboots, facts.changing(ClusterState.service(self.node.host)) == nil {
+        let isEnabled = context.state.unit(self.node.role).isEnabled
+        if !isEnabled, let diagnostic = self.unsafeStartDeferral(context.state) {
+          return .deferred(diagnostic)
+        }
+        work.warnings += try self.untestedFileWarnings(context.state, &facts)
+      }
+      return try self.outcome(of: work, context, &facts)
     }
+  }
+
+  /// Warns about the files that the reboot activates; most edits are valid, so they must not block unattended updates.
+  private func untestedFileWarnings(_ state: K3sHostState, _ facts: inout FactReader)
+    throws(Diagnostic) -> [Diagnostic]
+  {
+    let files = try node.trackedFileChanges(&facts)
+    var untested =
+      unsafeStartDeferral(state) ?? (files.paths.isEmpty ? nil : untestedFilesDeferral(files.paths))
+    untested?.severity = .warning
+    return changedFileWarnings(state) + [untested, files.warning].compactMap(\.self)
   }
 
   /// Reports an up-to-date node as unchanged, or uncordons it if an interrupted run left it cordoned.
