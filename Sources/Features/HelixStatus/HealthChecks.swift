@@ -104,7 +104,7 @@ extension HealthChecks {
     let counted =
       "\(etcd.well) of \(etcd.voters) voting members \(etcd.well == 1 ? "is" : "are") healthy"
     // Do not suggest --lost for a server that is slow or denies access, because that server is still running.
-    let unreachable = statusFacts.cluster.servers
+    var unreachable = statusFacts.cluster.servers
       .filter { statusFacts.unreachableReasons[$0.host]?.isHostUp == false }
       .map(\.nodeName)
     if etcd.spare < 0 {
@@ -117,6 +117,8 @@ extension HealthChecks {
         remedy: "start the servers that are down"
           + (isMajorityUnreachable ? "; \(LostServers.recoveryRemedy(from: unreachable))" : ""))
     }
+    // If etcd has quorum although half of its members are unreachable, some of those are running.
+    if unreachable.count * 2 >= etcd.voters { unreachable = [] }
     if etcd.voters >= 3, etcd.spare == 0 {
       return Diagnostic(
         "no etcd member can restart without losing quorum: \(counted)",

@@ -79,7 +79,7 @@ extension StatusFacts {
 // MARK: - Quorum
 
 extension StatusFacts {
-  /// The etcd quorum status, using the same vote count as `plan`.
+  /// The etcd quorum status.
   ///
   /// This is nil if the servers form two etcd clusters or are all unreachable.
   private var etcd: StatusReport.Etcd? {
@@ -89,11 +89,23 @@ extension StatusFacts {
     let members = cluster.servers.compactMap { server in
       hosts[server.host]?.metrics.map { (server.nodeName, $0) }
     }
+    let well = healthyMemberCount(votes)
     return StatusReport.Etcd(
-      voters: votes.voters.count, well: votes.activeVoters.count,
-      spare: votes.activeVoters.count - votes.majority,
+      voters: votes.voters.count, well: well, spare: well - votes.majority,
       leader: members.first { $0.1.isLeader }?.0,
       databaseBytes: members.compactMap(\.1.databaseBytes).max())
+  }
+
+  /// Counts the members as `plan` does, unless a quorum read proves that servers are unreachable only over SSH.
+  private func healthyMemberCount(_ votes: QuorumTracker.Votes) -> Int {
+    let counted = votes.activeVoters.count
+    let unreachable = cluster.servers.filter { unreachableReasons[$0.host] != nil }
+      .map(\.nodeName).filter(votes.voters.contains)
+    guard counted < votes.majority, counted + unreachable.count >= votes.majority,
+      cluster.servers.contains(where: { votes.healthyVoters.contains($0.nodeName) })
+    else { return counted }
+    let ready = unreachable.count { clusterState?.nodes[$0]?.isReady == true }
+    return max(votes.majority, counted + ready)
   }
 }
 
