@@ -102,6 +102,7 @@ struct SupportRedactionTests {
       "EnvVar{Name:A,Value:a,ValueFrom:nil,}\ncanary\ncanary,ValueFrom:nil,}",
       "EnvVar{Name:A,Value:a\ncanary\nEnvVar{Name:B,Value:b,ValueFrom:nil,}",
       "Container{Name:a,Command:[sh -c a\ncanary",
+      "Suppressed 12 messages from k3s.service\ncanary\ncanary",
     ])
   func droppedLine(messages: String) {
     let record = "I1227 11:00:15.928 kept"

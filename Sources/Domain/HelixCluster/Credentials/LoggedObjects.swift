@@ -89,10 +89,17 @@ package struct LoggedObjects {
   /// This can happen anywhere, because journald drops lines above its rate limit (journald.conf(5)).
   package static func truncatedValues(in excerpt: [UInt8]) -> [Range<Int>] {
     let objects = LoggedObjects(text: excerpt)
-    let records = excerpt.split(separator: 0x0A).filter { startsRecord($0) }.map(\.startIndex)
-    return fields.filter(\.isMultiline).flatMap {
+    let lines = excerpt.split(separator: 0x0A)
+    let records = lines.filter { startsRecord($0) }.map(\.startIndex)
+    var values = fields.filter(\.isMultiline).flatMap {
       objects.truncatedValues(of: $0, records: records)
     }
+    // The lines after journald's notice of a gap may belong to a value whose end is not in this excerpt.
+    for notice in lines where starts(notice, withAny: ["Suppressed 0"]) {
+      let end = records.first { $0 > notice.endIndex }.map { $0 - 1 } ?? excerpt.count
+      if notice.endIndex + 1 < end { values.append(notice.endIndex + 1..<end) }
+    }
+    return values
   }
 
   /// Extends each value that lacks a delimiter to the nearest delimiter or start of a record.
@@ -119,12 +126,16 @@ package struct LoggedObjects {
 
   /// Returns whether a line starts a k3s, Go or systemd log record, ignoring the journal's time and source prefix.
   package static func startsRecord(_ line: some Collection<UInt8>) -> Bool {
+    starts(line, withAny: recordPrefixes)
+  }
+
+  private static func starts(_ line: some Collection<UInt8>, withAny prefixes: [String]) -> Bool {
     func matches(_ byte: UInt8, _ pattern: UInt8) -> Bool {
       pattern == 0x30 ? (0x30...0x39).contains(byte) : byte == pattern
     }
     let hasPrefix = line.starts(with: "0000-00-00T".utf8, by: matches)
     let message = line.split(separator: 0x20, maxSplits: hasPrefix ? 2 : 0).last
-    return recordPrefixes.contains { message?.starts(with: $0.utf8, by: matches) == true }
+    return prefixes.contains { message?.starts(with: $0.utf8, by: matches) == true }
   }
 
   private func valueStartPositions(of field: Field) -> [Int] {
