@@ -23,13 +23,26 @@ for process in /proc/[0-9]*; do
 done
 
 @stop_docker_pods@
+# umount hangs if a volume's server is gone (k3s-io/k3s#8520). After one timeout, mounts are only detached.
+# -f is not used, because it also fails the requests of the host's own mounts of that NFS export.
+has_hung=
+unmount() {
+  limit=$1
+  shift
+  # shellcheck disable=SC2016  # The inner shell expands these.
+  timeout -s KILL "$limit" sh -c 'umount "$@" "$0" && { rmdir "$0" || rm -f "$0"; } 2>/dev/null' "$@"
+}
 # Innermost mounts first; another one may be below, so nothing is deleted recursively.
 awk '{ print $2 }' /proc/self/mounts | sort -r | sed 's/\\/&0/g' | while read -r place; do
   case $place in
   /run/k3s/* | /var/lib/kubelet/pods/* | /var/lib/kubelet/plugins/* | /run/netns/cni-* | \
     @data@/agent/containerd/tmpmounts/* | @data@/agent/containerd/*/snapshots/*/fs)
     place=$(printf %b "$place")
-    umount "$place" && { rmdir "$place" || rm -f "$place"; } 2>/dev/null ;;
+    if [ -z "$has_hung" ]; then
+      unmount 20 "$place"
+      [ $? -lt 124 ] || has_hung=yes
+    fi
+    [ -z "$has_hung" ] || unmount 2 "$place" -c -i -l ;;
   esac
 done
 
