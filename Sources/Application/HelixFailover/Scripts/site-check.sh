@@ -12,7 +12,7 @@ here=${here?}
 . site-generation.sh
 umask 077
 found() { printf '%s\n' "$1" >/var/lib/helix-infra/place.new && mv /var/lib/helix-infra/place.new /var/lib/helix-infra/place; }
-kubectl() { timeout 20 /usr/local/bin/k3s kubectl "$@" 2>/dev/null; }
+kubectl() { NO_PROXY='*' timeout 20 /usr/local/bin/k3s kubectl "$@" 2>/dev/null; }
 every_node() {
   for node in $(kubectl get nodes -o 'jsonpath={.items[*].metadata.name}'); do
     kubectl taint nodes "$node" "$@" >/dev/null
