@@ -70,6 +70,14 @@ struct SiteScriptTests {
     #expect(folder.text(of: "log").contains("helix-home-pilot-servers,helix-home-pilot-agents"))
   }
 
+  @Test("waits for the tasks of an ECS service that is still listed as idle", arguments: [0, 2])
+  func stableService(listed: Int) throws {
+    try stubProgram("aws", "case $1 in ecs) echo True \(listed) arn ;; *) echo \(listed) ;; esac")
+    let target = VolumeCluster.target(nil)
+    let template = TargetTemplate(target: target, spec: AWSSpec(targets: [target]), cluster: "home")
+    #expect(try run(template.serviceStableScript("page", tasks: 2)).status == (listed == 2 ? 0 : 1))
+  }
+
   @Test("tolerates denied ECS access when listing the stacks of removed targets")
   func formerStacks() throws {
     try stubProgram(

@@ -19,10 +19,10 @@ def _with_tasks(service: dict, running: int) -> dict:
 def DescribeServices(call) -> dict:
     """Report the previous number of tasks until the delay of an update has ended."""
     response = call.moto()
-    response["services"] = [
-        _with_tasks(one, call.next_view(one["serviceArn"]).get("running", one["desiredCount"]))
-        for one in response["services"]
-    ]
+    for one in response["services"]:
+        view = call.next_view(one["serviceArn"])
+        one["desiredCount"] = view.get("desired", one["desiredCount"])
+        one |= _with_tasks(one, view.get("running", one["desiredCount"]))
     return response
 
 
@@ -44,6 +44,9 @@ def UpdateService(call) -> dict:
     running = call.next_view(before["serviceArn"]).get("running", before["desiredCount"])
     service = call.moto()["service"]
     call.delayed[before["serviceArn"]] = [{"running": running}] * 3
+    # botocore, RunTask: the API is eventually consistent.
+    if not before["desiredCount"]:
+        call.delayed[before["serviceArn"]][0] = {"running": running, "desired": 0}
     for group in (one["targetGroupArn"] for one in service.get("loadBalancers", [])):
         call.targets[group] = service["desiredCount"]
         call.delayed[group] = [{"State": "initial"}] * 2

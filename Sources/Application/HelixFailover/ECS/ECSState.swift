@@ -52,6 +52,16 @@ struct ECSState: Sendable {
   }
 }
 
+extension TargetTemplate {
+  /// Returns the script that succeeds once a service has the given number of healthy tasks.
+  func serviceStableScript(_ service: String, tasks: Int) -> String {
+    renderScript(
+      PackageResources.ecs_service_stable_sh,
+      ["cluster": name, "service": service, "wanted": tasks],
+      using: [.awsCLI(region: target.region.value)])
+  }
+}
+
 extension FailoverTarget {
   var ecsState: Fact<ECSState> { ECSState.fact(template) }
 

@@ -164,13 +164,12 @@ private struct ECSServices: TargetServices {
     )
   }
 
-  private func waitUntilStable(_ service: String) -> Instruction {
+  private func waitUntilStable(_ service: String, tasks: Int) -> Instruction {
     .wait(
       Wait.onEC2(
         "service \(service) is stable",
-        script: renderScript(
-          PackageResources.ecs_service_stable_sh, ["cluster": cluster, "service": service],
-          using: [awsCLI]), timeout: 1200, interval: 3))
+        script: target.template.serviceStableScript(service, tasks: tasks), timeout: 1200,
+        interval: 3))
   }
 
   func mayServe() async throws -> Bool { try await state().mayServe }
@@ -226,7 +225,7 @@ private struct ECSServices: TargetServices {
       change(
         "start the services of \(name)",
         services.map { scaleInstruction($0.name, to: $0.count) }
-          + services.map { waitUntilStable($0.name) }),
+          + services.map { waitUntilStable($0.name, tasks: $0.count) }),
       at: home)
   }
 

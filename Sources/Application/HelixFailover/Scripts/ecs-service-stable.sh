@@ -2,6 +2,8 @@
 
 cluster=${cluster?}
 service=${service?}
+# The number of tasks that was requested.
+wanted=${wanted?}
 
 set -e
 . aws-cli.sh
@@ -13,6 +15,8 @@ read -r is_stable count targets <<END
 $state
 END
 [ "$is_stable" = True ]
+# The API is eventually consistent (botocore's description of RunTask), and the idle service is stable too.
+[ "$count" -ge "$wanted" ]
 [ "$targets" != None ] || exit 0
 # A running task is not a target that receives traffic until it has passed its health checks.
 healthy=$(aws elbv2 describe-target-health --target-group-arn "$targets" \
