@@ -39,6 +39,7 @@ struct PausableObject: Sendable {
     case suspend = ".spec.suspend"
     case paused = ".spec.paused"
     case accessMode = ".spec.accessMode"
+    case syncPeriod = ".spec.backupSyncPeriod"
     case images = ".spec.template.spec.containers[*].image"
     case tolerations = ".spec.template.spec.tolerations"
     case nodeAffinity =
@@ -135,8 +136,13 @@ struct PausableObject: Sendable {
       return row[.paused] == "true"
         ? nil : (["paused": true], ["paused": false, "skipImmediately": true])
     case .location:
+      // Without synchronization, Velero would not list the backups that are newer than the etcd snapshot.
+      let isSynchronized = VeleroObjects.Location.synchronizes(period: row[.syncPeriod])
+      func spec(_ mode: String, _ period: String) -> ManifestValue {
+        ["accessMode": .text(mode), "backupSyncPeriod": isSynchronized ? .absent : .text(period)]
+      }
       return row[.accessMode] == "ReadOnly"
-        ? nil : (["accessMode": "ReadOnly"], ["accessMode": "ReadWrite"])
+        ? nil : (spec("ReadOnly", "1m"), spec("ReadWrite", row[.syncPeriod]))
     }
   }
 

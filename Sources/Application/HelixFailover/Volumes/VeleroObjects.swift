@@ -1,6 +1,5 @@
 import HelixKubernetes
 import HelixModel
-import HelixPlan
 
 /// Velero's custom resources, with the fields and labels of vmware-tanzu/velero v1.18.1, pkg/apis/velero/v1.
 struct VeleroObjects: Sendable {
@@ -17,6 +16,11 @@ struct VeleroObjects: Sendable {
     let isSynchronized: Bool
     /// The URL of an S3-compatible store, or an empty string (velero-plugin-for-aws, backupstoragelocation.md).
     let url: String
+
+    /// Returns whether a `backupSyncPeriod` is unset or a duration other than zero.
+    static func synchronizes(period: String) -> Bool {
+      period.isEmpty || period.unicodeScalars.contains { ("1"..."9").contains($0) }
+    }
   }
 
   struct Backup: Sendable {
@@ -38,6 +42,7 @@ struct VeleroObjects: Sendable {
 
   /// A PodVolumeBackup.
   struct VolumeBackup: Sendable {
+    let name: ObjectName
     let backup: ObjectName
     let pod: ObjectName
     /// The name of the volume in the pod.
@@ -114,7 +119,7 @@ struct VeleroObjects: Sendable {
     locations = rows["BackupStorageLocation", default: []].map {
       Location(
         name: $0.name, isDefault: $0[.isDefault] == "true",
-        isSynchronized: !["0", "0s"].contains($0[.syncPeriod]), url: $0[.url])
+        isSynchronized: Location.synchronizes(period: $0[.syncPeriod]), url: $0[.url])
     }
     backups = rows["Backup", default: []].map {
       Backup(
@@ -126,7 +131,7 @@ struct VeleroObjects: Sendable {
     // `newPodVolumeBackup`).
     volumeBackups = rows["PodVolumeBackup", default: []].map { row in
       VolumeBackup(
-        backup: ObjectName(namespace: row.name.namespace, name: row[.owner]),
+        name: row.name, backup: ObjectName(namespace: row.name.namespace, name: row[.owner]),
         pod: ObjectName(namespace: row[.podNamespace], name: row[.podName]), volume: row[.volume],
         claim: row[.claimName].isEmpty
           ? nil : ObjectName(namespace: row[.podNamespace], name: row[.claimName]),
@@ -143,21 +148,6 @@ struct VeleroObjects: Sendable {
         namespaces: row.words(.namespaces),
         restoredClaims: Set(completed.filter { $0[.owner] == row.name.name }.map { $0[.claimUID] }))
     }
-  }
-
-  /// Returns the instructions that discard the former site's Restores and unfinished Backups after an etcd restore.
-  func cleanupInstructionsAfterEtcdRestore(_ api: KubernetesAPI) -> [Instruction] {
-    // Delete in-progress Backup objects so that Velero imports them again from the bucket. Otherwise, Velero would mark
-    // them as failed (pkg/cmd/server/server.go), even if they completed after the etcd snapshot.
-    let unfinished = backups.filter { $0.phase == "InProgress" }.map {
-      api.run(
-        [
-          "-n", $0.name.namespace, "delete", "backups.velero.io", $0.name.name,
-          "--ignore-not-found",
-        ],
-        titled: "forget the unfinished Backup \($0.name)")
-    }
-    return api.patchInstructions(staleRestorePatches, titled: "reset Velero's state") + unfinished
   }
 
   /// The patches that make Velero synchronize each backup location immediately.

@@ -84,10 +84,14 @@ struct VeleroPhases {
       $0.name.namespace == namespace && $0.name.name == backup
     }
     let scheduled = try backupTemplate().mapping?["storageLocation"]?.text
-    let named = known?.location ?? scheduled ?? ""
-    let location = objects.velero.locations.first {
-      $0.name.namespace == namespace && (named.isEmpty ? $0.isDefault : $0.name.name == named)
-    }
+    let locations = objects.velero.locations.filter { $0.name.namespace == namespace }
+    // A flag of Velero's server can also select the default location.
+    let names: [String?] = [
+      known?.location, scheduled, locations.first(where: \.isDefault)?.name.name,
+      objects.velero.restorableBackups(of: schedule).first?.location, locations.first?.name.name,
+    ]
+    let named = names.compactMap(\.self).first { !$0.isEmpty }
+    let location = locations.first { $0.name.name == named }
     var waits = [
       Wait(
         "Velero's node agent runs on every ready node",

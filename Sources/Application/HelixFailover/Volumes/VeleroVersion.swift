@@ -21,11 +21,12 @@ enum VeleroOperation {
 extension ClusterObjects {
   /// Returns an error if the Velero version in the image tag is too old for `use`.
   func veleroProblem(in namespace: String, for use: VeleroOperation) -> Diagnostic? {
-    let server = ObjectName(namespace: namespace, name: "velero")
-    guard
-      let image = pausableObjects.first(where: { $0.kind == .deployment && $0.name == server })?
-        .images
-        .first,
+    // Helm names the Deployment after its release.
+    let server = pausableObjects.first {
+      $0.kind == .deployment && $0.name.namespace == namespace
+        && ($0.name.name == "velero" || $0.usesImage(among: ["/velero:"]))
+    }
+    guard let image = server?.images.first,
       let tag = image.firstRange(of: ":v1."),
       let minor = Int(image[tag.upperBound...].prefix { $0 != "." }),
       minor < use.minimumVersion.minor
