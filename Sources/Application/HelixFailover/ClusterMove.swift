@@ -159,7 +159,10 @@ package struct ClusterMove<Sites: ClusterSites> {
     if await heldRecord.record.isRestorePending { try await sites.pauseWorkloads(at: destination) }
     try await sites.runPendingHooks(at: destination)
     try await forgetFormerSite()
-    if isFailbackFromEKS { try await sites.startPoolMachines() }
+    let hasOwnData = await heldRecord.record.primaryData != nil
+    if isFailbackFromEKS || destination == .home && hasOwnData {
+      try await sites.startPoolMachines()
+    }
     try await sites.join(destination)
   }
 

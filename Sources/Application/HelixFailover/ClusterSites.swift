@@ -33,7 +33,7 @@ package protocol ClusterSites {
   func restore(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws
   /// Starts the cluster on one server.
   func start(_ site: SiteName, keepsPoolNodes: Bool) async throws
-  /// Powers on the pool machines that can rejoin the primary site after a failover to EKS.
+  /// Powers on the pool machines that can rejoin the primary site, because it has their nodes.
   func startPoolMachines() async throws
   /// Powers off the pool machines that may have volumes, and deletes the others.
   func stopPoolMachines(runningAt target: SiteName) async throws
@@ -66,7 +66,7 @@ package protocol ClusterSites {
   func resumeWorkloads(at site: SiteName) async throws
   /// Starts the site's elastic group or Linode pools.
   ///
-  /// Pool machines that cannot join the site are deleted.
+  /// Pool machines that cannot join the site are deleted, or powered off if they may have volumes.
   func moveAutoscaling(to site: SiteName) async throws
   /// Waits until the site passes its checks, and switches traffic to it.
   func switchTraffic(to site: SiteName) async throws

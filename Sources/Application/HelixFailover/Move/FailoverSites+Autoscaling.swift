@@ -76,7 +76,7 @@ extension FailoverSites {
     }
   }
 
-  /// Starts the machines that a failover to EKS has powered off.
+  /// Starts the machines that a failover has powered off.
   ///
   /// A Linode outage must not block the failback. `helix-autoscaler` does not delete a machine that stays off.
   func startPoolMachines() async throws {
