@@ -8,7 +8,7 @@ extension FailoverSites {
     guard name != .home || outline?.volumes != .kept else { return }
     try await runner.runBestEffort(
       "the volumes and backups of the former site are not protected from deletion",
-      remedy: "protect them yourself; see docs/guides/volumes.md#data-that-does-not-move"
+      remedy: "protect them yourself; see docs/guides/failover-data.md#data-that-does-not-move"
     ) {
       let objects = try await objects(at: name)
       // If the target is already serving, the newest backups come from the target instead of the former site.

@@ -121,7 +121,7 @@ package struct VolumeCoverage: Sendable {
       reason:
         "it may be on the nodes' disks, and only volumes that are bound to one node are restored",
       remedy: "restore it yourself after each move, or list the claims under restore.exclude;"
-        + " see docs/guides/volumes.md", at: target.name.location, severity: .warning)
+        + " see docs/guides/failover-data.md", at: target.name.location, severity: .warning)
   }
 }
 
