@@ -150,6 +150,46 @@ struct TargetMachinesTests: AWSShell {
     #expect(try value(of: DiskSnapshot.fact(template())).isEmpty)
   }
 
+  @Test("keeps the disk of an elastic instance when its target stops")
+  func keptElasticInstance() throws {
+    var spec = template().spec
+    spec.targets[0].autoscale = 1...2
+    try folder.write(
+      OperatorPolicy(spec: spec, cluster: "home", snapshotBucket: nil).text, to: "policy.json")
+    let location = spec.targets[0].name.location
+    let version: K3sVersion = try #require(K3sVersion("v1.29.1+k3s2"))
+    let k3s = K3sSpec(
+      version: Located(version, at: location), servers: [], agents: [], endpoint: nil,
+      token: Located(SecretName("token"), at: location))
+    let cluster = ClusterSpec(name: Located("home", at: location), k3s: k3s, location: location)
+    var inventory = Inventory(hosts: [], groups: [], cluster: cluster)
+    inventory.aws = spec
+    let target = try FailoverTarget("pilot", in: inventory)
+    try apply(AWSFailoverRole.stack(of: target.target, "home", spec))
+    let aws = "aws --region \(Self.region)"
+    try runSuccessfully(
+      "\(aws) autoscaling update-auto-scaling-group --auto-scaling-group-name helix-home-pilot-elastic"
+        + " --min-size 1 --desired-capacity 1")
+    let isRunning =
+      "\(aws) ec2 describe-instances --query 'Reservations[].Instances[].State' | grep running"
+    try poll(isRunning)
+
+    let groups = try StopMachines(target: target).resources(for: cluster, in: inventory)
+    try apply(try #require(groups.last as? MachineGroup))
+    let kept = try value(of: ElasticInstances.fact(target.template))
+    let id = try #require(kept.stopped.first)
+    #expect(try value(of: Disk.instanceDisksFact(target.template)).map(\.owner) == [.node(id)])
+    #expect(kept.stranded(nodes: [], nil) == [id] && kept.stranded(nodes: [id], .stranded) == [id])
+    try apply(try #require(kept.startPhase(except: kept.stranded(nodes: [id], nil))))
+    try poll(isRunning)
+
+    let command = try #require(
+      kept.warning(stranded: [id]).remedy?.components(separatedBy: "data: ").last)
+    try runSuccessfully(command)
+    #expect(try value(of: ElasticInstances.fact(target.template)).count == 0)
+    try runSuccessfully(target.deleteInstancesCommand)
+  }
+
   @Test("counts machines that are stopping or restarting")
   func countsMachinesInTransition() throws {
     _ = try startServers()

@@ -150,10 +150,11 @@ package struct Failover: TargetFailover {
     guard situation.record.allowsDrill else {
       throw Failure(.refused, drillNotAllowedError(situation.record))
     }
-    if situation.record.targetsWithKeptMachines.contains(target.name),
-      try situation.survey.machines(of: target.name).hasMachines
-    {
-      throw Failure(.refused, keptInstancesError)
+    if situation.record.targetsWithKeptMachines.contains(target.name) {
+      let elastic = try await K3sSite(name: target.name, home: home).elasticInstances()?.count ?? 0
+      guard elastic == 0, try !situation.survey.machines(of: target.name).hasMachines else {
+        throw Failure(.refused, keptInstancesError)
+      }
     }
     let named = try choices.snapshot.map { try snapshots.findSnapshot($0, of: [.home]) }
     guard let snapshot = named ?? situation.newest else {

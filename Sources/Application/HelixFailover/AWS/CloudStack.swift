@@ -50,7 +50,12 @@ struct CloudStack: Resource {
       // cluster's data.
       let sizes = try facts.read(TargetMachines.fact(ec2Template), on: .aws).countsByRole
       let (servers, agents) = (ec2Template.target.servers, ec2Template.target.agents)
-      if sizes[.server, default: 0] > servers || sizes[.agent, default: 0] > agents {
+      let elastic =
+        try facts.read(usage, on: .aws).first { $0.name == template.name }?.elasticMachines ?? 0
+      let shrinksElastic = ec2Template.target.autoscale.map { elastic > $0.upperBound } ?? false
+      if sizes[.server, default: 0] > servers || sizes[.agent, default: 0] > agents
+        || shrinksElastic
+      {
         return .deferred(
           Diagnostic(
             "cannot update stack \(template.name): it has more instances than aws.yaml specifies",

@@ -10,6 +10,8 @@ struct StackUsage: Sendable, Hashable {
   ///
   /// The desired capacity includes stopped instances.
   let machines: Int
+  /// The desired capacity of an EC2 target's elastic group.
+  var elasticMachines = 0
 
   private var summary: String { machines == 0 ? name : "\(name) (in use)" }
 
@@ -28,7 +30,12 @@ struct StackUsage: Sendable, Hashable {
             return nil
           }
           let count = StackUsage.machineCount(of: name, groups: answers[1], ecsClusters: answers[2])
-          return StackUsage(name: name, isOwned: isOwned, machines: count)
+          let elastic = answers[1].filter {
+            $0.mapping?["name"]?.text == "\(name)-\(ElasticGroup.name)"
+          }
+          return StackUsage(
+            name: name, isOwned: isOwned, machines: count,
+            elasticMachines: StackUsage.machineCount(of: name, groups: elastic, ecsClusters: []))
         }
       }, summary: { $0.map(\.summary).sorted().joined(separator: " ") })
   }

@@ -57,7 +57,18 @@ struct StopMachines: TargetOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    target.addingElasticGroupTermination(target.machineGroups { _ in .stop })
+    target.allMachineGroups(.stop)
+  }
+}
+
+/// Stops only the machines of the elastic group.
+struct StopElasticMachines: TargetOperation {
+  let target: FailoverTarget
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    [target.machineGroup(ElasticGroup.name, .stop, after: [])]
   }
 }
 
@@ -68,7 +79,7 @@ struct TerminateMachines: TargetOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    target.addingElasticGroupTermination(target.machineGroups { _ in .terminate })
+    target.allMachineGroups(.terminate)
   }
 }
 
@@ -123,15 +134,16 @@ extension FailoverTarget {
     }
   }
 
-  /// Appends a resource that terminates the machines of the elastic (autoscaled) group.
+  /// Returns the resources that stop or terminate the fixed groups and the elastic group.
   ///
-  /// The termination runs last, because the servers and their autoscaler must stop first.
-  fileprivate func addingElasticGroupTermination(_ fixed: [any Resource]) -> [any Resource] {
+  /// The elastic group is last, because the servers and their autoscaler must stop first.
+  fileprivate func allMachineGroups(_ desiredState: MachineGroup.Purpose) -> [any Resource] {
+    let fixed = machineGroups { _ in desiredState }
     // Always include the elastic group. It may still exist after being removed from aws.yaml.
-    fixed + [machineGroup(ElasticGroup.name, .terminate, after: fixed.map(\.address))]
+    return fixed + [machineGroup(ElasticGroup.name, desiredState, after: fixed.map(\.address))]
   }
 
-  private func machineGroup(
+  fileprivate func machineGroup(
     _ role: String, _ desiredState: MachineGroup.Purpose, after: [ResourceAddress]
   ) -> MachineGroup {
     MachineGroup(

@@ -26,6 +26,12 @@ struct ElasticAgents: Resource {
   private static let token = LearnedName("elastic join token")
   private static let unit = "helix-elastic-nodes"
 
+  /// The script that the servers run every minute.
+  static var timerScript: String {
+    renderScript(
+      PackageResources.delete_elastic_nodes_sh, ["label": ElasticGroup.key], using: [.kubectl])
+  }
+
   let group: ElasticGroup
   let api: ClusterAPI
   /// The base URL of the k3s release files.
@@ -122,12 +128,13 @@ struct ElasticAgents: Resource {
       \(awsCLI)
       cat | aws secretsmanager put-secret-value --secret-id \(template.joinSecret) --secret-string file:///dev/stdin
       """
-    // Suspend AZRebalance, which would terminate nodes without draining them (kubernetes/autoscaler#1744). Raising the
-    // minimum size also raises the desired capacity (botocore's description of UpdateAutoScalingGroup).
+    // Suspend AZRebalance, which would terminate nodes without draining them (kubernetes/autoscaler#1744), and
+    // ReplaceUnhealthy, which would delete the volumes of a hung node. Raising the minimum size also raises the desired
+    // capacity (botocore's description of UpdateAutoScalingGroup).
     let resize = """
       \(awsCLI)
       set -- --auto-scaling-group-name \(template.groupName(ElasticGroup.name))
-      aws autoscaling suspend-processes "$@" --scaling-processes AZRebalance &&
+      aws autoscaling suspend-processes "$@" --scaling-processes ReplaceUnhealthy AZRebalance &&
         aws autoscaling update-auto-scaling-group "$@" --min-size \(group.minimum)
       """
     return [
@@ -141,11 +148,9 @@ struct ElasticAgents: Resource {
 
   private var cleanupTimerInstructions: [Instruction] {
     let path = "/var/lib/helix-infra/\(Self.unit)"
-    let script = renderScript(
-      PackageResources.delete_elastic_nodes_sh, ["label": ElasticGroup.key], using: [.kubectl])
     let description = "[Unit]\nDescription=Deletes the nodes of terminated elastic instances\n\n"
     let files = [
-      (path, script + "\n"),
+      (path, Self.timerScript + "\n"),
       (
         "/etc/systemd/system/\(Self.unit).service",
         "\(description)[Service]\nType=oneshot\nExecStart=/bin/sh \(path)\n"

@@ -9,7 +9,7 @@ struct ElasticGroup: Sendable {
   static let name = "elastic"
   /// The label and taint key of elastic nodes.
   ///
-  /// The taint keeps volumes off these nodes, which can be deleted at any time.
+  /// The taint keeps volumes off these nodes, unless a pod with a claim tolerates it.
   static let key = "helix.infra/elastic"
   /// The name of the autoscaler's Kubernetes objects.
   ///
@@ -67,7 +67,9 @@ struct ElasticGroup: Sendable {
   }
 
   /// Returns the phase that deletes the autoscaler and the join token; nil if the cluster has no autoscaler.
-  static func autoscalerRemovalPhase(from objects: ClusterObjects) -> PhaseChange? {
+  static func autoscalerRemovalPhase(
+    from objects: ClusterObjects, reason: String = "this site has no elastic group"
+  ) -> PhaseChange? {
     let own = ObjectName(namespace: AutoscalerObjects.namespace, name: autoscaler)
     guard objects.pausableObjects.contains(where: { $0.kind == .deployment && $0.name == own })
     else {
@@ -78,7 +80,7 @@ struct ElasticGroup: Sendable {
     return PhaseChange(
       type: "autoscaler", title: "delete the autoscaler of the former site", host: objects.api.host,
       fields: [FieldChange("Deployment \(own)", before: "restored")],
-      reason: "this site has no elastic group",
+      reason: reason,
       instructions: [
         deleteJoinTokensInstruction(objects.api),
         objects.api.run(

@@ -23,8 +23,8 @@ extension K3sSite {
     }
     let counts = try await cloudState().machines.countsByRole
     let roles = TargetMachine.Role.allCases.filter { counts[$0] != nil }
-    guard !roles.isEmpty else { return [] }
-    let count: Int = counts.values.reduce(0, +)
+    let count: Int = counts.values.reduce(try await elasticInstances()?.count ?? 0, +)
+    guard count > 0 else { return [] }
     let command = try target.commandToDeleteInstances(of: roles)
     let title = count == 1 ? "1 instance with its disk" : "\(count) instances with their disks"
     return [RetainedResource(title: title, created: nil, deleteCommand: command)]
@@ -38,10 +38,13 @@ extension FailoverTarget {
   }
 
   fileprivate func commandToDeleteInstances(of roles: [TargetMachine.Role]) -> String {
-    roles.map { (role: TargetMachine.Role) -> String in
-      let group = template.groupName("\(role.rawValue)s")
+    let elastic: [String] = target.autoscale == nil ? [] : [ElasticGroup.name]
+    let resizes = (roles.map { "\($0.rawValue)s" } + elastic).map { (role: String) -> String in
+      let group = template.groupName(role)
       return "aws autoscaling set-desired-capacity --region \(target.region.value)"
         + " --auto-scaling-group-name \(group) --desired-capacity 0"
-    }.joined(separator: " && ")
+    }
+    return ((elastic.isEmpty ? [] : [template.elasticMinimumResetCommand]) + resizes).joined(
+      separator: " && ")
   }
 }

@@ -60,12 +60,6 @@ extension K3sSite {
     if purpose == .failover, existing.hasMachines { try await refuseDrillMachines() }
   }
 
-  func startAutoscaling(_ group: ElasticGroup, in move: FailoverSites) async throws {
-    try await move.runner.apply(
-      "start the elastic group", StartElasticAgents(group: group), at: hosts(),
-      skipsUnreachableHosts: true)
-  }
-
   func terminateMachines(in move: FailoverSites) async throws {
     try await move.runner.apply(
       "terminate the instances of \(name)", TerminateMachines(target: target), at: home)

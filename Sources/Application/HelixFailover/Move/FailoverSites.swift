@@ -104,6 +104,7 @@ final class FailoverSites: ClusterSites {
   }
 
   func restore(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws {
+    try await K3sSite(name: site, home: home).stopElasticInstances(in: self)
     try await restore(
       snapshot, at: site, disablesScheduler: restoresVolumes || hasHooks(for: snapshot, at: site))
   }
@@ -127,6 +128,7 @@ final class FailoverSites: ClusterSites {
       skipsUnreachableHosts: true)
     try await runner.apply(
       "start k3s", StartRestoredServer(keepsPoolNodes: keepsPoolNodes), at: loadSite(site))
+    try await K3sSite(name: site, home: home).protectElasticInstances(in: self)
   }
 
   func join(_ site: SiteName) async throws {
@@ -136,7 +138,8 @@ final class FailoverSites: ClusterSites {
   }
 
   func hasDisks(_ name: SiteName) async throws -> Bool {
-    try await home.platform(of: name).cloudState().machines.hasMachines
+    if try await home.platform(of: name).cloudState().machines.hasMachines { return true }
+    return try await K3sSite(name: name, home: home).elasticInstances()?.count ?? 0 > 0
   }
 
   func snapshotDisks(of name: SiteName) async throws -> Bool {

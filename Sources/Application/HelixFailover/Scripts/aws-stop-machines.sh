@@ -4,6 +4,9 @@ group=${group?}
 
 set -e
 . aws-cli.sh
+# The group would otherwise terminate a stopped machine as unhealthy.
+aws autoscaling suspend-processes --auto-scaling-group-name "$group" \
+  --scaling-processes ReplaceUnhealthy AZRebalance
 listed=$(aws ec2 describe-instances --filters "Name=tag:aws:autoscaling:groupName,Values=$group" \
   Name=instance-state-name,Values=pending,running \
   --query 'Reservations[].Instances[].[State.Name, InstanceId]' --output text)

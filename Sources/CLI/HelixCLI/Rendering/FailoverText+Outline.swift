@@ -60,7 +60,11 @@ extension FailoverText {
       )
     }
     if move.origin != .ownData {
-      if siteName != destination { steps.append(stopStep(move)) }
+      if siteName != destination {
+        steps.append(stopStep(move))
+      } else if destination != .home, spec.autoscale != nil {
+        steps.append("stop any elastic instances; autoscaling stays off until you delete them")
+      }
       steps.append("restore the snapshot at \(destination)")
     }
     for step in move.hookSteps { steps.append(printable(step)) }
@@ -192,9 +196,8 @@ extension FailoverText {
       steps.append(
         isHome
           ? "resume \(pools) as linode.yaml declares them"
-          : spec.platform == .eks
-            ? "delete the instances of \(pools) that are known to have no volumes; power off the others, which are still billed"
-            : "delete the instances of \(pools), including the volumes on their disks, and pause the pools"
+          : "delete the instances of \(pools) that are known to have no volumes; power off the others, which are still billed"
+            + (spec.platform == .eks ? "" : "; pause the pools")
       )
     }
     steps += move.targetsNeedingDNSReset.map { "point the DNS record of \($0) at the primary site" }
@@ -246,10 +249,10 @@ extension FailoverText {
   private func stopStep(_ move: MoveOutline) -> String {
     let situation = move.situation
     guard situation.record.place == .home else {
-      let place = situation.record.place
-      let mayBeElastic = place != move.target.target.site || move.target.target.autoscale != nil
-      return "stop the instances of \(place)"
-        + (mayBeElastic ? ", and delete any elastic nodes with their disks" : "")
+      let spec = move.target.target
+      return "stop the instances of \(situation.record.place)"
+        + (spec.platform == .eks && spec.autoscale != nil
+          ? ", and delete any elastic nodes with their disks" : "")
     }
     let unreachable = situation.survey.home.nodes.filter { $0.unreachable != nil }.map(\.name)
     guard unreachable.count < situation.survey.home.nodes.count else {
