@@ -21,7 +21,12 @@ struct DeclaredObjectPruningTests {
       "phases": "whole\n", "object": "same\nwhole\n",
       "applied-objects": "entry \(key) \(recorded)\n\(scope)stale \(key) ours\nwhole\n",
     ]
-    return try planCluster(cluster, cluster.observation { answers[$1.rawValue] })
+    let call = RoleCall(
+      role: ManifestsRole.role.name, hosts: ["master-1"], location: cluster.placeholderLocation)
+    let resources = try ManifestsRole.resources(for: call, inventory: cluster.inventory)
+    return try Planner.plan(
+      DesiredState(stages: [Stage(title: "objects", items: [Stage.Item(resources: resources)])]),
+      observation: cluster.observation { answers[$1.rawValue] }, fingerprints: PlainFingerprints())
   }
 
   @Test(
