@@ -69,12 +69,13 @@ struct LongGroupsTests {
 
   /// Returns the suites that each file declares or extends, as `MODULE.SUITE`.
   private static func suitesByFile() throws -> [String: [String]] {
-    let pattern = #"\b(struct|class|enum|extension) \w+Tests\b"#
+    let pattern = #"\b(struct|class|enum|extension) (EndToEndTests\.)?\w+Tests\b"#
     var suites: [String: [String]] = [:]
     for line in try grep("-ro", "--include=*.swift", pattern) {
       let words = line.split { $0 == ":" || $0 == " " }.map(String.init)
-      guard words[2] != "EndToEndTests" else { continue }
-      suites[words[0], default: []].append("\(module(of: words[0])).\(words[2])")
+      let suite = words[2].replacing("EndToEndTests.", with: "")
+      guard suite != "EndToEndTests" else { continue }
+      suites[words[0], default: []].append("\(module(of: words[0])).\(suite)")
     }
     return suites
   }
