@@ -35,6 +35,8 @@ extension EndToEndTests {
         try upgrade()
       }
       try applications.expectWorkloadsSurvive(restoreSnapshot)
+      // The restored Nodes have the old version until their kubelets report again.
+      try workingCopy.expectAllNodesRun(Lab.nextMinorRelease)
     }
 
     private func applyWithoutRestart() throws {
@@ -67,7 +69,6 @@ extension EndToEndTests {
       try helix("etcd", "restore", "--auto-approve", String(name.output))
       try workingCopy.apply()
       try workingCopy.expectAllNodesReady()
-      try workingCopy.expectAllNodesRun(Lab.nextMinorRelease)
       #expect(try workingCopy.kubectl("get secrets -o jsonpath='{.items[*].data.a}'") == "Yg==")
     }
 
