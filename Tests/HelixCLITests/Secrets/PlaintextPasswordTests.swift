@@ -65,18 +65,19 @@ struct PlaintextPasswordTests {
     }
   }
 
-  @Test("a saved plan writes a URL's password to the host, and no output shows it")
+  @Test("a saved plan sends a URL's password to the host, and no output shows it")
   func commands() throws {
     let (fixture, folder) = (try SecretsFixture(), try ScratchFolder())
     let url = "http://u:canary@proxy.invalid"
-    let reject = try folder.program("#!/bin/sh\ncat \"$1\" >&2\nexit 1\n", "reject")
+    // The task must fail, because root would record a managed file in this machine's state directory.
+    let reject = try folder.program(
+      "#!/bin/sh\ntee \(folder.file("a")) <\"$1\" >&2\nexit 1\n", "reject")
     try fixture.write("localhost ansible_connection=local proxy=\(url)\n", to: "inventory/hosts")
     try fixture.write(
       """
       - hosts: localhost
         gather_facts: false
         tasks:
-          - copy: { dest: \(folder.file("a")), content: "{{ proxy }}" }
           - copy: { dest: \(folder.file("b")), content: "{{ proxy }}", validate: "\(reject) %s" }
       """, to: "playbooks/site.yaml")
     let outputs = [
