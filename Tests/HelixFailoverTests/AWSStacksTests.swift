@@ -221,6 +221,7 @@ struct AWSStacksTests {
       """
       *describe-stacks*--query*Tags*) echo '[{"name": "helix-home-pilot-light", "tags": []}]' ;;
       *describe-auto-scaling-groups*) echo '[{"name": "helix-home-pilot-light-elastic", "size": 2}]' ;;
+      *describe-tags* | *describe-instances*State.Name*) echo '[]' ;;
       \(Self.commonResponses)
       *describe-stacks*) echo '"UPDATE_COMPLETE"' ;;
       *describe-change-set*--query*Status*) echo '"CREATE_COMPLETE"' ;;
@@ -228,6 +229,7 @@ struct AWSStacksTests {
         "ResourceType": "AWS::AutoScaling::AutoScalingGroup"}]' ;;
       """)
     #expect(result.all.contains("would terminate instances") == (maximum == 1), "\(result.all)")
+    #expect(!result.all.contains("refused"), "\(result.all)")
   }
 
   @Test("refuses to update a stack during another update or after a failed rollback")
