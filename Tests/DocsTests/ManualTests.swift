@@ -37,15 +37,21 @@ struct ManualTests {
     #expect(Set(pages).subtracting(index.links.map(\.path)) == [index.path])
   }
 
-  @Test("every page referenced in messages, comments and examples exists")
+  @Test("every page and heading referenced in messages, comments and examples exists")
   func namedPages() throws {
     let found = try run(
       "grep",
-      ["-rhoIE", #"(^|[ "(`])docs/[a-z0-9/-]+\.md"#, "Sources", "inventory", "playbooks"],
+      [
+        "-rhoIE", #"(^|[ "(`])docs/[a-z0-9/-]+\.md(#[a-z0-9-]+)?"#, "Sources", "inventory",
+        "playbooks",
+      ],
       in: repository)
-    let paths = found.output.split(separator: "\n").map { String($0.drop { $0 != "d" }) }
-    #expect(!paths.isEmpty)
-    #expect(Set(paths).filter { !Self.exists($0) }.sorted() == [])
+    let references = found.output.split(separator: "\n").map { String($0.drop { $0 != "d" }) }
+    #expect(!references.isEmpty)
+    let targets = Page.all.flatMap { page in
+      [page.path] + page.anchors.map { "\(page.path)#\($0)" }
+    }
+    #expect(Set(references).subtracting(targets).sorted() == [])
   }
 
   private static func exists(_ path: String) -> Bool {
