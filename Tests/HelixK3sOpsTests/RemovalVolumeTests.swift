@@ -99,6 +99,13 @@ struct RemovalVolumeTests {
     )
   }
 
+  @Test("the advice to replace pool machines after a CA rotation names the loss of their volumes")
+  func poolReplacement() throws {
+    let fixture = try #require(K3sCase.all.first { $0.name == "rotate-ca-after-a-restore" })
+    let warnings = try planCluster(fixture.cluster, fixture.observation()).warnings
+    #expect(warnings.contains { $0.remedy?.hasSuffix("deletes those volumes") == true })
+  }
+
   @Test("the reset plan lists every volume claim exactly once")
   func reset() throws {
     let plan = try plan("reset backups")
