@@ -88,6 +88,8 @@ WITHOUT_PYTHON = {"raw", "script"}
 GROUPS = {"add_host", "group_by"}
 LONGEST_DIFF = 20_000
 ERROR_LINES = 5
+# include_vars reports its error as "message".
+ERROR_KEYS = ("message", "msg", "reason", "module_stderr", "stderr", "module_stdout", "censored")
 SUDO_BLOCKED = "sudo was not run, because its password was refused"
 # Ansible does not recognize the prompt of sudo-rs (ansible/ansible issues 86441 and 86849).
 PROMPT_TIMEOUT = re.compile(
@@ -124,8 +126,7 @@ def error_of(result: Any) -> str:
         return str(output)
     if result.get("failed_when_result") is True and result.get("stderr"):
         return str(result["stderr"])
-    keys = ("msg", "reason", "module_stderr", "stderr", "module_stdout", "censored")
-    return next((str(result[key]) for key in keys if result.get(key)), "")
+    return next((str(result[key]) for key in ERROR_KEYS if result.get(key)), "")
 
 
 def tasks(play: Any) -> Iterator[Any]:
@@ -568,8 +569,7 @@ class CallbackModule(CallbackBase):
             values,
             *(item for item in values.get("results") or [] if isinstance(item, dict)),
         ]
-        keys = ("msg", "reason", "module_stderr", "stderr", "module_stdout")
-        texts = [str(item.get(key) or "") for item in items for key in keys]
+        texts = [str(item.get(key) or "") for item in items for key in ERROR_KEYS]
         reason = self.reason(result, items)
         self.disclosure.track(result)
         own = self.own.get(result._task._uuid)
