@@ -165,7 +165,10 @@ struct TargetMachinesTests: AWSShell {
     var inventory = Inventory(hosts: [], groups: [], cluster: cluster)
     inventory.aws = spec
     let target = try FailoverTarget("pilot", in: inventory)
-    try apply(AWSFailoverRole.stack(of: target.target, "home", spec))
+    try apply(
+      CloudStack(
+        template: target.template.template, region: Self.region, account: nil, cluster: "home",
+        location: nil))
     let aws = "aws --region \(Self.region)"
     try runSuccessfully(
       "\(aws) autoscaling update-auto-scaling-group --auto-scaling-group-name helix-home-pilot-elastic"
