@@ -167,6 +167,27 @@ struct KubeconfigTests {
     #expect(try currentNamespace() == "media")
   }
 
+  @Test("plans no change for a symbolic link to a current kubeconfig")
+  func symbolicLink() throws {
+    try apply()
+    try FileManager.default.moveItem(atPath: path, toPath: folder.file("target"))
+    try FileManager.default.createSymbolicLink(atPath: path, withDestinationPath: "target")
+    #expect(try planKubeconfig().0.action == .none)
+  }
+
+  @Test(
+    "writes the cluster's entries even if the file has a copy under another name",
+    arguments: ["helix", "other"])
+  func copyUnderAnotherName(otherCluster: String) throws {
+    let existing = try KubeconfigMerger().merge(
+      Self.kubeconfigText(named: "default", server: Self.address),
+      into: Self.kubeconfigText(
+        named: otherCluster, server: "https://192.0.2.8:6443", ca: "b3RoZXI="))
+    try folder.write(existing, to: "config")
+    try apply()
+    #expect(backups.count == (otherCluster == "helix" ? 1 : 0))
+  }
+
   @Test("plans no change for an equivalent kubeconfig in JSON", .needsKubectl)
   func json() throws {
     try apply()

@@ -133,7 +133,10 @@ package struct ClusterKubeconfig: Resource {
     _ local: KubeconfigContent, _ rewrite: KubeconfigRewrite, _ clusterState: ClusterState,
     _ facts: inout FactReader
   ) throws(Diagnostic) -> Bool {
-    guard local.mode == "600" else { return false }
+    // A copy under another name has the same values, but hooks select the cluster by its name.
+    guard local.mode == "600", local.hasEntryForCluster,
+      local.clusterCount == 1 || (local.entryServer ?? rewrite.server) == rewrite.server
+    else { return false }
     for server in clusterState.runningServers {
       let served = try facts.read(KubeconfigContent.serverFact(rewrite), on: server.host)
       guard let served, !served.valueFingerprints.isEmpty else { continue }

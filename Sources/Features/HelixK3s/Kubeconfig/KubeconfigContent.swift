@@ -45,7 +45,7 @@ struct KubeconfigContent: Sendable, Hashable {
         \(summaryLibrary)
         \(resolvePathScript(path))
         if [ -f "$helix_path" ]; then
-          printf 'mode %s\\n' "$(stat -c %a "$helix_path" 2>/dev/null || stat -f %Lp "$helix_path")"
+          printf 'mode %s\\n' "$(stat -Lc %a "$helix_path" 2>/dev/null || stat -Lf %Lp "$helix_path")"
           helix_kubeconfig \(shellQuoted(name)) <"$helix_path"
           echo end
         else echo absent; fi
