@@ -12,7 +12,7 @@ struct ImagePullTests {
   /// `failing` is a shell pattern for the pulls that fail, as `RESTARTS/IMAGE`. `present` matches the node's images.
   private func scenario(
     newPause: String = "pause:1", key: String = "sandbox_image", failing: String,
-    present: String = "pause:1"
+    present: String = "pause:1", error: String = "connection refused"
   ) throws -> RestartScenario {
     let scenario = try RestartScenario()
     for restart in 1...3 {
@@ -29,7 +29,7 @@ struct ImagePullTests {
       *imageID*) printf %s 'sha256:77 \(Self.app) ghcr.io/shop/db@sha256:9c'; exit ;;
       crictl*' inspecti '*) case $5 in \(present)) exit 0 ;; esac; exit 1 ;;
       crictl*' pull '*)
-        case $count/$5 in \(failing)) echo 'pulling image: connection refused' >&2; exit 1 ;; esac
+        case $count/$5 in \(failing)) echo 'pulling image: \(error)' >&2; exit 1 ;; esac
         exit 0 ;;
       esac
       """)
@@ -52,6 +52,16 @@ struct ImagePullTests {
     let state = try scenario.host.files(below: ["var/lib/helix-infra"])
     #expect(state["var/lib/helix-infra/k3s-taken-back"]?.contains("longer pull \(image)") == true)
     #expect(!state.keys.contains { $0.hasSuffix(".images") })
+  }
+
+  @Test("a rate limit causes a rollback only if the node lacks its pause image")
+  func rateLimit() throws {
+    let error = "unexpected status from HEAD request: 429 Too Many Requests"
+    for (pause, isKept) in [("pause:1", true), ("pause:2", false)] {
+      let scenario = try scenario(newPause: pause, failing: "1/*", error: error)
+      let result = try scenario.applyConfigChange(watch: 10)
+      #expect(result.status == (isKept ? 0 : 81), "\(result.all)")
+    }
   }
 
   @Test("compares with the pulls from before an interrupted change")

@@ -66,6 +66,8 @@ verify_images() (
     [ "$kind" = pulled ] || continue
     [ "$image" != "$old_image" ] || [ "$image" = "$new_image" ] || continue
     ! can_pull "$image" || continue
+    # A rate limit shows that the registry is reachable. It also applies to present images (containerd/nerdctl#3601).
+    case $pull_error in *'429 Too Many Requests'*) continue ;; esac
     printf '%s\n' "$node can no longer pull $image" "$pull_error" \
       'if that is intended, apply the change with rollout.watch set to 0s'
     exit 1
