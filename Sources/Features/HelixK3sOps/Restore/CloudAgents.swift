@@ -1,3 +1,4 @@
+import HelixCluster
 import HelixKubernetes
 import HelixModel
 import HelixPlan
@@ -41,25 +42,23 @@ struct CloudAgents: Sendable {
     guard let autoscaler else { return [] }
     let script = renderScript(
       PackageResources.restore_stop_autoscaler_sh,
-      ["deployment": autoscaler, "awaits_api": awaitsAPI, "remedy": remedy(autoscaler)],
+      ["deployment": autoscaler, "awaits_api": awaitsAPI],
       using: [.kubectl, .webhooks])
     let title = awaitsAPI ? "stop \(autoscaler) while k3s starts" : "stop \(autoscaler)"
     return [.launch(BackgroundScript(title, script: script, timeout: 600))]
   }
 
-  func announceStop(in change: inout ResourceChange) {
+  func announceStop(in change: inout ResourceChange, on server: HostName) {
     guard let autoscaler else { return }
     change.disruption = change.disruption.map { "\($0); stops \(autoscaler)" }
     change.warnings.append(
       Diagnostic(
-        "\(autoscaler) stays stopped until you start it",
+        "\(autoscaler), if installed, stays stopped until you start it",
         reason: "its machines may have volumes that the restored cluster does not know, and it"
           + " would delete those machines with their disks",
-        remedy: remedy(autoscaler), severity: .warning))
-  }
-
-  private func remedy(_ autoscaler: String) -> String {
-    "copy the data that you need from the autoscaled machines, then run as root on a server:"
-      + " k3s kubectl -n kube-system scale deployment \(autoscaler) --replicas=1"
+        remedy: "copy the data that you need from the autoscaled machines, then run: "
+          + FixCommand.kubectl(
+            "-n kube-system scale deployment \(autoscaler) --replicas=1", on: server),
+        severity: .warning))
   }
 }

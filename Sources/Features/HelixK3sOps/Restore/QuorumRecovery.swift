@@ -81,7 +81,7 @@ struct QuorumRecovery: Resource {
     change.disruption =
       "restarts etcd from the data on \(server.host); writes that reached only \(names) are lost"
       + "; \(restore.containerDisruption)"
-    cloudAgents?.announceStop(in: &change)
+    cloudAgents?.announceStop(in: &change, on: server.host)
     return .change(change)
   }
 

@@ -156,7 +156,7 @@ package struct SnapshotRestore: Resource {
     if mayDropVolumesOutsideInventory(volumes) { peers.endangeredAgents = cloudAgents }
     var restore = change(from: source, peers)
     addVolumeImpact(volumes, to: &restore, peers, clusterState)
-    peers.endangeredAgents?.announceStop(in: &restore)
+    peers.endangeredAgents?.announceStop(in: &restore, on: source.server.host)
     restore.warnings += [mismatch, clusterState.manualContainerRestartWarning].compactMap(\.self)
     if source.installsK3s {
       restore.dependencies = Dependency.on(

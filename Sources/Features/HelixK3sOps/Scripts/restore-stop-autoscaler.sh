@@ -5,8 +5,6 @@
 deployment=${deployment?}
 # Whether k3s is still starting. If so, the script retries for two minutes, and succeeds in any case.
 awaits_api=${awaits_api?}
-# The advice on how to start the autoscaler again.
-remedy=${remedy?}
 
 . kubectl.sh
 . webhooks.sh
@@ -27,4 +25,5 @@ stop || {
   echo "fix the error above, then run here as root: k3s kubectl -n kube-system scale deployment $deployment --replicas=0"
   exit 1
 } >&2
-[ -z "$found" ] || printf 'helix-note warning: stopped %s; %s\n' "$deployment" "$remedy"
+[ -z "$found" ] || echo "helix-note warning: stopped $deployment; copy the data that you need from its machines," \
+  "then run here as root: k3s kubectl -n kube-system scale deployment $deployment --replicas=1"
