@@ -22,8 +22,9 @@ struct BuildIdentityTests {
     func write(_ text: String, to path: String) throws {
       try Data(text.utf8).write(to: fixture.folder.appending(path: path))
     }
+    // As root, a copy would be recorded on this machine, and the plans of other tests would warn about it.
     try write(
-      "- { hosts: all, tasks: [{ copy: { content: a, dest: \(fixture.folder.path)/a } }] }",
+      "- { hosts: all, tasks: [{ file: { state: directory, path: \(fixture.folder.path)/a } }] }",
       to: "playbooks/site.yaml")
     let applied = try fixture.helix("apply", "--auto-approve")
     try #require(applied.status == 0, "\(applied.all)")
