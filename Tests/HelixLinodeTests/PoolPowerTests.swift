@@ -49,6 +49,15 @@ struct PoolPowerTests {
     #expect(fixtureText(of: plan).contains("powered off, and still billed: burst-7"))
   }
 
+  @Test(
+    "a recently created machine that is powered off and has no node is replaced and kept",
+    arguments: ["current", "old"])
+  func poweredOffMachineIsNotJoining(template: String) throws {
+    let plan = try PoolPlanCase("machine 101 burst-1 600 \(template) offline").makePlan()
+    #expect(PoolPlanCase.stepNames(of: plan) == ["create", "join", "size"])
+    #expect(plan.graph.steps.map(\.title).contains("create burst-2"))
+  }
+
   @Test("a failback powers on the cluster's machines", arguments: ["server", "stopped-server"])
   func starts(server: String) throws {
     let node = "node burst-3 lost pool=burst provider=linode://103"

@@ -69,11 +69,13 @@ struct PoolState: Sendable {
     for machine in machines where machine.pool == name && !machine.isLeaving {
       if nodeIDs.contains(machine.providerID) {
         members.append(machine)
+      } else if machine.isPoweredOff {
+        // It cannot join, and may have volumes although its node is missing from a restored snapshot.
+        continue
       } else if now - machine.created < Self.joinTimeout {
         members.append(machine)
         joiningMachines.append(machine)
-      } else if !machine.isPoweredOff {
-        // A powered-off machine may have volumes, although its node is missing from a restored snapshot.
+      } else {
         removals.append(Removal(machine: machine, reason: .withoutNode))
       }
     }
