@@ -257,6 +257,30 @@ struct LinodePoolsTests {
     #expect(linode.requests.contains { $0.hasPrefix("DELETE") })
   }
 
+  @Test(
+    "a powered-off machine without a node counts towards the maximum only if it never joined",
+    arguments: [true, false])
+  func sizeWithPoweredOffMachine(hasJoined: Bool) async throws {
+    try Data("burst-1".utf8).write(to: linode.state.appending(path: "silent"))
+    let pools = try makePools()
+    try await pools.increase("burst", by: 1)
+    let id = try #require(try await waitForTargetSize(pools).first).id
+    if hasJoined { try setNodes("burst-1 \(id) True burst") }
+    try await pools.refresh()
+    try await pools.client.power(.shutdown, machine: 101)
+    try setNodes("")
+    try await pools.saveSize(0, of: pools.pool("burst"))
+    try await pools.refresh()
+    await #expect(throws: NodeGroupError.self) {
+      try await pools.delete([NodeReference(name: "burst-1", providerID: id)], from: "burst")
+    }
+    try #require(try await pools.targetSize(of: "burst") == (hasJoined ? 0 : 1))
+    guard hasJoined else { return }
+    try await pools.increase("burst", by: 4)
+    _ = try await waitForTargetSize(pools)
+    #expect(linode.machines == ["burst-1", "burst-2", "burst-3", "burst-4", "burst-5"])
+  }
+
   @Test("keeps a machine that has volumes and no ready node", arguments: [true, false])
   func keepsMachineWithVolumes(hasNode: Bool) async throws {
     let volumes = linode.state.appending(path: "volumes")

@@ -162,19 +162,29 @@ extension LinodePools {
     let others = found.others + found.machines.filter { $0.cluster != mark }.map(\.name)
     // The machines that helix-infra is draining before it deletes them.
     let drained = nodes.filter(\.isBeingRemoved).compactMap(\.providerID)
+    let nodeIDs = Set(nodes.compactMap(\.linodeID))
+    joinHistory.update(ours, nodeIDs: nodeIDs)
+    let members = ours.filter { nodeIDs.contains($0.providerID) || !isKeptForItsDisk($0) }
+    let names: [String] = ours.map(\.name) + nodes.map(\.name)
     knownMachines = KnownMachines(
-      machines: ours, takenNames: Set(others + nodes.map(\.name)), sizes: sizes,
+      machines: members, takenNames: Set(others + names), sizes: sizes,
       leaving: deletingIDs.union(ours.filter { drained.contains($0.providerID) }.map(\.id)),
       nodes: nodes.compactMap { node in
         guard let pool = node.pool, let id = node.linodeID else { return nil }
         return KnownMachines.PoolNode(name: node.name, id: id, pool: pool)
       }, listed: Set(found.machines.map(\.providerID)).union(deletedIDs).union(drained))
-    let nodeIDs = Set(nodes.compactMap(\.linodeID))
-    joinHistory.update(ours, nodeIDs: nodeIDs)
     trackPoweredOffMachines(among: ours)
     await protectNodesWithVolumes(among: nodes)
     await deleteOrphanedNodes(nodes, of: Set(found.machines.map(\.providerID)))
     await replaceUnjoinedMachines(nodeIDs)
+  }
+
+  /// Returns whether a machine without a node has left its pool, as after a failover, and is only kept for its data.
+  ///
+  /// A new machine that is powered off stays in the pool. Otherwise, failing boots would create machines without limit.
+  private func isKeptForItsDisk(_ machine: LinodeMachine) -> Bool {
+    machine.isPoweredOff && !joinHistory.hasNeverJoined(machine)
+      && !deletingIDs.contains(machine.id)
   }
 
   private func trackPoweredOffMachines(among machines: [LinodeMachine]) {
