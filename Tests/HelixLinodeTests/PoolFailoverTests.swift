@@ -1,4 +1,3 @@
-import HelixLinode
 import HelixModel
 import HelixPlan
 @testable import ResourceTestSupport
@@ -6,7 +5,8 @@ import Testing
 
 @Suite("Linode pools in a failover")
 struct PoolFailoverTests {
-  private let deletionConfig = "place pilot-light\ndelete-pool-machines"
+  private let deletionConfig =
+    "place pilot-light\ndelete-pool-machines burst-1 burst-3 burst-4 former-1"
   private let readyNode = "node burst-1 ready pool=burst provider=linode://101"
 
   @Test(
@@ -50,10 +50,19 @@ struct PoolFailoverTests {
 
   @Test("deletes no machine after a failover from a lost site, whose snapshot may lack volumes")
   func lostSite() throws {
-    var cluster = try PoolPlanCase(deletionConfig, "machine 101 burst-1 600").cluster
-    cluster.operation = DeletePoolMachines(isSnapshotFinal: false)
-    let plan = try planCluster(cluster, cluster.observation { _, _ in nil })
+    let plan = try PoolPlanCase(
+      "place pilot-light", "delete-pool-machines", "machine 101 burst-1 600"
+    ).makePlan()
     #expect(PoolPlanCase.stepNames(of: plan) == ["stop-burst-1"])
+  }
+
+  @Test("a planned failover powers off a running machine that had no node at the primary site")
+  func machineWithoutNode() throws {
+    let plan = try PoolPlanCase(
+      deletionConfig, "machine 101 burst-1 600", readyNode, "machine 102 burst-2 9000"
+    ).makePlan()
+    #expect(
+      Set(PoolPlanCase.stepNames(of: plan)) == ["delete-burst-1", "node-burst-1", "stop-burst-2"])
   }
 
   @Test("plans no deletions in a second run")

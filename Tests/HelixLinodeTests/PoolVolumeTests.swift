@@ -131,7 +131,7 @@ struct PoolVolumeTests {
   func failover(volumes: String, secondAction: String) throws {
     let plan = try plan(
       ["current", "current"], "pool burst 1 3", "machine 3 burst-3 9000 offline",
-      "delete-pool-machines", isUnattended: true, volumes: volumes)
+      "delete-pool-machines burst-1 burst-2 burst-3", isUnattended: true, volumes: volumes)
     #expect(
       Set(plan.graph.steps.map(\.title).filter { $0.contains("Linode instance") })
         == ["power off Linode instance burst-1", "\(secondAction) Linode instance burst-2"])

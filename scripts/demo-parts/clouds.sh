@@ -26,6 +26,8 @@ run_scenario() {
   add_linode
   run_failover_scenario
   task status
+  say 'The unplanned failover powered off the Linode machine to keep its disk, and the failback created another.'
+  show helix-infra pool list
   say 'AWS and Linode were mocks. scripts/aws-rehearsal runs the same failover in your AWS account.'
 }
 

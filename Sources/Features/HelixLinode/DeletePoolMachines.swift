@@ -11,10 +11,12 @@ package import HelixSpec
 /// A machine that may have a volume is powered off instead, because its disk can have data that no backup has.
 /// Nodes are not drained, because the machines belong to the stopped site and cannot reach the failover site's API.
 package struct DeletePoolMachines: ClusterOperation {
-  /// Whether the restored snapshot is the site's final one; otherwise any machine may have a newer volume.
-  private let isSnapshotFinal: Bool
+  /// The nodes that had no volumes when the primary site stopped; only their machines can be deleted.
+  ///
+  /// The restored cluster cannot prove this: it lacks newer volumes, and those of machines that had lost their nodes.
+  private let disposableNodes: Set<String>
 
-  package init(isSnapshotFinal: Bool = true) { self.isSnapshotFinal = isSnapshotFinal }
+  package init(disposableNodes: Set<String>) { self.disposableNodes = disposableNodes }
 
   package func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
@@ -32,7 +34,7 @@ package struct DeletePoolMachines: ClusterOperation {
     return [
       StrandedMachines(
         api: ClusterAPI(cluster: cluster), pools: linode.pools.map(\.name.value),
-        isSnapshotFinal: isSnapshotFinal)
+        disposableNodes: disposableNodes)
     ]
   }
 }
@@ -44,7 +46,7 @@ struct StrandedMachines: Resource {
   ///
   /// Machines are also deleted if their pool is no longer declared.
   let pools: [String]
-  let isSnapshotFinal: Bool
+  let disposableNodes: Set<String>
 
   var address: ResourceAddress { ResourceAddress(.provider("linode"), kind: "machines") }
   private var machinesFact: Fact<PoolMachines> {
@@ -69,7 +71,7 @@ struct StrandedMachines: Resource {
     let listed = try clusterState.volumes(&facts)
     // A machine that is already off was kept by an earlier move, so the cluster may no longer list its volumes.
     let kept = clusterMachines.filter { (machine: LinodeMachine) -> Bool in
-      !isSnapshotFinal || machine.isPoweredOff
+      !disposableNodes.contains(machine.name) || machine.isPoweredOff
         || listed?.entries.contains { $0.mayHaveData(on: machine.name) } != false
     }
     let deleted = clusterMachines.filter { !kept.contains($0) }

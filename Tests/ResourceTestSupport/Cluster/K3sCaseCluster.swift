@@ -48,7 +48,7 @@ import HelixSpec
 ///     scale burst 3
 ///     pool-image no-cloud-init
 ///     pool-firewall disabled
-///     delete-pool-machines
+///     delete-pool-machines burst-1
 ///     stop-pool-machines burst-1
 ///     start-pool-machines
 ///     place pilot-light
@@ -187,7 +187,7 @@ struct K3sCaseCluster: Sendable {
     case "scale": operation = ScalePool(name: rest[0], size: Int(rest[1]) ?? 0)
     case "pool-image": imageSupport = rest[0]
     case "pool-firewall": firewallIsDisabled = rest == ["disabled"]
-    case "delete-pool-machines": operation = DeletePoolMachines()
+    case "delete-pool-machines": operation = DeletePoolMachines(disposableNodes: Set(rest))
     case "stop-pool-machines":
       operation = SwitchPoolMachines.off(deleting: Set(rest), recordedCAHash: nil)
     case "stop-recorded-machines":

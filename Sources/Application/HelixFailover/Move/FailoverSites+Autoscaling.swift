@@ -49,15 +49,15 @@ extension FailoverSites {
       remedy: "fix the cause, then run: helix-infra failover apply \(target)"
     ) {
       try await runner.apply(
-        "delete the instances of the Linode pools", DeletePoolMachines(), at: loadSite(target),
+        "delete the instances of the Linode pools",
+        DeletePoolMachines(disposableNodes: disposableNodes), at: loadSite(target),
         skipsUnreachableHosts: true)
     }
   }
 
-  /// Lists the nodes without volumes, just before a failover to EKS stops the primary site.
-  func findDisposableNodes(at site: SiteName, movedTo destination: SiteName) async {
-    guard site == .home, !hasEtcd(destination), home.inventory.linode != nil,
-      outline?.origin == .lastSnapshot
+  /// Lists the nodes without volumes, just before a planned failover stops the primary site.
+  func findDisposableNodes(at site: SiteName) async {
+    guard site == .home, home.inventory.linode != nil, outline?.origin == .lastSnapshot
     else { return }
     disposableNodes = (try? await home.objects())?.nodesWithoutData ?? []
   }

@@ -99,7 +99,7 @@ final class FailoverSites: ClusterSites {
   }
 
   func stop(_ site: SiteName, movedTo destination: SiteName) async throws {
-    await findDisposableNodes(at: site, movedTo: destination)
+    await findDisposableNodes(at: site)
     try await home.platform(of: site).stop(movedTo: destination, in: self)
   }
 
