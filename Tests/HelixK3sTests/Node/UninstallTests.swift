@@ -177,6 +177,26 @@ struct UninstallTests {
     #expect(host.root.text(of: "attempts") == "hung\n")
   }
 
+  @Test("kills a process that another thread than the first has started")
+  func childOfThread() throws {
+    try install(.current)
+    try host.root.write(
+      """
+      import subprocess, threading
+      threading.Thread(target=subprocess.run, args=(["flock", "lock", "-c", "echo >ready; sleep 600"],)).start()
+      """, to: "pod.py")
+    let result = try host.applyIsolated(
+      """
+      shim=\(Self.defaultDataPath)/data/0123/bin/containerd-shim-runc-v2
+      mkdir -p "${shim%/*}"; ln -s /bin/sh "$shim"; mkfifo ready
+      "$shim" -c 'python3 pod.py; :' &
+      timeout 60 cat ready
+      \(K3sPaths.killScript) || :
+      flock -w 10 lock true
+      """)
+    #expect(result.status == 0, "\(result.all)")
+  }
+
   @Test("containerd's own mounts do not block the removal")
   func containerdMounts() throws {
     try install(.current)

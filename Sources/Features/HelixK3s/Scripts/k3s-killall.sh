@@ -8,10 +8,11 @@ done
 
 # Containers outlive k3s by design: end each shim with all that runs below it.
 descendants() {
-  # shellcheck disable=SC2013  # The file is one line of process IDs.
-  for child in $(cat "/proc/$1/task/$1/children" 2>/dev/null); do
-    echo "$child"
-    descendants "$child"
+  # A `children` file covers only one thread, and requires CONFIG_PROC_CHILDREN (proc(5)).
+  level=$1
+  while [ -n "$level" ]; do
+    level=$(grep -lsx "$(echo "$level" | sed 's/^/PPid:./')" /proc/[0-9]*/status | cut -d / -f 3)
+    echo "$level"
   done
 }
 for process in /proc/[0-9]*; do
