@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import HelixCLI
+@testable import HelixK3s
 
 @Suite("plans for a cluster created by release 5d12ef04")
 struct ReleasedAnswersTests {
@@ -26,6 +27,9 @@ struct ReleasedAnswersTests {
 
     func digest(of bytes: [UInt8]) -> String { sha256(of: bytes) }
   }
+
+  private static let releasedKillScriptDigest =
+    "0ce24a446a51142ca3747bd31fae0cb50c7b7d481e658f8de0b2099da7445d96"
 
   @Test("plans restarts only if a setting changes", arguments: [(50, 0), (45, 7)])
   func restarts(threshold: Int, count: Int) throws {
@@ -53,14 +57,18 @@ struct ReleasedAnswersTests {
     let cluster = String(parts[index].dropFirst("yaml\n".count))
     let setting = "etcd-snapshot-retention: 10"
     try #require(parts[index + 1].contains("`\(setting)` to `server-config`"))
+    // The README shows a cluster without other pending changes, so its hosts have the current kill script.
     let plan = try plan(
-      cluster.replacingOccurrences(of: "server-config: {", with: "server-config: { \(setting),"))
+      cluster.replacingOccurrences(of: "server-config: {", with: "server-config: { \(setting),"),
+      killScriptDigest: sha256(of: Array(NodeScripts.kill.utf8)))
     #expect(plan.graph.steps.count { $0.id.name == "restart" } == 3)
     parts[index + 2] = "text\n" + PlanText().render(plan, hostCount: 7)
     try expectRecorded(parts.joined(separator: "```"), at: file)
   }
 
-  private func plan(_ cluster: String) throws -> Plan {
+  private func plan(_ cluster: String, killScriptDigest: String = releasedKillScriptDigest) throws
+    -> Plan
+  {
     let directory = try ScratchFolder()
     let servers = (1...3).map { "master-\($0) ansible_host=10.77.0.1\($0)\n" }.joined()
     let agents = (1...4).map { "worker-\($0) ansible_host=10.77.0.2\($0)\n" }.joined()
@@ -73,9 +81,11 @@ struct ReleasedAnswersTests {
       reader: DiskSourceReader())
     let answers = repository.appending(
       path: "Tests/HelixCLITests/Fixtures/released/0.1-5d12ef04/answers.json")
+    let facts = try String(contentsOf: answers, encoding: .utf8)
+      .replacingOccurrences(of: Self.releasedKillScriptDigest, with: killScriptDigest)
     return try Planner.plan(
       project.desired,
-      observation: JSONDecoder().decode(Observation.self, from: Data(contentsOf: answers)),
+      observation: JSONDecoder().decode(Observation.self, from: Data(facts.utf8)),
       fingerprints: RecordedFingerprints())
   }
 }
