@@ -16,6 +16,28 @@ def _with_tasks(service: dict, running: int) -> dict:
     return service | counts | {"deployments": deployments}
 
 
+def TagResource(call) -> dict:
+    """Hide a cluster's new tags from two descriptions (botocore, RunTask: eventual consistency)."""
+    arn = call.request["resourceArn"]
+    for one in call.moto("DescribeClusters", clusters=[arn], include=["TAGS"])["clusters"]:
+        call.delayed[arn] = [{"tags": one.get("tags", [])}] * 2
+    return call.moto()
+
+
+def UntagResource(call) -> dict:
+    """Discard the views that predate the last new tag."""
+    call.delayed.pop(call.request["resourceArn"], None)
+    return call.moto()
+
+
+def DescribeClusters(call) -> dict:
+    """Report the previous tags until the delay of an update has ended."""
+    response = call.moto()
+    for one in response["clusters"] if "TAGS" in call.request.get("include", []) else []:
+        one |= call.next_view(one["clusterArn"])
+    return response
+
+
 def DescribeServices(call) -> dict:
     """Report the previous number of tasks until the delay of an update has ended."""
     response = call.moto()

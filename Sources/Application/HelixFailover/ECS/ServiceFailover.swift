@@ -172,6 +172,19 @@ private struct ECSServices: TargetServices {
         interval: 3))
   }
 
+  /// Waits until ECS reports a new claim, because a stale read would look like a takeover.
+  ///
+  /// The API is eventually consistent (botocore's description of RunTask).
+  private func waitForClaim(replacing earlier: String?) -> Instruction {
+    let script = """
+      \(awsCLI)
+      claim=$(aws ecs describe-clusters --clusters \(cluster) --include TAGS --output text \\
+        --query "clusters[0].tags[?key=='\(ECSState.usageTag)'] | [0].value") &&
+        [ "$claim" != \(shellQuoted(earlier ?? "None")) ]
+      """
+    return .wait(Wait.onEC2("ECS reports the claim", script: script, timeout: 300, interval: 1))
+  }
+
   func mayServe() async throws -> Bool { try await state().mayServe }
 
   /// Updates the stack, unless that would scale running services to 0.
@@ -209,7 +222,7 @@ private struct ECSServices: TargetServices {
     try await runner.apply(
       change(
         "claim \(name) for this \(command.rawValue)",
-        [tagInstruction(ECSState.usageTag, use, state)]),
+        [tagInstruction(ECSState.usageTag, use, state), waitForClaim(replacing: state.usage)]),
       at: home)
     runner.checkOwnership = { [home, target, name] in
       guard try await home.read(target.ecsState, of: target).usage != use else { return }
