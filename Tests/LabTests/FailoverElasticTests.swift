@@ -25,6 +25,41 @@ extension EndToEndTests {
       try site.kubectl("worker-3", "get node \(name) -o 'jsonpath=\(fields)'")
     }
 
+    /// Scales the elastic group to one instance, waits for its node, and returns its ID.
+    private func addElasticInstance() throws -> String {
+      try site.aws(
+        "autoscaling", "set-desired-capacity", "--auto-scaling-group-name", "\(Self.group)-elastic",
+        "--desired-capacity", "1")
+      let elastic = try instanceID(of: "elastic")
+      _ = try site.lab.shell(
+        "worker-3",
+        "timeout 600 sh -c 'until k3s kubectl wait --for=condition=Ready node/\(elastic); do sleep 2; done'"
+      )
+      return elastic
+    }
+
+    @Test("a restore at the target keeps the disk of a newer instance, and stops autoscaling")
+    func keepsInstanceAfterRestore() throws {
+      try site.declareTarget(["autoscale: { min: 0, max: 2 }"])
+      try site.workingCopy.formCluster()
+      let saved = try site.workingCopy.helix("etcd", "save", "--auto-approve", "--name", "early")
+      let listed = try site.aws("s3", "ls", "s3://backups/home/")
+      let snapshot = try #require(listed.firstMatch(of: /early-\S+/), "\(saved.all)").output
+      try site.failover("apply", "--planned", "--auto-approve", "pilot-light")
+      let elastic = try addElasticInstance()
+
+      let restored = try site.failover(
+        "apply", "--snapshot", String(snapshot), "--auto-approve", "pilot-light")
+      #expect(restored.errors.contains("would delete the stopped \(elastic)"), "\(restored.all)")
+      let state = try site.aws(
+        "ec2", "describe-instances", "--instance-ids", elastic,
+        "--query", "Reservations[].Instances[].State.Name", "--output", "text")
+      #expect(state == "stopped")
+      let deployments = try site.kubectl("worker-3", "-n kube-system get deployments -o name")
+      #expect(!deployments.contains("autoscaler"), "\(deployments)")
+      site.expectNoDeniedRequest()
+    }
+
     @Test(
       "new EC2 instances join the cluster automatically, and a lost agent is replaced"
     )
@@ -41,14 +76,7 @@ extension EndToEndTests {
         try nodeFields("pilot-light-server-1", "{.spec.providerID}").wholeMatch(
           of: Regex("aws:///eu-.+/\(server)")) != nil)
 
-      try site.aws(
-        "autoscaling", "set-desired-capacity", "--auto-scaling-group-name", "\(Self.group)-elastic",
-        "--desired-capacity", "1")
-      let elastic = try instanceID(of: "elastic")
-      _ = try site.lab.shell(
-        "worker-3",
-        "timeout 600 sh -c 'until k3s kubectl wait --for=condition=Ready node/\(elastic); do sleep 2; done'"
-      )
+      let elastic = try addElasticInstance()
       let fields =
         #"{.status.conditions[?(@.type=="Ready")].status} {.spec.taints[?(@.value=="true")].key} {.spec.providerID}"#
       #expect(
