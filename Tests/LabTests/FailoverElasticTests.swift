@@ -47,6 +47,8 @@ extension EndToEndTests {
       let snapshot = try #require(listed.firstMatch(of: /early-\S+/), "\(saved.all)").output
       try site.failover("apply", "--planned", "--auto-approve", "pilot-light")
       let elastic = try addElasticInstance()
+      // The double omits a new instance from its first listings, however long it has run.
+      try site.aws("ec2", "wait", "instance-running", "--instance-ids", elastic)
 
       let restored = try site.failover(
         "apply", "--snapshot", String(snapshot), "--auto-approve", "pilot-light")
