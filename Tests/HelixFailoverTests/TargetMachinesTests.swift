@@ -116,6 +116,13 @@ struct TargetMachinesTests: AWSShell {
   func restart() throws {
     let before = try startServers()
     try apply(machineGroup(.stop))
+    let health = try runSuccessfully(
+      """
+      aws autoscaling describe-auto-scaling-groups --region \(Self.region) --output text \
+      --auto-scaling-group-names \(template().groupName("servers")) \
+      --query 'AutoScalingGroups[].Instances[].HealthStatus'
+      """)
+    try #require(health == "Unhealthy\tUnhealthy")
     try apply(machineGroup(.run(2)))
     let after = try machines().all
     #expect(after.map(\.node) == before.map(\.node) && after.map(\.id) == before.map(\.id))

@@ -52,6 +52,8 @@ class Call:
         self.changing = state.setdefault("changing", {})
         self.restarted = state.setdefault("restarted", {})
         self.replaceable = state.setdefault("replaceable", {})
+        # The instances that have ever been stopped.
+        self.stopped = state.setdefault("stopped", [])
         # The state in which each instance of a node group was last found.
         self.nodes = state.setdefault("nodes", {})
         # The time of the last snapshot of each volume.
@@ -109,7 +111,8 @@ class Call:
         if state == "running" and name not in self.nodes:
             self.launched(name)
         if state == "terminated" and self.nodes.get(name) != state:
-            self.transition(name, views("shutting-down"))
+            # The node is drained first (Amazon EKS User Guide, "Delete a managed node group").
+            self.transition(name, views("running", "running", "shutting-down"))
         self.nodes[name] = state
 
     def DescribeInstances(self) -> dict:
@@ -169,6 +172,7 @@ class Call:
                 keys = found.keys() & {"State", "PublicDnsName", "PublicIpAddress"}
                 self.transition(name, [{key: found[key] for key in keys}, *views("stopping")])
         response = self.moto()
+        self.stopped.extend(self.request["InstanceIds"])
         # Amazon EC2 Auto Scaling User Guide, "Considerations for suspending processes".
         unhealthy = [name for name in self.request["InstanceIds"] if self.replaceable.get(name)]
         if unhealthy:
@@ -278,6 +282,7 @@ class Call:
     def DescribeAutoScalingGroups(self) -> dict:
         """Report a terminated instance of a named group as healthy twice more.
 
+        An instance that was stopped is unhealthy, even after it has been started again.
         Amazon EC2 Auto Scaling User Guide, "Health checks for instances in an Auto Scaling group".
         """
         response = self.moto()
@@ -285,6 +290,8 @@ class Call:
             for group in response["AutoScalingGroups"]:
                 for one in group["Instances"]:
                     one |= self.next_view(f"health {one['InstanceId']}")
+                    if one["InstanceId"] in self.stopped:
+                        one["HealthStatus"] = "Unhealthy"
         return response
 
     def TerminateInstanceInAutoScalingGroup(self) -> dict:
