@@ -62,36 +62,48 @@ struct DeclaredObjectPruningTests {
   }
 }
 
+extension RealAPI {
+  fileprivate func deleteRecord() throws {
+    _ = try server.perform(
+      "\(ScriptLibrary.kubectl)\nhelix_kubectl -n kube-system delete configmap \(AppliedObjects.name)"
+    )
+  }
+
+  fileprivate func planWithPruning(_ objects: [ManifestObject]) throws -> Plan {
+    let record = AppliedObjectsConfigMap(api: api, objects: objects, prune: true, location: nil)
+    let applied: [any Resource] = objects.map { ClusterObject(api: api, manifest: $0) }
+    return try plan([record] + applied + [ObjectPruning(record: record)])
+  }
+}
+
 extension RealObjectsTests {
+  private func definition(of kind: String, plural: String, group: String, scope: String) -> String {
+    let spec = """
+      "spec":{"group":"\(group)","scope":"\(scope)","names":{"kind":"\(kind)","plural":"\(plural)"},
+      "versions":[{"name":"v1","served":true,"storage":true,
+      "schema":{"openAPIV3Schema":{"type":"object","x-kubernetes-preserve-unknown-fields":true}}}]}
+      """
+    return Self.manifest(
+      "apiextensions.k8s.io/v1 CustomResourceDefinition", "\(plural).\(group)", spec)
+  }
+
   @Test(
     "prunes an unused CRD, and keeps a used one with an irregular plural", .long,
     arguments: RealAPI.versions)
   func irregularPlural(version: String) throws {
     let api = try RealAPI(version)
-    let deletion =
-      "\(ScriptLibrary.kubectl)\nhelix_kubectl -n kube-system delete configmap \(AppliedObjects.name)"
-    _ = try api.server.perform(deletion)
-    defer { _ = try? api.server.perform(deletion) }
-    func plan(_ objects: [ManifestObject]) throws -> Plan {
-      let record = AppliedObjectsConfigMap(
-        api: api.api, objects: objects, prune: true, location: nil)
-      let applied: [any Resource] = objects.map { ClusterObject(api: api.api, manifest: $0) }
-      return try api.plan([record] + applied + [ObjectPruning(record: record)])
-    }
+    try api.deleteRecord()
+    defer { try? api.deleteRecord() }
     let definitions = try [("Index", "indices"), ("Shelf", "shelves")].map { kind, plural in
-      let spec = """
-        "spec":{"group":"plural.example.org","scope":"Namespaced","names":{"kind":"\(kind)","plural":"\(plural)"},
-        "versions":[{"name":"v1","served":true,"storage":true,
-        "schema":{"openAPIV3Schema":{"type":"object","x-kubernetes-preserve-unknown-fields":true}}}]}
-        """
-      let type = "apiextensions.k8s.io/v1 CustomResourceDefinition"
-      return try api.object(Self.manifest(type, "\(plural).plural.example.org", spec)).manifest
+      let text = definition(
+        of: kind, plural: plural, group: "plural.example.org", scope: "Namespaced")
+      return try api.object(text).manifest
     }
-    try api.apply(plan(definitions))
+    try api.apply(api.planWithPruning(definitions))
     let index = try api.object(
       Self.manifest("plural.example.org/v1 Index", "main", #""spec":{"size":1}"#)
     ).manifest
-    let deleted = try plan([index]).pendingChanges.filter { $0.action == .delete }
+    let deleted = try api.planWithPruning([index]).pendingChanges.filter { $0.action == .delete }
     #expect(deleted.map(\.address) == [ClusterObject.address(of: definitions[1])])
   }
 
@@ -100,31 +112,20 @@ extension RealObjectsTests {
     arguments: RealAPI.versions)
   func ignoredNamespace(version: String) throws {
     let api = try RealAPI(version)
-    let deletion =
-      "\(ScriptLibrary.kubectl)\nhelix_kubectl -n kube-system delete configmap \(AppliedObjects.name)"
-    _ = try api.server.perform(deletion)
-    defer { _ = try? api.server.perform(deletion) }
-    let spec = """
-      "spec":{"group":"scope.example.org","scope":"Cluster","names":{"kind":"Vault","plural":"vaults"},
-      "versions":[{"name":"v1","served":true,"storage":true,
-      "schema":{"openAPIV3Schema":{"type":"object","x-kubernetes-preserve-unknown-fields":true}}}]}
-      """
-    let type = "apiextensions.k8s.io/v1 CustomResourceDefinition"
-    try api.kubectl("create -f -", input: Self.manifest(type, "vaults.scope.example.org", spec))
+    try api.deleteRecord()
+    defer { try? api.deleteRecord() }
+    let text = definition(
+      of: "Vault", plural: "vaults", group: "scope.example.org", scope: "Cluster")
+    try api.kubectl("create -f -", input: text)
     try #require(try pollBlocking { try api.attempt("kubectl get vaults").status == 0 })
     var manifest = try api.object(
       Self.manifest("scope.example.org/v1 Vault", "main", #""spec":{"size":1}"#)
     ).manifest
     for namespace in [api.namespace, nil] {
       manifest.namespace = namespace
-      let record = AppliedObjectsConfigMap(
-        api: api.api, objects: [manifest], prune: true, location: nil)
-      let resources: [any Resource] = [
-        record, ClusterObject(api: api.api, manifest: manifest), ObjectPruning(record: record),
-      ]
-      try api.apply(api.plan(resources))
+      try api.apply(api.planWithPruning([manifest]))
       try api.kubectl("get vault main")
-      #expect(try api.plan(resources).pendingChanges.isEmpty)
+      #expect(try api.planWithPruning([manifest]).pendingChanges.isEmpty)
     }
   }
 }
