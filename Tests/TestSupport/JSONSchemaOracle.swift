@@ -13,8 +13,9 @@ package enum JSONSchemaOracle {
     let program = """
       import json, jsonschema, sys
       schema = json.load(open(sys.argv[1]))
-      jsonschema.validators.validator_for(schema).check_schema(schema)
-      for path in sys.argv[2:]: jsonschema.validate(json.load(open(path)), schema)
+      validator = jsonschema.validators.validator_for(schema)
+      validator.check_schema(schema)
+      for path in sys.argv[2:]: validator(schema).validate(json.load(open(path)))
       """
     return try run("python3", ["-c", program, file.path] + documents.map(\.path))
   }

@@ -11,7 +11,10 @@ func runLocally(_ command: String...) throws -> String {
 func makeKey(
   in folder: ScratchFolder, _ name: String, type: String = "ed25519", passphrase: String = ""
 ) throws -> String {
-  try runLocally(
-    "/usr/bin/ssh-keygen", "-q", "-t", type, "-N", passphrase, "-C", name, "-f", folder.file(name))
+  // An RSA key of the default size takes seconds to generate.
+  let size = type == "rsa" && !isLongRun ? ["-b", "2048"] : []
+  _ = try run(
+    "/usr/bin/ssh-keygen",
+    size + ["-q", "-t", type, "-N", passphrase, "-C", name, "-f", folder.file(name)])
   return folder.file(name)
 }

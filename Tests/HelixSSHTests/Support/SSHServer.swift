@@ -57,6 +57,8 @@ final class SSHServer: Sendable {
       "PrintMotd no",
       "SetEnv " + (["HOME=\(folder.path)"] + environment).joined(separator: " "),
     ]
+    // OpenSSH's default key exchange takes most of the time of a login. sshd uses the first value, so `config` wins.
+    if !isLongRun { lines.append("KexAlgorithms -sntrup*") }
     for type in hostKeys {
       let key = try makeKey(in: folder, "host_\(type)", type: type)
       lines.append("HostKey \(key)")
