@@ -12,6 +12,7 @@ jobs:
       matrix:
         group:
           - input
+          - ssh
           - cluster
           - kubernetes
           - aws

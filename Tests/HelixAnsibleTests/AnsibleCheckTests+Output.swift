@@ -23,7 +23,7 @@ extension AnsibleCheckTests {
     try #require(result.status == 0, "\(result.all)")
   }
 
-  @Test("masks vault files that a search of the project misses, and skips a named pipe")
+  @Test("masks vault files that a search of the project misses, and skips a named pipe", .long)
   func vaultElsewhere() throws {
     try writeVaulted([
       ".shared/vars/all.yaml": "linked: canary-1\n", ".shared/key": "canary-2\n",
@@ -43,7 +43,7 @@ extension AnsibleCheckTests {
     #expect(diffs.joined().contains("+‹secret linked› ‹secret decrypted value›"), "\(diffs)")
   }
 
-  @Test("masks the values that the plugins of community.sops decrypt")
+  @Test("masks the values that the plugins of community.sops decrypt", .long)
   func communitySOPS() throws {
     let key = try run(helixInfra, ["secrets", "keygen", "-o", folder.file("age-key")])
     let encrypted = try runScript(
@@ -68,7 +68,7 @@ extension AnsibleCheckTests {
       !output.lowercased().contains("canary") && output.contains("got ‹secret value›"), "\(output)")
   }
 
-  @Test("hides derived and short secrets in the errors, names and rescue blocks of a run")
+  @Test("hides derived and short secrets in the errors, names and rescue blocks of a run", .long)
   func derivedValuesInRun() throws {
     try writeVaulted(["group_vars/all.yaml": "password: canary\npin: Q~Z\nmsg: x\n"])
     try folder.write("- { name: 'for {{ item }}', fail: { msg: '{{ item }}' } }", to: "inner.yaml")
@@ -101,7 +101,7 @@ extension AnsibleCheckTests {
     }
   }
 
-  @Test("reports the exit code and the error of a failed command, also in a loop")
+  @Test("reports the exit code and the error of a failed command, also in a loop", .long)
   func failedCommand() throws {
     let output = try apply(
       """

@@ -79,7 +79,8 @@ struct AnsibleCheckTests {
     return result.output
   }
 
-  @Test("reports a rejected sudo password or an unrecognized sudo prompt without retrying sudo")
+  @Test(
+    "reports a rejected sudo password or an unrecognized sudo prompt without retrying sudo", .long)
   func sudo() throws {
     // Like sudo-rs, the stub prints a prompt that Ansible does not recognize.
     try folder.program(
@@ -151,7 +152,7 @@ struct AnsibleCheckTests {
     #expect(try check(play + tasks[0]).gates.isEmpty)
   }
 
-  @Test("delegate_to may name a server in a kubectl task, but not in a reboot task")
+  @Test("delegate_to may name a server in a kubectl task, but not in a reboot task", .long)
   func delegatedReboot() throws {
     let play = "- hosts: localhost\n  gather_facts: false\n  tasks:\n    - "
     let refusal = try #require(throws: Diagnostic.self) {
@@ -228,7 +229,7 @@ struct AnsibleCheckTests {
     return "    - copy: { content: \(content), dest: \"\(folder.path)/new\" }\n"
   }
 
-  @Test("masks a secret with special characters in the output of each Jinja encoding filter")
+  @Test("masks a secret with special characters in the output of each Jinja encoding filter", .long)
   func masksEncodedSecrets() throws {
     let texts = awkwardTexts(tries(60), seed: 5, without: ["\r", "\n", "\u{85}", "\u{2028}"])
     let secrets = Dictionary(
@@ -265,7 +266,7 @@ struct AnsibleCheckTests {
       ])
   }
 
-  @Test("hides a diff that contains a value derived from a secret")
+  @Test("hides a diff that contains a value derived from a secret", .long)
   func derivedValues() throws {
     try folder.write("{{ password | upper }}\n", to: "templates/upper.j2")
     let templates = [
@@ -308,7 +309,7 @@ struct AnsibleCheckTests {
     #expect(tasks.map { $0.diff.split(separator: "\n").last } == ["+‹secret vault_password›"])
   }
 
-  @Test("truncates a long diff without revealing the start of a secret")
+  @Test("truncates a long diff without revealing the start of a secret", .long)
   func truncatedDiff() throws {
     let secret = "Q" + String(repeating: "z", count: 300)
     try folder.write(
@@ -382,7 +383,7 @@ struct AnsibleCheckTests {
     #expect(prepared.unavailableHosts == [] && prepared.tasks.map(\.outcome) == [.runs, .unknown])
   }
 
-  @Test("check mode continues after a task whose outcome cannot be predicted")
+  @Test("check mode continues after a task whose outcome cannot be predicted", .long)
   func unknownOutcomes() throws {
     let tasks = try check(
       """

@@ -313,7 +313,7 @@ struct AWSStacksTests {
   // MARK: - Templates
 
   @Test(
-    "templates pass cfn-lint",
+    "templates pass cfn-lint", .long,
     .enabled(if: oracles != nil, "cfn-lint is not in $HELIX_ORACLES"))
   func templatesPassLint() throws {
     let targets = [

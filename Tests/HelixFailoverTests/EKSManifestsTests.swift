@@ -18,7 +18,7 @@ struct EKSManifestsTests {
       .run(script: EKSCommands.manifestScript(file, program: "false", inventory: "", api)))
   }
 
-  @Test("backup locations are never writable until the workloads resume", RealAPI.required)
+  @Test("backup locations are never writable until the workloads resume", .long, RealAPI.required)
   func locationsStayReadOnly() throws {
     let cluster = try VolumeCluster()
     let modes = [("a", ", accessMode: ReadWrite"), ("b", ""), ("c", ", accessMode: ReadOnly")]

@@ -297,7 +297,7 @@ struct VeleroRestoreTests {
     #expect(try state() == "false true;ReadWrite ;")
   }
 
-  @Test("leaves Velero no backup of the former site to fail or to finalize")
+  @Test("leaves Velero no backup of the former site to fail or to finalize", .long)
   func unfinishedBackups() throws {
     let phases = ["Finalizing", "New", "Queued", "ReadyToStart", "WaitingForPluginOperations"]
     let backups = phases.map {
@@ -319,7 +319,8 @@ struct VeleroRestoreTests {
   }
 
   @Test(
-    "lists the newer backups of a location that is neither synchronized nor marked as the default")
+    "lists the newer backups of a location that is neither synchronized nor marked as the default",
+    .long)
   func unsynchronizedLocation() throws {
     let location = "backupstoragelocations.velero.io s3"
     try cluster.api.kubectl(

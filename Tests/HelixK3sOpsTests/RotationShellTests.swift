@@ -49,7 +49,7 @@ struct RotationShellTests {
   }
 
   @Test(
-    "new CAs chain to the previous CAs across repeated rotations"
+    "new CAs chain to the previous CAs across repeated rotations", .long
   )
   func newCAsChainToOld() throws {
     let first = host.path("first")

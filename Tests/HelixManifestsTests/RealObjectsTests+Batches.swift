@@ -39,7 +39,7 @@ extension RealObjectsTests {
   }
 
   @Test(
-    "100 objects take 3 kubectl calls to plan, and at most 9 more to apply",
+    "100 objects take 3 kubectl calls to plan, and at most 9 more to apply", .long,
     arguments: RealAPI.versions)
   func kubectlCallCounts(version: String) async throws {
     let api = try RealAPI(version)

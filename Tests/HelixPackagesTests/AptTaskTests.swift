@@ -91,7 +91,7 @@ struct AptTaskTests {
   }
 
   @Test(
-    "cache_valid_time skips the refresh if the lists are recent and contain the package",
+    "cache_valid_time skips the refresh if the lists are recent and contain the package", .long,
     arguments: [
       ("true", 3600, "aa=1"), ("true", 0, "aa=1"),
       ("touch -d '2 hours ago' var/lib/apt/lists", 3600, "aa=2"),

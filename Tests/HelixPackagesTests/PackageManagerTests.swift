@@ -119,7 +119,7 @@ struct PackageManagerTests {
   }
 
   @Test(
-    "refreshes missing or outdated package lists before reporting a host as up to date",
+    "refreshes missing or outdated package lists before reporting a host as up to date", .long,
     arguments: [
       "rm var/lib/apt/lists/*Packages*",
       "touch -d '2 days ago' var/lib/helix-infra/apt-refreshed",

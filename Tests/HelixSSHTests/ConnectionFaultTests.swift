@@ -97,7 +97,7 @@ struct ConnectionFaultTests {
       && result.errors.text == "said\n"
   }
 
-  @Test("a disconnect at any point of the login reports the correct stage")
+  @Test("a disconnect at any point of the login reports the correct stage", .long)
   func disconnectDuringLogin() async throws {
     let offsets = try await measureStageOffsets()
     let outcomes = Lock<[Int: SSHError?]>([:])
@@ -176,7 +176,7 @@ struct ConnectionFaultTests {
     }
   }
 
-  @Test("a stall at any point of the login times out and reports the correct stage")
+  @Test("a stall at any point of the login times out and reports the correct stage", .long)
   func stallDuringLogin() async throws {
     let offsets = try await measureStageOffsets()
     let limit = Duration.seconds(10)
@@ -190,7 +190,7 @@ struct ConnectionFaultTests {
     }
   }
 
-  @Test("a command times out if its connection stalls")
+  @Test("a command times out if its connection stalls", .long)
   func stallDuringCommand() async throws {
     let offsets = try await measureStageOffsets()
     let rest = offsets.end - offsets.loginEnd
@@ -206,7 +206,7 @@ struct ConnectionFaultTests {
   }
 
   @Test(
-    "a bit flipped in transit never produces a wrong command result",
+    "a bit flipped in transit never produces a wrong command result", .long,
     arguments: [FaultRelay.Direction.toClient, .toServer])
   func corruption(_ direction: FaultRelay.Direction) async throws {
     let offsets = try await measureStageOffsets()

@@ -33,7 +33,7 @@ struct HostileDefenseTests {
   }
 
   @Test(
-    "memory stays bounded during a flood of unsolicited packets",
+    "memory stays bounded during a flood of unsolicited packets", .long,
     arguments: ["kexinit-flood", "banner-flood", "stranger-flood"])
   func unsolicitedPackets(_ scenario: String) async {
     await #expect(processExitsWith: .success) { [scenario] in

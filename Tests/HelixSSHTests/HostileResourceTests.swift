@@ -59,7 +59,7 @@ struct HostileResourceTests {
     }
   }
 
-  @Test("broken connections leak no descriptors, threads or memory")
+  @Test("broken connections leak no descriptors, threads or memory", .long)
   func leaks() async {
     await #expect(processExitsWith: .success) {
       let hostile = try HostileServer()

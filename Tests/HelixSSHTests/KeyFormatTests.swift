@@ -77,7 +77,7 @@ struct KeyFormatTests {
     #expect(Array(Bcrypt.initialState.prefix(fraction.count)) == fraction)
   }
 
-  @Test("decrypts ssh-keygen keys with each supported cipher and various round counts")
+  @Test("decrypts ssh-keygen keys with each supported cipher and various round counts", .long)
   func encryptedKeys() async throws { try await runBlocking { try checkEncryptedKeys() } }
 
   private func checkEncryptedKeys() throws {

@@ -72,7 +72,7 @@ struct LiveCertificateTests {
   }
 
   @Test(
-    "falls back to OpenSSH for a certificate that libssh2 does not support",
+    "falls back to OpenSSH for a certificate that libssh2 does not support", .long,
     arguments: ["ed25519", "rsa"])
   func unsupportedCertificate(type: String) async throws {
     let key = try await makeCertifiedKey("beyond", type, bits: "2048")
@@ -150,7 +150,7 @@ struct LiveCertificateTests {
   }
 
   @Test(
-    "the auto transport falls back to OpenSSH for a host key that libssh2 cannot verify"
+    "the auto transport falls back to OpenSSH for a host key that libssh2 cannot verify", .long
   )
   func unverifiableHostKey() async throws {
     let server = try await runBlocking { try SSHServer(hostKeys: ["rsa"]) }

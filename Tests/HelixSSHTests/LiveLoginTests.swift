@@ -81,8 +81,9 @@ struct LiveLoginTests {
   @Test("a login error lists all rejected keys when RSA retries exceed the server's MaxAuthTries")
   func rsaRetriesExceedMaxAuthTries() async throws {
     let keys = [
-      try await generateKey("r1", "rsa"), try await generateKey("r2", "rsa"),
-      try await generateKey("r3", "rsa"),
+      try await generateKey("r1", "rsa", bits: "2048"),
+      try await generateKey("r2", "rsa", bits: "2048"),
+      try await generateKey("r3", "rsa", bits: "2048"),
       try await generateKey("e1"),
     ]
     let error = try await harness.loginError(harness.settings { $0.identityFiles = keys })
@@ -168,7 +169,7 @@ struct LiveLoginTests {
     #expect(prompter.questions.count == 1)
   }
 
-  @Test("time spent at a prompt does not count toward the login timeout")
+  @Test("time spent at a prompt does not count toward the login timeout", .long)
   func slowPrompt() async throws {
     let prompter = ScriptedPrompter(["secret"], delay: .seconds(8))
     let harness = LoginHarness(server, prompter: prompter)
@@ -213,7 +214,7 @@ struct LiveLoginTests {
     #expect(logins == 2)
   }
 
-  @Test("retries only once when LoginGraceTime expires during a prompt")
+  @Test("retries only once when LoginGraceTime expires during a prompt", .long)
   func graceTimeExpiresTwice() async throws {
     let prompter = ScriptedPrompter(["secret", "secret"], delay: .seconds(4))
     let (error, logins) = try await logInPastGraceTime(

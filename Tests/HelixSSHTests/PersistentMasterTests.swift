@@ -77,7 +77,7 @@ struct PersistentMasterTests {
     }
   }
 
-  @Test("a persistent connection expires only after the run that uses it has ended")
+  @Test("a persistent connection expires only after the run that uses it has ended", .long)
   func expiry() async throws {
     let run = runs.start(server, keep: .seconds(3))
     let shell = try await run.shell(to: server.host())

@@ -100,7 +100,7 @@ struct DynamicInventoryTests {
     #expect(host.output.contains("\"who\": \"group_vars\""), "\(host.all)")
   }
 
-  @Test("inventory plugins can use variables of earlier sources without revealing secrets")
+  @Test("inventory plugins can use variables of earlier sources without revealing secrets", .long)
   func constructedPlugin() throws {
     try writeInventoryScript(Self.hostsJSON, "inventory/10-cloud.sh")
     try folder.write("horse", to: "password")
@@ -161,7 +161,7 @@ struct DynamicInventoryTests {
     #expect(!applied.all.contains("10.0.0.9"), "\(applied.all)")
   }
 
-  @Test("does not redact host names or key paths that happen to contain a secret's value")
+  @Test("does not redact host names or key paths that happen to contain a secret's value", .long)
   func secretInsideNames() throws {
     try folder.write("horse", to: "password")
     let text = try vaultEncrypted("worker").replacing("\n", with: "\n      ")
@@ -237,7 +237,8 @@ struct DynamicInventoryTests {
   private static let hasTerraform = FileManager.default.isExecutableFile(atPath: terraform)
 
   @Test(
-    "reads hosts from terraform output", .enabled(if: hasTerraform, "terraform is not installed"))
+    "reads hosts from terraform output", .long,
+    .enabled(if: hasTerraform, "terraform is not installed"))
   func terraformOutput() throws {
     try applyTerraform()
     try folder.program(

@@ -163,7 +163,7 @@ struct CrashLoopTests {
   }
 
   @Test(
-    "a restart reports a crash loop only once and keeps waiting if the cause is transient",
+    "a restart reports a crash loop only once and keeps waiting if the cause is transient", .long,
     arguments: [
       (admissionError, 2, 12), (admissionError, 3, 0),
       ("level=fatal something new", 3, 12), ("level=fatal something new", 4, 0),

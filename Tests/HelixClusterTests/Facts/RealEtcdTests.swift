@@ -128,7 +128,7 @@ struct RealEtcdTests {
       "\(result.all)")
   }
 
-  @Test("defragmentation shrinks the database and clears the NOSPACE alarm")
+  @Test("defragmentation shrinks the database and clears the NOSPACE alarm", .long)
   func defragmentation() throws {
     let fixture = try #require(K3sCase.all.first { $0.name == "defragment" })
     let step = try #require(

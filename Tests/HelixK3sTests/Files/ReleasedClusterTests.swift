@@ -49,7 +49,7 @@ struct ReleasedClusterTests {
   }
 
   @Test(
-    "applies postponed config corrections when k3s restarts for another reason",
+    "applies postponed config corrections when k3s restarts for another reason", .long,
     arguments: ["config debug true", "runs v1.28.5+k3s1", "rotate certificates", "newer file"])
   func correctsDuringRestart(reason: String) throws {
     for name in Self.fixtureNames {

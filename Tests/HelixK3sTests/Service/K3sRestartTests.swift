@@ -112,7 +112,7 @@ struct K3sRestartTests {
   }
 
   @Test(
-    "skips the restart if an interrupted run just completed the same restart",
+    "skips the restart if an interrupted run just completed the same restart", .long,
     arguments: EarlierRun.allCases)
   func skipsDuplicateRestart(earlier: EarlierRun) throws {
     try host.write("", to: "run/exists")

@@ -95,7 +95,7 @@ struct WorkloadCheckTests {
   ]
 
   @Test(
-    "does not roll back a change because of unrelated workload failures",
+    "does not roll back a change because of unrelated workload failures", .long,
     arguments: unrelatedFailures.keys.sorted())
   func ignoresUnrelatedFailures(situation: String) throws {
     let states = try #require(Self.unrelatedFailures[situation])
@@ -314,6 +314,7 @@ extension WorkloadCheckTests {
 
   @Test(
     "if an interrupted change caused disk pressure, the next change must clear it or is rolled back",
+    .long,
     arguments: [true, false])
   func followUpMustClearPressure(removesPressure: Bool) throws {
     let scenario = try RestartScenario()

@@ -122,7 +122,7 @@ struct ReferenceTests {
   }
 
   @Test(
-    "the reference implementation decrypts files after edits, key changes and rotation",
+    "the reference implementation decrypts files after edits, key changes and rotation", .long,
     arguments: documents.indices)
   func decryptsModifiedFiles(document: Int) throws {
     let (format, text) = Self.documents[document]
@@ -150,7 +150,7 @@ struct ReferenceTests {
   }
 
   @Test(
-    "the reference implementation combines the shares of several key groups",
+    "the reference implementation combines the shares of several key groups", .long,
     arguments: documents.indices)
   func combinesKeyGroupShares(document: Int) throws {
     let (format, text) = Self.documents[document]
