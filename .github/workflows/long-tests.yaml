@@ -23,8 +23,10 @@ jobs:
           - provisioning
           - adoption
           - upgrades
+          - upgrades-components
           - maintenance
           - rollbacks
+          - rollbacks-workloads
           - secrets
           - recovery
           - released
