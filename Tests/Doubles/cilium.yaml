@@ -6,6 +6,9 @@ data:
   routing-mode: native
   auto-direct-node-routes: "true"
   bpf-lb-mode: dsr
+  bpf-lb-mode-annotation: "true"
+  enable-ipv4-big-tcp: "true"
+  enable-ipv6-big-tcp: "true"
   devices: eno1 bond+
   ipam: kubernetes
 ---

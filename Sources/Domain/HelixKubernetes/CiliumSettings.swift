@@ -26,6 +26,9 @@ package struct CiliumSettings: Sendable {
     case masqueradeDevices = ".data.egress-masquerade-interfaces"
     case datapathMode = ".data.datapath-mode"
     case apiURLs = ".data.k8s-api-server-urls"
+    case perServiceDSR = ".data.bpf-lb-mode-annotation"
+    case ipv4BigTCP = ".data.enable-ipv4-big-tcp"
+    case ipv6BigTCP = ".data.enable-ipv6-big-tcp"
   }
 
   private enum AgentColumn: String, ObjectColumn {
@@ -90,8 +93,8 @@ package struct CiliumSettings: Sendable {
 
   /// Returns the values for tunnel mode.
   ///
-  /// With a VXLAN tunnel, the agent exits if direct routes, DSR or the conntrack bypass are enabled
-  /// (cilium/cilium daemon/cmd/daemon_main.go and kube_proxy_replacement.go).
+  /// With a VXLAN tunnel, the agent exits if direct routes, DSR, BIG TCP or the conntrack bypass are enabled
+  /// (cilium/cilium daemon/cmd/daemon_main.go and kube_proxy_replacement.go; pkg/datapath/linux/bigtcp).
   private static func valuesForTunnel(_ config: ObjectRow<ConfigColumn>) -> [String] {
     var values: [String] = [
       config[.tunnel] == "disabled" ? "tunnel=vxlan" : "routingMode=tunnel",
@@ -101,6 +104,9 @@ package struct CiliumSettings: Sendable {
     if ["dsr", "hybrid"].contains(config[.loadBalancerMode]) {
       values.append("loadBalancer.mode=snat")
     }
+    if config[.perServiceDSR] == "true" { values.append("bpf.lbModeAnnotation=false") }
+    if config[.ipv4BigTCP] == "true" { values.append("enableIPv4BIGTCP=false") }
+    if config[.ipv6BigTCP] == "true" { values.append("enableIPv6BIGTCP=false") }
     if config[.skipsConntrack] == "true" { values.append("installNoConntrackIptablesRules=false") }
     // Another site's network cannot route replies to pod addresses.
     if config[.masquerades] == "false" { values.append("enableIPv4Masquerade=true") }

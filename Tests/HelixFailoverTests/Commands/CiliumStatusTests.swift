@@ -27,6 +27,9 @@ struct CiliumStatusTests {
     let routing = try project.expectObstacle("native routing", .error)
     #expect(
       routing.contains("routingMode=tunnel, autoDirectNodeRoutes=false, loadBalancer.mode=snat,"))
+    for value in ["bpf.lbModeAnnotation", "enableIPv4BIGTCP", "enableIPv6BIGTCP"] {
+      #expect(routing.contains("\(value)=false"))
+    }
     try project.setTarget("servers: 3", "hook: playbooks/cilium/hook")
     try project.expectReady(without: "Cilium")
     try project.setTarget("servers: 3")
@@ -64,6 +67,7 @@ struct CiliumStatusTests {
     for _ in 1...2 { try project.shell("HELIX_SITE=pilot \(hook)") }
     let adapted = try project.shell(read)
     #expect(!adapted.contains("192.0.2.10") && adapted.hasSuffix("suspend=true unmanaged=true"))
+    #expect(adapted.hasPrefix(#"{"ipam":"kubernetes"} "#))
     try project.expectReady(without: "Cilium")
     for _ in 1...2 { try project.shell("HELIX_SITE=home \(hook)") }
     #expect(try project.shell(read) == before)

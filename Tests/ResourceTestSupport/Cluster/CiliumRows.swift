@@ -2,7 +2,7 @@
 func ciliumRows(routingMode: String = "tunnel", apiHost: String = "", devices: String = "")
   -> String
 {
-  var config = [String](repeating: "", count: 15)
+  var config = [String](repeating: "", count: 18)
   config[0] = routingMode
   config[10] = devices
   return """
