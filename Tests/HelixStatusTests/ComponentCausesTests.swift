@@ -55,6 +55,39 @@ struct ComponentCausesTests {
       ])
   }
 
+  private func rootCauses(_ rows: [Substring]...) -> [String] {
+    (ComponentCauses(ComponentState.read(rows)).report?.causes ?? []).map {
+      "\($0.name) \($0.state.rawValue) \($0.holdsUp)"
+    }
+  }
+
+  private func waiting(_ name: String, for other: String) -> [Substring] {
+    componentRow(
+      "Kustomization", name, ready: "False", reason: "DependencyNotReady", dependsOn: "/\(other) ")
+  }
+
+  @Test("reports a component whose dependency does not exist")
+  func missingDependency() {
+    let causes = rootCauses(waiting("db", for: "renamed"), waiting("web", for: "db"))
+    #expect(causes == ["db working 1"])
+  }
+
+  @Test("reports the members of a dependency cycle")
+  func cycle() {
+    let causes = rootCauses(waiting("a", for: "b"), waiting("b", for: "a"), waiting("c", for: "a"))
+    #expect(causes == ["a working 2", "b working 2"])
+  }
+
+  @Test("a suspended dependency hides only the components that wait for it")
+  func suspendedDependency() {
+    let causes = rootCauses(
+      componentRow("GitRepository", "git", ready: "True", suspend: "true"),
+      componentRow("Kustomization", "apps", ready: "False", reason: "BuildFailed", source: "git"),
+      componentRow("Kustomization", "db", ready: "True", suspend: "true", observedGeneration: "2"),
+      waiting("web", for: "db"))
+    #expect(causes == ["apps failed 0", "db suspended 1", "git suspended 0"])
+  }
+
   @Test("reports a HelmChart as failed when its install Job fails, not when the Job's pod restarts")
   func charts() throws {
     let rows = [

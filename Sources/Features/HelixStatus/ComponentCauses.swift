@@ -46,12 +46,27 @@ struct ComponentCauses {
     return !state.isSuspended && state.isReady == true
   }
 
-  /// Returns the component's state, or nil if the component is only waiting for its dependencies.
+  /// Returns the keys of the dependencies that can explain why a component is not ready.
+  ///
+  /// Flux checks a dependency's status, not whether it is suspended (fluxcd/kustomize-controller, `checkDependencies`).
+  private func blockers(of key: String) -> [String] {
+    guard let state = states[key] else { return [] }
+    let isWaiting: Bool = Self.waitingReasons.contains(state.reason)
+    return state.dependencies.filter { other in
+      guard let dependency = states[other], dependency.isReady != true else { return false }
+      return !dependency.isSuspended || dependency.isReady == false || isWaiting
+    }
+  }
+
+  /// Returns the component's state, or nil if another component is the cause.
   private func rootCauseState(_ state: ComponentState) -> StatusReport.Component.State? {
     if state.isSuspended { return .suspended }
-    let isBlocked = state.dependencies.contains { $0 != state.key && !isReady($0) }
-    if state.isStalled { return isBlocked ? nil : .failed }
-    guard !isBlocked, !Self.waitingReasons.contains(state.reason) else { return nil }
+    // The members of a cycle must not hide each other.
+    let isBlocked = blockers(of: state.key).contains { !hasDependencyPath(from: $0, to: state.key) }
+    guard !isBlocked else { return nil }
+    if state.isStalled { return .failed }
+    // Flux retries forever, even if the dependency does not exist.
+    if Self.waitingReasons.contains(state.reason) { return .working }
     // A HelmRelease or k3s chart counts as failed only after it stalls. Other kinds are retried forever, so
     // `Ready=False` already counts as a failure.
     let failsOnlyWhenStalled = state.isK3sChart || state.kind == "HelmRelease"
@@ -69,11 +84,10 @@ struct ComponentCauses {
 
   private func hasDependencyPath(from key: String, to cause: String) -> Bool {
     var seen: Set<String> = [key]
-    var next = states[key]?.dependencies ?? []
+    var next = blockers(of: key)
     while let other = next.popLast() {
       if other == cause { return true }
-      guard seen.insert(other).inserted, !isReady(other) else { continue }
-      next += states[other]?.dependencies ?? []
+      if seen.insert(other).inserted { next += blockers(of: other) }
     }
     return false
   }
