@@ -44,6 +44,20 @@ struct DeclaredObjectPruningTests {
   }
 
   @Test(
+    "states what Flux deletes with a pruned object, even if no claim is affected",
+    arguments: [
+      ("helm.toolkit.fluxcd.io/v2 HelmRelease", "can uninstall the release"),
+      ("kustomize.toolkit.fluxcd.io/v1 Kustomization", "can delete every object"),
+    ])
+  func fluxObject(type: String, effect: String) throws {
+    let plan = try plan(
+      declared: "example.org/v1 Database shop db", recorded: "\(type) flux apps",
+      isClusterScoped: false)
+    let deletion = try #require(plan.pendingChanges.first { $0.action == .delete })
+    #expect(deletion.disruption?.hasPrefix(effect) == true)
+  }
+
+  @Test(
     "keeps a CRD while the manifests have an object of its kind, or of its group if the kind is unknown",
     arguments: [
       ("Database", "databases", "Database", true), ("Policy", "policies", "Policy", true),

@@ -166,6 +166,11 @@ struct ObjectRemoval: Resource {
       losses.volumes.isEmpty ? "deletes \(title), which has no volume yet" : nil
     case ("apps", _), ("batch", _): "deletes the pods of \(title)"
     case ("helm.cattle.io", "HelmChart"): "uninstalls the chart \(object.name)"
+    // Flux skips this for a suspended object, or a Kustomization without `prune` (fluxcd/helm-controller,
+    // `reconcileDelete`; fluxcd/kustomize-controller, `finalize`).
+    case ("helm.toolkit.fluxcd.io", "HelmRelease"): "can uninstall the release of \(title)"
+    case ("kustomize.toolkit.fluxcd.io", "Kustomization"):
+      "can delete every object that \(title) applied"
     default: nil
     }
   }
