@@ -156,7 +156,7 @@ extension VirtualIP {
   /// Returns keepalived.conf.
   ///
   /// The health check takes up to five seconds, and keepalived counts a timeout as a failure. keepalived starts no new
-  /// check while the previous check is running. A reload preserves the check's state if the script path is unchanged
+  /// check while the previous check is running. A reload preserves the check's state if the script keeps its name
   /// (keepalived vrrp_scheduler.c, `vrrp_script_thread`; vrrp.c, `clear_diff_script`).
   private func keepalivedConfig(_ state: VirtualIPState, _ serverStates: [HostName: VirtualIPState])
     -> String
