@@ -82,14 +82,18 @@ struct ConfigFileTests {
       "/usr/bin/python3", ["-c", Self.writer, host.path("\(Self.config).d"), "\(random.next())"],
       input: String(decoding: try JSONEncoder().encode(lists), as: UTF8.self))
     try #require(written.status == 0, "\(written.all)")
-    let script = "helix_fingerprint() { base64 -w0; }\n\(InstalledConfig.fact.request.command)"
+    // Like a real fingerprint, this one is hexadecimal, so it cannot contain the separator "+".
+    let script = """
+      helix_fingerprint() { od -An -v -tx1 | tr -d ' \\n'; }
+      \(InstalledConfig.fact.request.command)
+      """
     let files = try InstalledConfig.fact.parse(
       FactAnswer(status: 0, output: host.run(.run(script: script)).output)
     ).dropIns
     #expect(files.map { $0.entries?["node-label"]?.texts } == lists)
     #expect(
       files.map { $0.entries?["token"]?.words }
-        == lists.map { [.hidden(Base64.encode(Array($0[0].utf8)))] })
+        == lists.map { [.hidden(hexadecimal($0[0].utf8))] })
   }
 
   @Test(
