@@ -12,7 +12,9 @@ struct InitAdoptionTests {
   private static let setup = #"""
     set -eu
     cd "$0"
-    for name in passwd group alternatives; do [ ! -e /etc/$name ] || cp -RP /etc/$name etc/; done
+    for name in group alternatives; do [ ! -e /etc/$name ] || cp -RP /etc/$name etc/; done
+    # The SSH config is read from the home directory in passwd, not from HOME.
+    echo "root:x:0:0::$0:/bin/sh" >etc/passwd
     mount --bind etc /etc; mount --bind lib /var/lib; mount --bind bin /usr/local/bin
     mount -t tmpfs none /run; mkdir -p /run/systemd/system
     cd project

@@ -161,6 +161,7 @@ struct RunScreenTests {
       """
       - hosts: localhost
         gather_facts: false
+        become: true
         tasks:
           - ansible.builtin.copy: { dest: /nonexistent-helix/one, content: "1" }
       """, to: "playbooks/site.yaml")
