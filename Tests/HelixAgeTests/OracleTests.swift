@@ -16,7 +16,7 @@ struct OracleTests {
 
   @Test(
     "interoperates with age",
-    .enabled(if: (try? run("age", ["--version"]).status) == 0, "age is not installed"),
+    .needsProgram("age"),
     arguments: ["classic.txt", "ed25519", "rsa"], sizes)
   func interoperatesWithAge(key: String, size: Int) throws {
     let (folder, plain) = (try Folder(), pseudorandomBytes(size))
@@ -44,7 +44,7 @@ struct OracleTests {
 
   @Test(
     "the age CLI decrypts a file that helix-infra encrypted with a passphrase",
-    .enabled(if: (try? run("age", ["--version"]).status) == 0, "age is not installed")
+    .needsProgram("age")
   )
   func agePassphrase() throws {
     let folder = try Folder()

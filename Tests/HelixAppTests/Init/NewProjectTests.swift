@@ -64,7 +64,7 @@ struct NewProjectTests {
       .trimmingCharacters(in: .newlines)
   }
 
-  @Test("writes a valid project and prints the next command")
+  @Test("writes a valid project and prints the next command", .needsProgram("task"))
   func writesValidProject() throws {
     let result = try runInit()
     #expect(result.errors == "")
@@ -173,7 +173,7 @@ struct NewProjectTests {
     #expect(scratch.text(of: "project/inventory/\(path)") == schema)
   }
 
-  @Test("keeps the generated age key and plaintext secrets out of git")
+  @Test("keeps the generated age key and plaintext secrets out of git", .needsProgram("sops"))
   func keepsSecretsOutOfGit() throws {
     let result = try runInit()
     #expect(result.output.contains(scratch.file(Self.keyFile)))
@@ -198,7 +198,9 @@ struct NewProjectTests {
     #expect(!staged.contains("AGE-SECRET-KEY-") && !staged.contains("client-key-data"))
   }
 
-  @Test("reuses the user's age key", arguments: [keyFile, "project/keys/age.txt"])
+  @Test(
+    "reuses the user's age key", .needsProgram("sops"),
+    arguments: [keyFile, "project/keys/age.txt"])
   func existingKey(path: String) throws {
     let recipient = try generateKey(path)
     let key = scratch.text(of: path)
@@ -220,7 +222,7 @@ struct NewProjectTests {
   }
 
   @Test(
-    "encrypts the token for the recipients in an existing .sops.yaml",
+    "encrypts the token for the recipients in an existing .sops.yaml", .needsProgram("sops"),
     arguments: ["path_regex: ^secrets/", "path_regex: ^apps/\n    encrypted_regex: ^data$"])
   func existingRules(rule: String) throws {
     let rules = "creation_rules:\n  - age: \(try generateKey(Self.keyFile))\n    \(rule)\n"
@@ -266,7 +268,7 @@ struct NewProjectTests {
     #expect(scratch.text(of: "project/\(path)") == "mine\n")
   }
 
-  @Test("does not replace the encrypted token when init runs again")
+  @Test("does not replace the encrypted token when init runs again", .needsProgram("sops"))
   func keepsToken() throws {
     try runInit()
     let before = try decryptedToken()
@@ -276,7 +278,9 @@ struct NewProjectTests {
     #expect(try decryptedToken() == before)
   }
 
-  @Test("writes addresses and the user name so that Ansible parses them as strings")
+  @Test(
+    "writes addresses and the user name so that Ansible parses them as strings",
+    .needsProgram("ansible-inventory"))
   func addresses() throws {
     let servers = ["192.0.2.11", "2001:db8::12", "Node3.example.org"]
     try runExpectingSuccess(

@@ -4,12 +4,10 @@ import Testing
 
 @testable import HelixApp
 
-private let hasTask: Bool = (try? run("task", ["--version"]))?.status == 0
-
 /// Tests the example's local Taskfile tasks.
 ///
 /// `ExampleTaskTests` covers the tasks that need hosts or cloud APIs.
-@Suite("the example project", .enabled(if: hasTask, "go-task is not on PATH"))
+@Suite("the example project", .needsProgram("task"))
 struct ExampleProjectTests {
   private static let secretsFile: String = "secrets/cluster.sops.yaml"
 
