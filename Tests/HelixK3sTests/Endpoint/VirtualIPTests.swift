@@ -46,9 +46,10 @@ struct VirtualIPTests {
         "elsewhere\n\(unassignedOutput)",
         "virtual IP \(address) is not on the same network as master-2"
       ),
+      ("source \ninterface \n", "virtual IP \(address) is not on the same network as master-2"),
       ("\(unassignedOutput)uninstallable\n", "cannot install keepalived and curl on master-2"),
       (
-        "\(unassignedOutput)config vrrp_instance mine {\n",
+        "\(unassignedOutput)unmanaged\n",
         "master-2 has an unmanaged keepalived configuration"
       ),
     ])

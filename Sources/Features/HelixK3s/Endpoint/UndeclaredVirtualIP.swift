@@ -64,7 +64,7 @@ struct UndeclaredVirtualIP: LeftoverResource {
         steps: [
           step(
             "remove", "remove the keepalived configuration of virtual IP \(value) on \(host)",
-            on: host, run: "\(ScriptLibrary.removeKeepalived)\nhelix_remove_keepalived")
+            on: host, run: "\(ScriptLibrary.keepalived)\nhelix_remove_keepalived")
         ]))
   }
 }
@@ -178,7 +178,7 @@ struct VirtualIPUse: Sendable, Hashable {
       "k3s-address-use",
       command: renderScript(
         PackageResources.vip_use_fact_sh,
-        ["helix_endpoint": endpoint ?? "", "helix_directory": directory.path]),
+        ["helix_endpoint": endpoint ?? "", "helix_directory": directory.path], using: [.keepalived]),
       parse: { (answer) throws(Diagnostic) in
         guard answer.status == 0 else {
           throw Diagnostic("cannot read whether the node uses a virtual IP")
@@ -195,7 +195,6 @@ struct VirtualIPUse: Sendable, Hashable {
 }
 
 extension ScriptLibrary {
-  /// Defines `helix_remove_keepalived`.
-  static let removeKeepalived = ScriptLibrary(
-    "remove-keepalived.sh", PackageResources.remove_keepalived_sh)
+  /// Defines `helix_managed_address` and `helix_remove_keepalived`.
+  static let keepalived = ScriptLibrary("keepalived.sh", PackageResources.keepalived_sh)
 }

@@ -82,16 +82,16 @@ struct VirtualIP: Resource {
   private func preflightRefusal(_ state: VirtualIPState, _ serverStates: [HostName: VirtualIPState])
     -> Diagnostic?
   {
-    if state.isBehindRouter {
+    if state.isBehindRouter || state.sourceAddress.isEmpty {
       return refusal(
         "virtual IP \(ipAddress) is not on the same network as \(member.host)",
         "a virtual IP must be on the servers' layer 2 network",
         "choose an unused address on that network")
     }
-    guard state.config.isEmpty || state.config.hasPrefix(Self.configHeader) else {
+    if state.hasUnmanagedConfig {
       return refusal(
         "\(member.host) has an unmanaged keepalived configuration",
-        "helix-infra did not write \(Self.configPath), and would overwrite it",
+        "\(Self.configPath) has settings that helix-infra did not write, and would overwrite",
         "if that keepalived manages the address, set k3s.endpoint to \(ipAddress) in cluster.yaml;"
           + " otherwise move the file aside"
       )
@@ -251,6 +251,8 @@ struct VirtualIPState: Sendable, Hashable {
   var isInUseElsewhere = false
   /// Whether keepalived is running.
   var isActive = false
+  /// Whether keepalived.conf belongs to the user; `config` is then empty.
+  var hasUnmanagedConfig = false
   var config = ""
   var healthCheckScript = ""
   /// Whether keepalived or curl is missing, and no package manager can install it.
@@ -270,7 +272,8 @@ struct VirtualIPState: Sendable, Hashable {
     Fact<VirtualIPState>(
       "shared-address:\(address)",
       command: renderScript(
-        PackageResources.vip_holder_sh, ["helix_address": address], using: [.packageQuery]),
+        PackageResources.vip_holder_sh, ["helix_address": address],
+        using: [.packageQuery, .keepalived]),
       parse: { (answer) throws(Diagnostic) in
         let lines = FactLines(answer.output)
         func text(_ word: String) -> String { lines.all(word).map { "\($0)\n" }.joined() }
@@ -281,6 +284,7 @@ struct VirtualIPState: Sendable, Hashable {
           sourceAddress: lines["source"] ?? "", interface: lines["interface"] ?? "",
           isBehindRouter: lines.has("elsewhere"), hasVirtualIP: lines.has("holds"),
           isInUseElsewhere: lines.has("answered"), isActive: lines.has("active"),
+          hasUnmanagedConfig: lines.has("unmanaged"),
           config: text("config"), healthCheckScript: text("check"),
           cannotInstallPackages: lines.has("uninstallable"),
           missingPackages: lines.all("missing"))
@@ -288,6 +292,7 @@ struct VirtualIPState: Sendable, Hashable {
       // The current holder is omitted, because it can change at any time and does not affect a plan.
       summary: {
         "\($0.sourceAddress) \($0.interface) \($0.isActive) \(shortDigest($0.config + $0.healthCheckScript))"
+          + ($0.hasUnmanagedConfig ? " unmanaged" : "")
       })
   }
 }

@@ -121,7 +121,7 @@ package enum NodeScripts {
         "default_service": role.service,
       ], arguments: cleanup.arguments,
       using: [
-        .killK3s, .deletedMounts, .removeKeepalived,
+        .killK3s, .deletedMounts, .keepalived,
         ScriptLibrary("k3s-uninstall.sh", Array(uninstall(role).utf8)),
         ScriptLibrary("k3s-uninstall-custom.sh", Array(uninstall(role, in: .shellVariable).utf8)),
       ])

@@ -12,7 +12,7 @@ set -- "$@"
 
 . kill-k3s.sh
 . deleted-mounts.sh
-. remove-keepalived.sh
+. keepalived.sh
 
 helix_kill_k3s "$@"
 

@@ -10,18 +10,12 @@
 helix_endpoint=${helix_endpoint?}
 helix_directory=${helix_directory?}
 
+. keepalived.sh
+
 helix_resolve() { timeout 5 getent ahosts "$1" 2>/dev/null | awk '{ print $1 }'; }
 
-helix_config=/etc/keepalived/keepalived.conf
-# A file to which the user has added addresses or instances is theirs.
-helix_only_address() {
-  awk '$1 == "}" { inside = 0 } inside && NF { lines++; address = $1 } $1 ~ /^virtual_ipaddress/ { inside = 1 }
-    $1 ~ /^(vrrp_instance|virtual_server|include)$/ { blocks++ }
-    END { if (lines != 1 || blocks != 1 || address ~ "/") exit 1; print address }' "$helix_config"
-}
-if [ -f "$helix_config" ] && grep -qs '^# Written by helix-infra' "$helix_config" &&
-  helix_address=$(helix_only_address)
-then
+# An address to which the user has added a prefix length is theirs.
+if helix_address=$(helix_managed_address) && case $helix_address in "" | */*) false ;; esac; then
   echo "address $helix_address"
   if systemctl is-active --quiet keepalived || systemctl is-enabled --quiet keepalived 2>/dev/null; then
     echo enabled
