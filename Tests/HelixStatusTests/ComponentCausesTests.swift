@@ -12,7 +12,7 @@ struct ComponentCausesTests {
   private func componentRow(
     _ kind: String, _ name: String, ready: String, stalled: String = "", reason: String = "",
     dependsOn: String = "", source: String = "", revision: String = "", inventory: String = "",
-    suspend: String = "", observedGeneration: String = "3"
+    suspend: String = "", observedGeneration: String = "3", conditionGeneration: String = "3"
   ) -> [Substring] {
     let source = source.isEmpty ? ["", "", ""] : ["GitRepository", "", source]
     let version = kind == "HelmChart" ? "helm.cattle.io/v1" : "toolkit.fluxcd.io/v1"
@@ -21,7 +21,9 @@ struct ComponentCausesTests {
         "component", kind, "apps", name, "3", observedGeneration, suspend, ready, stalled, reason,
         dependsOn,
       ] + source
-      + [revision, inventory, "3", version, "", "", "it says \(name)"]).map { $0[...] }
+      + [revision, inventory, conditionGeneration, version, "", "", "it says \(name)"]).map {
+        $0[...]
+      }
   }
 
   @Test("reports only root causes, most severe first, with the number of blocked components")
@@ -106,5 +108,15 @@ struct ComponentCausesTests {
         "lost failed", "bad working", "new working",
       ])
     #expect(report.causes[1].message == "its installer was restarted 4 times")
+  }
+
+  @Test("a FluxInstance is ready only if its condition describes the current generation")
+  func fluxInstance() {
+    let row = { (name: String, generation: String) in
+      componentRow(
+        "FluxInstance", name, ready: "True", observedGeneration: "", conditionGeneration: generation
+      )
+    }
+    #expect(rootCauses(row("current", "3"), row("changed", "2")) == ["changed working 0"])
   }
 }

@@ -59,10 +59,11 @@ struct RealStatusTests {
         == ["CrashLoopBackOff"])
     let report = try #require(
       ComponentCauses(messages.components.filter { $0.namespace == api.namespace }).report)
-    #expect(report.total == 6 && report.ready == 2)
+    #expect(report.total == 7 && report.ready == 2)
     #expect(
       report.causes.map { "\($0.kind) \($0.name) \($0.state) \($0.holdsUp): \($0.message)" }
         .sorted() == [
+          "FluxInstance flux suspended 0: done",
           "HelmChart blog failed 1: denied",
           "HelmChart shop working 0: its installer was restarted 4 times",
           "HelmRelease shop failed 0: invalid: values",
@@ -79,11 +80,12 @@ struct RealStatusTests {
   }
 
   private func populate(_ api: RealAPI) throws {
-    try createCRD("HelmRepository", "helmrepositories", "source.toolkit.fluxcd.io", on: api)
-    try createCRD("HelmChart", "helmcharts", "source.toolkit.fluxcd.io", on: api)
-    try createCRD("HelmRelease", "helmreleases", "helm.toolkit.fluxcd.io", ["v2"], on: api)
-    try createCRD("HelmChart", "helmcharts", "helm.cattle.io", on: api)
-    try createCRD("Plan", "plans", "upgrade.cattle.io", on: api)
+    try api.createCRD("HelmRepository", "helmrepositories", "source.toolkit.fluxcd.io")
+    try api.createCRD("HelmChart", "helmcharts", "source.toolkit.fluxcd.io")
+    try api.createCRD("HelmRelease", "helmreleases", "helm.toolkit.fluxcd.io", ["v2"])
+    try api.createCRD("HelmChart", "helmcharts", "helm.cattle.io")
+    try api.createCRD("FluxInstance", "fluxinstances", "fluxcd.controlplane.io")
+    try api.createCRD("Plan", "plans", "upgrade.cattle.io")
     let file = fixtureDirectory(of: "HelixStatusTests").appending(
       path: "status-objects/objects.yaml")
     let objects = try String(contentsOf: file, encoding: .utf8)
@@ -101,7 +103,7 @@ struct RealStatusTests {
   /// Makes list requests for Buckets fail by configuring an unreachable conversion webhook.
   private func breakResourceType(on api: RealAPI) throws {
     let type = "buckets.source.toolkit.fluxcd.io"
-    try createCRD("Bucket", "buckets", "source.toolkit.fluxcd.io", ["v1beta2", "v1"], on: api)
+    try api.createCRD("Bucket", "buckets", "source.toolkit.fluxcd.io", ["v1beta2", "v1"])
     try api.kubectl(
       "create -f -",
       input: "apiVersion: source.toolkit.fluxcd.io/v1beta2\nkind: Bucket\nmetadata: {name: a}")
@@ -112,32 +114,6 @@ struct RealStatusTests {
     try api.kubectl("patch crd \(type) --type=merge -p '\(conversion)'")
     try #require(
       try pollBlocking { try api.attempt("kubectl get \(type)").errors.contains("webhook") })
-  }
-
-  /// Creates a CRD without a schema or a status subresource.
-  ///
-  /// The first entry in `versions` is the storage version.
-  private func createCRD(
-    _ kind: String, _ plural: String, _ group: String, _ versions: [String] = ["v1"],
-    on api: RealAPI
-  ) throws {
-    let schema = "{openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}"
-    let served = versions.map {
-      "{name: \($0), served: true, storage: \($0 == versions[0]), schema: \(schema)}"
-    }
-    try api.kubectl(
-      "apply --server-side --force-conflicts -f -",
-      input: """
-        apiVersion: apiextensions.k8s.io/v1
-        kind: CustomResourceDefinition
-        metadata: {name: \(plural).\(group)}
-        spec:
-          group: \(group)
-          scope: Namespaced
-          names: {kind: \(kind), plural: \(plural)}
-          versions: [\(served.joined(separator: ", "))]
-        """)
-    try #require(try pollBlocking { try api.attempt("kubectl get \(plural).\(group)").status == 0 })
   }
 
   private func upgradePlan() throws -> UpgradePlanObject {

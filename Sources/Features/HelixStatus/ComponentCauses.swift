@@ -34,7 +34,7 @@ struct ComponentCauses {
           ? nil
           : state.dependencies.compactMap { states[$0] }.first { $0.kind.hasSuffix("Repository") }?
             .revision, isK3sChart: state.isK3sChart,
-        isInstallerRestarting: state.restarts >= Self.restartWarningThreshold)
+        isRetrying: phase == .working && isRetrying(state))
     }
     return StatusReport.Components(
       total: orderedKeys.count, ready: orderedKeys.count - notReady.count,
@@ -73,6 +73,15 @@ struct ComponentCauses {
     return state.isReady == false && !failsOnlyWhenStalled
       && !Self.progressReasons.contains(state.reason)
       ? .failed : .working
+  }
+
+  /// Returns whether a controller retries the component after an error.
+  ///
+  /// Some errors, such as a missing `valuesFrom` Secret, never stall a HelmRelease (fluxcd/helm-controller,
+  /// `reconcileRelease`).
+  private func isRetrying(_ state: ComponentState) -> Bool {
+    if state.isK3sChart { return state.restarts >= Self.restartWarningThreshold }
+    return state.hasError && !Self.waitingReasons.union(Self.progressReasons).contains(state.reason)
   }
 
   private func message(_ state: ComponentState) -> String {
@@ -123,8 +132,8 @@ extension StatusReport {
     /// The revision available from the component's source.
     package var offered: String?
     var isK3sChart = false
-    /// Whether the component's installer keeps restarting.
-    var isInstallerRestarting = false
+    /// Whether a controller retries the component after an error.
+    var isRetrying = false
 
     private enum CodingKeys: String, CodingKey {
       case kind, namespace, name, state, message, holdsUp, revision, offered
@@ -136,10 +145,9 @@ extension StatusReport {
 }
 
 extension HealthChecks {
-  /// An error for each failed component, and a warning for each chart whose installer keeps restarting.
+  /// An error for each failed component, and a warning for each that is being retried.
   var componentProblems: [Diagnostic] {
-    (report.components?.causes ?? []).filter { $0.state == .failed || $0.isInstallerRestarting }.map
-    { cause in
+    (report.components?.causes ?? []).filter { $0.state == .failed || $0.isRetrying }.map { cause in
       let hasFailed = cause.state == .failed
       let others =
         cause.holdsUp == 0

@@ -11,6 +11,8 @@ struct ComponentState: Sendable, Hashable {
   var isSuspended: Bool
   /// The status of the `Ready` condition; nil if it is missing or describes an earlier generation.
   var isReady: Bool?
+  /// Whether `Ready` is `False`, as opposed to `Unknown`, for the current generation.
+  var hasError: Bool
   var isStalled: Bool
   var reason: String
   var message: String
@@ -36,7 +38,9 @@ struct ComponentState: Sendable, Hashable {
   private static let condition = ObjectRollout.condition(_:_:)
   private static let columns: [String] = [
     "{.kind}", "{.metadata.namespace}", "{.metadata.name}", "{.metadata.generation}",
-    "{.status.observedGeneration}", "{.spec.suspend}", condition("Ready", "status"),
+    "{.status.observedGeneration}",
+    #"{.spec.suspend}{.metadata.annotations.fluxcd\.controlplane\.io/reconcile}"#,
+    condition("Ready", "status"),
     condition("Stalled", "status"), condition("Ready", "reason"),
     "{range .spec.dependsOn[*]}{.namespace}/{.name} {end}",
     "{.spec.sourceRef.kind}{.spec.chart.spec.sourceRef.kind}{.spec.chartRef.kind}",
@@ -90,14 +94,17 @@ struct ComponentState: Sendable, Hashable {
   private init(_ cells: [String]) {
     (kind, namespace, name) = (cells[0], cells[1], cells[2])
     // For `Ready=False`, check the condition's `observedGeneration`. The object's `observedGeneration` is not updated
-    // until the object is ready or stalled.
-    let isFailure = cells[6] == "False" && cells[15] == cells[3]
-    let isCurrent = cells[4].isEmpty || cells[3] == cells[4] || isFailure
+    // until the object is ready or stalled, and a FluxInstance has none.
+    hasError = cells[6] == "False" && cells[15] == cells[3]
+    let observed: String = cells[4].isEmpty ? cells[15] : cells[4]
+    let isCurrent: Bool = hasError || ["", cells[3]].contains(observed)
     isK3sChart = cells[16].hasPrefix("\(Self.k3sGroup)/")
     // Since Flux 2.2 an OCI HelmRepository has no status and cannot be suspended
     // (fluxcd/source-controller internal/controller/helmrepository_controller.go, `migrationToStatic`).
     let isStatic = cells[0] == "HelmRepository" && cells[17] == "oci" && cells[6].isEmpty
-    isSuspended = cells[5] == "true" && !isStatic
+    // The annotation suspends only flux-operator's kinds (controlplaneio-fluxcd/flux-operator api/v1, `IsDisabled`).
+    let suspension: String = cells[0] == "FluxInstance" ? "disabled" : "true"
+    isSuspended = cells[5].lowercased().hasPrefix(suspension) && !isStatic
     isReady = isStatic ? true : isCurrent && !cells[6].isEmpty ? cells[6] == "True" : nil
     isStalled = isCurrent && cells[7] == "True"
     reason = cells[8]

@@ -47,6 +47,13 @@ status:
   helmChart: NAMESPACE/blog
   conditions: [{ type: Ready, status: "False", reason: SourceNotReady, observedGeneration: 1 }]
 ---
+# The case of the value is ignored (controlplaneio-fluxcd/flux-operator, api/v1/fluxinstance_types.go).
+apiVersion: fluxcd.controlplane.io/v1
+kind: FluxInstance
+metadata: { name: flux, annotations: { fluxcd.controlplane.io/reconcile: Disabled } }
+status:
+  conditions: [{ type: Ready, status: "True", observedGeneration: 1, message: done }]
+---
 # It has the kind and the name of one of Flux's charts.
 apiVersion: helm.cattle.io/v1
 kind: HelmChart
