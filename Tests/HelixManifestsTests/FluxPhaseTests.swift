@@ -1,4 +1,5 @@
 import Foundation
+@testable import HelixKubernetes
 @testable import HelixManifests
 import HelixModel
 import HelixPlan
@@ -6,7 +7,7 @@ import HelixSpec
 @testable import ResourceTestSupport
 import Testing
 
-@Suite("plans for phases that bootstrap Flux")
+@Suite("plans for phases with Flux objects")
 struct FluxPhaseTests {
   private func object(_ identity: String, _ body: String = "{}") throws -> ManifestObject {
     var object = try #require(AppliedObjects.object(identity))
@@ -111,6 +112,55 @@ struct FluxPhaseTests {
       ClusterObject.address(of: objects[1]), ClusterObject.address(of: objects[3])
     )
     #expect(objects.map(order.prerequisites) == [[repo, infra], [repo], [repo], []])
+  }
+
+  @Test("applies a GitRepository after those that it includes")
+  func includeOrder() throws {
+    let type = "source.toolkit.fluxcd.io/v1 GitRepository"
+    let objects = [
+      try object("\(type) a apps", #"{"spec":{"include":[{"repository":{"name":"base"}}]}}"#),
+      try object("\(type) a base"),
+    ]
+    #expect(ApplyOrder(objects).objects.map(\.name) == ["base", "apps"])
+  }
+
+  @Test(
+    "names the claims of a release that Flux would uninstall",
+    arguments: [
+      ("web", #""targetNamespace":"shop""#, true), ("web", #""releaseName":"site""#, true),
+      ("web", #""storageNamespace":"flux""#, true), ("other", #""interval":"1h""#, true),
+      ("web", #""targetNamespace":"blog","releaseName":"web""#, true),
+      ("web", #""targetNamespace":"shop","storageNamespace":"shop","releaseName":"web""#, false),
+      ("other", #""upgrade":{"chartNameChangeStrategy":"InPlaceUpdate"}"#, false),
+      ("web", #""interval":"1h""#, false),
+    ])
+  func reinstall(chart: String, fields: String, isUninstalled: Bool) throws {
+    let type = "helm.toolkit.fluxcd.io/v2 HelmRelease"
+    let live = WaitCase.json(type, spec: #"{"chart":{"spec":{"chart":"web"}}}"#)
+    let spec = #"{"chart":{"spec":{"chart":"\#(chart)"}},\#(fields)}"#
+    let plan = try makePlan(
+      [ManifestPhase(name: "apps", objects: [try WaitCase.manifest(type, spec: spec)])],
+      [
+        "object": "live\n\(live)\nafter\n\(WaitCase.json(type, spec: spec))",
+        "k3s-volumes": ListedVolume.answer([
+          ListedVolume("shop/data", owners: [.release: "web"]), ListedVolume("shop/other"),
+        ]),
+      ])
+    let disruption = plan.changes.compactMap(\.disruption).joined()
+    #expect(disruption.contains("uninstall") == isUninstalled)
+    #expect(disruption.contains("can delete the data of claim shop/data") == isUninstalled)
+    #expect(!disruption.contains("shop/other"))
+  }
+
+  @Test(
+    "shows what flux-operator deletes with a pruned object",
+    arguments: [("ResourceSet", "every object"), ("FluxInstance", "uninstall Flux")])
+  func prunedOperatorObject(kind: String, effect: String) throws {
+    let identity = "fluxcd.controlplane.io/v1 \(kind) a b"
+    let key = AppliedObjects.key(of: try object(identity))
+    let plan = try makePlan([], ["applied-objects": "entry \(key) \(identity)\nstale \(key) ours"])
+    let removal = try #require(plan.changes.first { $0.action == .delete })
+    #expect(removal.disruption?.contains(effect) == true)
   }
 
   @Test("a timeout of five minutes overrides that of the phase")

@@ -22,6 +22,7 @@ struct PruningLossesTests {
       owners: [.versions: "apps/v1", .ownerKinds: "StatefulSet", .names: "set", .instance: "wiki"]),
     ListedVolume("shop/unowned-0", owners: [.instance: "wiki"]),
     ListedVolume("shop/flux", owners: [.helmReleaseNamespace: "flux", .helmReleaseName: "blog"]),
+    ListedVolume("shop/tenant", owners: [.resourceSetNamespace: "flux", .resourceSetName: "apps"]),
   ])
 
   @Test(
@@ -43,6 +44,7 @@ struct PruningLossesTests {
       ("helm.cattle.io/v1 HelmChart kube-system wiki", ["can delete chart", "can delete set-0"]),
       ("helm.toolkit.fluxcd.io/v2 HelmRelease flux blog", ["can delete flux"]),
       ("kustomize.toolkit.fluxcd.io/v1 Kustomization flux apps", ["can delete chart"]),
+      ("fluxcd.controlplane.io/v1 ResourceSet flux apps", ["can delete tenant"]),
     ] as [(String, [String])])
   func affectedClaims(object: String, expected: [String]) throws {
     let losses = PruningLosses(

@@ -114,4 +114,30 @@ extension RealObjectsTests {
     }
     #expect(try api.plan(objects).pendingChanges.map(\.address) == [objects[1].address])
   }
+
+  @Test(
+    "a readiness check needs no Job for a chart that was handed over", .long,
+    arguments: RealAPI.versions)
+  func handedOverChart(version: String) throws {
+    let api = try RealAPI(version)
+    try api.createCRD("HelmChart", "helmcharts", "helm.cattle.io")
+    let json = Self.manifest("helm.cattle.io/v1 HelmChart", "cilium", #""spec":{"chart":"cilium"}"#)
+    try api.kubectl("create -f -", input: json)
+    let chart = try api.object(json).manifest
+    func isReady(_ rollout: ObjectRollout?) throws -> Bool {
+      guard case .wait(let wait) = rollout?.instructions("it", within: 10).first else {
+        throw Diagnostic("no wait")
+      }
+      return try api.server.perform(wait.script, stopping: false).status == 0
+    }
+    let check = ObjectRollout(type: "helmchart", namespace: api.namespace, name: "cilium")
+    #expect(try !isReady(check))
+    try api.perform(PhaseRecord.markReady(api.namespace, leaving: [chart]))
+    #expect(try isReady(check))
+    #expect(try !isReady(ObjectRollout(of: chart)), "an applied chart would not be installed")
+
+    try api.kubectl("create deployment operator --image=operator")
+    try api.kubectl("annotate deployment operator meta.helm.sh/release-name=cilium")
+    #expect(try !isReady(check))
+  }
 }

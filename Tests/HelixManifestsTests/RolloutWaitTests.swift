@@ -91,4 +91,31 @@ struct RolloutWaitTests {
     try #require(steps.count == 2)
     #expect(steps[1].after.contains(steps[0].id))
   }
+
+  @Test("ignores a Ready condition of an earlier generation", arguments: ["1", "2"])
+  func outdatedCondition(observed: String) throws {
+    let instance = try WaitCase.manifest("fluxcd.controlplane.io/v1 FluxInstance")
+    let wait = try #require(ObjectRollout(of: instance)).instructions("it", within: 10)
+    try cluster.state(["generation": "2", "condition": "True", "judged": observed])
+    #expect(try cluster.outcome(of: wait).state == (observed == "2" ? "ready" : "waiting"))
+  }
+
+  @Test("does not wait for an object that is suspended by flux-operator's annotation")
+  func suspendedByAnnotation() throws {
+    let body = #"{"metadata":{"annotations":{"fluxcd.controlplane.io/reconcile":"Disabled"}}}"#
+    let types = ["fluxcd.controlplane.io/v1 ResourceSet", "helm.toolkit.fluxcd.io/v2 HelmRelease"]
+    let waits = try types.map { type in
+      var object = try WaitCase.manifest(type)
+      object.body = try #require(try JSONReader.read(body).mapping)
+      return ObjectRollout(of: object) != nil
+    }
+    #expect(waits == [false, true])
+  }
+
+  @Test("keeps waiting for a GitRepository whose included repository has no artifact yet")
+  func includedRepository() throws {
+    let check = ObjectRollout(type: "gitrepository", namespace: "shop", name: "web")
+    try cluster.state(["generation": "1", "condition": "False", "reason": "NoArtifact"])
+    #expect(try cluster.outcome(of: check.instructions("it", within: 10)).state == "waiting")
+  }
 }

@@ -104,7 +104,9 @@ package struct ClusterObject: Resource {
 
   package func followUpFacts(_ facts: inout FactReader) -> [FactQuery] {
     let record = phase == nil ? nil : PhaseRecord.fact.request
-    return api.queries([fact.request, definitionFact?.request, record].compactMap(\.self), &facts)
+    let volumes = HelmReleaseTarget(of: manifest)?.request
+    return api.queries(
+      [fact.request, definitionFact?.request, record, volumes].compactMap(\.self), &facts)
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -124,6 +126,11 @@ package struct ClusterObject: Resource {
       let outcome = try compare(&facts, on: host)
       guard case .change(var change) = outcome, !change.fields.isEmpty || change.action == .create
       else { return outcome }
+      if let release = HelmReleaseTarget(of: manifest),
+        case .present(let live, let after, _) = try facts.read(fact, on: host)
+      {
+        change.disruption = try release.disruption(from: live, to: after, &facts, on: host)
+      }
       change.warnings += warnings(facts.observation.answer(fact.request.id, on: host))
       return .change(change)
     }

@@ -35,11 +35,13 @@ struct FluxOrder {
 
   /// Returns the titles of the objects that the spec refers to.
   ///
-  /// Sources: fluxcd/kustomize-controller api/v1, fluxcd/helm-controller api/v2.
+  /// Sources: fluxcd/kustomize-controller api/v1, fluxcd/helm-controller api/v2, fluxcd/source-controller api/v1.
   private static func referencedTitles(of object: ManifestObject) -> [String] {
     guard let spec = object.body["spec"]?.mapping else { return [] }
     let chart = spec["chart"]?.mapping?["spec"]?.mapping
-    let sources: [YAMLNode?] = [spec["sourceRef"], spec["chartRef"], chart?["sourceRef"]]
+    let included: [YAMLNode?] = (spec["include"]?.list ?? []).map { $0.mapping?["repository"] }
+    let sources: [YAMLNode?] =
+      [spec["sourceRef"], spec["chartRef"], chart?["sourceRef"]] + included
     let references: [YAMLNode] = sources.compactMap(\.self) + (spec["dependsOn"]?.list ?? [])
     return references.compactMap(\.mapping).map { reference in
       var target = object

@@ -167,10 +167,13 @@ struct ObjectRemoval: Resource {
     case ("apps", _), ("batch", _): "deletes the pods of \(title)"
     case ("helm.cattle.io", "HelmChart"): "uninstalls the chart \(object.name)"
     // Flux skips this for a suspended object, or a Kustomization without `prune` (fluxcd/helm-controller,
-    // `reconcileDelete`; fluxcd/kustomize-controller, `finalize`).
+    // `reconcileDelete`; fluxcd/kustomize-controller, `finalize`; controlplaneio-fluxcd/flux-operator, `uninstall`).
     case ("helm.toolkit.fluxcd.io", "HelmRelease"): "can uninstall the release of \(title)"
-    case ("kustomize.toolkit.fluxcd.io", "Kustomization"):
+    case ("kustomize.toolkit.fluxcd.io", "Kustomization"),
+      ("fluxcd.controlplane.io", "ResourceSet"):
       "can delete every object that \(title) applied"
+    case ("fluxcd.controlplane.io", "FluxInstance"):
+      "can uninstall Flux, with its CRDs and all objects of those types"
     default: nil
     }
   }

@@ -61,7 +61,7 @@ package struct ObjectRollout {
   let subject: ManifestObject
   /// The arguments of `helix_chart`; empty unless the object is a chart.
   var chartArguments: [String] = []
-  /// The resource type of a readiness check, as the user wrote it.
+  /// The resource type of a readiness check's subject.
   var resourceType: String?
   /// The phase that a readiness check belongs to.
   var phase: String?
@@ -196,7 +196,7 @@ extension ObjectRollout {
     let fallback = hasCondition ? Self.conditionCheck(for: object) : .existence
     self = ObjectRollout(of: object) ?? ObjectRollout(check: fallback, subject: object)
     self.phase = phase
-    if check != .chart { resourceType = type }
+    resourceType = check == .chart ? "jobs.batch" : type
   }
 
   /// The known kinds, with the names that kubectl accepts for them.
@@ -222,7 +222,12 @@ extension ObjectRollout {
 
   /// Returns whether a Flux controller reports status conditions for the object.
   private static func isFlux(_ object: ManifestObject) -> Bool {
-    (object.group.hasSuffix(".toolkit.fluxcd.io") || object.group == "fluxcd.controlplane.io")
+    // flux-operator's kinds are suspended by an annotation (controlplaneio-fluxcd/flux-operator api/v1, `IsDisabled`).
+    if object.group == "fluxcd.controlplane.io" {
+      let annotations: Mapping? = object.body["metadata"]?.mapping?["annotations"]?.mapping
+      return annotations?["fluxcd.controlplane.io/reconcile"]?.text?.lowercased() != "disabled"
+    }
+    return object.group.hasSuffix(".toolkit.fluxcd.io")
       && object.body["spec"]?.mapping?["suspend"]?.value != .bool(true) && !hasNoStatus(object)
   }
 

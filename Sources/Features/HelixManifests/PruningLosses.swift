@@ -85,6 +85,7 @@ extension ManifestObject {
     if product == "Ceph", group == "ceph.rook.io" { return true }
     let installers = [
       "Namespace", "CustomResourceDefinition", "HelmChart", "HelmRelease", "Kustomization",
+      "ResourceSet",
     ]
     let otherNames = ["Ceph": "rook", "Mayastor": "openebs"]
     let words = name.split { $0 == "-" || $0 == "." }.map(String.init)
@@ -108,6 +109,7 @@ extension ManifestObject {
       owners.fluxHelmRelease == objectName
         || [name, "\(entry.volume.claim.namespace)-\(name)"].contains(owners.helmRelease)
     case ("kustomize.toolkit.fluxcd.io", "Kustomization"): owners.fluxKustomization == objectName
+    case ("fluxcd.controlplane.io", "ResourceSet"): owners.fluxResourceSet == objectName
     default: false
     }
   }

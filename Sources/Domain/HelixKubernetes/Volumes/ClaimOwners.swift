@@ -14,6 +14,7 @@ package struct ClaimOwners: Sendable, Hashable {
   package private(set) var helmRelease: String?
   package private(set) var fluxHelmRelease: ObjectName?
   package private(set) var fluxKustomization: ObjectName?
+  package private(set) var fluxResourceSet: ObjectName?
 
   enum Column: String, ObjectColumn {
     static let table = "owners"
@@ -29,6 +30,8 @@ package struct ClaimOwners: Sendable, Hashable {
     case helmReleaseName = #".metadata.labels.helm\.toolkit\.fluxcd\.io/name"#
     case kustomizationNamespace = #".metadata.labels.kustomize\.toolkit\.fluxcd\.io/namespace"#
     case kustomizationName = #".metadata.labels.kustomize\.toolkit\.fluxcd\.io/name"#
+    case resourceSetNamespace = #".metadata.labels.resourceset\.fluxcd\.controlplane\.io/namespace"#
+    case resourceSetName = #".metadata.labels.resourceset\.fluxcd\.controlplane\.io/name"#
   }
 
   init() {}
@@ -42,6 +45,7 @@ package struct ClaimOwners: Sendable, Hashable {
       row[name].isEmpty ? nil : ObjectName(namespace: row[namespace], name: row[name])
     }
     fluxKustomization = name(.kustomizationNamespace, .kustomizationName)
+    fluxResourceSet = name(.resourceSetNamespace, .resourceSetName)
     guard row[.helmPolicy] != "keep" else { return }
     fluxHelmRelease = name(.helmReleaseNamespace, .helmReleaseName)
     // Helm does not annotate the claims of a StatefulSet. By convention, their labels name the release.

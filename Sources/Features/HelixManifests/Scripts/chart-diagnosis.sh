@@ -8,7 +8,7 @@ helix_diagnose_chart() {
     -o jsonpath="$helix_state_path") || exit 1
   helix_read_state "$helix_states"
   helix_chart "$@"
-  if [ -z "$helix_object" ] || [ -n "$outdated" ]; then
+  if [ -z "$helix_object$complete" ] || [ -n "$outdated" ]; then
     echo "the Job $helix_job has not been created for the current chart"
   elif [ "$complete" = True ]; then
     for helix_workload in $behind; do

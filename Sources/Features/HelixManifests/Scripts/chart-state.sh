@@ -17,6 +17,13 @@ helix_chart() {
     [ "$(helix_seconds "$created")" -ge "$((helix_changed - 2))" ] || outdated=yes
   fi
   [ -z "$outdated" ] || complete='' failed='' message='' reason='not recreated for the current chart yet'
+  # A ready check, which has no target namespace, can name a chart that was handed over. helm-controller deletes the Job
+  # of such a chart (k3s-io/helm-controller pkg/controllers/chart/chart.go, `OnChange`).
+  if [ -z "$3$helix_object" ]; then
+    helix_unmanaged=$(helix_kubectl -n "$1" get helmcharts.helm.cattle.io --field-selector "metadata.name=$2" \
+      -o jsonpath='{.items[?(@.metadata.annotations.helmcharts\.helm\.cattle\.io/unmanaged)].kind}') || exit 1
+    [ -z "$helix_unmanaged" ] || complete=True reason='not needed for an unmanaged chart'
+  fi
   [ "$complete" = True ] || return 0
   # The Helm release, the object, and the progress of its rollout.
   helix_row='{.metadata.annotations.meta\.helm\.sh/release-name}|{.kind}/{.metadata.namespace}/{.metadata.name}'

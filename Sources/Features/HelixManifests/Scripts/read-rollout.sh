@@ -8,7 +8,7 @@ check=${check?}
 stub=${stub?}
 namespace=${namespace?}
 name=${name?}
-# For a ready check, the resource type as the user wrote it; otherwise empty.
+# For a ready check, the resource type of the object; otherwise empty.
 resource_type=${resource_type?}
 # The jsonpath of the phase record's entries that exist once the ready check's phase has been ready, or empty.
 was_ready_path=${was_ready_path?}

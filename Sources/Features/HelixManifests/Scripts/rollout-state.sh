@@ -30,7 +30,8 @@ helix_is_ready() {
   definition) [ "$established" = True ] ;;
   namespace) [ "$phase" = Active ] ;;
   existence) [ -n "$helix_object" ] ;;
-  condition | retriedCondition) [ "${seen:-$generation}" = "$generation" ] && [ "$condition" = True ] ;;
+  # Some kinds record the generation only in the condition (controlplaneio-fluxcd/flux-operator api/v1).
+  condition | retriedCondition) [ "${seen:-${judged:-$generation}}" = "$generation" ] && [ "$condition" = True ] ;;
   # A ready check has only the name of a repository, not its type.
   helmRepository) helix_is_ready condition || [ "$type" = oci ] ;;
   *) false ;;
@@ -48,9 +49,9 @@ helix_has_failed() {
     [ "${judged:-$generation}" = "$generation" ] || return 1
     [ "$stalled" != True ] || return 0
     # An object that waits for others has not failed (fluxcd/pkg apis/meta/conditions.go, and the reasons of
-    # kustomize-controller).
+    # kustomize-controller and source-controller).
     [ "$1" != condition ] && [ "$condition" = False ] &&
-      case $reason in *Progressing* | DependencyNotReady | SourceNotReady | ArtifactFailed) false ;; esac ;;
+      case $reason in *Progressing* | DependencyNotReady | SourceNotReady | ArtifactFailed | NoArtifact) false ;; esac ;;
   *) false ;;
   esac
 }
