@@ -35,7 +35,14 @@ extension EndToEndTests {
         "worker-3",
         "timeout 600 sh -c 'until k3s kubectl wait --for=condition=Ready node/\(elastic); do sleep 2; done'"
       )
+      // The double omits a new instance from its first listings, however long it has run.
+      try site.aws("ec2", "wait", "instance-running", "--instance-ids", elastic)
       return elastic
+    }
+
+    private func waitForNode(_ name: String, ready status: String) throws {
+      try site.kubectl(
+        "worker-3", "wait --for=condition=Ready=\(status) node/\(name) --timeout=600s")
     }
 
     @Test("a restore at the target keeps the disk of a newer instance, and stops autoscaling")
@@ -47,8 +54,6 @@ extension EndToEndTests {
       let snapshot = try #require(listed.firstMatch(of: /early-\S+/), "\(saved.all)").output
       try site.failover("apply", "--planned", "--auto-approve", "pilot-light")
       let elastic = try addElasticInstance()
-      // The double omits a new instance from its first listings, however long it has run.
-      try site.aws("ec2", "wait", "instance-running", "--instance-ids", elastic)
 
       let restored = try site.failover(
         "apply", "--snapshot", String(snapshot), "--auto-approve", "pilot-light")
@@ -62,9 +67,7 @@ extension EndToEndTests {
       site.expectNoDeniedRequest()
     }
 
-    @Test(
-      "new EC2 instances join the cluster automatically, and a lost agent is replaced"
-    )
+    @Test("a new instance joins automatically, a stopped one rejoins, and a lost one is replaced")
     func scalesAndReplacesInstances() throws {
       try site.declareTarget(["autoscale: { min: 0, max: 2 }"])
       try site.workingCopy.formCluster()
@@ -98,14 +101,20 @@ extension EndToEndTests {
 
       let lost = try instanceID(of: "agents")
       try site.aws("ec2", "terminate-instances", "--instance-ids", lost)
-      _ = try site.lab.shell(
+      try site.kubectl(
         "worker-3",
-        "k3s kubectl wait --for=condition=Ready=Unknown node/pilot-light-agent-1 --timeout=600s")
+        "annotate node \(elastic) cluster-autoscaler.kubernetes.io/scale-down-disabled=true")
+      try site.aws("ec2", "stop-instances", "--instance-ids", elastic)
+      for node in ["pilot-light-agent-1", elastic] { try waitForNode(node, ready: "Unknown") }
       try site.failover("apply", "--auto-approve", "pilot-light")
       let agent = try instanceID(of: "agents")
       #expect(
         try agent != lost
           && nodeFields("pilot-light-agent-1", "{.spec.providerID}").hasSuffix(agent))
+      try waitForNode(elastic, ready: "True")
+      // The agent's join token has been replaced by now, so it needs its node certificate.
+      let restarted = try site.lab.shell("worker-2", "timeout 600 systemctl restart k3s-agent")
+      #expect(restarted.status == 0, "\(restarted.all)")
 
       try site.failover("back", "--auto-approve", "pilot-light")
       #expect(try instanceID(of: "elastic") == "")

@@ -133,6 +133,13 @@ class ClusterTest(unittest.TestCase):
         self.shell(FIRST, f"k3s kubectl delete node {WORKER}")
         self.wait(WORKER, f"grep -q '{UP}' /run/k3s.log")
 
+    def test_5_an_agent_outlives_its_bootstrap_token_while_it_has_a_node(self):
+        config = {"server": URL, "token": self.shell(FIRST, "k3s token create --ttl 1h").strip()}
+        self.shell(FIRST, "k3s kubectl -n kube-system delete secrets --field-selector type=bootstrap.kubernetes.io/token")
+        self.start(WORKER, config, UP, "agent")
+        self.shell(FIRST, f"k3s kubectl delete node {WORKER}")
+        self.start(WORKER, config, "401 Unauthorized", "agent")
+
     def test_6_no_snapshot_is_saved_without_its_bucket_or_directory(self):
         for flags, expected in (("--s3 --s3-bucket b --s3-endpoint 127.0.0.1:9", "failed to initialize S3 client"),
                                 ("--dir /missing", "etcd-snapshot error ID")):

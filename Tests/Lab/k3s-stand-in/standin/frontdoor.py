@@ -27,6 +27,7 @@ class Request:
         self.route = target.partition("?")[0]
         self.headers = httpclient.Fields(io.BytesIO(fields))
         self.peer, self.body = peer, b""
+        self.user = dict(subject).get("commonName")
         self.groups = [value for key, value in subject if key == "organizationName"]
 
     def json(self):

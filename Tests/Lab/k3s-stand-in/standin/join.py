@@ -10,9 +10,9 @@ class JoinError(Exception):
 class Cluster:
     """A cluster seen through one server, trusted by its CA."""
 
-    def __init__(self, url, token, ca_pem, shown=None):
+    def __init__(self, url, token, ca_pem, shown=None, certificate=None):
         self.url, self.token, self.ca_pem = url, token, ca_pem
-        self.client = httpclient.Client(url, httpclient.context(ca_pem), shown=shown)
+        self.client = httpclient.Client(url, httpclient.context(ca_pem, certificate), shown=shown)
         self.warning = None
 
     def get(self, path, user):

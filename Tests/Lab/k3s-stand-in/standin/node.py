@@ -1,5 +1,6 @@
 """The node that every server and agent runs: its certificates, kubelet, kube-proxy and Node object (k3s pkg/agent)."""
 
+import contextlib
 import json
 import os
 import secrets
@@ -11,6 +12,7 @@ from standin import (
     containerd,
     flannel,
     httpclient,
+    join,
     kubeconfig,
     log,
     nodeconfig,
@@ -51,12 +53,13 @@ class Node:
         self.settings, self.layout, self.api_port = settings, layout, api_port
         self.name, self.address = config.node_name(settings), config.node_address(settings)
         self.url = f"https://127.0.0.1:{api_port}"
+        self.certificate = (self._file("client-kubelet.crt"), self._file("client-kubelet.key"))
 
     def start(self, cluster):
         """Start the kubelet, wait until it has registered, and return a client with its credentials."""
         paths.write(self._file("server-ca.crt"), cluster.ca_pem)
         shared = components.retry("Waiting to retrieve agent configuration; server is not ready",
-                                  lambda: self._fetch_configuration(cluster), timing.RETRY, (PasswordRejected,))
+                                  lambda: self._authenticate(cluster), timing.RETRY, (PasswordRejected,))
         preflight.check_node(self.settings, shared)
         subprocess.run(["sysctl", "--quiet", "net.ipv4.ip_forward=1"], check=True)
         # k3s pkg/agent/syssetup/setup.go. Without it, a pod cannot reach a Service's endpoint on the same node.
@@ -64,7 +67,7 @@ class Node:
         if not self.settings["container-runtime-endpoint"]:
             containerd.start(self.settings, self.layout, shared["flannel-backend"])
         self._start_kubelet(shared)
-        tls = httpclient.context(cluster.ca_pem, (self._file("client-kubelet.crt"), self._file("client-kubelet.key")))
+        tls = httpclient.context(cluster.ca_pem, self.certificate)
         api = httpclient.Client(self.url, tls)
         components.retry(f"Unable to configure node {self.name}", lambda: self._describe(api), 0.5)
         if shared["flannel-backend"] != "none":
@@ -75,6 +78,14 @@ class Node:
 
     def _file(self, name):
         return os.path.join(self.layout.agent, name)
+
+    def _authenticate(self, cluster: join.Cluster) -> dict:
+        """Fetch the configuration with the node's certificate, or else the token (config.go, getNodeNamedCrt)."""
+        if cluster.token.bootstrap and all(map(os.path.exists, self.certificate)):
+            with contextlib.suppress(httpclient.HTTPError, httpclient.WireError):
+                return self._fetch_configuration(
+                    join.Cluster(cluster.url, cluster.token, cluster.ca_pem, certificate=self.certificate))
+        return self._fetch_configuration(cluster)
 
     def _fetch_configuration(self, cluster):
         """Fetch the node's certificates, and return the cluster's settings (k3s pkg/agent/config/config.go)."""

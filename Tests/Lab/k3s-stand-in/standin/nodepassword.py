@@ -17,6 +17,11 @@ def verify(runtime, request):
     name, password = (request.headers.get(f"k3s-Node-{field}", "") for field in ("Name", "Password"))
     if not name or not password:
         raise ApiError(400, "node name and password are required")
+    if "system:nodes" in request.groups:
+        if request.user != f"system:node:{name}":
+            raise ApiError(400, "header node name does not match auth node name")
+        if runtime.api.request("GET", f"/api/v1/nodes/{name}")[0] != 200:
+            raise ApiError(401, "unable to verify node identity")
     if not ensure(runtime.api, name, password):
         reason = f"unable to verify password for node {name}: hash does not match"
         # A server verifies its own node locally, and reports a mismatch only as an event (router.go, ensureSecret).
