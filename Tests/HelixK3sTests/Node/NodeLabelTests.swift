@@ -17,8 +17,10 @@ struct NodeLabelTests {
       "server master-1 server", "agent worker-1 agent", "config node-label rack=a1,disk=ssd")
     let hosts: [HostName] = ["master-1", "worker-1"]
     for host in hosts { try scenario.setConfig(of: host.rawValue, adding: written) }
-    #expect(try scenario.plan().restartedHosts == [])
+    let plan = try scenario.plan()
+    #expect(plan.restartedHosts == [])
     for host in hosts {
+      #expect(plan.warnings.contains { $0.remedy?.hasSuffix("node restart \(host)") == true })
       #expect(
         try scenario.writtenConfig(on: host)?["node-label"]?.texts == ["rack=a1", "disk=ssd"])
       let text = try #require(try scenario.writtenContent(K3sPaths.config, on: host))

@@ -89,10 +89,12 @@ struct K3sConfig: CorrectableResource {
     if let adopted, let outcome = outcomeWithoutMigration(adopted, inputs, warning: warning) {
       return PartOutcome(outcome)
     }
+    let split: Diagnostic? =
+      difference == .startupOnly ? inputs.installedConfig.splitLabelWarning(on: node) : nil
     return try change(
       inputs, difference, reason: changeReason(inputs.installedConfig, difference, adopted),
       fields: fieldChanges(inputs, difference),
-      warnings: [postponed].compactMap(\.self) + warnings(inputs, &facts))
+      warnings: [postponed, split].compactMap(\.self) + warnings(inputs, &facts))
   }
 
   private func makeInputs(

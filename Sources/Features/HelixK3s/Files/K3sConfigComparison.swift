@@ -98,3 +98,16 @@ extension EffectiveSettings {
     }
   }
 }
+
+extension InstalledConfig {
+  /// Returns a warning for a label with a comma, which a rewrite of the file does not remove from a running k3s.
+  func splitLabelWarning(on node: K3sNode) -> Diagnostic? {
+    settings?["node-label"]?.texts.first { $0.contains(",") }.map { item in
+      Diagnostic(
+        "\(node.host) may have no pod network",
+        reason: "k3s starts none if it was started with the comma in node-label \"\(item)\"",
+        remedy: "if its pods are not ready after this apply, run: \(FixCommand.restart(node.host))",
+        at: node.place, severity: .warning)
+    }
+  }
+}
