@@ -56,7 +56,8 @@ struct KeepalivedConfigTests {
   func additions(config: String) throws {
     try install(config)
     let lines = FactLines(try stateOutput())
-    #expect(lines.has("unmanaged") && lines.all("config").isEmpty)
+    #expect(lines["ownership"] == (config.hasPrefix("# Mine") ? "unmanaged" : "edited"))
+    #expect(lines.all("config").isEmpty)
     #expect(try undeclaredAddress() == nil)
     try host.output(of: "\(ScriptLibrary.keepalived)\nhelix_remove_keepalived")
     #expect(host.root.text(of: "etc/keepalived/keepalived.conf") == config)
@@ -74,6 +75,12 @@ struct KeepalivedConfigTests {
     #expect(try undeclaredAddress() == Self.address)
     let output = try stateOutput()
     #expect(output.contains("nopreempt") && !output.contains("hunter2"))
+  }
+
+  @Test("an edited file for another address does not provide the virtual IP")
+  func otherAddress() throws {
+    try install(Self.config.replacing(Self.address, with: "192.0.2.200") + "include other.conf\n")
+    #expect(FactLines(try stateOutput())["ownership"] == "unmanaged")
   }
 
   @Test("reads truncated files, so that apply can repair them")

@@ -49,7 +49,7 @@ struct VirtualIPTests {
       ("source \ninterface \n", "virtual IP \(address) is not on the same network as master-2"),
       ("\(unassignedOutput)uninstallable\n", "cannot install keepalived and curl on master-2"),
       (
-        "\(unassignedOutput)unmanaged\n",
+        "\(unassignedOutput)ownership unmanaged\n",
         "master-2 has an unmanaged keepalived configuration"
       ),
     ])
@@ -77,6 +77,21 @@ struct VirtualIPTests {
       answers[host] = "\(Self.assignedOutput)active\n" + lines.joined()
     }
     return answers
+  }
+
+  @Test("changes keepalived on no server while one has the user's additions")
+  func editedConfig() throws {
+    let plan = try plan(["master-2": "\(Self.assignedOutput)active\nownership edited\n"])
+    #expect(try plan.refusals.isEmpty && keepalivedConfigs(plan).isEmpty)
+    #expect(plan.warnings.count { $0.summary.contains("keepalived") } == 1)
+  }
+
+  @Test("a missing route does not block a plan that leaves keepalived unchanged")
+  func missingRouteDuringOutage() throws {
+    let plan = try plan(
+      ["master-2": "source \ninterface \nactive\n"], profile: "server",
+      setting: "server master-4 silent")
+    #expect(!plan.refusals.contains { $0.summary.contains("virtual IP") })
   }
 
   @Test("the plan shows the packages that it installs")

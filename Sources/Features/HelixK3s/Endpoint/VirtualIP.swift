@@ -40,6 +40,13 @@ struct VirtualIP: Resource {
       return .unchanged(reason: "the host was not queried")
     }
     if let obstacle = preflightRefusal(state, serverStates) { return .refused(obstacle) }
+    // A server whose peers or authentication differ from those of an edited file would also claim the address. A refusal
+    // would block a failback or a recovery.
+    let edited: [HostName] = serverStates.filter { $0.value.ownership == .edited }.keys.sorted()
+    guard edited.isEmpty else {
+      return .unchanged(
+        reason: "a keepalived configuration was edited", warning: editedConfigWarning(edited))
+    }
     if state.isActive, serverStates.count < cluster.servers.count {
       return .unchanged(
         reason: "a server is unreachable, so the keepalived peer list is not updated")
@@ -55,6 +62,7 @@ struct VirtualIP: Resource {
           ? "holds virtual IP \(ipAddress)" : "on standby for virtual IP \(ipAddress)",
         warning: activeHolders.count > 1 ? splitBrainWarning(activeHolders) : nil)
     }
+    if state.sourceAddress.isEmpty { return .refused(otherNetworkError) }
     if state.cannotInstallPackages { return .refused(noPackageManagerError) }
     let files = [
       (Self.configPath, state.config, text), (Self.healthCheckPath, state.healthCheckScript, check),
@@ -82,18 +90,13 @@ struct VirtualIP: Resource {
   private func preflightRefusal(_ state: VirtualIPState, _ serverStates: [HostName: VirtualIPState])
     -> Diagnostic?
   {
-    if state.isBehindRouter || state.sourceAddress.isEmpty {
-      return refusal(
-        "virtual IP \(ipAddress) is not on the same network as \(member.host)",
-        "a virtual IP must be on the servers' layer 2 network",
-        "choose an unused address on that network")
-    }
-    if state.hasUnmanagedConfig {
+    if state.isBehindRouter { return otherNetworkError }
+    if state.ownership == .unmanaged {
       return refusal(
         "\(member.host) has an unmanaged keepalived configuration",
         "\(Self.configPath) has settings that helix-infra did not write, and would overwrite",
         "if that keepalived manages the address, set k3s.endpoint to \(ipAddress) in cluster.yaml;"
-          + " otherwise move the file aside"
+          + " otherwise move the file aside, which removes its addresses and routes at the next apply"
       )
     }
     if let other = serverStates.sorted(by: { $0.key < $1.key }).first(where: {
@@ -114,6 +117,22 @@ struct VirtualIP: Resource {
       "another device on the network responds at that address",
       "choose an unused address, or set k3s.endpoint to \(ipAddress) in cluster.yaml if it forwards to the servers"
     )
+  }
+
+  private var otherNetworkError: Diagnostic {
+    refusal(
+      "virtual IP \(ipAddress) is not on the same network as \(member.host)",
+      "a virtual IP must be on the servers' layer 2 network",
+      "choose an unused address on that network")
+  }
+
+  private func editedConfigWarning(_ hosts: [HostName]) -> Diagnostic {
+    Diagnostic(
+      "keepalived is not updated on any server, or set up on new ones",
+      reason: "\(Self.configPath) has your additions on \(shortList(hosts.map(\.rawValue)))",
+      remedy: "set k3s.endpoint to \(ipAddress) in cluster.yaml and manage keepalived yourself,"
+        + " or remove the additions if you no longer need them",
+      at: .source(location), severity: .warning)
   }
 
   private var noPackageManagerError: Diagnostic {
@@ -236,63 +255,5 @@ extension VirtualIP {
         .write(FileWrite(path: Self.configPath, content: TemplateText(config))),
         .run(script: "systemctl enable --quiet keepalived\nsystemctl reload-or-restart keepalived"),
       ], timeout: 600 + PackageManager.lockTimeout)
-  }
-}
-
-/// The state of the virtual IP as seen from one server.
-struct VirtualIPState: Sendable, Hashable {
-  /// The server's own address in the network of the virtual IP.
-  var sourceAddress = ""
-  var interface = ""
-  /// Whether the virtual IP is behind a router.
-  var isBehindRouter = false
-  var hasVirtualIP = false
-  /// Whether another machine responds for the virtual IP.
-  var isInUseElsewhere = false
-  /// Whether keepalived is running.
-  var isActive = false
-  /// Whether keepalived.conf belongs to the user; `config` is then empty.
-  var hasUnmanagedConfig = false
-  var config = ""
-  var healthCheckScript = ""
-  /// Whether keepalived or curl is missing, and no package manager can install it.
-  var cannotInstallPackages = false
-  var missingPackages: [String] = []
-
-  /// Whether the installed health check is the legacy script, which accepted any HTTP response.
-  var hasLegacyCheck: Bool {
-    healthCheckScript.replacing(" --noproxy '*'", with: "") == """
-      #!/bin/sh
-      exec curl --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version
-
-      """
-  }
-
-  static func fact(_ address: String) -> Fact<VirtualIPState> {
-    Fact<VirtualIPState>(
-      "shared-address:\(address)",
-      command: renderScript(
-        PackageResources.vip_holder_sh, ["helix_address": address],
-        using: [.packageQuery, .keepalived]),
-      parse: { (answer) throws(Diagnostic) in
-        let lines = FactLines(answer.output)
-        func text(_ word: String) -> String { lines.all(word).map { "\($0)\n" }.joined() }
-        guard lines.has("whole") else {
-          throw Diagnostic("cannot read the state of virtual IP \(address)")
-        }
-        return VirtualIPState(
-          sourceAddress: lines["source"] ?? "", interface: lines["interface"] ?? "",
-          isBehindRouter: lines.has("elsewhere"), hasVirtualIP: lines.has("holds"),
-          isInUseElsewhere: lines.has("answered"), isActive: lines.has("active"),
-          hasUnmanagedConfig: lines.has("unmanaged"),
-          config: text("config"), healthCheckScript: text("check"),
-          cannotInstallPackages: lines.has("uninstallable"),
-          missingPackages: lines.all("missing"))
-      },
-      // The current holder is omitted, because it can change at any time and does not affect a plan.
-      summary: {
-        "\($0.sourceAddress) \($0.interface) \($0.isActive) \(shortDigest($0.config + $0.healthCheckScript))"
-          + ($0.hasUnmanagedConfig ? " unmanaged" : "")
-      })
   }
 }

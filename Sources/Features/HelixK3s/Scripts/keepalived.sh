@@ -2,14 +2,17 @@
 
 helix_keepalived_config=/etc/keepalived/keepalived.conf
 
+helix_has_keepalived_header() {
+  [ -s "$helix_keepalived_config" ] && head -n 1 "$helix_keepalived_config" | grep -q '^# Written by helix-infra'
+}
+
 # `helix_managed_address` prints the virtual IP, if the file has one. It fails unless helix-infra wrote the file, or if
 # the user has added something whose removal would interrupt traffic.
 #
 # Syntax: keepalived lib/parser.c, `decomment`, `alloc_value_block` and `check_include`. Lines that start with `@`, `$`
 # or `~` are conditions, definitions and sequences.
 helix_managed_address() {
-  [ -s "$helix_keepalived_config" ] && awk '
-    NR == 1 && !/^# Written by helix-infra/ { foreign = 1 }
+  helix_has_keepalived_header && awk '
     { sub(/[#!].*/, ""); gsub(/["\r]/, ""); gsub(/[{}]/, " & "); first = 1 }
     $1 ~ /^([@$~]|auth|include|static_|virtual_(server|routes|rules|ipaddress_excluded))/ { foreign = 1 }
     $1 == "vrrp_instance" { instances++ }

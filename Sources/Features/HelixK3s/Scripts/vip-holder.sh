@@ -8,7 +8,7 @@
 #   active            keepalived runs
 #   missing PACKAGE   for keepalived and curl, if it is not installed
 #   uninstallable     keepalived or curl is missing, and no package manager can install it
-#   unmanaged         keepalived.conf belongs to the user
+#   ownership WORD    `edited` or `unmanaged`, if keepalived.conf belongs to the user
 #   config LINE       otherwise, for each of its lines
 #   check LINE        for each line of its health check
 #   whole
@@ -47,8 +47,10 @@ for helix_package in keepalived curl; do command -v "$helix_package" >/dev/null 
 if helix_managed_address >/dev/null; then
   # A comment may still have a password.
   sed 's/auth_pass.*/auth_pass/; s/^/config /' "$helix_keepalived_config"
+elif helix_has_keepalived_header && grep -qwF "$helix_address" "$helix_keepalived_config"; then
+  echo ownership edited
 elif [ -s "$helix_keepalived_config" ]; then
-  echo unmanaged
+  echo ownership unmanaged
 fi
 echo
 sed 's/^/check /' /etc/keepalived/k3s-api 2>/dev/null
