@@ -4,6 +4,7 @@ import HelixCluster
 import HelixModel
 import HelixPlan
 import HelixSpec
+@testable import ResourceTestSupport
 import TestSupport
 import Testing
 
@@ -88,6 +89,24 @@ struct SiteCheckTests {
       script: InstalledSiteCheck.fact.request.command,
       environment: ["PATH": "\(folder.path):/usr/bin:/bin"])
     #expect(result.output == (signs ? "signs\n" : ""))
+  }
+
+  @Test("the plan distinguishes an update from an installation", arguments: ["", "fingerprint a"])
+  func plannedChange(installed: String) throws {
+    var settings = K3sSettings()
+    settings["etcd-s3"] = .list(["true"])
+    settings["etcd-s3-bucket"] = .list(["backups"])
+    let check = SiteCheck(
+      host: "master-1", bucket: try #require(SnapshotBucket(settings)), cluster: "home",
+      site: .home, after: [], usesEnvironment: false, cleanup: .withoutEndpoint)
+    let answers = [InstalledSiteCheck.fact.request.id: FactAnswer(status: 0, output: installed)]
+    var facts = FactReader(
+      observation: Observation(hosts: ["master-1": .answered(answers)]),
+      fingerprints: PlainFingerprints())
+    guard case .change(let change) = try check.compare(&facts) else {
+      throw Diagnostic("no change")
+    }
+    #expect(change.fields.map { $0.before == nil } == [installed.isEmpty])
   }
 
   @Test("prevents k3s from starting during and after a failover to another site")

@@ -37,7 +37,9 @@ struct SiteCheck: Resource {
       ResourceChange(
         installed.fingerprint == nil ? .create : .update,
         fields: [
-          FieldChange("reads", after: "s3://\(bucket.name)/\(ClusterRecordPath.key(cluster))")
+          FieldChange(
+            "reads", before: installed.fingerprint == nil ? nil : "(outdated check)",
+            after: "s3://\(bucket.name)/\(ClusterRecordPath.key(cluster))")
         ],
         reason: "k3s must not start here after a failover to another site",
         steps: [
