@@ -124,6 +124,37 @@ struct FluxPhaseTests {
     #expect(ApplyOrder(objects).objects.map(\.name) == ["base", "apps"])
   }
 
+  private func planRelease(
+    from old: String = #"{"releaseName":"pg"}"#, to new: String = "{}", _ volumes: [ListedVolume]
+  ) throws -> Plan {
+    let type = "helm.toolkit.fluxcd.io/v2 HelmRelease"
+    let (live, after) = (WaitCase.json(type, spec: old), WaitCase.json(type, spec: new))
+    return try makePlan(
+      [ManifestPhase(name: "apps", objects: [try WaitCase.manifest(type, spec: new)])],
+      ["object": "live\n\(live)\nafter\n\(after)", "release-volumes": ListedVolume.answer(volumes)])
+  }
+
+  @Test("names the claims that a renamed release leaves behind")
+  func strandedClaims() throws {
+    let plan = try planRelease([
+      ListedVolume("shop/data-pg-0", owners: [.instance: "pg"]),
+      ListedVolume("blog/other", owners: [.instance: "pg"]),
+    ])
+    let disruption = plan.changes.compactMap(\.disruption).joined()
+    #expect(disruption.contains("can strand the data of claim shop/data-pg-0"))
+    #expect(!disruption.contains("blog/other"))
+  }
+
+  @Test("a saved plan depends on the reclaim policies of a release's claims, not on other claims")
+  func savedReinstall() throws {
+    func facts(_ policy: String, _ others: ListedVolume...) throws -> [String] {
+      let volume = ListedVolume("shop/data", [.reclaimPolicy: policy], owners: [.release: "pg"])
+      return try planRelease([volume] + others).changes.flatMap(\.usedFacts).map(\.summary)
+    }
+    #expect(try facts("Retain") != facts("Delete"))
+    #expect(try facts("Retain") == facts("Retain", ListedVolume("shop/other")))
+  }
+
   @Test(
     "names the claims of a release that Flux would uninstall",
     arguments: [
@@ -135,17 +166,10 @@ struct FluxPhaseTests {
       ("web", #""interval":"1h""#, false),
     ])
   func reinstall(chart: String, fields: String, isUninstalled: Bool) throws {
-    let type = "helm.toolkit.fluxcd.io/v2 HelmRelease"
-    let live = WaitCase.json(type, spec: #"{"chart":{"spec":{"chart":"web"}}}"#)
-    let spec = #"{"chart":{"spec":{"chart":"\#(chart)"}},\#(fields)}"#
-    let plan = try makePlan(
-      [ManifestPhase(name: "apps", objects: [try WaitCase.manifest(type, spec: spec)])],
-      [
-        "object": "live\n\(live)\nafter\n\(WaitCase.json(type, spec: spec))",
-        "k3s-volumes": ListedVolume.answer([
-          ListedVolume("shop/data", owners: [.release: "web"]), ListedVolume("shop/other"),
-        ]),
-      ])
+    let plan = try planRelease(
+      from: #"{"chart":{"spec":{"chart":"web"}}}"#,
+      to: #"{"chart":{"spec":{"chart":"\#(chart)"}},\#(fields)}"#,
+      [ListedVolume("shop/data", owners: [.release: "web"]), ListedVolume("shop/other")])
     let disruption = plan.changes.compactMap(\.disruption).joined()
     #expect(disruption.contains("uninstall") == isUninstalled)
     #expect(disruption.contains("can delete the data of claim shop/data") == isUninstalled)

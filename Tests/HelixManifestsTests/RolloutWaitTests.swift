@@ -100,6 +100,14 @@ struct RolloutWaitTests {
     #expect(try cluster.outcome(of: wait).state == (observed == "2" ? "ready" : "waiting"))
   }
 
+  @Test("accepts a FluxReport, whose controller changes its generation")
+  func fluxReport() throws {
+    let check = ObjectRollout(
+      type: "fluxreports.fluxcd.controlplane.io", namespace: "shop", name: "web")
+    try cluster.state(["generation": "2", "condition": "True", "judged": "1"], kind: "FluxReport")
+    #expect(try cluster.outcome(of: check.instructions("it", within: 10)).state == "ready")
+  }
+
   @Test("does not wait for an object that is suspended by flux-operator's annotation")
   func suspendedByAnnotation() throws {
     let body = #"{"metadata":{"annotations":{"fluxcd.controlplane.io/reconcile":"Disabled"}}}"#

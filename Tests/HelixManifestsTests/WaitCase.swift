@@ -42,9 +42,9 @@ struct WaitCase {
   }
 
   /// Sets the values that kubectl returns for the `ObjectRollout.stateJSONPath` query.
-  func state(_ values: [String: String]) throws {
+  func state(_ values: [String: String], kind: String = "Kind") throws {
     let cells = ObjectRollout.stateColumns.map { values[$0.name] ?? "" }
-    try answer("state", (["Kind/shop/web"] + cells).joined(separator: "|"))
+    try answer("state", (["\(kind)/shop/web"] + cells).joined(separator: "|"))
   }
 
   static func json(_ type: String, spec: String = "{}") -> String {

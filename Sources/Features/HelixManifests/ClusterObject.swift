@@ -104,7 +104,8 @@ package struct ClusterObject: Resource {
 
   package func followUpFacts(_ facts: inout FactReader) -> [FactQuery] {
     let record = phase == nil ? nil : PhaseRecord.fact.request
-    let volumes = HelmReleaseTarget(of: manifest)?.request
+    let volumes =
+      HelmReleaseTarget(of: manifest) == nil ? nil : HelmReleaseTarget.volumesFact.request
     return api.queries(
       [fact.request, definitionFact?.request, record, volumes].compactMap(\.self), &facts)
   }

@@ -17,8 +17,17 @@ struct HelmReleaseTarget {
     self.manifest = manifest
   }
 
-  /// The fact that `disruption` reads.
-  var request: FactRequest { ClusterVolumes.fact.request }
+  /// The volumes, with a summary that makes a saved plan stale when those of a release or a storage provider change.
+  static let volumesFact = Fact<ClusterVolumes?>(
+    "release-volumes", command: ClusterVolumes.fact.request.command,
+    parse: ClusterVolumes.fact.parse,
+    summary: { $0?.entries.compactMap(summary).joined(separator: "\n") ?? "unknown" })
+
+  private static func summary(of entry: ClusterVolumes.Entry) -> String? {
+    var owner: String? = entry.owners.usingRelease ?? entry.owners.fluxHelmRelease?.name
+    if owner == nil, case .replicated(let product) = entry.storage { owner = product }
+    return owner.map { "\(entry.title) of \($0), reclaim policy \(entry.volume.reclaimPolicy)" }
+  }
 
   /// Describes the reinstallation and the claims that it affects; nil if Flux upgrades the release in place.
   func disruption(
@@ -35,21 +44,33 @@ struct HelmReleaseTarget {
     } else {
       return nil
     }
-    let losses: [String]? = try facts.read(ClusterVolumes.fact, on: host).map {
-      PruningLosses(of: manifest, $0).volumeEffects
-    }
-    return ([effect] + (losses ?? ["can delete its volumes"])).joined(separator: "; ")
+    let volumes: ClusterVolumes? = try facts.read(Self.volumesFact, on: host)
+    let effects: [String]? = volumes.map { losses(of: names(in: old).release, $0).volumeEffects }
+    return ([effect] + (effects ?? ["can delete its volumes"])).joined(separator: "; ")
   }
 
-  /// Returns the effective release name, target namespace and storage namespace.
-  private func names(in spec: Mapping) -> [String] {
+  private func losses(of release: ObjectName, _ volumes: ClusterVolumes) -> PruningLosses {
+    var losses = PruningLosses(of: manifest, volumes)
+    let named: Set<ClusterVolumes.Entry> = Set(losses.volumes.map(\.entry))
+    for entry in volumes.entries where !named.contains(entry) && !entry.volume.isReleased {
+      guard entry.owners.usingRelease == release.name,
+        entry.volume.claim.namespace == release.namespace
+      else { continue }
+      let cause: PruningLosses.Cause =
+        entry.owners.helmRelease == nil ? .claimMayBeStranded : .claimMayBeDeleted
+      losses.volumes.append(PruningLosses.Volume(entry: entry, cause: cause))
+    }
+    return losses
+  }
+
+  private func names(in spec: Mapping) -> (release: ObjectName, storageNamespace: String) {
     let namespace: String = manifest.namespace ?? "default"
     let target: String? = spec["targetNamespace"]?.text
     let defaultName: String = target.map { "\($0)-\(manifest.name)" } ?? manifest.name
-    return [
-      spec["releaseName"]?.text ?? defaultName, target ?? namespace,
-      spec["storageNamespace"]?.text ?? namespace,
-    ]
+    return (
+      ObjectName(namespace: target ?? namespace, name: spec["releaseName"]?.text ?? defaultName),
+      spec["storageNamespace"]?.text ?? namespace
+    )
   }
 
   private func chart(in spec: Mapping) -> String? {

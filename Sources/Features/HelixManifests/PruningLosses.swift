@@ -8,6 +8,8 @@ struct PruningLosses: Sendable, Hashable {
     case claimDeleted
     /// A controller decides whether the claim is deleted.
     case claimMayBeDeleted
+    /// The claim remains, but the workload that replaces its user may create another.
+    case claimMayBeStranded
     /// The deleted object appears to belong to the volume's storage provider, such as Longhorn.
     case storageRemoved
   }
@@ -18,8 +20,14 @@ struct PruningLosses: Sendable, Hashable {
 
     fileprivate func effect(adding details: [String]) -> String {
       let volume = entry.volume
-      let isRetained = volume.reclaimPolicy == "Retain" && cause != .storageRemoved
-      let verb = isRetained ? "keeps" : cause == .claimDeleted ? "deletes" : "can delete"
+      let isRetained = volume.reclaimPolicy == "Retain"
+      let verb: String =
+        switch cause {
+        case .claimDeleted: isRetained ? "keeps" : "deletes"
+        case .claimMayBeDeleted: isRetained ? "keeps" : "can delete"
+        case .claimMayBeStranded: "can strand"
+        case .storageRemoved: "can delete"
+        }
       let details = ["volume \(volume.name)", "reclaim policy \(volume.reclaimPolicy)"] + details
       return "\(verb) the data of \(entry.title) (\(details.joined(separator: ", ")))"
     }

@@ -12,6 +12,8 @@ package struct ClaimOwners: Sendable, Hashable {
   package private(set) var references: [Reference] = []
   /// The Helm release that deletes the claim, or its owner, when it is uninstalled.
   package private(set) var helmRelease: String?
+  /// The Helm release that uses the claim, even if the claim outlives it.
+  package private(set) var usingRelease: String?
   package private(set) var fluxHelmRelease: ObjectName?
   package private(set) var fluxKustomization: ObjectName?
   package private(set) var fluxResourceSet: ObjectName?
@@ -46,6 +48,7 @@ package struct ClaimOwners: Sendable, Hashable {
     }
     fluxKustomization = name(.kustomizationNamespace, .kustomizationName)
     fluxResourceSet = name(.resourceSetNamespace, .resourceSetName)
+    usingRelease = [row[.release], row[.instance]].first { !$0.isEmpty }
     guard row[.helmPolicy] != "keep" else { return }
     fluxHelmRelease = name(.helmReleaseNamespace, .helmReleaseName)
     // Helm does not annotate the claims of a StatefulSet. By convention, their labels name the release.

@@ -10,6 +10,8 @@ helix_read_state() {
     phase complete failed established accepted condition judged stalled reason message <<HELIX_STATE
 $1
 HELIX_STATE
+  # Each report changes its own spec (controlplaneio-fluxcd/flux-operator fluxreport_controller.go).
+  case $helix_object in FluxReport/*) judged='' ;; esac
 }
 
 helix_is_observed() { [ "${seen:-0}" -ge "${generation:-1}" ]; }
