@@ -78,6 +78,7 @@ struct VirtualIP: Resource {
     change.dependencies = Dependency.on(
       state.isActive ? [] : serverStates.filter(\.value.isActive).keys.sorted().map(Self.address),
       .succeededIfChanged)
+    if state.isActive, state.usesMulticast { change.warnings.append(unicastSwitchWarning) }
     return .change(change)
   }
 
@@ -135,6 +136,16 @@ struct VirtualIP: Resource {
       at: .source(location), severity: .warning)
   }
 
+  /// A reload from multicast to unicast replaces the VRRP instance (keepalived vrrp.c, `vrrp_exist`).
+  private var unicastSwitchWarning: Diagnostic {
+    Diagnostic(
+      "virtual IP \(ipAddress) will be unreachable for a few seconds",
+      reason: "keepalived on \(member.host) switches from multicast to unicast,"
+        + " so that it cannot conflict with other VRRP routers",
+      remedy: "apply when clients of the API can tolerate the interruption",
+      at: .source(location), severity: .warning)
+  }
+
   private var noPackageManagerError: Diagnostic {
     refusal(
       "cannot install keepalived and curl on \(member.host)",
@@ -160,7 +171,7 @@ struct VirtualIP: Resource {
 extension VirtualIP {
   /// The VRRP router ID, shared by all servers of the cluster.
   ///
-  /// The ID must be unique in the network.
+  /// Other routers in the network may have the same ID, so advertisements must never be multicast.
   private var routerID: Int {
     "\(cluster.name) \(ipAddress)".utf8.reduce(7) { ($0 * 31 + Int($1)) % 255 } + 1
   }
@@ -180,7 +191,10 @@ extension VirtualIP {
   private func keepalivedConfig(_ state: VirtualIPState, _ serverStates: [HostName: VirtualIPState])
     -> String
   {
-    let peers = peerAddresses(serverStates).map { "    \($0)\n" }.joined()
+    // Without a peer, keepalived uses multicast, and competes with any router of the same ID (keepalived vrrp.c,
+    // `vrrp_complete_instance` and `vrrp_check_packet`). A single server therefore advertises to the virtual IP.
+    let recipients: [String] = cluster.servers.count > 1 ? peerAddresses(serverStates) : [ipAddress]
+    let peers = recipients.map { "    \($0)\n" }.joined()
     let rank = cluster.servers.firstIndex(of: member) ?? 0
     return """
       \(Self.configHeader): the servers of \(cluster.name) hold \(ipAddress) together.

@@ -1,0 +1,84 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension EndToEndTests {
+  @Suite("virtual IP beside another VRRP router", .long)
+  struct VirtualIPConflictTests {
+    private static let address = "10.77.0.100"
+    private static let routerAddress = "10.77.0.102"
+    private static let config = "/etc/keepalived/keepalived.conf"
+    private static let warning = "will be unreachable for a few seconds"
+    private let lab: Lab
+
+    init() throws { lab = try Lab.acquire() }
+
+    @Test("a single server holds its address although a router has the same ID")
+    func sameRouterID() throws {
+      let workingCopy = try WorkingCopy(lab)
+      try workingCopy.writeInventory(servers: 1, agents: 0)
+      try workingCopy.editClusterFile {
+        $0.replace("endpoint: 10.77.0.10 ", with: "endpoint: { address: \(Self.address) } ")
+      }
+      try lab.install(["master-1", "worker-1"])
+      // The node's network outlives the test.
+      defer { _ = try? lab.shell("worker-1", "systemctl stop keepalived") }
+      try workingCopy.apply()
+      try startRouter()
+      try waitForAddress(Self.routerAddress, on: "worker-1")
+
+      // Version 0.1 wrote no peer, so the server yields to the router.
+      let edited = try lab.shell(
+        "master-1", "sed -i '/^ *\(Self.address)$/d' \(Self.config) && systemctl restart keepalived"
+      )
+      try #require(edited.status == 0, "\(edited.all)")
+      try wait(on: "master-1", for: "journalctl -u keepalived | grep 'not present in advert'")
+
+      let process = "systemctl show -p MainPID k3s"
+      let before = try lab.shell("master-1", process).output
+      let applied = try workingCopy.helix("apply", "--auto-approve")
+      #expect(applied.status == 0 && applied.all.contains(Self.warning), "\(applied.all)")
+      try waitForAddress(Self.address, on: "master-1")
+      try waitForAddress(Self.routerAddress, on: "worker-1")
+      #expect(try lab.shell("master-1", process).output == before)
+      try workingCopy.expectEmptyPlan()
+
+      _ = try lab.shell("master-1", "sed -i 's/timeout 10/timeout 9/' \(Self.config)")
+      let plan = try workingCopy.helix("plan", "--detailed-exitcode")
+      #expect(plan.status == 2 && !plan.all.contains(Self.warning), "\(plan.all)")
+    }
+
+    /// Starts a multicast router with the server's ID and a higher priority, on a host outside the cluster.
+    private func startRouter() throws {
+      let idSetting = try lab.shell("master-1", "grep virtual_router_id \(Self.config)").output
+      let started = try lab.shell(
+        "worker-1",
+        """
+        set -e
+        apt-get -qy install keepalived
+        cat >\(Self.config) <<END
+        vrrp_instance gateway {
+          interface eth0
+          priority 250
+          \(idSetting)
+          virtual_ipaddress {
+            \(Self.routerAddress)
+          }
+        }
+        END
+        systemctl restart keepalived
+        """)
+      try #require(started.status == 0, "\(started.all)")
+    }
+
+    private func waitForAddress(_ address: String, on node: String) throws {
+      try wait(on: node, for: "ip -o address show to \(address) | grep .")
+    }
+
+    private func wait(on node: String, for command: String) throws {
+      let succeeded = try pollBlocking { try lab.shell(node, command).status == 0 }
+      let log = try lab.shell(node, "journalctl -u keepalived -n 40").all
+      try #require(succeeded, "\(command): \(log)")
+    }
+  }
+}
