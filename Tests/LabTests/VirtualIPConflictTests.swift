@@ -25,7 +25,7 @@ extension EndToEndTests {
       defer { _ = try? lab.shell("worker-1", "systemctl stop keepalived") }
       try workingCopy.apply()
       try startRouter()
-      try waitForAddress(Self.routerAddress, on: "worker-1")
+      try waitForRouter()
 
       // Version 0.1 wrote no peer, so the server yields to the router.
       let edited = try lab.shell(
@@ -38,14 +38,10 @@ extension EndToEndTests {
       let before = try lab.shell("master-1", process).output
       let applied = try workingCopy.helix("apply", "--auto-approve")
       #expect(applied.status == 0 && applied.all.contains(Self.warning), "\(applied.all)")
-      try waitForAddress(Self.address, on: "master-1")
-      try waitForAddress(Self.routerAddress, on: "worker-1")
+      #expect(try lab.shell("master-1", "ip -o address").output.contains(Self.address))
+      try waitForRouter()
       #expect(try lab.shell("master-1", process).output == before)
       try workingCopy.expectEmptyPlan()
-
-      _ = try lab.shell("master-1", "sed -i 's/timeout 10/timeout 9/' \(Self.config)")
-      let plan = try workingCopy.helix("plan", "--detailed-exitcode")
-      #expect(plan.status == 2 && !plan.all.contains(Self.warning), "\(plan.all)")
     }
 
     /// Starts a multicast router with the server's ID and a higher priority, on a host outside the cluster.
@@ -71,8 +67,8 @@ extension EndToEndTests {
       try #require(started.status == 0, "\(started.all)")
     }
 
-    private func waitForAddress(_ address: String, on node: String) throws {
-      try wait(on: node, for: "ip -o address show to \(address) | grep .")
+    private func waitForRouter() throws {
+      try wait(on: "worker-1", for: "ip -o address show to \(Self.routerAddress) | grep .")
     }
 
     private func wait(on node: String, for command: String) throws {

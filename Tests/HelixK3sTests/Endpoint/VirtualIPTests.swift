@@ -13,12 +13,14 @@ struct VirtualIPTests {
   private static let unassignedOutput = "source 192.0.2.1\ninterface eth0\n"
   private static let assignedOutput = "holds\n\(unassignedOutput)"
 
-  /// Plans three servers with the given fact output; servers not in `answers` report the virtual IP as free.
-  private func plan(_ answers: [HostName: String], profile: String = "fresh", setting: String = "")
+  /// Plans servers with the given fact output; servers not in `answers` report the virtual IP as free.
+  private func plan(
+    _ answers: [HostName: String], profile: String = "fresh", setting: String = "", servers: Int = 3
+  )
     throws -> Plan
   {
     var cluster = try K3sCaseCluster(
-      (1...3).map { "server master-\($0) \(profile)\n" }.joined() + setting)
+      (1...servers).map { "server master-\($0) \(profile)\n" }.joined() + setting)
     cluster.endpoint = Self.address
     cluster.usesVirtualIP = true
     let observation = try cluster.observation { host, fact in
@@ -92,6 +94,20 @@ struct VirtualIPTests {
       ["master-2": "source \ninterface \nactive\n"], profile: "server",
       setting: "server master-4 silent")
     #expect(!plan.refusals.contains { $0.summary.contains("virtual IP") })
+  }
+
+  @Test(
+    "a single server gets a unicast peer, and only a switch from multicast warns and waits",
+    arguments: ["", "config 192.0.2.2\n"])
+  func singleServer(peers: String) throws {
+    let answer = "\(Self.assignedOutput)active\nconfig unicast_peer {\n\(peers)config }\n"
+    let plan = try plan(["master-1": answer], servers: 1)
+    let config = try #require(try keepalivedConfigs(plan)["master-1"])
+    #expect(config.contains("unicast_peer {\n    \(Self.address)\n  }"))
+    let warns = plan.warnings.contains { $0.summary.contains("for a few seconds") }
+    let step = try #require(plan.graph.steps.first { $0.id.name == "keepalived" })
+    let waits = "\(step.instructions)".contains("wait for the virtual IP")
+    #expect(warns == peers.isEmpty && waits == peers.isEmpty)
   }
 
   @Test("the plan shows the packages that it installs")

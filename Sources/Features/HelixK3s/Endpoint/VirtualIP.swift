@@ -73,12 +73,13 @@ struct VirtualIP: Resource {
         + files.filter { $0.1 != $0.2 }.map {
           FieldChange($0.0, diff: unifiedDiff(from: $0.1, to: $0.2)).markedAsGenerated
         },
-      reason: changeReason(state, config: text), steps: [step(config: text, check: check)])
+      reason: changeReason(state, config: text),
+      steps: [step(config: text, check: check, waitsForAddress: state.usesMulticast)])
     // Active peers must list a new server before it sends VRRP advertisements.
     change.dependencies = Dependency.on(
       state.isActive ? [] : serverStates.filter(\.value.isActive).keys.sorted().map(Self.address),
       .succeededIfChanged)
-    if state.isActive, state.usesMulticast { change.warnings.append(unicastSwitchWarning) }
+    if state.usesMulticast { change.warnings.append(unicastSwitchWarning) }
     return .change(change)
   }
 
@@ -192,7 +193,8 @@ extension VirtualIP {
     -> String
   {
     // Without a peer, keepalived uses multicast, and competes with any router of the same ID (keepalived vrrp.c,
-    // `vrrp_complete_instance` and `vrrp_check_packet`). A single server therefore advertises to the virtual IP.
+    // `vrrp_complete_instance` and `vrrp_check_packet`). A single server therefore advertises to the virtual IP,
+    // on which keepalived 2.1 and later does not listen (`open_vrrp_read_socket`).
     let recipients: [String] = cluster.servers.count > 1 ? peerAddresses(serverStates) : [ipAddress]
     let peers = recipients.map { "    \($0)\n" }.joined()
     let rank = cluster.servers.firstIndex(of: member) ?? 0
@@ -256,7 +258,21 @@ extension VirtualIP {
     if selinuxenabled 2>/dev/null; then chcon -t keepalived_unconfined_script_exec_t \(healthCheckPath) || true; fi
     """
 
-  private func step(config: String, check: String) -> Step {
+  /// Waits for the address after a reload that releases it, so that later tasks can reach the API.
+  ///
+  /// The reload is asynchronous. A timeout is not an error, because a server whose k3s is stopped never gets the address.
+  private var addressWait: Instruction {
+    .run(
+      titled: "wait for the virtual IP",
+      """
+      for _ in $(seq 10); do
+        sleep 3
+        if ip -o address show to \(shellQuoted(ipAddress)) | grep -q .; then break; fi
+      done
+      """)
+  }
+
+  private func step(config: String, check: String, waitsForAddress: Bool) -> Step {
     step(
       "keepalived", "set up keepalived for virtual IP \(ipAddress) on \(member.host)",
       on: member.host,
@@ -268,6 +284,6 @@ extension VirtualIP {
         .run(titled: "label the health check for SELinux", Self.selinuxLabelScript),
         .write(FileWrite(path: Self.configPath, content: TemplateText(config))),
         .run(script: "systemctl enable --quiet keepalived\nsystemctl reload-or-restart keepalived"),
-      ], timeout: 600 + PackageManager.lockTimeout)
+      ] + (waitsForAddress ? [addressWait] : []), timeout: 600 + PackageManager.lockTimeout)
   }
 }

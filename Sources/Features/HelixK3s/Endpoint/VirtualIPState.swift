@@ -30,8 +30,8 @@ struct VirtualIPState: Sendable, Hashable {
   var cannotInstallPackages = false
   var missingPackages: [String] = []
 
-  /// Whether keepalived.conf has an empty peer list, which makes keepalived use multicast.
-  var usesMulticast: Bool { config.contains(/unicast_peer \{\s*\}/) }
+  /// Whether keepalived runs with an empty peer list, which makes it use multicast.
+  var usesMulticast: Bool { isActive && config.contains(/unicast_peer \{\s*\}/) }
 
   /// Whether the installed health check is the legacy script, which accepted any HTTP response.
   var hasLegacyCheck: Bool {
