@@ -15,8 +15,8 @@ extension WorkingCopy {
   /// Clusters that start together can stall a small machine. A controller that cannot renew its lease for 10 seconds
   /// then exits, as does an API server whose post-start hook times out, and systemd restarts k3s. Any other exit
   /// fails the test.
-  func waitForActiveServers() throws {
-    for server in hosts.prefix(size.servers) {
+  func waitForActiveServers(except stopped: String? = nil) throws {
+    for server in hosts.prefix(size.servers) where server != stopped {
       let isActive = try pollBlocking {
         try lab.shell(server, "systemctl is-active k3s && systemctl reset-failed k3s").status == 0
       }
