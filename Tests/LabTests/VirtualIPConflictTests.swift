@@ -24,22 +24,36 @@ extension EndToEndTests {
       // The node's network outlives the test.
       defer { _ = try? lab.shell("worker-1", "systemctl stop keepalived") }
       try workingCopy.apply()
+
+      // The usual update: the server holds the address, and the switch releases it.
+      try switchToMulticast()
+      try wait(on: "master-1", for: "ip -o address show to \(Self.address) | grep .")
+      try expectSwitchToUnicast(workingCopy)
+
+      // With multicast, the server yields to the router.
       try startRouter()
       try waitForRouter()
+      try switchToMulticast()
+      try wait(on: "master-1", for: "journalctl -u keepalived | grep 'not present in advert'")
+      try expectSwitchToUnicast(workingCopy)
+      try waitForRouter()
+    }
 
-      // Version 0.1 wrote no peer, so the server yields to the router.
+    /// Restores the configuration of version 0.1, which has no peer.
+    private func switchToMulticast() throws {
       let edited = try lab.shell(
         "master-1", "sed -i '/^ *\(Self.address)$/d' \(Self.config) && systemctl restart keepalived"
       )
       try #require(edited.status == 0, "\(edited.all)")
-      try wait(on: "master-1", for: "journalctl -u keepalived | grep 'not present in advert'")
+    }
 
+    /// Expects an apply to warn, to end with the address on the server, and to leave k3s running.
+    private func expectSwitchToUnicast(_ workingCopy: WorkingCopy) throws {
       let process = "systemctl show -p MainPID k3s"
       let before = try lab.shell("master-1", process).output
       let applied = try workingCopy.helix("apply", "--auto-approve")
       #expect(applied.status == 0 && applied.all.contains(Self.warning), "\(applied.all)")
       #expect(try lab.shell("master-1", "ip -o address").output.contains(Self.address))
-      try waitForRouter()
       #expect(try lab.shell("master-1", process).output == before)
       try workingCopy.expectEmptyPlan()
     }
