@@ -35,10 +35,6 @@ extension EndToEndTests {
 
     private func recoverFromDeadServer() throws {
       try workingCopy.powerOff("master-3")
-      // An etcd election can cost a controller its lease. k3s then exits within 12 seconds (the retry period and the
-      // renew deadline of kube-controller-manager), and the removal is refused until it has restarted.
-      Thread.sleep(forTimeInterval: 12)
-      try workingCopy.waitForActiveServers(except: "master-3")
       let command = try suggestedCommand(for: "no etcd member can restart", reportedBy: "status")
       try #require(command == "helix-infra apply --lost master-3")
       try runInTerminal(command, answering: "master-3")

@@ -96,7 +96,7 @@ extension WorkingCopy {
     #expect(releases.values.allSatisfy { $0 == release }, "\(releases)")
   }
 
-  /// Powers off a server, and waits until the other servers have elected an etcd leader.
+  /// Powers off a server, and waits until the other servers have elected an etcd leader and run k3s.
   func powerOff(_ server: String) throws {
     try lab.control("kill", server)
     let others = hosts.filter { $0.hasPrefix("master") && $0 != server }
@@ -104,6 +104,10 @@ extension WorkingCopy {
       try others.allSatisfy { try lab.shell($0, "curl -fsS 127.0.0.1:2381/health").status == 0 }
     }
     #expect(isHealthy, "etcd has no leader without \(server)")
+    // An etcd election can cost a controller its lease. k3s then exits within 12 seconds, which is the retry period
+    // plus the renew deadline of kube-controller-manager.
+    Thread.sleep(forTimeInterval: 12)
+    try waitForActiveServers(except: server)
   }
 
   /// Powers on a server, and waits until every node is Ready.

@@ -10,7 +10,7 @@ extension WorkingCopy {
       /Main process exited/ { for (i = 1; !missed && i <= 40; i++) print recent[(NR + i) % 40]; missed = 0 }'
     """
 
-  /// Waits until k3s is active on every server of a new cluster, and resets systemd's restart counters.
+  /// Waits until k3s is active on every server, and resets systemd's restart counters.
   ///
   /// Clusters that start together can stall a small machine. A controller that cannot renew its lease for 10 seconds
   /// then exits, as does an API server whose post-start hook times out, and systemd restarts k3s. Any other exit
