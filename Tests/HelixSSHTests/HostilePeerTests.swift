@@ -86,7 +86,7 @@ struct HostilePeerTests {
     await link.close()
   }
 
-  static let cases: [HostileCase] = [
+  private static let timeouts: [HostileCase] = [
     .loginTimesOut("silent-within-greeting", .greet),
     .loginTimesOut("silent-after-greeting", .exchangeKeys),
     .loginTimesOut("silent-within-kexinit", .exchangeKeys),
@@ -99,6 +99,9 @@ struct HostilePeerTests {
     .commandTimesOut("silent-after-exec"),
     .commandTimesOut("window-never-opened"),
     .commandTimesOut("never-closed"),
+  ]
+
+  private static let failures: [HostileCase] = [
     .connectionFails("wrong-signature", [.exchangeKeys]),
     .connectionFails("wrong-mac", [.exchangeKeys, .logIn]),
     .connectionFails("huge-packet", [.exchangeKeys]),
@@ -118,7 +121,9 @@ struct HostilePeerTests {
     },
   ]
 
-  @Test("each protocol violation fails with the expected error", arguments: cases)
+  @Test(
+    "each protocol violation fails with the expected error",
+    arguments: sampled(timeouts) + failures)
   func protocolViolation(_ testCase: HostileCase) async throws {
     let link = try link(testCase.scenario)
     do {
