@@ -1,9 +1,9 @@
-"""Dispatch the subcommands of k3s. The shell script in front of this archive runs kubectl and ctr."""
+"""Dispatch the subcommands of k3s. The shell script in front of this archive runs kubectl and ctr after this module."""
 
 import importlib
 import sys
 
-from standin import faults, log
+from standin import faults, launcher, log
 from standin.version import VERSION
 
 MODULES = {"server": "server", "agent": "agent", "etcd-snapshot": "snapshot", "token": "tokens",
@@ -23,6 +23,9 @@ def hide_arguments():
 
 def main(command="", *arguments):
     """Run one subcommand and return its exit status."""
+    launcher.announce(sys.argv[0], command, list(arguments))
+    if command in ("kubectl", "ctr"):
+        return 0
     if command not in MODULES:
         print(f"No help topic for '{command}'; the stand-in has kubectl, ctr, {', '.join(MODULES)}", file=sys.stderr)
         return 3

@@ -7,12 +7,14 @@ certificate of the caller's subject.
 
 import asyncio
 import base64
+import contextlib
 import io
 import json
 import ssl
 from http import HTTPStatus
 
 from standin import httpclient, network, paths, pki, supervisor
+from standin import settings as config
 from standin.apierror import ApiError
 
 OWN_PATHS = ("/ping", "/cacerts", "/v1-k3s/", "/db/")
@@ -54,12 +56,16 @@ class FrontDoor:
         self.contexts = {(): httpclient.context(runtime.server_ca)}
 
     def listen(self, address, port):
-        """Start to accept connections."""
+        """Start to accept connections; from v1.30.2 also on loopback (k3s pkg/util/net.go, ListenWithLoopback)."""
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(*self.layout.pair("serving-kube-apiserver"))
         tls.load_verify_locations(self.layout.tls_file("client-ca.crt"))
         tls.verify_mode = ssl.CERT_OPTIONAL
         network.listen(self._serve, address, port, tls)
+        if config.at_least(30, 2) and address not in ("0.0.0.0", "::"):
+            for loopback in network.LOOPBACKS:
+                with contextlib.suppress(OSError):
+                    network.listen(self._serve, loopback, port, tls)
 
     async def _serve(self, reader, writer):
         head = await reader.readuntil(b"\r\n\r\n")

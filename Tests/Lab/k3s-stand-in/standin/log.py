@@ -20,6 +20,10 @@ def _write(level, message):
             pass  # a vanished journal must not stop the server
 
 
+def debug(message: str) -> None:
+    _write("debug", message)
+
+
 def info(message):
     _write("info", message)
 

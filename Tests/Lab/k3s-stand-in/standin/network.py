@@ -7,6 +7,8 @@ import threading
 
 from standin import timing
 
+LOOPBACKS = ("127.0.0.1", "::1")
+
 
 @functools.cache
 def _loop():

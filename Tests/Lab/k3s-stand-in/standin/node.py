@@ -123,6 +123,8 @@ class Node:
             "kubeconfig": kubeconfig.write(self._file("kubelet.kubeconfig"), self.url, self._file("server-ca.crt"),
                                            self._file("client-kubelet")),
             "node-labels": ",".join(["node.kubernetes.io/instance-type=k3s", *self.settings["node-label"]])}
+        if self.settings["bind-address"] and config.at_least(30, 2):  # k3s pkg/agent/config/config.go, ListenAddress
+            flags["address"] = self.settings["bind-address"]
         if self.settings["node-taint"]:
             flags["register-with-taints"] = ",".join(self.settings["node-taint"])
         components.start_kubernetes("kubelet", "kubelet", flags, self.settings["kubelet-arg"])

@@ -25,7 +25,7 @@ def verify(runtime, request):
     if not ensure(runtime.api, name, password):
         reason = f"unable to verify password for node {name}: hash does not match"
         # A server verifies its own node locally, and reports a mismatch only as an event (router.go, ensureSecret).
-        if name != runtime.node_name or request.peer != "127.0.0.1":
+        if name != runtime.node_name or request.peer not in ("127.0.0.1", runtime.settings["bind-address"]):
             log.error(f"Sending HTTP 403 response to {request.peer}: {reason}")
             raise ApiError(403, reason)
         log.warning(f"Deferred node password secret validation failed: {reason}")

@@ -91,7 +91,8 @@ def start_etcd(runtime, cluster):
 
 def local_url(settings):
     """Return the URL at which this host reaches its supervisor."""
-    return f"https://{settings['bind-address'] or '127.0.0.1'}:{settings['https-listen-port']}"
+    address = settings["bind-address"] or "127.0.0.1"
+    return f"https://{f'[{address}]' if ':' in address else address}:{settings['https-listen-port']}"
 
 
 def write_kubeconfig(settings, layout):

@@ -8,6 +8,7 @@ from standin import (
     encryption,
     etcd,
     log,
+    network,
     nodepassword,
     paths,
     pki,
@@ -51,7 +52,7 @@ def serve(runtime, request):
     if request.route not in ROUTES:
         raise ApiError(404, "the server could not find the requested resource")
     role, handler = ROUTES[request.route]
-    is_local_info = request.route == "/db/info" and request.peer == "127.0.0.1"
+    is_local_info = request.route == "/db/info" and request.peer in network.LOOPBACKS
     try:
         if role != ANYONE and not is_local_info:
             authorize(runtime, request, role)

@@ -1,5 +1,6 @@
 """`k3s token create`, and the route that rotates the server token."""
 
+import re
 import time
 
 from standin import commands, httpclient, jointoken, paths, vault
@@ -52,6 +53,7 @@ def _create(settings):
     with open(layout.tls_file("server-ca.crt"), "rb") as file:
         authority = file.read()
     tls = httpclient.context(authority, (layout.tls_file("client-admin.crt"), layout.tls_file("client-admin.key")))
-    httpclient.Client("https://127.0.0.1:6443", tls).json("POST", "/api/v1/namespaces/kube-system/secrets", {
+    url = re.search(r"server: (\S+)", paths.read(settings["write-kubeconfig"]))[1]
+    httpclient.Client(url, tls).json("POST", "/api/v1/namespaces/kube-system/secrets", {
         "metadata": {"name": f"bootstrap-token-{name}"}, "type": "bootstrap.kubernetes.io/token", "stringData": data})
     print(f"{jointoken.PREFIX}{jointoken.ca_hash(authority)}::{token}")
