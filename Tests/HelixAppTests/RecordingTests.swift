@@ -225,7 +225,7 @@ struct RecordingTests {
       """
       case "$*" in
       */health) echo '{"health":"true"}' ;;
-      */db/info) echo '{"members":[{"ID":1,"name":"\(object["member"] ?? "server-9-0a1b2c3d")"}]}' ;;
+      */member/list) echo '{"members":[{"ID":"1","name":"\(object["member"] ?? "server-9-0a1b2c3d")"}]}' ;;
       esac
       """)
     let status = EtcdStatus(try host.run(.run(script: K3sQuorum.script)).output)

@@ -147,18 +147,28 @@ struct RotationShellTests {
     #expect(try host.calls.allSatisfy { !$0.contains("-value") })
   }
 
-  @Test("k3s's rotation commands connect to a custom API port")
-  func customPort() throws {
-    try host.write("    server: https://192.0.2.11:7443\n", to: "etc/rancher/k3s/k3s.yaml")
+  /// Before v1.29.6, a server with a `bind-address` does not listen on loopback.
+  @Test(
+    "rotations connect to the address and port that k3s listens on, without a proxy",
+    arguments: [
+      ("127.0.0.1", "127.0.0.1"), ("192.0.2.11", "192.0.2.11"), ("[2001:db8::1]", "[2001:db8::1]"),
+      ("0.0.0.0", "127.0.0.1"), ("[::]", "127.0.0.1"),
+    ])
+  func listener(bound: String, expected: String) throws {
+    try host.write("    server: https://\(bound):7443\n", to: "etc/rancher/k3s/k3s.yaml")
+    try host.write("K10abc::server:old-value\n", to: "var/lib/rancher/k3s/server/token")
+    try host.program(
+      "curl", "case $* in *' https://\(expected):7443/v1-k3s/token') ;; *) exit 7 ;; esac")
     for program in ["sleep", "journalctl"] { try host.program(program, "true") }
     try host.program(
       "k3s",
       """
-      [ "${K3S_URL-}" = https://127.0.0.1:7443 ] || { echo 'connection refused' >&2; exit 1; }
+      [ "${K3S_URL-} ${NO_PROXY-}" = 'https://\(expected):7443 *' ] || { echo 'connection refused' >&2; exit 1; }
       echo '{"stage": "prepare", "hashmatch": true}'
       """)
     let steps =
       try instructions("store", of: "rotate-ca-after-a-restore")
+      + instructions("rotate", of: "token-changes")
       + [.run(script: SecretsKeyRotation.Command.prepare.script)]
     for instruction in steps {
       let result = try host.apply([instruction])

@@ -137,12 +137,12 @@ struct K3sShellTests {
   }
 
   @Test(
-    "parses the etcd member list, but ignores k3s's fallback response with only the local server",
+    "reads the member list from etcd, which needs neither a token nor a listener of k3s",
     arguments: ["sh", "bash", "busybox sh"])
   func members(shell: String) throws {
     try host.root.folder("var/lib/rancher/k3s/server/db/etcd/member")
     try host.write("m1-3a5f17c2", to: "var/lib/rancher/k3s/server/db/etcd/name")
-    // k3s pkg/etcd/etcd.go, `infoHandler`: etcd's MemberListResponse, encoded with Go's encoding/json.
+    // etcd's MemberListResponse, as its JSON gateway encodes it.
     let stubs = { (answer: String) in
       """
       systemctl() { return 3; }
@@ -150,29 +150,25 @@ struct K3sShellTests {
         case "$*" in
         */health) echo '{"health":"true","reason":""}' ;;
         */metrics) printf 'etcd_server_is_leader 1\netcd_server_is_learner 0\n' ;;
-        *https://127.0.0.1:6443/db/info) printf %s '{"members":[\(answer)]}' ;;
+        *'"linearizable":true'*/member/list) printf %s '{"header":{"member_id":"1"},"members":[\(answer)]}' ;;
         esac
       }
       """
     }
-    let m1 = #"{"ID":1,"name":"m1-3a5f17c2","peerURLs":["https://192.0.2.11:2380"]}"#
+    let m1 = #"{"ID":"1","name":"m1-3a5f17c2","peerURLs":["https://192.0.2.11:2380"]}"#
     let m2 =
-      #"{"ID":2,"name":"m-2-0b1c2d3e","peerURLs":["https://192.0.2.12:2380"],"isLearner":true}"#
-    let m3 = #"{"ID":3,"peerURLs":["https://192.0.2.13:2380"]}"#
+      #"{"ID":"2","name":"m-2-0b1c2d3e","peerURLs":["https://192.0.2.12:2380"],"isLearner":true}"#
+    let m3 = #"{"ID":"3","peerURLs":["https://192.0.2.13:2380"]}"#
     var expected = EtcdStatus(etcd: .healthy, isLearner: false, isReady: false, voters: nil)
     expected.isLeader = true
     expected.member = "m1-3a5f17c2"
     expected.members = ["m1-3a5f17c2": true, "m-2-0b1c2d3e": false, "unnamed": true]
     let three = stubs([m1, m2, m3].joined(separator: ","))
     #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: three, in: shell)) == expected)
-    // If etcd does not respond, older k3s versions list only the local server, without an ID.
-    expected.members = nil
-    let localOnly = stubs(#"{"name":"m1-3a5f17c2","clientURLs":["https://127.0.0.1:2379"]}"#)
-    #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: localOnly, in: shell)) == expected)
     // A tombstone means that the member was removed while running and will rejoin.
     expected.member = nil
     try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/tombstone")
-    #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: localOnly, in: shell)) == expected)
+    #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: three, in: shell)) == expected)
   }
 
   private func shellOutput(

@@ -19,8 +19,6 @@ struct RealEtcdTests {
     let host = try ShellHost()
     try host.program("systemctl", "exit 3")
     try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/snap/db")
-    // The API address is a closed port because this test covers only etcd.
-    try host.write("    server: https://127.0.0.1:1\n", to: "etc/rancher/k3s/k3s.yaml")
     let result = try host.run(.run(script: try quorumLossScript()))
     let parts = result.output.components(separatedBy: "---\n")
     try #require(result.status == 0 && parts.count == 5, "\(result.all)")
@@ -66,6 +64,21 @@ struct RealEtcdTests {
       [ ! -e /run/helix-infra-etcd-leader ] && echo no mark
       """)
     #expect(result.output == "moved\nno mark\n", "\(result.all)")
+  }
+
+  @Test("lists the members only while they have quorum")
+  func memberList() throws {
+    let result = try runWithThreeMembers(
+      """
+      \(withTestPorts(ScriptLibrary.etcdStatus.description))
+      mkdir -p /var/lib/rancher/k3s/server/db/etcd/member
+      lists() { helix_etcd | grep '^member' | sort | grep .; }
+      until_so lists
+      case $first in 4:*) kill -9 ${pids#* } ;; 5:*) kill -9 ${pids%% *} ${pids##* } ;; *) kill -9 ${pids% *} ;; esac
+      lists
+      """)
+    let expected: [String] = ["a", "b", "c"].map { "member \($0)-0123abcd voter\n" }
+    #expect(result.output == expected.joined(), "\(result.all)")
   }
 
   @Test("allows stopping a server for a rollback only if the other members keep quorum")
@@ -281,7 +294,8 @@ struct RealEtcdTests {
   /// Returns a script that starts two members, queries both, stops the second and queries the first again.
   private func quorumLossScript() throws -> String {
     let onMember = { (script: String, member: Int) in
-      "(\(script.replacing("2381", with: "$metrics\(member)"))\n)"
+      // The API's port is a closed one, because these members have no certificates.
+      "(clients=1 metrics=$metrics\(member)\n\(withTestPorts(script))\n)"
     }
     let statusQuery = { (member: Int) in onMember(K3sQuorum.script, member) }
     let metrics = onMember(EtcdMetrics.fact.request.command, 1)

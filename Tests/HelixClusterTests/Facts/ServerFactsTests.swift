@@ -19,7 +19,6 @@ struct ServerFactsTests {
       "k3s", "case $* in *jobs*) echo 'job m2 ' ;; *) echo '[-]etcd failed'; exit 1 ;; esac")
     let script = """
       helix_data=$ROOT
-      \(ScriptLibrary.localServer)
       \(ScriptLibrary.readiness)
       helix_api_readiness true
       """

@@ -62,8 +62,6 @@ struct QuorumLossTests {
           member b "$4" "$5" "$6" & pids="$pids $!"
           await "$3/health" '"true"'
           \(status)
-          without_k3s=http://127.0.0.1:$3
-          helix_find_server() { helix_url=$without_k3s; }
           helix_etcd_api() { return 1; }
           \(library)
           helix_etcd "$@" >/dev/null

@@ -154,7 +154,10 @@ struct NodeAddressTests {
     let requests = try scenario.cluster.desired(hosts: ["master-1"]).requiredFacts["master-1"]
     let request = try #require(requests?.first { $0.id.rawValue == "k3s-certificate-name" })
     let host = try ShellHost()
-    try host.program("curl", "exit \(curlStatus)")
+    // With `bind-address`, an old k3s listens only on the address in its kubeconfig.
+    try host.write("    server: https://[2001:db8::1]:6443\n", to: "etc/rancher/k3s/k3s.yaml")
+    try host.program(
+      "curl", "case $* in *' ::[2001:db8::1]:6443 '*) exit \(curlStatus) ;; esac; exit 7")
     scenario.answers["master-1/k3s-certificate-name"] =
       try host.run(.run(script: request.command)).output
     let plan = try scenario.plan()

@@ -39,17 +39,19 @@ extension ScriptLibrary {
     "k3s-environment.sh", PackageResources.k3s_environment_sh)
 
   package static let serviceFiles = ScriptLibrary(
-    "service-files.sh", PackageResources.service_files_sh, using: [.unitProperties])
+    "service-files.sh", PackageResources.service_files_sh, using: [.unitProperties, .unitProcess])
+  package static let unitProcess = ScriptLibrary(
+    "unit-process.sh", PackageResources.unit_process_sh)
   static let etcdStatus = ScriptLibrary(
     "etcd-status.sh", PackageResources.etcd_status_sh,
     [
       "helix_unnamed_member": EtcdStatus.unnamedMember,
       "helix_metric_pattern": EtcdMetrics.metricPattern,
-    ], using: [.etcdAPI, .localServer])
+    ], using: [.etcdAPI])
   package static let etcdLeadership = ScriptLibrary(
     "etcd-leadership.sh", PackageResources.etcd_leadership_sh)
   static let readiness = ScriptLibrary(
-    "api-readiness.sh", PackageResources.api_readiness_sh, using: [.upgradeJobs])
+    "api-readiness.sh", PackageResources.api_readiness_sh, using: [.localServer, .upgradeJobs])
   static let etcdPeers = ScriptLibrary("etcd-peers.sh", PackageResources.etcd_peers_sh)
   static let upgradeJobs = ScriptLibrary("upgrade-jobs.sh", PackageResources.upgrade_jobs_sh)
   package static let hostSettings = ScriptLibrary(

@@ -20,14 +20,16 @@ struct CertificateNameCheck {
   /// A fact that reports whether the certificate is valid for the address.
   ///
   /// The value is false if verification fails (curl status 51 or 60) or no suitable curl is installed. The request goes
-  /// to the loopback address, because a host behind NAT may not reach its public address. `helix_request` is not used,
-  /// because it skips certificate verification for GET requests.
+  /// to the address that k3s listens on, because a host behind NAT may not reach its public address. `helix_request` is
+  /// not used, because it skips certificate verification for GET requests.
   var validityFact: Fact<Bool> {
     Fact<Bool>(
       "k3s-certificate-name",
       command: """
+        \(ScriptLibrary.localServer)
+        helix_find_server
         curl -s -o /dev/null --noproxy '*' -m 4 --cacert \(node.dataDirectory.serverCA) \\
-          --connect-to ::127.0.0.1:\(node.cluster.apiPort) \\
+          --connect-to "::${helix_url#https://}" \\
           \(shellQuoted("\(node.cluster.url(node.member))/cacerts")) 2>/dev/null
         case $? in 2 | 51 | 60 | 127) echo invalid ;; *) echo valid ;; esac
         """,

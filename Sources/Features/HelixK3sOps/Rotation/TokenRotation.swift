@@ -113,8 +113,7 @@ extension TokenRotation {
 
   func changeTokenInEtcd(to token: TemplateText, on server: HostName) -> [Step] {
     let script = renderScript(
-      PackageResources.rotate_token_sh, ["api_port": cluster.apiPort],
-      using: [.atomicWrite, .etcdAPI, .tokenKey])
+      PackageResources.rotate_token_sh, using: [.atomicWrite, .etcdAPI, .localServer, .tokenKey])
     return [
       step(
         Self.rotateStep.name, "rotate the cluster token on \(server)", on: server,

@@ -3,10 +3,9 @@
 # It sends the request of `k3s token rotate`, because that command would show the token in the process list (k3s
 # pkg/cli/token/token.go, `Rotate`; pkg/server/token.go, `tokenRequestHandler`).
 
-api_port=${api_port?}
-
 . atomic-write.sh
 . etcd-api.sh
+. local-server.sh
 . token-key.sh
 
 set -eu
@@ -17,9 +16,10 @@ quoted() { printf '%s' "$1" | sed 's/[\\"]/\\&/g'; }
 if [ "$(helix_token_in_etcd)" != "$key" ]; then
   command -v curl >/dev/null || { echo 'curl is not installed; install it on this host' >&2; exit 1; }
   helix_read_token "$helix_data/server/token"
+  helix_find_server
   # `helix_request` cannot send a PUT, and would put both tokens into arguments.
-  curl -fsS --noproxy '*' -m 60 --cacert "$helix_data/server/tls/server-ca.crt" -X PUT -K - \
-    "https://127.0.0.1:$api_port/v1-k3s/token" <<END
+  curl -fgsS --noproxy '*' -m 60 --cacert "$helix_data/server/tls/server-ca.crt" -X PUT -K - \
+    "$helix_url/v1-k3s/token" <<END
 user = "server:$(quoted "$helix_rest")"
 data = "$(quoted "{\"newToken\":\"$(quoted "$new")\"}")"
 END

@@ -1,9 +1,9 @@
-# Points `k3s secrets-encrypt` and `k3s certificate rotate-ca` at the port of this host's server.
+# Points `k3s secrets-encrypt` and `k3s certificate rotate-ca` at this host's server, without a proxy.
 #
-# They default to port 6443 whatever `https-listen-port` is (k3s pkg/cli/cmds/secrets_encrypt.go and certs.go). The server
-# also listens on loopback if it has a `bind-address` (pkg/cluster/https.go), and no proxy applies there.
+# They default to 127.0.0.1:6443 whatever `bind-address` and `https-listen-port` are (k3s
+# pkg/cli/cmds/secrets_encrypt.go and certs.go).
 
 . local-server.sh
 
 helix_find_server
-export K3S_URL="https://127.0.0.1:${helix_url##*:}"
+export K3S_URL="$helix_url" NO_PROXY='*'

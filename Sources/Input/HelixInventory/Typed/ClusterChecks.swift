@@ -189,6 +189,25 @@ struct ClusterChecks {
     }
     guard checkEndpointSyntax(endpoint) else { return }
     checkEndpointHost(of: endpoint, servers: servers, agents: agents)
+    if k3s.fields("endpoint") != nil { checkBindAddress(of: servers, virtualIP: endpoint.value) }
+  }
+
+  /// Warns about the first server that listens on one address only (k3s pkg/util/net.go, `ListenWithLoopback`).
+  private mutating func checkBindAddress(of servers: [HostName], virtualIP: String) {
+    let key = "bind-address"
+    let common = k3s.mappingOrEmpty("server-config")[key] ?? k3s.mappingOrEmpty("config")[key]
+    for server in servers {
+      guard let setting = hostConfigs[server]?[key] ?? common, let address = setting.scalarText,
+        !["", "0.0.0.0", "::"].contains(address)
+      else { continue }
+      return warnings.append(
+        Diagnostic(
+          "with \(key), \(server) does not serve the API on virtual IP \(virtualIP)",
+          reason: "k3s listens only on that address, so the endpoint is down while"
+            + " the server holds the virtual IP",
+          remedy: "remove \(key), or set k3s.endpoint to a load balancer or a DNS name",
+          at: setting.location, severity: .warning))
+    }
   }
 
   /// Returns whether the endpoint is an IP address or a DNS name, and records an error otherwise.

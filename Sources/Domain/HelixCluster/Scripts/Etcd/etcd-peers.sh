@@ -1,9 +1,8 @@
 # `helix_etcd_peers` prints `peer MEMBER` for each voting member that the local etcd knows while it has no leader.
 # It must run after `helix_etcd` of etcd-status.sh, whose metrics it reads.
 #
-# k3s's `/db/info` lists no other member without quorum (k3s pkg/etcd/etcd.go, `infoHandler`). An etcd that starts
-# without quorum serves no clients either, but it serves `/members` to peers, and k3s has it listen for them on
-# loopback (`listenPeerURLs`).
+# `helix_etcd` lists no member without quorum. An etcd that starts without quorum serves no clients at all, but it
+# serves `/members` to peers, and k3s has it listen for them on loopback (k3s pkg/etcd/etcd.go, `listenPeerURLs`).
 #
 # `helix_request` cannot send this request: it needs the peer certificate, and HTTP/1.1, because that port offers
 # HTTP/2 and then fails with it. Hosts without curl try the JSON API.

@@ -4,25 +4,23 @@ helix_unnamed_member=${helix_unnamed_member?}
 helix_metric_pattern=${helix_metric_pattern?}
 
 . etcd-api.sh
-. local-server.sh
 
 # `helix_etcd` prints what `EtcdStatus` and `EtcdMetrics` read about a server's own etcd. It also keeps the metrics in
 # `helix_etcd_report`.
 #
 # etcd's listener on the loopback interface needs no certificate. `/health` there is a quorum read, so it covers
-# more than the one process; `/metrics` also responds where that fails. The list of members is k3s's `/db/info`,
-# which needs no credentials there (k3s pkg/etcd/etcd.go, `handler`; pull request 10001). Where etcd does not
-# respond, older versions list only the server, without an ID. A member that was removed from etcd while it ran
-# leaves a tombstone, and rejoins by itself.
+# more than the one process; `/metrics` also responds where that fails. The list of members is a quorum read too, so
+# it is never stale. k3s's `/db/info` has the same list, but with `bind-address` it may need the token (k3s
+# pkg/server/auth/auth.go, `IsLocalOrHasRole`). A member that was removed from etcd while it ran leaves a tombstone,
+# and rejoins by itself.
 helix_etcd() {
   [ -d "$helix_data/server/db/etcd/member" ] || { echo etcd absent; return; }
   helix_etcd_report=$({
     helix_http 127.0.0.1 2381 /health || :
     printf '\nhelix-next\n'
-    helix_http 127.0.0.1 2381 /metrics || :
+    helix_http 127.0.0.1 2381 /metrics || exit 0
     printf '\nhelix-next\n'
-    helix_find_server
-    helix_request 4 "$helix_url/db/info"
+    helix_etcd_api cluster/member/list '{"linearizable":true}' 3
   } | awk -v unnamed="$helix_unnamed_member" -v metrics="$helix_metric_pattern" '
     $0 == "helix-next" { part++; next }
     !part && /"health": *"true"/ { healthy = 1 }

@@ -1,12 +1,13 @@
+. local-server.sh
 . upgrade-jobs.sh
 
 # `helix_api_readiness LISTS-UPGRADES` prints `api-not-ready` and `api-failing CHECK` unless the local API is ready.
-# With `true`, it also prints the output of `helix_upgrades`. It requires data-dir.sh and local-server.sh.
+# With `true`, it also prints the output of `helix_upgrades`. It requires data-dir.sh.
 #
 # curl needs a tenth of kubectl's CPU time, but only recognizes the usual state: a ready API without upgrade jobs. After
 # any other result, including a missing curl, kubectl decides. Both use the same address and certificates (k3s
 # pkg/server/server.go, `writeKubeConfig`).
-# shellcheck disable=SC2154  # Those libraries set helix_data and helix_url.
+# shellcheck disable=SC2154  # The libraries set helix_data and helix_url.
 helix_api_readiness() {
   helix_tls=$helix_data/server/tls helix_jobs=
   helix_find_server
