@@ -31,13 +31,16 @@ struct RemovalAndRestoreTests {
     #expect(try host.calls.contains("disable --quiet --now k3s-agent.service"))
   }
 
-  @Test("deletes a lost node only if its Ready status is Unknown")
-  func deletesOnlyUnreachableNode() throws {
+  @Test(
+    "deletes a lost node only if it is known not to be Ready, whatever kubectl prints on stderr",
+    arguments: [
+      ("printf 'a Ready=False'", true), ("printf 'a Ready=Unknown'", true), ("true", true),
+      ("printf 'a Ready=True'", false), ("printf 'a Ready='", false), ("exit 1", false),
+    ])
+  func deletesOnlyUnreachableNode(answer: String, isDeleted: Bool) throws {
     let first = try #require(try step("delete", of: "lost-server").instructions.first)
-    try host.program("k3s", "echo True")
-    #expect(try host.run(first).status == 1)
-    try host.program("k3s", "echo Unknown")
-    #expect(try host.run(first).status == 0)
+    try host.program("k3s", "\(launcherLog)\necho 'Warning: Unknown' >&2\n\(answer)")
+    #expect(try host.run(first).status == (isDeleted ? 0 : 1))
   }
 
   @Test(

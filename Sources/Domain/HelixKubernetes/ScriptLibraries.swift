@@ -2,7 +2,11 @@ package import HelixModel
 
 extension ScriptLibrary {
   /// Defines `helix_kubectl`, `helix_kubectl_within` and `helix_served`.
-  package static let kubectl = ScriptLibrary("kubectl.sh", PackageResources.kubectl_sh)
+  package static let kubectl = ScriptLibrary(
+    "kubectl.sh", PackageResources.kubectl_sh, using: [.withoutDebug])
+  /// Defines `helix_without_debug`; `kubectl` includes it.
+  package static let withoutDebug = ScriptLibrary(
+    "without-debug.sh", PackageResources.without_debug_sh)
   /// Pauses and resumes admission webhooks; needs `kubectl`.
   package static let webhooks = ScriptLibrary("webhooks.sh", PackageResources.webhooks_sh)
   /// Defines `helix_blocking_budgets` and `helix_report_blocking_budgets`.

@@ -165,8 +165,8 @@ package struct PoolSteps {
   private var saveDesiredSizeStep: Step {
     let token = Instruction.learn(
       LinodePool.joinToken,
-      script: "\(K3sPaths.binary) token create --ttl 1h --description \(shellQuoted(name))"
-        + " | tail -n 1")
+      script: "NO_PROXY='*' \(K3sPaths.binary) token create --ttl 1h"
+        + " --description \(shellQuoted(name)) | tail -n 1")
     return Step(
       stepID("size"), title: "save the desired size of pool \(name), on \(server)", on: server,
       after: confirmationSteps.map(\.id),
@@ -191,7 +191,7 @@ package struct PoolSteps {
         \(ScriptLibrary.kubectl)
         for node in \(names); do
           case $(helix_kubectl get node "$node" \\
-            -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}' 2>&1) in
+            -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}') in
           \(acceptedStatuses)) ;;
           False | Unknown) echo "$node is not ready"; exit 1 ;;
           *) echo "$node has not joined"; exit 1 ;;

@@ -110,10 +110,19 @@ struct CrashLoopTests {
       ([admissionError, "F1222 00:28:30.1 1 controllermanager.go:234] leaderelection lost"], 0),
       ([#"level=info msg="Shutdown request received""#, #"level=fatal msg="Error: no cpu""#], 1),
       (["panic: runtime error", "goroutine 1 [running]:"], 0),
+      (["invalid flag", #"time="0" level=debug msg="Stopped health checking""#], 0),
     ])
   func selectsRootCause(lines: [String], index: Int) throws {
     try setUp(Self.twoExits, state: "start", now: 13, output: lines.joined(separator: "\n"))
     #expect(try fatalLine == lines[index])
+  }
+
+  @Test("the evidence from the journal omits the debug log, which has the arguments of k3s")
+  func omitsDebugLog() throws {
+    try host.program("systemctl", "echo LoadState=loaded")
+    try host.program("journalctl", "{ \(launcherLog)\n} 2>&1; echo failed")
+    let output: String = try host.run(.run(script: JoinDiagnosis.diagnosis.script)).output
+    #expect(output.contains("failed\n") && !output.contains("level=debug"), "\(output)")
   }
 
   @Test("redacts secrets in the fatal log line on the host")

@@ -47,6 +47,22 @@ struct FailureRemedyTests {
     #expect(failure(summary, failing)?.remedy == expected)
   }
 
+  @Test("the error does not quote the arguments that k3s logs with debug")
+  func launcherLog() async throws {
+    let errors: String = """
+      time="2026-01-01T00:00:00Z" level=debug msg="Asset dir /data/0a1b"
+      time="2026-01-01T00:00:00Z" level=debug msg="Running /data/0a1b/bin/kubectl [kubectl get pod failed]"
+      no
+      """
+    let output = CommandOutput(status: 1, output: "", errors: errors)
+    let run = TestRun(
+      shells: [ScriptedShell("web-1", [("do-", respondInOrder([output]))])],
+      identity: .current("apply"))
+    let executor = Executor(context: run.context, parallelism: 1, events: run.log)
+    let summary = await executor.run(try restorePlan())
+    #expect(failure(summary, "reset")?.evidence?.lastLines == ["no"])
+  }
+
   @Test("a known k3s error does not advise apply before the cluster is restored")
   func knownError() throws {
     let outcome = RunOutcome(plan: try restorePlan(), summary: nil)

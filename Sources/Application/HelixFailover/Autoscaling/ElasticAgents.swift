@@ -70,9 +70,8 @@ struct ElasticAgents: Resource {
         ElasticGroup.deleteJoinTokensInstruction(kubernetes),
         .learn(
           Self.token,
-          script:
-            "\(K3sPaths.binary) token create --ttl 0 --description \(ElasticGroup.tokenDescription) | tail -n 1"
-        ),
+          script: "NO_PROXY='*' \(K3sPaths.binary) token create --ttl 0"
+            + " --description \(ElasticGroup.tokenDescription) | tail -n 1"),
       ], timeout: 300)
     let cleanups = cluster.servers.map(\.host).filter { facts.isReachable($0) }.map {
       step(

@@ -1,3 +1,4 @@
+import HelixKubernetes
 package import HelixModel
 package import HelixPlan
 package import HelixSpec
@@ -93,7 +94,7 @@ package struct SnapshotList: Sendable, Hashable {
       [
         "name": name, "directory": directory(of: cluster, on: host),
         "prefix": pathPrefix(name, of: cluster, on: host), "requires_upload": requiresUpload,
-      ], using: [.etcdSnapshot, .newestSnapshot])
+      ], using: [.etcdSnapshot, .newestSnapshot, .withoutDebug])
   }
 
   package static func save(

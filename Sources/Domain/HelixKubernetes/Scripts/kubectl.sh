@@ -2,7 +2,9 @@
 #
 # Every kubectl call sets NO_PROXY. Go bypasses a proxy only for loopback addresses, but with `bind-address` the
 # kubeconfig has the node's address, and sudo passes on the proxy of /etc/environment.
-#
+
+. without-debug.sh
+
 # `helix_kubectl_within SECONDS ARGUMENT…` runs kubectl with a time limit, through its link where the host has one.
 #
 # k3s-upgrade fails when a second command line has "k3s " and then "server" or "agent" (k3s-io/k3s-upgrade
@@ -12,8 +14,9 @@ helix_kubectl_within() {
   shift
   # shellcheck disable=SC3013  # dash and BusyBox have -ef.
   if [ /usr/local/bin/kubectl -ef /usr/local/bin/k3s ]
-  then NO_PROXY='*' timeout "$helix_kubectl_limit" /usr/local/bin/kubectl "$@"
-  else NO_PROXY='*' timeout "$helix_kubectl_limit" /usr/local/bin/k3s kubectl "$@"; fi
+  then set -- /usr/local/bin/kubectl "$@"
+  else set -- /usr/local/bin/k3s kubectl "$@"; fi
+  helix_without_debug env NO_PROXY='*' timeout "$helix_kubectl_limit" "$@"
 }
 
 # `helix_kubectl ARGUMENT…` runs the kubectl of a server, with a time limit for an API that hangs.

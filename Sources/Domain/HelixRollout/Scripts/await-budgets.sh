@@ -12,7 +12,7 @@ set -- "$@"
 . drain.sh
 
 # shellcheck disable=SC2031  # helix_drain changes only its own copies.
-if output=$(helix_drain "$node" "$seconds" --dry-run=server "$@" 2>&1); then exit 0; fi
+if output=$(helix_without_debug helix_drain "$node" "$seconds" --dry-run=server "$@" 2>&1); then exit 0; fi
 printf '%s\n' "$output" | awk '!/^evicting pod/ && !seen[$0]++' >&2
 # The API rejects a pod with two budgets at once (kubernetes pkg/registry/core/pod/storage/eviction.go).
 case $output in

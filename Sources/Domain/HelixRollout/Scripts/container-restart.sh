@@ -10,7 +10,7 @@ helix_container_selection=${helix_container_selection?}
 
 # k3s configures crictl for its runtime, also with `docker` or `container-runtime-endpoint` (k3s pkg/agent/run_linux.go,
 # `setupCriCtlConfig`). The timeout is in addition to that of a stop or a hook.
-helix_crictl() { /usr/local/bin/k3s crictl --timeout 30s "$@" </dev/null; }
+helix_crictl() { helix_without_debug /usr/local/bin/k3s crictl --timeout 30s "$@" </dev/null; }
 
 # `helix_read_containers NODE` prints the `container`, `spec` and `status` lines of container-selection.awk.
 # shellcheck disable=SC2016  # The variables are those of the template.

@@ -241,7 +241,8 @@ extension InstructionRunner {
 
   func evidence(status: Int?, _ lastLines: [String]) -> Diagnostic.Evidence {
     Diagnostic.Evidence(
-      command: instruction.summary, status: status, lastLines: lastLines.filter { !$0.isNote })
+      command: instruction.summary, status: status,
+      lastLines: lastLines.filter { !$0.isNote && !$0.isLauncherLog })
   }
 }
 

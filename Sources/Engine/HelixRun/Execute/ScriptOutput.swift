@@ -54,4 +54,9 @@ extension InstructionRunner {
 extension String {
   /// Whether this output line is a progress note, which is shown to the user immediately.
   var isNote: Bool { hasPrefix(Command.notePrefix) }
+
+  /// Whether k3s logged this line only because of `debug`, before it ran a subcommand (k3s cmd/k3s/main.go).
+  var isLauncherLog: Bool {
+    contains(#" level=debug msg="Asset dir /"#) || contains(#" level=debug msg="Running /"#)
+  }
 }

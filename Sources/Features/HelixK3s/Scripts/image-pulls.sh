@@ -12,7 +12,7 @@ pause_image() {
 
 # `image_request SECONDS COMMAND IMAGE` runs crictl, whose own timeout does not cover a pull (cri-tools
 # cmd/crictl/image.go).
-image_request() { timeout "$1" "$binary" crictl --timeout "$1s" "$2" "$3" </dev/null 2>&1 9>&-; }
+image_request() { helix_without_debug timeout "$1" "$binary" crictl --timeout "$1s" "$2" "$3" </dev/null 2>&1 9>&-; }
 
 # Prints one image of the node's running pods for each registry. A pull by digest downloads no layer and moves no tag.
 sample_images() {

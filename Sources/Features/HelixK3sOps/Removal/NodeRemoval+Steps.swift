@@ -101,13 +101,16 @@ extension NodeRemoval {
   ///
   /// Kubernetes takes some time to detect an unreachable node.
   private var nodeNotReadyWait: Wait {
-    Wait(
+    var wait = Wait(
       "node \(name) is no longer Ready",
       script: """
-        ready=$(NO_PROXY='*' timeout 20 \(K3sPaths.binary) kubectl get node \(shellQuoted(name)) --ignore-not-found \\
-          -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}' 2>&1) || ready="not known: $ready"
-        echo "ready: $ready"
-        case $ready in True | "not known"*) exit 1 ;; esac
+        \(ScriptLibrary.kubectl)
+        node=$(helix_kubectl_within 20 get node \(shellQuoted(name)) --ignore-not-found \\
+          -o jsonpath='{.metadata.name} Ready={.status.conditions[?(@.type=="Ready")].status}') || exit 1
+        case $node in '' | *False | *Unknown) ;; *) echo "$node"; exit 1 ;; esac
         """, timeout: 180, interval: 2)
+    wait.remedy =
+      "if \(name) is still running, remove it without --lost, or power it off and repeat the command"
+    return wait
   }
 }

@@ -1,4 +1,5 @@
 import HelixCluster
+import HelixK3s
 import HelixKubernetes
 import HelixModel
 import HelixPlan
@@ -124,7 +125,7 @@ extension SnapshotRestore {
         "is_remote": source.isRemote, "prefers_download": source.download != nil,
         "deletes_download": source.isRemote && part == .whole, "uses_own_data": source.path == nil,
         "directory": SnapshotList.directory(of: cluster, on: host), "s3_flag": s3Flag(source),
-      ], using: [.dataDir, .k3sEnvironment, .redact, .restoreRecord])
+      ], using: [.dataDir, .k3sEnvironment, .redact, .restoreRecord, .withoutDebug])
     return [
       step(
         Self.resetStepName, "restore etcd from \(origin) on \(host)", on: host,
@@ -148,6 +149,7 @@ extension SnapshotRestore {
     ]
     start += peers.endangeredAgents?.stopAutoscalerDuringStart ?? []
     start.append(.wait(gate.apiReady))
+    start += peers.addressUpdate?.afterStart ?? []
     start += beforeFirstWrite
     start += peers.endangeredAgents?.stopAutoscaler ?? []
     start.append(Self.deletePassword(of: server.nodeName))

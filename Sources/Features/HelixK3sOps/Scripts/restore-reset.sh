@@ -22,6 +22,7 @@ s3_flag=${s3_flag?}
 . k3s-environment.sh
 . redact.sh
 . restore-record.sh
+. without-debug.sh
 
 # Outlasts a power loss during the reset, which can leave restored data without its marker.
 unfinished=$helix_data/server/db/helix-restoring
@@ -117,7 +118,7 @@ restore() {
   # Without server/token, k3s restores only with `--token` or K3S_TOKEN; `token-file` does not count (k3s
   # pkg/cli/server/server.go, 03485632e).
   said=$(K3S_TOKEN=$(cat /etc/rancher/k3s/token); export K3S_TOKEN
-    helix_with_environment /usr/local/bin/k3s server --config "$config" "$@" \
+    helix_without_debug helix_with_environment /usr/local/bin/k3s server --config "$config" "$@" \
       --cluster-reset-restore-path="$from" 2>&1) || true
   printf '%s\n' "$said" | tail -n 30
   # After a successful reset, k3s prints this and exits with or without an error (pkg/cli/server/server.go,

@@ -1,3 +1,4 @@
+import HelixKubernetes
 import HelixModel
 import HelixPlan
 
@@ -32,7 +33,8 @@ struct ClusterAPIFacts: Sendable, Hashable {
 
   private static let command = renderScript(
     PackageResources.cluster_messages_sh,
-    ["helix_template": template, "helix_backup_template": BackupSchedule.template])
+    ["helix_template": template, "helix_backup_template": BackupSchedule.template],
+    using: [.kubectl])
 
   private static let template =
     NodeSummary.template + UpgradePlanState.template + ComponentState.template

@@ -13,8 +13,9 @@ helix_template=${helix_template?}
 # The JSONPath template that prints the rows velero-Schedule and velero-Backup.
 helix_backup_template=${helix_backup_template?}
 
-# Replaces the shell, so it must run in a subshell.
-helix_api() { export NO_PROXY='*'; exec timeout 30 /usr/local/bin/k3s kubectl --request-timeout=12s "$@"; }
+. kubectl.sh
+
+helix_api() { helix_kubectl_within 30 --request-timeout=12s "$@"; }
 helix_unlisted() {
   printf '%s %.300s\n' "${2:-unlisted}" "$(printf '%s\n' "$1" | grep -iE '^(error|unable|the connection)' | head -n 1)"
 }
@@ -47,7 +48,7 @@ else helix_unlisted "$helix_objects"; fi
 # hundreds of megabytes. Finished pods are skipped: those that completed, those that their node evicted, and the failed
 # pods of a Job that completed later. The table lacks the phase, and may show an evicted pod as Error or
 # ContainerStatusUnknown. A pod that is always restarted fails only by eviction, and its controller has replaced it.
-helix_pods() (helix_api get pods -A -o wide -L job-name --field-selector="$1" --no-headers)
+helix_pods() { helix_api get pods -A -o wide -L job-name --field-selector="$1" --no-headers; }
 {
   helix_pods status.phase!=Succeeded,status.phase!=Failed &&
     helix_pods status.phase=Failed,spec.restartPolicy!=Always && echo helix-answered

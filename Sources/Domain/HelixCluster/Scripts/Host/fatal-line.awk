@@ -7,6 +7,7 @@ function finish_run() {
     output != "" ? output : ended
   fatal = usage = output = ended = ""
 }
+/ level=debug / { next }
 /: Scheduled restart job|^Starting [^ ]*\.service|^Starting .*\.\.\.$/ { finish_run(); next }
 /level=fatal|^FATA|Shutdown request received: |^panic: |^fatal error: |^F[0-9][0-9][0-9][0-9] / ||
 /"level":"(fatal|panic)"|Failed at step EXEC spawning [^ ]*k3s:/ { if (fatal == "") fatal = $0; next }

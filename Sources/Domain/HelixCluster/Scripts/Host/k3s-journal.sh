@@ -12,7 +12,8 @@ helix_note_prefix=${helix_note_prefix?}
 # Errors of earlier invocations may be fixed by now, and while the service stops, the current invocation is still the
 # old one. Errors from before the kubelet ran or the API responded are also obsolete. A line with "Sending HTTP" is a
 # response of this server to another node: a rejected agent retries every few seconds. The arguments of components are
-# omitted, because they may have a secret that the inventory no longer declares.
+# omitted, because they may have a secret that the inventory no longer declares. So is the debug log, which has those
+# of k3s.
 helix_k3s_journal() {
   for helix_unit in $(helix_k3s_units); do
     [ "$(systemctl show -p LoadState "$helix_unit.service" | cut -d= -f2)" = loaded ] || continue
@@ -23,7 +24,7 @@ helix_k3s_journal() {
     else
       journalctl -u "$helix_unit" -o cat -n 400 --no-pager
     fi 2>/dev/null | awk '
-      / msg="Sending HTTP/ { next }
+      / msg="Sending HTTP| level=debug / { next }
       / msg="(Running kubelet |k3s (agent )?is up and running)/ { lines = "" }
       / msg="Running [a-z-]* --/ { sub(/ --.*/, "\"") }
       { lines = lines $0 "\n" }

@@ -12,18 +12,27 @@ requires_upload=${requires_upload?}
 
 . etcd-snapshot.sh
 . newest-snapshot.sh
+. without-debug.sh
 
 # The command reads the host's settings, which differ from cluster.yaml until a change is applied.
-is_set() (
+setting() (
   helix_selected_keys=$1
-  [ -n "$(helix_settings k3s)" ]
+  helix_settings k3s | cut -f 4
 )
+is_set() { [ -n "$(setting "$1")" ]; }
+
+# `saved_in DIRECTORY` prints the path of the snapshot that this run saved there, and fails if there is none.
+saved_in() {
+  newest=$(helix_newest_snapshot "$1/${prefix##*/}")
+  [ -n "$newest" ] && [ "$(stat -c %Y "$newest")" -ge "$begun" ] && printf '%s\n' "$newest"
+}
 
 # `save SECONDS FLAG…` sets `status` and `output`.
 save() {
   seconds=$1 status=0
   shift
-  output=$(helix_etcd_snapshot "$seconds" save --name "$name" --etcd-snapshot-dir "$directory" "$@" 2>&1) || status=$?
+  output=$(helix_without_debug helix_etcd_snapshot "$seconds" save --name "$name" --etcd-snapshot-dir "$directory" \
+    "$@" 2>&1) || status=$?
   # k3s warns about every key of the server's config that this command lacks (pkg/configfilearg/parser.go).
   output=$(printf %s "$output" | awk '!/Unknown flag .* found in config.yaml, skipping/')
   [ -z "$output" ] || printf '%s\n' "$output" >&2
@@ -59,10 +68,16 @@ else
   fi
 fi
 [ "$status" = 0 ] || exit "$status"
-newest=$(helix_newest_snapshot "$prefix")
-if [ -z "$newest" ] || [ "$(stat -c %Y "$newest")" -lt "$begun" ]; then
-  echo 'k3s did not save a snapshot; see the k3s journal' >&2
-  exit 1
+if ! saved_in "$directory" >/dev/null; then
+  # With `etcd-snapshot-restrictions` (v1.34.13), the server ignores the directory of the request and uses its own
+  # (pkg/etcd/snapshot_handler.go, `applySnapshotRestrictions`). That is the default one with `etcd-disable-snapshots`
+  # (pkg/cli/server/server.go). Later steps and commands look in the declared directory.
+  if ! file=$(saved_in "$(setting etcd-snapshot-dir=text)" || saved_in "$helix_data/server/db/snapshots"); then
+    echo 'k3s did not save a snapshot; see the k3s journal' >&2
+    exit 1
+  fi
+  mv "$file" "$directory/.helix-part"
+  mv "$directory/.helix-part" "$directory/${file##*/}"
 fi
 [ -z "$s3_error" ] ||
   printf 'helix-note warning: saved the snapshot without S3, because the attempt with S3 failed: %s\n' "$s3_error"
