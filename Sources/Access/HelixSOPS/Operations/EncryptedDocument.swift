@@ -2,7 +2,7 @@ import HelixModel
 
 /// An encrypted file, parsed but not decrypted.
 package struct EncryptedDocument: Sendable {
-  let text: SOPSText
+  package let text: SOPSText
   package private(set) var metadata: SOPSMetadata
 
   /// - Throws: a `SOPSProblem` when the text or its `sops` block cannot be read.

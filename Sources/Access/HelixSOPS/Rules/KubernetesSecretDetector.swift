@@ -6,9 +6,13 @@ struct KubernetesSecretDetector {
   /// The value of every `kind` field, indexed by document and by the path of the enclosing mapping.
   private var kinds: [Int: [[PathStep]: String]] = [:]
 
+  /// The documents that have a top-level `apiVersion`.
+  private var versionedDocuments: Set<Int> = []
+
   init(_ items: [SOPSItem]) {
     for item in items {
       let place = item.path
+      if place == [.key("apiVersion")] { versionedDocuments.insert(item.document) }
       guard place.last == .key("kind"), case .text(let kind) = item.value else { continue }
       kinds[item.document, default: [:]][Array(place.dropLast())] = String(
         decoding: kind, as: UTF8.self)
@@ -17,6 +21,11 @@ struct KubernetesSecretDetector {
 
   /// Returns the kind of the item's document.
   func kind(of item: SOPSItem) -> String? { kinds[item.document]?[[]] }
+
+  /// Whether the item's document is a Kubernetes object, rather than variables.
+  func isInManifest(_ item: SOPSItem) -> Bool {
+    kind(of: item) != nil && versionedDocuments.contains(item.document)
+  }
 
   /// Whether the item is a data value of a Secret.
   ///

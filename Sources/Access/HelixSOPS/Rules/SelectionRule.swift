@@ -154,9 +154,31 @@ extension SOPSText {
       return item.isUnencrypted && objects.isSecretValue(item)
     }.map(\.valueLocation)
   }
+
+  /// Returns the first value that may be a secret, if the file has no encrypted value.
+  ///
+  /// Unless every value counts, manifests count only with the data of a Secret, and SOPS's configuration does not count.
+  package func firstValueIfNoneIsEncrypted(countingEveryValue: Bool) -> ValueLocation? {
+    guard !items.contains(where: \.isEncrypted) else { return nil }
+    guard !countingEveryValue else { return items.first(where: \.isUnencrypted)?.valueLocation }
+    let objects = KubernetesSecretDetector(items)
+    let configurationKeys: [String?] = ["creation_rules", "destination_rules", "stores"]
+    let variable: SOPSItem? = items.first { item in
+      item.isUnencrypted && !objects.isInManifest(item)
+        && !configurationKeys.contains(item.keys.first)
+    }
+    return variable?.valueLocation ?? plaintextSecretValues.first
+  }
 }
 
 extension SOPSItem {
+  /// Whether the item is a value that SOPS or ansible-vault has encrypted; false for comments.
+  fileprivate var isEncrypted: Bool {
+    guard case .text(let bytes) = value else { return false }
+    return CipherText(bytes).map { $0.type != "comment" }
+      ?? bytes.starts(with: "$ANSIBLE_VAULT;".utf8)
+  }
+
   /// Whether the item is a non-empty plaintext value; false for comments.
   fileprivate var isUnencrypted: Bool {
     switch value {

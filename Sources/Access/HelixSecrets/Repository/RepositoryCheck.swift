@@ -30,7 +30,38 @@ package enum RepositoryCheck {
     case .plain(let places):
       places.first.map { [unencryptedFileError(file, $0, places.count)] } ?? []
     case .encrypted(let document): findings(file, document)
+    case .nothingEncrypted(_, let document?) where !document.unencryptedValues.isEmpty:
+      findings(file, document)
+    case .nothingEncrypted(let place, let document): [nothingEncryptedError(file, place, document)]
     }
+  }
+
+  /// Returns a warning for each file that is meant to be encrypted, but has no encrypted value.
+  ///
+  /// The warnings have no location, because a source excerpt would show the secret.
+  package static func nothingEncryptedWarnings(_ scan: RepositoryScan) -> [Diagnostic] {
+    scan.files.compactMap { (file: RepositoryScan.File) -> Diagnostic? in
+      guard case .nothingEncrypted(let place, let document) = file.content else { return nil }
+      var warning: Diagnostic = nothingEncryptedError(file, place, document)
+      warning.severity = .warning
+      warning.place = nil
+      return warning
+    }
+  }
+
+  private static func nothingEncryptedError(
+    _ file: RepositoryScan.File, _ place: ValueLocation, _ document: EncryptedDocument?
+  ) -> Diagnostic {
+    let path = shellQuoted(file.path)
+    let decrypt: String = document == nil ? "" : "helix-infra secrets decrypt -i \(path) && "
+    let remedy: String =
+      "rotate its secrets if it was pushed; give it a rule in .sops.yaml that selects its values,"
+      + " such as one without encrypted_regex, then run: \(decrypt)helix-infra secrets encrypt -i \(path)"
+    return Diagnostic(
+      "no value in \(file.path) is encrypted",
+      reason: (document == nil ? "" : "although the file has SOPS metadata, ")
+        + "anyone with a clone can read \(place.steps.sopsPath)",
+      remedy: file.isStaged ? encryptRemedy(file) : remedy, at: place.location)
   }
 
   private static func findings(

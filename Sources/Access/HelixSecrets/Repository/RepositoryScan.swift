@@ -1,4 +1,5 @@
 internal import Dispatch
+internal import FoundationEssentials
 internal import Glibc
 internal import HelixAge
 import HelixModel
@@ -24,6 +25,10 @@ package struct RepositoryScan: Sendable {
     case broken(SOPSProblem)
     /// A file containing plaintext values that should be encrypted under its creation rule.
     case plain([ValueLocation])
+    /// A file that is meant to be encrypted, but has no encrypted value.
+    ///
+    /// The location is that of its first value. The document is nil if the file has no SOPS metadata.
+    case nothingEncrypted(ValueLocation, EncryptedDocument?)
     /// A file with age identities on the given lines.
     case identities(lines: [Int])
     /// A plaintext file in the secrets directory.
@@ -45,15 +50,17 @@ package struct RepositoryScan: Sendable {
   ///   - folder: The working directory.
   ///   - isRepository: Whether git would commit the files, in which case age identities are reported.
   ///   - unencrypted: The files to report if git would commit them.
+  ///   - secretFiles: The paths in `secrets.files`.
   package init(
     of paths: [String], config: SOPSConfig?, workingFolder folder: String, isRepository: Bool,
-    unencrypted: UnencryptedFiles? = nil
+    unencrypted: UnencryptedFiles? = nil, secretFiles: [String] = []
   ) {
     count = paths.count
     let scanned = Mutex<[Int: File]>([:])
     let scanner = FileScanner(
       config: config, workingFolder: folder, detectsIdentities: isRepository,
-      unencrypted: isRepository ? unencrypted : nil)
+      unencrypted: isRepository ? unencrypted : nil,
+      secretFiles: Set(secretFiles.map(FileScanner.resolvedPath)))
     DispatchQueue.concurrentPerform(iterations: paths.count) { number in
       guard let file = scanner.file(at: paths[number]) else { return }
       scanned.withLock { $0[number] = file }
@@ -97,6 +104,8 @@ private struct FileScanner: Sendable {
   let workingFolder: String
   let detectsIdentities: Bool
   let unencrypted: UnencryptedFiles?
+  /// The resolved paths of `secrets.files`.
+  let secretFiles: Set<String>
 
   /// The maximum size of a scanned file.
   ///
@@ -160,27 +169,67 @@ private struct FileScanner: Sendable {
     let format = SOPSFormat(path: path)
     if containsText(bytes, "ENC[AES256_GCM,data:") {
       do throws(SOPSProblem) {
-        return .encrypted(try EncryptedDocument(bytes, format: format, file: path))
+        let document = try EncryptedDocument(bytes, format: format, file: path)
+        return nothingEncrypted(in: document.text, document) ?? .encrypted(document)
       } catch {
         guard case .notEncrypted = error else { return .broken(error) }
+      }
+      // With --input-type, sops encrypts dotenv files of any name, such as .env.production.
+      if format == .binary,
+        let document = try? EncryptedDocument(bytes, format: .dotenv, file: path),
+        let content = nothingEncrypted(in: document.text, document)
+      {
+        return content
       }
     }
     let secret: RepositoryScan.Content? =
       unencrypted?.isSecret(path, bytes) == true ? .secret : secretManifest(bytes, path)
-    guard let rule, requiresEncryption(path, by: rule) else { return secret }
+    let selection: SelectionRule? = requiresEncryption(path, by: rule) ? rule?.selectionRule : nil
+    let isDeclared: Bool =
+      isDeclaredAsEncrypted(path) && !bytes.starts(with: "$ANSIBLE_VAULT;".utf8)
+    guard selection != nil || isDeclared else { return secret }
     do throws(Diagnostic) {
-      let places = try parse(bytes, as: format, path).valuesToEncrypt(by: rule.selectionRule)
+      let text = try parse(bytes, as: format, path)
+      let places: [ValueLocation] = selection.map(text.valuesToEncrypt) ?? []
+      guard places.isEmpty else { return .plain(places) }
+      if isDeclared, let content = nothingEncrypted(in: text, nil) { return content }
       // A binary file has no key names for the rule to match, but the whole file may still be a plaintext secret.
-      return places.isEmpty ? (format == .binary ? secret : nil) : .plain(places)
+      return format == .binary || selection == nil ? secret : nil
     } catch {
-      // If the rule selects specific keys, skip files whose root is a list, such as playbooks. SOPS cannot encrypt
+      // Unless the rule selects every value, skip files whose root is a list, such as playbooks. SOPS cannot encrypt
       // them.
-      if rule.selectionRule.encryptsMatches, error.reason == SOPSText.nonMappingRootReason {
+      if selection?.encryptsMatches != false, !isSecretFile(path),
+        error.reason == SOPSText.nonMappingRootReason
+      {
         return nil
       }
       if containsText(bytes, "{{"), isInHelmTemplates(path) { return secret }
       // Report the parse error, because the file may contain values that should be encrypted.
       return .broken(.text(error))
+    }
+  }
+
+  /// Whether `secrets.files` or the file's name declares that it is encrypted, whatever the rules are.
+  private func isDeclaredAsEncrypted(_ path: String) -> Bool {
+    let name = path.baseName
+    return isSecretFile(path)
+      || name.contains(".sops.") && SOPSFormat(path: path) != .binary
+        && !Self.exemptNames.contains(name)
+  }
+
+  private func isSecretFile(_ path: String) -> Bool {
+    !secretFiles.isEmpty && secretFiles.contains(Self.resolvedPath(path))
+  }
+
+  static func resolvedPath(_ path: String) -> String {
+    URL(fileURLWithPath: path).resolvingSymlinksInPath().path
+  }
+
+  private func nothingEncrypted(in text: SOPSText, _ document: EncryptedDocument?)
+    -> RepositoryScan.Content?
+  {
+    text.firstValueIfNoneIsEncrypted(countingEveryValue: isSecretFile(text.file)).map {
+      .nothingEncrypted($0, document)
     }
   }
 

@@ -102,7 +102,8 @@ extension SecretsContext {
       isRepository: git.isRepository,
       unencrypted: UnencryptedFiles(
         secretsFolder: secretsFolder, fingerprintKey: FingerprintKeyFile(environment: environment),
-        manifests: manifestPaths))
+        manifests: manifestPaths),
+      secretFiles: spec?.files.map(\.value) ?? [])
   }
 
   /// Selects the age identities that may be installed in the cluster.

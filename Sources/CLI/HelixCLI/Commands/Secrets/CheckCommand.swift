@@ -9,7 +9,8 @@ struct CheckCommand: AsyncParsableCommand {
     discussion: """
       Intended for pre-commit hooks and CI; does not need a key. Fails if a file is in plaintext \
       although a rule in .sops.yaml requires encryption, if a file's recipients or encrypted \
-      values do not match its rule, or if values were added to an encrypted file without SOPS. \
+      values do not match its rule, if values were added to an encrypted file without SOPS, or \
+      if a SOPS file or an entry of secrets.files has no encrypted value. \
       Also fails if git would commit a plaintext secret, a plaintext Secret in the cluster's \
       manifests, an age identity or the fingerprint key.
 
