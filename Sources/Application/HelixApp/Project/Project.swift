@@ -8,6 +8,7 @@ import HelixPlaybooks
 import HelixSSH
 package import HelixSecrets
 package import HelixSpec
+import HelixYAML
 
 /// The validated inventory and playbooks, and the desired state that they describe.
 package struct Project {
@@ -72,6 +73,7 @@ package struct Project {
     var project = try load(request, operation: operation, catalogue: catalogue, reader: reader)
     project.vault = vault
     project.sources = reader.sources
+    project.warnings += project.nothingEncryptedWarnings()
     // Use a separate reader, so that unrelated playbooks are not recorded as sources of a saved plan.
     project.warnings += try project.unappliedSectionWarnings(DiskSourceReader(vault: vault))
     return project
@@ -291,11 +293,21 @@ extension Project {
         let directory = parent.isEmpty ? "." : parent
         for name in try reader.names(in: directory) ?? [] {
           guard name.hasSuffix(".yaml") || name.hasSuffix(".yml") else { continue }
-          let text = try? reader.text(of: "\(directory)/\(name)")
-          if text?.contains(role) == true { return false }
+          if Self.roles(inPlaybook: "\(directory)/\(name)", reader).contains(role) { return false }
         }
       }
     } catch { throw Diagnostics(error) }
     return true
+  }
+
+  /// Returns the roles that a file's plays list; none if the file is not a playbook.
+  private static func roles(inPlaybook path: String, _ reader: some SourceReader) -> [String] {
+    guard let text = try? reader.text(of: path),
+      let plays = try? YAMLReader.readOne(text, file: path)?.list
+    else { return [] }
+    let entries: [YAMLNode] = plays.flatMap { $0.mapping?["roles"]?.list ?? [] }
+    return entries.compactMap { (entry: YAMLNode) -> String? in
+      (entry.mapping?["role"] ?? entry.mapping?["name"] ?? entry).text
+    }
   }
 }
