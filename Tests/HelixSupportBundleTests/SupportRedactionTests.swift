@@ -40,6 +40,44 @@ struct SupportRedactionTests {
     #expect(patternRedactor.redacted(text) == expected)
   }
 
+  /// The causes are those of kubelet and kube-apiserver v1.34.3.
+  @Test(
+    "redacts a rejected argument and its repetition, however often the message was quoted",
+    arguments: [
+      ("canary12", #"strconv.ParseInt: parsing "§": invalid syntax"#, "canary12"),
+      (#"can\" for \"--ary\\"#, #"time: invalid duration "§""#, #"can\" for \"--ary\\"#),
+      ("c@n ary!", "invalid taint spec: §", "c@n ary!"),
+      (
+        "cana=ry", #"invalid value of §": invalid syntax"#,
+        #"cana: ry, err: strconv.ParseBool: parsing "ry"#
+      ),
+      ("canary", "malformed pair, expect string=bool", ""),
+    ], 0...2)
+  func rejectedArgument(form: (value: String, cause: String, repeated: String), depth: Int) {
+    func line(_ value: String, _ repeated: String) -> String {
+      let cause = form.cause.replacing("§", with: repeated)
+      var text = #"invalid argument "\#(value)" for "-v, --v" flag: \#(cause)"#
+      for _ in 0..<depth {
+        text = "err=\"" + text.replacing("\\", with: #"\\"#).replacing("\"", with: #"\""#) + "\""
+      }
+      return "\(text) \(text)\nnext line"
+    }
+    #expect(
+      patternRedactor.redacted(journal: line(form.value, form.repeated))
+        == line("‹redacted›", "‹redacted›"))
+  }
+
+  @Test(
+    "redacts a truncated argument, but keeps short ones and other messages",
+    arguments: [
+      (#"invalid argument \"canary"#, #"invalid argument \"‹redacted›"#),
+      (#"invalid argument "many" for "--max-pods" flag: "many""#, nil),
+      (#"mount: invalid argument "overlay" on "/run": invalid argument "#, nil),
+    ] as [(String, String?)])
+  func otherInvalidArguments(text: String, expected: String?) {
+    #expect(patternRedactor.redacted(text) == expected ?? text)
+  }
+
   @Test(
     "redacts environment values, commands and arguments in a logged container spec",
     arguments: [

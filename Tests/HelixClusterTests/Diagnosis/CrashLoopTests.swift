@@ -223,11 +223,11 @@ struct CrashLoopTests {
     server master-3 server
     """
 
-  private func planWithLoopingAgent(config: String = "") throws -> Plan {
+  private func planWithLoopingAgent(config: String = "", error: String = "oops") throws -> Plan {
     let cluster = try K3sCaseCluster("\(Self.clusterDeclaration)\nagent worker-1 agent\n\(config)")
     let state =
       try K3sScenario.profile("agent", "k3s-state")
-      + "\ncrash-loop-of-k3s-agent kubelet exited: oops\n"
+      + "\ncrash-loop-of-k3s-agent kubelet exited: \(error)\n"
     return try planCluster(
       cluster,
       cluster.observation { $0 == "worker-1" && $1.rawValue == "k3s-state" ? state : nil })
@@ -242,6 +242,15 @@ struct CrashLoopTests {
     #expect(result.changes.contains { $0.reason == "k3s-agent is in a crash loop" })
     #expect(
       diagnosedWaits(of: result).last == "k3s-agent on worker-1 has recovered from its crash loop")
+  }
+
+  @Test("a plan and a failed step hide a rejected argument, which may be a former secret")
+  func rejectedArgument() throws {
+    let error = #"invalid argument "canary" for "--max-pods" flag: parsing "canary": no number"#
+    let hidden = error.replacing("canary", with: "‹redacted›")
+    let warnings = try planWithLoopingAgent(error: error).warnings
+    #expect(warnings.contains { $0.reason?.hasSuffix(hidden) == true }, "\(warnings)")
+    #expect(Redactor(values: []).redacted(lines: [error]).lastLines == [hidden])
   }
 
   @Test("reports a crash loop on a server that has no data yet")

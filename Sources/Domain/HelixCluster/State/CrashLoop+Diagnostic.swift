@@ -29,7 +29,8 @@ extension CrashLoop {
       return
         "the log line is not shown, because it may quote a secret in \(keys.joined(separator: ", "))"
     }
-    let line = RedactedText(plainLines(fatalLine).joined(separator: " ")).description
+    let text: String = RejectedArguments.hidden(in: plainLines(fatalLine).joined(separator: " "))
+    let line = RedactedText(text).description
     return
       "last exit: \(line.prefix(Self.maximumLineLength))\(line.count > Self.maximumLineLength ? "…" : "")"
   }

@@ -34,8 +34,9 @@ package struct Redactor: Sendable {
 
   package func redacted(_ text: String) -> String { redacted(Array(text.utf8), and: []) }
 
-  /// Redacts the secret values and `ranges` in one pass, so that overlapping matches are removed completely.
+  /// Redacts the secret values, rejected arguments and `ranges` in one pass, so that overlaps are removed completely.
   package func redacted(_ text: [UInt8], and ranges: [Range<Int>]) -> String {
+    let ranges: [Range<Int>] = ranges + RejectedArguments.ranges(in: text)
     let found = (matches(in: text) + ranges.map { (range: $0, replacement: "‹redacted›") })
       .sorted { ($0.range.lowerBound, $1.range.count) < ($1.range.lowerBound, $0.range.count) }
     var clean: [UInt8] = []
