@@ -60,6 +60,30 @@ struct VirtualIPTests {
     #expect(refusals.map(\.summary).contains(summary), "\(refusals)")
   }
 
+  @Test(
+    "refuses a server's own address, and does not advise removing it",
+    arguments: [
+      (assignedOutput, " at=\(address)"), ("\(assignedOutput)active\n", " at=\(address)"),
+      ("holds\nsource \ninterface eth1\n", " at=master-4.example.org"),
+      ("\(assignedOutput)active\nconfig   unicast_src_ip \(address)\n", ""),
+    ])
+  func refusesOwnAddress(answer: String, option: String) throws {
+    let refusals = try plan(["master-4": answer], setting: "server master-4 fresh\(option)")
+      .refusals
+    let refusal = try #require(refusals.first { $0.summary.contains("virtual IP") })
+    #expect(refusal.summary == "virtual IP \(Self.address) is the address of the server master-4")
+    #expect(
+      refusal.remedy
+        == #"choose an unused address, or write "endpoint: \#(Self.address)" in cluster.yaml"#)
+  }
+
+  @Test("accepts an inventory that reaches a server through the existing virtual IP")
+  func connectsThroughVirtualIP() throws {
+    let answer = "\(Self.assignedOutput)active\nconfig     \(Self.address) dev eth0\n"
+    let plan = try plan(["master-4": answer], setting: "server master-4 fresh at=\(Self.address)")
+    #expect(!plan.refusals.contains { $0.summary.contains("virtual IP") })
+  }
+
   /// Returns the fact output of servers that already run keepalived with the planned files.
   ///
   /// `edit` can modify those files first.

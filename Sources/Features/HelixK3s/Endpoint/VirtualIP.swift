@@ -92,6 +92,12 @@ struct VirtualIP: Resource {
   private func preflightRefusal(_ state: VirtualIPState, _ serverStates: [HostName: VirtualIPState])
     -> Diagnostic?
   {
+    if let owner = permanentOwner(serverStates) {
+      return refusal(
+        "virtual IP \(ipAddress) is the address of the server \(owner)",
+        "keepalived would remove the address from that server when it moves the virtual IP",
+        unusedAddressAdvice)
+    }
     if state.isBehindRouter { return otherNetworkError }
     if state.ownership == .unmanaged {
       return refusal(
@@ -106,8 +112,8 @@ struct VirtualIP: Resource {
     }) {
       return refusal(
         "virtual IP \(ipAddress) is already assigned to \(other.key)",
-        "kube-vip or another program on that host manages the address",
-        "remove the address from that host first; to find its interface, run: "
+        "it is an address of that host, or kube-vip or another program manages it",
+        "\(unusedAddressAdvice); to replace such a program, stop it first; to inspect the address, run: "
           + FixCommand.asRoot("ip address show to \(ipAddress)", on: other.key))
     }
     // Report a conflict only if all servers are reachable. An unreachable server may be holding the address.
@@ -119,6 +125,21 @@ struct VirtualIP: Resource {
       "another device on the network responds at that address",
       "choose an unused address, or set k3s.endpoint to \(ipAddress) in cluster.yaml if it forwards to the servers"
     )
+  }
+
+  /// Returns the server whose own address is declared as the virtual IP.
+  ///
+  /// An inventory may also reach a server through an existing virtual IP, which is harmless.
+  private func permanentOwner(_ serverStates: [HostName: VirtualIPState]) -> HostName? {
+    guard !serverStates.values.contains(where: { $0.manages(ipAddress) }) else { return nil }
+    return cluster.servers.first { server in
+      IPAddress(server.address).map { $0 == IPAddress(ipAddress) } == true
+        || serverStates[server.host]?.dependsOn(ipAddress) == true
+    }?.host
+  }
+
+  private var unusedAddressAdvice: String {
+    "choose an unused address, or write \"endpoint: \(ipAddress)\" in cluster.yaml"
   }
 
   private var otherNetworkError: Diagnostic {

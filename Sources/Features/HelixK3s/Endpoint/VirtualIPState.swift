@@ -33,6 +33,16 @@ struct VirtualIPState: Sendable, Hashable {
   /// Whether keepalived runs with an empty peer list, which makes it use multicast.
   var usesMulticast: Bool { isActive && config.contains(/unicast_peer \{\s*\}/) }
 
+  /// Returns whether keepalived already runs for the virtual IP.
+  func manages(_ virtualIP: String) -> Bool {
+    isActive && (ownership == .edited || config.contains(" \(virtualIP) dev "))
+  }
+
+  /// Returns whether the virtual IP is the only address of its interface, or the address that peers use.
+  func dependsOn(_ virtualIP: String) -> Bool {
+    hasVirtualIP && (sourceAddress.isEmpty || config.contains("unicast_src_ip \(virtualIP)\n"))
+  }
+
   /// Whether the installed health check is the legacy script, which accepted any HTTP response.
   var hasLegacyCheck: Bool {
     healthCheckScript.replacing(" --noproxy '*'", with: "") == """

@@ -233,9 +233,12 @@ struct ClusterChecks {
   private mutating func checkEndpointHost(
     of endpoint: Located<String>, servers: [HostName], agents: [HostName]
   ) {
+    let address: IPAddress? = IPAddress(endpoint.value)
     func hostMatchingEndpoint(_ names: [HostName]) -> HostName? {
       names.first {
-        $0.rawValue == endpoint.value || hosts[$0]?.connection.address == endpoint.value
+        [$0.rawValue, hosts[$0]?.connection.address ?? ""].contains { name in
+          name == endpoint.value || address != nil && IPAddress(name) == address
+        }
       }
     }
     if let agent = hostMatchingEndpoint(agents) {
@@ -243,8 +246,18 @@ struct ClusterChecks {
         Diagnostic(
           "the endpoint is the address of the agent \(agent)",
           reason: "agents do not run the Kubernetes API server",
-          remedy: "set k3s.endpoint to a virtual IP, a load balancer or a server",
+          remedy: k3s.declaresVirtualIP
+            ? "choose an unused address"
+            : "set k3s.endpoint to a virtual IP, a load balancer or a server",
           at: endpoint.location))
+    } else if k3s.declaresVirtualIP, let server = hostMatchingEndpoint(servers) {
+      warnings.append(
+        Diagnostic(
+          "the virtual IP is the address of the server \(server)",
+          reason:
+            "keepalived would remove the address from that server when it moves the virtual IP",
+          remedy: "choose an unused address, or write \"endpoint: \(endpoint.value)\"",
+          at: endpoint.location, severity: .warning))
     } else if servers.count > 1, let server = hostMatchingEndpoint(servers) {
       warnings.append(
         Diagnostic(

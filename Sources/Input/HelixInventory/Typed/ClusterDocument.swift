@@ -169,7 +169,7 @@ enum ClusterDocument {
       version: Located(version, at: tag.location),
       servers: selectedHosts(k3s.texts("servers"), in: hosts),
       agents: selectedHosts(k3s.texts("agents"), in: hosts), endpoint: k3s.endpoint, token: token)
-    nodes.usesVirtualIP = k3s.mapping["endpoint"]?.mapping != nil
+    nodes.usesVirtualIP = k3s.declaresVirtualIP
     nodes.config = k3s.mappingOrEmpty("config")
     nodes.serverConfig = addingTLSSAN(k3s.mappingOrEmpty("server-config"), k3s.endpoint)
     nodes.agentConfig = k3s.mappingOrEmpty("agent-config")

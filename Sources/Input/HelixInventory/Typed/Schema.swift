@@ -222,6 +222,9 @@ extension Fields {
   /// The API server address, either a managed virtual IP or an external address.
   var endpoint: Located<String>? { text("endpoint") ?? fields("endpoint")?.text("address") }
 
+  /// Whether the endpoint is a virtual IP, which has the form `{ address: … }`.
+  var declaresVirtualIP: Bool { fields("endpoint") != nil }
+
   /// Returns an error for each entry under `key` that is not in CIDR notation.
   func networkProblems(in key: String = "allow", because reason: String) -> [Diagnostic] {
     texts(key).filter { CIDR($0.value) == nil }.map { network in

@@ -1,0 +1,5 @@
+all:
+  children:
+    master:
+      hosts:
+        master-1: { ansible_host: 10.0.0.11 }
