@@ -15,6 +15,8 @@ package struct PlanNotes: Sendable {
   package var batchableWork: [StepID: BatchableWork] = [:]
   /// The `declaration` of each change that has one.
   package var declarations: [ResourceAddress: SourceLocation] = [:]
+  /// The `equivalentContents` of each change that has them.
+  package var equivalentContents: [ResourceAddress: @Sendable () -> [TemplateText]] = [:]
 
   package init() {}
 
@@ -38,5 +40,6 @@ package struct PlanNotes: Sendable {
     guard case .change(let change) = outcome else { return }
     for (step, work) in change.batchableWork { batchableWork[step] = work }
     if let declaration = change.declaration { declarations[address] = declaration }
+    if let contents = change.equivalentContents { equivalentContents[address] = contents }
   }
 }

@@ -49,6 +49,10 @@ package struct ResourceChange: Sendable {
   package var batchableWork: [StepID: BatchableWork] = [:]
   /// The declaration to name if a step fails; nil if the step's host is enough to find the cause.
   package var declaration: SourceLocation?
+  /// Returns the other contents that the same source files may have produced in an earlier run.
+  ///
+  /// A difference between them and the content of this change does not mean that the files were edited.
+  package var equivalentContents: (@Sendable () -> [TemplateText])?
 
   package init(
     _ action: Action, fields: [FieldChange] = [], reason: String, disruption: String? = nil,

@@ -11,7 +11,7 @@ extension AppliedState {
     var changedInFiles: Set<ResourceAddress> = []
     for (index, change) in plan.changes.enumerated()
     where change.action != .none && !types.contains(change.address.kind) {
-      let origin = self.origin(of: change, steps, sources: sources)
+      let origin = self.origin(of: change, steps, plan.notes, sources: sources)
       let mayBeSecretRotation = Self.mayBeSecretRotation(change, steps)
       if origin == .files || mayBeSecretRotation { changedInFiles.insert(change.address) }
       // Do not report drift if the change depends on an edited resource, because that edit may be the cause.
@@ -61,7 +61,7 @@ extension AppliedState {
   /// - Returns: `.files` if an edit changed the desired state since it was last applied, `.host` if the desired state
   ///   is unchanged, or nil if the cause is unknown.
   private func origin(
-    of change: Change, _ steps: [StepID: Step], sources: String
+    of change: Change, _ steps: [StepID: Step], _ notes: PlanNotes, sources: String
   ) -> Change.Origin? {
     // Skip changes without steps, such as Ansible tasks, because hosts record no state for them.
     guard !change.steps.isEmpty, let host = Self.host(of: change, steps),
@@ -77,6 +77,11 @@ extension AppliedState {
       // An edit may have caused a removal, even if the change's other fields are as recorded.
       let hasRemoval = change.fields.contains { $0.diff == nil && $0.after == nil }
       return hasRemoval && !hasSameFiles ? nil : .host
+    }
+    let contents: [TemplateText] = notes.equivalentContents[change.address]?() ?? []
+    let equivalents: [String?] = contents.map { shortDigest($0.displayText) }
+    if recorded.allSatisfy({ known[$0.key] == $0.value || equivalents.contains(known[$0.key]) }) {
+      return .host
     }
     return hasSameFiles ? nil : .files
   }

@@ -70,13 +70,17 @@ struct ConfigAccess: CustomStringConvertible {
   }
 
   func file(_ settings: K3sSettings) -> StartupFile {
-    let header = TemplateText(
-      preservedAccess == nil ? "" : "\(InstalledConfigAccess.preservedModeHeader)\n")
-    return .text(
+    .text(
       FileWrite(
-        path: K3sPaths.config, content: header.followed(by: settings.rendered),
+        path: K3sPaths.config, content: content(settings),
         mode: mode.zeroPadded(to: 4),
         owner: preservedAccess?.ownerID ?? "root", group: preservedAccess?.group.first ?? "root"))
+  }
+
+  func content(_ settings: K3sSettings) -> TemplateText {
+    let header = TemplateText(
+      preservedAccess == nil ? "" : "\(InstalledConfigAccess.preservedModeHeader)\n")
+    return header.followed(by: settings.rendered)
   }
 
   /// Returns the instructions that write config.yaml.

@@ -200,19 +200,50 @@ struct K3sConfig: CorrectableResource {
   private func change(
     _ inputs: Inputs, _ difference: Difference, reason: String, fields: [FieldChange],
     warnings: [Diagnostic]
-  ) -> PartOutcome {
+  ) throws(Diagnostic) -> PartOutcome {
+    let equivalents = try equivalentContents(inputs)
     func change(_ placement: StartupFile.Placement) -> ResourceChange {
       let keepsCopy = placement == .inPlace && difference == .settings && inputs.hasOriginalConfig
       let backup = keepsCopy ? [OriginalConfig.backup] : []
-      return ResourceChange(
+      var change = ResourceChange(
         inputs.installedConfig.exists ? .update : .create,
         fields: fields + (keepsCopy ? [OriginalConfig.field] : []), reason: reason,
         warnings: warnings,
         needsRestart: difference == .settings,
         steps: [writeStep(backup + writeInstructions(inputs, difference, placement))])
+      change.equivalentContents = equivalents
+      return change
     }
     guard difference == .settings else { return PartOutcome(.change(change(.inPlace))) }
     return replace([inputs.access.file(inputs.desiredSettings)], inputs.context, change: change)
+  }
+
+  /// The contents that an earlier run may have written for the same inventory.
+  ///
+  /// They differ in the join settings and in the automatic corrections. Nil if the installed file differs only in
+  /// those, so that a correction is never attributed to the host.
+  private func equivalentContents(_ inputs: Inputs) throws(Diagnostic)
+    -> (@Sendable () -> [TemplateText])?
+  {
+    if let installed = inputs.installedConfig.settings,
+      try inputs.comparison.areEquivalent(installed, inputs.declaredSettings)
+    {
+      return nil
+    }
+    let variants: [K3sSettings] = [inputs.declaredSettings, inputs.desiredSettings]
+    return { [cluster = node.cluster, access = inputs.access] in
+      let urls: [String] =
+        cluster.servers.map(cluster.url) + [cluster.endpointURL].compactMap(\.self)
+      let joins: [(key: String, value: String)] =
+        [("cluster-init", "true")] + urls.map { ("server", $0) }
+      return variants.uniqued().flatMap { (variant: K3sSettings) -> [TemplateText] in
+        joins.map { key, value in
+          var settings: K3sSettings = variant.without(["cluster-init", "server"])
+          settings[key] = .text(value)
+          return access.content(settings)
+        } + [access.content(variant)]
+      }
+    }
   }
 
   private func difference(_ inputs: Inputs) throws(Diagnostic) -> Difference? {
