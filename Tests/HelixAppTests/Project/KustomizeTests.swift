@@ -31,10 +31,11 @@ struct KustomizeTests {
   }
 
   private func helix(_ arguments: String...) throws -> ProcessResult {
-    try run(
+    let path: String = ProcessInfo.processInfo.environment["PATH"] ?? ""
+    return try run(
       helixInfra, arguments,
       in: URL(filePath: folder.path),
-      environment: ["PATH": "/usr/bin:/bin", "HOME": folder.path, "NO_COLOR": "1"])
+      environment: ["PATH": path, "HOME": folder.path, "NO_COLOR": "1"])
   }
 
   @Test("builds a directory with the user's kubectl, alongside plain manifests")
