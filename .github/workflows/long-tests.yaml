@@ -30,6 +30,7 @@ jobs:
           - secrets
           - recovery
           - released
+          - released-0.2
           - outages
           - failover
           - failover-applications

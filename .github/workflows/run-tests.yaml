@@ -18,7 +18,7 @@ jobs:
       LAB_K3S_VERSION: ${{ inputs.k3s }}
     steps:
       - uses: actions/checkout@v6
-        # The group `released` builds an earlier commit.
+        # The groups `released` and `released-0.2` build earlier commits.
         with: { fetch-depth: 0 }
       - name: Install Swift
         run: |

@@ -4,8 +4,34 @@ import Testing
 
 /// The path of helix-infra 0.1 at commit 5d12ef04.
 private let releasedBinary = ProcessInfo.processInfo.environment["HELIX_RELEASED_BINARY"]
+/// The path of helix-infra 0.2 at commit ab208e9d.
+private let version2Binary = ProcessInfo.processInfo.environment["HELIX_RELEASED_0_2_BINARY"]
 
 extension EndToEndTests {
+  @Suite(
+    "a cluster that version 0.2 built", .long,
+    .enabled(if: version2Binary != nil, "needs HELIX_RELEASED_0_2_BINARY, which scripts/test sets"))
+  struct Version2ClusterTests {
+    @Test("plans no restart, also with a virtual IP and a secret argument")
+    func noRestart() throws {
+      let workingCopy = try WorkingCopy(Lab.acquire())
+      try workingCopy.writeInventory(servers: 1, agents: 1)
+      try workingCopy.writeSecret("pod-limit", "max-pods=123")
+      try workingCopy.editClusterFile {
+        $0.replace("endpoint: 10.77.0.10 ", with: "endpoint: { address: 10.77.0.9 } ")
+        $0.replace("    kubelet-arg:\n", with: "    kubelet-arg:\n      - { secret: pod-limit }\n")
+      }
+      workingCopy.binary = try #require(version2Binary)
+      try #require(try workingCopy.helix("--version").output.hasPrefix("0.2.0"))
+      try workingCopy.lab.install(workingCopy.hosts)
+      try workingCopy.apply()
+      try workingCopy.waitForActiveServers()
+
+      workingCopy.binary = helixInfra
+      try workingCopy.applyWithoutRestart()
+    }
+  }
+
   @Suite(
     "a cluster that version 0.1 built", .long,
     .enabled(if: releasedBinary != nil, "needs HELIX_RELEASED_BINARY, which scripts/test sets"))
@@ -30,21 +56,13 @@ extension EndToEndTests {
 
       workingCopy.binary = helixInfra
       try applications.expectWorkloadsSurvive {
-        try applyWithoutRestart()
+        try workingCopy.applyWithoutRestart()
         try changeSetting()
         try upgrade()
       }
       try applications.expectWorkloadsSurvive(restoreSnapshot)
       // The restored Nodes have the old version until their kubelets report again.
       try workingCopy.expectAllNodesRun(Lab.nextMinorRelease)
-    }
-
-    private func applyWithoutRestart() throws {
-      let before = try invocationIDs()
-      try workingCopy.requireNoInterruption(in: helix("plan", "--json"), text: helix("plan"))
-      try workingCopy.apply()
-      #expect(try invocationIDs() == before)
-      try workingCopy.expectEmptyPlan()
     }
 
     private func changeSetting() throws {
@@ -72,14 +90,6 @@ extension EndToEndTests {
       #expect(try workingCopy.kubectl("get secrets -o jsonpath='{.items[*].data.a}'") == "Yg==")
     }
 
-    /// Returns systemd's ID of the current start of k3s on each host.
-    private func invocationIDs() throws -> [String: String] {
-      let ids = try workingCopy.runOnAllHosts(
-        "systemctl show -P InvocationID k3s k3s-agent | grep .")
-      try #require(!ids.values.contains(""), "\(ids)")
-      return ids
-    }
-
     /// Runs a command that must succeed, and returns its output.
     @discardableResult
     private func helix(_ arguments: String...) throws -> String {
@@ -87,5 +97,24 @@ extension EndToEndTests {
       try #require(result.status == 0, "\(arguments): \(result.all)")
       return result.output
     }
+  }
+}
+
+extension WorkingCopy {
+  fileprivate func applyWithoutRestart() throws {
+    let before = try invocationIDs()
+    let json = try helix("plan", "--json")
+    try #require(json.status == 0, "\(json.all)")
+    try requireNoInterruption(in: json.output, text: helix("plan").all)
+    try apply()
+    #expect(try invocationIDs() == before)
+    try expectEmptyPlan()
+  }
+
+  /// Returns systemd's ID of the current start of k3s on each host.
+  private func invocationIDs() throws -> [String: String] {
+    let ids = try runOnAllHosts("systemctl show -P InvocationID k3s k3s-agent | grep .")
+    try #require(!ids.values.contains(""), "\(ids)")
+    return ids
   }
 }

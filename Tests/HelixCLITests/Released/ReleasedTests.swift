@@ -9,7 +9,9 @@ import Testing
 struct ReleasedTests {
   private static let releasedFixtures = repository.appending(
     path: "Tests/HelixCLITests/Fixtures/released")
-  private static let versions = ["0.1-06683f4", "0.1-df6397a0", "0.1-4621a412", "0.1-5d12ef04"]
+  private static let versions = [
+    "0.1-06683f4", "0.1-df6397a0", "0.1-4621a412", "0.1-5d12ef04", "0.2-ab208e9d",
+  ]
   private static let documentFiles = [
     "facts": "facts.json", "lock": "lock.json", "plan": "saved.plan", "status": "status.json",
     "upgrade-status": "upgrade-status.json",

@@ -177,7 +177,7 @@ struct ReportTests {
 
   @Test(
     "renders saved plans and run records from earlier releases",
-    arguments: [("0.1-06683f4", 2), ("0.1-df6397a0", 7), ("0.1-4621a412", 7)])
+    arguments: [("0.1-06683f4", 2), ("0.1-df6397a0", 7), ("0.1-4621a412", 7), ("0.2-ab208e9d", 4)])
   func filesFromEarlierReleases(version: String, hosts: Int) throws {
     let directory = repository.appending(path: "Tests/HelixCLITests/Fixtures/released/\(version)")
       .path
