@@ -298,6 +298,18 @@ class DisabledTest(ConfigTestCase):
             (name,) = snapshot.serve(runtime, unittest.mock.Mock(json=wanted.copy))
             self.assertEqual(name.endswith(".zip"), not is_disabled)
 
+    def test_restrictions_replace_the_directory_and_the_bucket_of_a_save(self) -> None:
+        for version, is_restricted in (("v1.34.3+k3s1", False), ("v1.34.13+k3s1", True)):
+            runtime = unittest.mock.Mock(
+                settings=self.load("etcd-snapshot-restrictions: snapshot-dir,s3-bucket", version=version),
+                layout=Layout(self.folder), node_name="one", password="secret")
+            runtime.etcd.call.return_value = {}
+            runtime.etcd.save_snapshot = lambda path: paths.write(path, "data")
+            wanted = {"operation": "save", "name": version, "dir": self.folder, "compress": False,
+                      "s3": {"etcd-s3-bucket": "b"} if is_restricted else None}
+            (name,) = snapshot.serve(runtime, unittest.mock.Mock(json=wanted.copy))
+            self.assertEqual(os.path.exists(f"{self.folder}/{name}"), not is_restricted)
+
     def test_a_save_prunes_its_name_in_s3_unless_the_retention_is_zero(self):
         for words, deleted in (([], ["/kept-0"]), (["--etcd-s3-retention=0"], [])):
             given = self.load("etcd-s3-bucket: b", words, command="etcd-snapshot")

@@ -33,9 +33,24 @@ def _directory(configured, layout):
 
 # --- on the server ----------------------------------------------------------------------------
 
+def _restrict(wanted: dict, settings: config.Settings) -> None:
+    """Replace what etcd-snapshot-restrictions lists with the server's own values (applySnapshotRestrictions)."""
+    restricted = set(settings["etcd-snapshot-restrictions"])
+    has_settings = not settings["etcd-disable-snapshots"]
+    has_s3 = has_settings and settings["etcd-s3"]
+    if restricted & {"all", "snapshot-dir"}:
+        wanted["dir"] = settings["etcd-snapshot-dir"] if has_settings else ""
+    for name in ("s3-endpoint", "s3-bucket", "s3-folder", "s3-proxy"):
+        if wanted["s3"] and restricted & {"all", name}:
+            wanted["s3"][f"etcd-{name}"] = settings[f"etcd-{name}"] if has_s3 else ""
+            if not has_s3 and name in ("s3-endpoint", "s3-bucket"):
+                wanted["s3"] = None
+
+
 def serve(runtime, request):
-    """POST /db/snapshot. The directory and the settings of S3 are the client's, not the server's."""
+    """POST /db/snapshot. The directory and the settings of S3 are the client's, unless the server restricts them."""
     wanted = request.json()
+    _restrict(wanted, runtime.settings)
     try:
         bucket = objectstore.Bucket(wanted["s3"]) if wanted["s3"] else None
     except objectstore.StoreError as problem:  # not even a local snapshot is saved
