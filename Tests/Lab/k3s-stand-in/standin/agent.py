@@ -51,7 +51,7 @@ def trust(url, token):
 
 
 def start(settings):
-    """Join the cluster, report READY when the node has registered, and keep following the servers."""
+    """Join the cluster, report READY when the network has started, and keep following the servers."""
     log.info(f"Starting k3s agent {VERSION} (stand-in)")
     layout = paths.Layout(settings["data-dir"])
     os.makedirs(layout.agent, mode=0o700, exist_ok=True)

@@ -1,10 +1,11 @@
 """etcd membership: joining as a learner, promotion, and the members' state on Nodes (k3s pkg/etcd)."""
 
 import os
+import socket
 import time
 import urllib.parse
 
-from standin import components, etcd, log, paths, timing
+from standin import components, etcd, leases, log, paths, timing
 from standin import settings as config
 from standin.apierror import ApiError
 from standin.httpclient import HTTPError, WireError
@@ -53,13 +54,24 @@ def join(cluster, settings, layout):
 
 
 class Manager:
-    """The work of the server whose member leads etcd (etcd.go, manageLearners; member_controller.go)."""
+    """The work of etcd's leader (etcd.go, manageLearners), and of the Lease's holder (member_controller.go)."""
 
     def __init__(self, runtime):
         self.runtime, self.etcd = runtime, runtime.etcd
         self.is_leader, self.errors = False, []
         self.learners = {}  # member ID -> when it was first seen
         self.peers = {}  # peer URL -> client
+        self.election = None
+
+    def compete(self, was_reset: bool) -> None:
+        """Compete for the Lease k3s-etcd. On older versions, etcd's leader waits for it only after a restore."""
+        self.election = leases.Election(self.runtime.api, "k3s-etcd", socket.gethostname(), timing.CONTROLLER_LEASE)
+        self.election.start(lambda: self.is_leader and not was_reset and not config.is_current())
+
+    @property
+    def holds_lease(self) -> bool:
+        """Whether this server handles deleted Nodes."""
+        return bool(self.election and self.election.is_leader)
 
     def run(self):
         """Work until k3s exits."""
@@ -67,7 +79,7 @@ class Manager:
             time.sleep(timing.MEMBER_PERIOD)
             try:
                 self.is_leader = self._leads()
-                if self.is_leader:
+                if self.is_leader or self.holds_lease:
                     self._manage()
             except (HTTPError, WireError) as problem:
                 log.error(f"Failed to manage etcd members: {problem}")
@@ -85,14 +97,15 @@ class Manager:
     def _manage(self):
         members = self.etcd.members()
         for member in members:
-            if member.get("isLearner"):
+            if self.is_leader and member.get("isLearner"):
                 self._promote(member)
         for node in self.runtime.api.json("GET", f"/api/v1/nodes?resourceVersion=0&labelSelector={ROLE}")["items"]:
             notes = node["metadata"].get("annotations", {})
             member = next((one for one in members if one.get("name", "") == notes.get(NAME)), None)
             if "deletionTimestamp" not in node["metadata"]:
-                self._report(node, member)
-            elif NAME in notes and ADDRESS in notes:
+                if self.is_leader:
+                    self._report(node, member)
+            elif self.holds_lease and NAME in notes and ADDRESS in notes:
                 self._release(node, member if member and host_of(member) == notes[ADDRESS] else None)
 
     def _promote(self, member):
@@ -113,7 +126,7 @@ class Manager:
             log.info(f"Removing name={member['name']} id={member['ID']} address={host_of(member)} from etcd")
             self.etcd.call("cluster/member/remove", {"ID": member["ID"]})
             if host_of(member) == self.runtime.address:
-                return  # the next leader finds no member
+                return  # the next holder finds no member
         others = [one for one in node["metadata"]["finalizers"] if one != FINALIZER]
         self.runtime.api.patch(path, {"metadata": {"finalizers": others}})
 

@@ -8,6 +8,7 @@ import subprocess
 import sys
 
 from standin import (
+    cloud,
     components,
     containerd,
     flannel,
@@ -15,6 +16,7 @@ from standin import (
     join,
     kubeconfig,
     log,
+    network_policy,
     nodeconfig,
     paths,
     preflight,
@@ -56,7 +58,7 @@ class Node:
         self.certificate = (self._file("client-kubelet.crt"), self._file("client-kubelet.key"))
 
     def start(self, cluster):
-        """Start the kubelet, wait until it has registered, and return a client with its credentials."""
+        """Start the kubelet and the network, and return a client with its credentials."""
         paths.write(self._file("server-ca.crt"), cluster.ca_pem)
         shared = components.retry("Waiting to retrieve agent configuration; server is not ready",
                                   lambda: self._authenticate(cluster), timing.RETRY, (PasswordRejected,))
@@ -69,11 +71,13 @@ class Node:
         self._start_kubelet(shared)
         tls = httpclient.context(cluster.ca_pem, self.certificate)
         api = httpclient.Client(self.url, tls)
-        components.retry(f"Unable to configure node {self.name}", lambda: self._describe(api), 0.5)
+        components.retry(f"Unable to configure node {self.name}", lambda: self._describe(api, shared), 0.5)
         if shared["flannel-backend"] != "none":
             flannel.start(self.settings, api, self.name, shared["cluster-cidr"][0])
         if not shared["disable-kube-proxy"]:
             self._start_kube_proxy(shared)
+        if not shared["disable-network-policy"]:
+            network_policy.start(api, self.name)
         return api
 
     def _file(self, name):
@@ -116,8 +120,8 @@ class Node:
             "tlsCertFile": self._file("serving-kubelet.crt"), "tlsPrivateKeyFile": self._file("serving-kubelet.key"),
             "clusterDNS": shared["cluster-dns"], "clusterDomain": shared["cluster-domain"],
             "protectKernelDefaults": self.settings["protect-kernel-defaults"],
-            # k3s's cloud controller sets this, unless the kubelet has its own (k3s issue 9792).
-            "providerID": f"k3s://{self.name}"}))
+            # In place of the cloud controller, which sets this unless the kubelet has its own (k3s issue 9792).
+            "providerID": "" if config.is_current() else f"k3s://{self.name}"}))
         flags = {
             "config": self._file("etc/kubelet.json"), "hostname-override": self.name, "node-ip": self.address,
             "kubeconfig": kubeconfig.write(self._file("kubelet.kubeconfig"), self.url, self._file("server-ca.crt"),
@@ -125,6 +129,8 @@ class Node:
             "node-labels": ",".join(["node.kubernetes.io/instance-type=k3s", *self.settings["node-label"]])}
         if self.settings["bind-address"] and config.at_least(30, 2):  # k3s pkg/agent/config/config.go, ListenAddress
             flags["address"] = self.settings["bind-address"]
+        if cloud.is_enabled(shared):
+            flags["cloud-provider"] = "external"
         if self.settings["node-taint"]:
             flags["register-with-taints"] = ",".join(self.settings["node-taint"])
         components.start_kubernetes("kubelet", "kubelet", flags, self.settings["kubelet-arg"])
@@ -141,10 +147,12 @@ class Node:
                                            self._file("client-kube-proxy")),
         }, self.settings["kube-proxy-arg"])
 
-    def _describe(self, api):
+    def _describe(self, api, shared):
         """Update labels and annotations at every start (k3s pkg/agent/run.go, configureNode)."""
+        addresses = {cloud.INTERNAL_IP: self.address, "k3s.io/hostname": self.name}
+        if shared["disable-cloud-controller"]:
+            addresses = dict.fromkeys(addresses)
         api.patch(f"/api/v1/nodes/{self.name}", {"metadata": {
             "labels": dict(label.partition("=")[::2] for label in self.settings["node-label"]),
-            "annotations": {"k3s.io/internal-ip": self.address, "k3s.io/hostname": self.name,
-                            **nodeconfig.annotations(sys.argv[1:], os.environ, self.layout)}}})
+            "annotations": addresses | nodeconfig.annotations(sys.argv[1:], os.environ, self.layout)}})
         log.info(f"Annotations and labels have been set successfully on node: {self.name}")

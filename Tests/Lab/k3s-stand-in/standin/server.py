@@ -9,6 +9,7 @@ from standin import (
     addons,
     agent,
     bootstrap,
+    cloud,
     components,
     controlplane,
     credentials,
@@ -46,7 +47,11 @@ def start(settings, layout):
     write_kubeconfig(settings, layout)
     if was_reset:
         nodepassword.delete(runtime.api, runtime.node_name)
+    manager.compete(was_reset)
+    if cloud.is_enabled(settings):
+        components.in_background(cloud.run, runtime.api)
     components.in_background(start_node, runtime)
+    components.in_background(mark_node, runtime)
     components.in_background(nodepassword.follow_deleted_nodes, runtime.api, lambda: manager.is_leader)
     components.in_background(snapshot.start, runtime)
     components.in_background(encryption.start, runtime)
@@ -103,11 +108,16 @@ def write_kubeconfig(settings, layout):
 
 
 def start_node(runtime):
-    """Run this server's own node, and mark it as a control-plane node with an etcd member."""
+    """Run this server's own node."""
     settings, layout = runtime.settings, runtime.layout
     # A server runs the same agent code, which retries (k3s pkg/agent/run.go).
     cluster = agent.trust(local_url(settings), paths.read(layout.token_file("agent-token")).strip())
     node.Node(settings, layout, controlplane.api_port(settings)).start(cluster)
+
+
+def mark_node(runtime):
+    """Mark this server's Node as a control-plane node with an etcd member, whatever the state of its network."""
+    settings, layout = runtime.settings, runtime.layout
     # k3s pkg/server/server.go, setNodeLabelsAndAnnotations, and pkg/etcd/metadata_controller.go.
     roles = ["control-plane", "etcd", *(["master"] if minor(VERSION) < (1, 34) else [])]
     patch = {"metadata": {

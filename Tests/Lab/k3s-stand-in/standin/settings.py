@@ -52,7 +52,7 @@ FLAGS = {
             write-kubeconfig write-kubeconfig-group write-kubeconfig-mode""",
         list="""etcd-arg kube-apiserver-arg kube-cloud-controller-arg kube-cloud-controller-manager-arg
             kube-controller-arg kube-controller-manager-arg kube-scheduler-arg""",
-        addresses="cluster-cidr cluster-dns disable service-cidr tls-san"),
+        addresses="cluster-cidr cluster-dns disable etcd-snapshot-restrictions service-cidr tls-san"),
     "etcd-snapshot": COMMON | SNAPSHOTS | _typed(text="name node-name etcd-server etcd-token"),
     "secrets-encrypt": _typed(text="data-dir token server output"),
     "certificate": COMMON | _typed(text="path"),
@@ -67,6 +67,7 @@ SINCE = {
     "node-external-dns": (31, 4), "node-internal-dns": (31, 4), "nonroot-devices": (31, 3),
     "etcd-s3-session-token": (32, 2), "etcd-snapshot-reconcile-interval": (32, 3),
     "secrets-encryption-provider": (33, 0), "etcd-s3-bucket-lookup-type": (33, 1), "etcd-s3-retention": (33, 4),
+    "etcd-snapshot-restrictions": (34, 13),
 }
 REMOVED = {"etcd-snapshot server": (30, 3), "etcd-snapshot token": (30, 3)}
 
@@ -124,6 +125,11 @@ def at_least(minor, patch):
     Backports need no entry: of the versions that the lab can install, a higher one is always more recent.
     """
     return tuple(map(int, re.match(r"v1\.(\d+)\.(\d+)", VERSION).groups())) >= (minor, patch)
+
+
+def is_current() -> bool:
+    """Whether a stale Node address makes this version exit. Older ones are spared the waits that lead to it."""
+    return at_least(32, 6)
 
 
 def flags_of(command):
