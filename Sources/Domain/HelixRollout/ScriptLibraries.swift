@@ -14,6 +14,8 @@ extension ScriptLibrary {
       "helix_container_list": renderScript(PackageResources.container_list_awk),
       "helix_container_selection": renderScript(PackageResources.container_selection_awk),
     ])
+  static let nodeLease = ScriptLibrary(
+    "node-lease.sh", PackageResources.node_lease_sh, using: [.unitProcess])
   static let drain = ScriptLibrary(
     "drain.sh", PackageResources.drain_sh, using: [.disruptionBudgets])
 }

@@ -334,7 +334,8 @@ struct K3sRestartTests {
     #expect(try run(restart(node, with: [:], release: release)).status == 0)
     let checks = try callsWithoutLookups.drop { !$0.hasPrefix("--no-block restart") }.dropFirst()
       .prefix { !$0.hasPrefix("show -p InvocationID") }
-    #expect(Array(checks.prefix { !$0.contains("ExecMainStartTimestamp") }) == expected)
+    #expect(Set(checks).isSuperset(of: expected))
+    #expect(Set(checks).subtracting(expected).allSatisfy { $0.contains("lastHeartbeatTime") })
     #expect(checks.contains { $0.contains("get lease \(node.name)") })
   }
 

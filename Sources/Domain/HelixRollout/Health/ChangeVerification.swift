@@ -29,7 +29,7 @@ package struct ChangeVerification {
   package var library: ScriptLibrary {
     ScriptLibrary(
       "verify-change.sh", PackageResources.verify_change_sh,
-      using: [Self.workloadsLibrary, checks.library])
+      using: [Self.workloadsLibrary, checks.library, .nodeLease])
   }
 
   /// The timeout in seconds for the shell functions in `library`.

@@ -34,22 +34,40 @@ package struct HealthGate: Sendable {
 
   private var role: K3sNodeRole { node.role }
   private var unit: String { "\(service).service" }
+  /// The last argument of a check that an agent runs with the credentials of its kubelet.
+  private var kubeconfig: [String] { role == .agent ? [node.dataDirectory.kubeletConfig] : [] }
 
   package var serviceRunning: Wait {
-    wait("\(service) is running on \(node.host)", calling: ["helix_service_is_active", unit])
+    let condition = "\(service) is running on \(node.host)"
+    let taints = node.cluster.startupTaints.joined(separator: " ")
+    guard role == .agent, !taints.isEmpty else {
+      return wait(condition, calling: ["helix_service_is_active", unit])
+    }
+    return wait(
+      condition, calling: ["helix_agent_is_running", unit, node.name, taints] + kubeconfig,
+      using: [.kubectl, .unitProcess])
+  }
+
+  private var leaseRenewed: Wait {
+    wait(
+      "the kubelet on \(node.name) has renewed its lease",
+      calling: ["helix_kubelet_is_running", node.name, unit] + kubeconfig,
+      using: [.kubectl, .nodeLease])
   }
 
   /// The checks that run on the node itself, in startup order.
   package var localChecks: [Wait] {
     switch role {
-    case .server: [serviceRunning, apiReady] + (usesSQLite ? [] : [etcdIsHealthy]) + [serverReady]
-    case .agent: [serviceRunning, kubeletReady]
+    case .server:
+      [serviceRunning, apiReady] + (usesSQLite ? [] : [etcdIsHealthy]) + [
+        leaseRenewed, serverReady,
+      ]
+    case .agent: [serviceRunning, leaseRenewed, kubeletReady]
     }
   }
 
   /// The local checks after a reboot, which do not accept a node status from before the reboot.
   package var checksAfterReboot: [Wait] {
-    let kubeconfig = role == .agent ? [node.dataDirectory.kubeletConfig] : []
     let reported = wait(
       "the kubelet on \(node.host) has reported since the reboot",
       calling: ["helix_node_reports_boot", node.name] + kubeconfig, using: [.kubectl, .nodeBoot])
@@ -164,8 +182,7 @@ extension HealthGate {
   private var kubeletReady: Wait {
     wait(
       "\(node.name) is \(readyDescription)\(versionSuffix), according to its own kubelet",
-      calling: ["helix_agent_is_ready"] + readinessArguments + [node.dataDirectory.kubeletConfig],
-      using: [.kubectl])
+      calling: ["helix_node_is_ready"] + readinessArguments + kubeconfig, using: [.kubectl])
   }
 }
 

@@ -1,6 +1,6 @@
 # The health checks of a node, shared by restart-k3s.sh and the waits of `HealthGate`.
 #
-# The etcd checks require http.sh and data-dir.sh, and the readiness checks kubectl.sh. They are not included here, so
+# The etcd checks require http.sh and data-dir.sh, and the checks of the Node kubectl.sh. They are not included here, so
 # that a wait carries only those that it needs.
 
 # `helix_service_is_active UNIT` succeeds if the unit is active and has no pending job. Right after a restart was
@@ -8,6 +8,17 @@
 helix_service_is_active() {
   helix_job=$(systemctl show -p Job "$1" | cut -d= -f2)
   [ "${helix_job:-0}" = 0 ] && systemctl is-active --quiet "$1"
+}
+
+# `helix_agent_is_running UNIT NODE TAINTS KUBECONFIG` also accepts a unit that is still starting while its Node has one
+# of the taints; see `K3sCluster.startupTaints`. It requires unit-process.sh.
+helix_agent_is_running() {
+  ! helix_service_is_active "$1" || return 0
+  [ -n "$3" ] && helix_is_starting "$1" || return 1
+  for helix_taint in $(helix_kubectl_within 15 --kubeconfig "$4" get node "$2" -o jsonpath='{.spec.taints[*].key}'); do
+    case " $3 " in *" $helix_taint "*) return 0 ;; esac
+  done
+  return 1
 }
 
 helix_api_is_ready() { NO_PROXY='*' timeout 15 /usr/local/bin/k3s kubectl get --raw /readyz >/dev/null; }
@@ -43,7 +54,3 @@ helix_node_is_ready() {
 
 # `helix_server_is_ready NODE HAS_NETWORK VERSION` also requires a server with etcd to be a voting member.
 helix_server_is_ready() { helix_node_is_ready "$@" && { [ "$helix_voter" = voter=True ] || ! helix_has_etcd; }; }
-
-# `helix_agent_is_ready NODE HAS_NETWORK VERSION KUBECONFIG` checks with the kubelet's kubeconfig, and succeeds if the
-# agent has none.
-helix_agent_is_ready() { [ ! -s "$4" ] || helix_node_is_ready "$@"; }

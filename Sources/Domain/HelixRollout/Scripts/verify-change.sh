@@ -4,6 +4,7 @@
 
 . workloads.sh
 . rollout-checks.sh
+. node-lease.sh
 
 # `helix_before_change NODE BASELINE` records the workloads and the user's checks that pass.
 helix_before_change() {
@@ -52,7 +53,7 @@ helix_start_observation() {
 helix_poll_node() {
   helix_status=0
   helix_failure=$(helix_compare_workloads "$@") || helix_status=$?
-  if [ "$(systemctl show -p NRestarts "$2")" != "$helix_restarts" ] || ! systemctl is-active --quiet "$2"; then
+  if [ "$(systemctl show -p NRestarts "$2")" != "$helix_restarts" ] || ! helix_has_process "$2"; then
     helix_status=4 helix_failure=$helix_exit_message
   elif [ "$helix_status" = 5 ]; then
     helix_unready_since=${helix_unready_since:-$(helix_uptime)}
@@ -124,11 +125,4 @@ helix_await_lease() {
     fi
     sleep 2
   done
-}
-
-# `helix_lease_is_renewed NODE TIME [KUBECONFIG]` succeeds if the kubelet has renewed its lease since a time, in seconds
-# since 1970. A kubelet may read its own lease (kubernetes plugin/pkg/auth/authorizer/node/node_authorizer.go).
-helix_lease_is_renewed() {
-  helix_renewed=$(helix_kubectl_within 15 ${3:+--kubeconfig "$3"} -n kube-node-lease get lease "$1" \
-    -o 'jsonpath={.spec.renewTime}') && [ "$(date -d "$helix_renewed" +%s)" -ge "$2" ]
 }

@@ -24,6 +24,8 @@ service=${service?}
 version=${version?}
 # False if the user installs the network plugin.
 has_network=${has_network?}
+# `K3sCluster.startupTaints`, separated by spaces.
+startup_taints=${startup_taints?}
 # The paths of the staged files without `.next`, separated by spaces, and a digest of their contents.
 files=${files?}
 digest=${digest?}
@@ -109,7 +111,7 @@ try_change() {
   1 | 2) failure=$helix_failure has_failed_workloads=true ;;
   3)
     # An unreachable API is no evidence against the change, unless k3s on this node is the one that has failed.
-    if systemctl is-active --quiet "$unit" &&
+    if helix_has_process "$unit" &&
       { [ "$role" = agent ] || ! helix_datastore_is_healthy || helix_api_is_ready 2>/dev/null; }
     then
       printf '%s\n' "$helix_failure"

@@ -1,7 +1,7 @@
 # The part of restart-k3s.sh that restarts k3s and waits until the node is ready. It uses the inputs and libraries of
 # that script.
 #
-# `HealthGate.localChecks` waits for the same checks, except the start of the kubelet, in steps that do not roll back.
+# `HealthGate.localChecks` has the same checks for steps that do not roll back, but accepts one renewal of the lease.
 # shellcheck disable=SC2031,SC2034,SC2154
 
 . node-health.sh
@@ -52,8 +52,8 @@ is_healthy() {
   was_passing_since=$passing_since passing_since=''
   if $has_network; then ready=ready; else ready=registered; fi
   missing="$service is running on $host"
-  helix_service_is_active "$unit" >/dev/null 2>&1 || return 1
   if [ "$role" = server ]; then
+    helix_service_is_active "$unit" >/dev/null 2>&1 || return 1
     missing="the API on $host is ready"
     helix_api_is_ready >/dev/null 2>&1 || return 1
     missing="etcd on $host is healthy"
@@ -62,8 +62,9 @@ is_healthy() {
     ! helix_has_etcd || missing="$missing and is a voting etcd member"
     helix_server_is_ready "$node" "$has_network" "$1" >/dev/null 2>&1 || return 1
   else
+    helix_agent_is_running "$unit" "$node" "$startup_taints" "$kubeconfig" >/dev/null 2>&1 || return 1
     missing="$node is $ready${1:+ at version $1}, according to its own kubelet"
-    helix_agent_is_ready "$node" "$has_network" "$1" "$kubeconfig" >/dev/null 2>&1 || return 1
+    helix_node_is_ready "$node" "$has_network" "$1" "$kubeconfig" >/dev/null 2>&1 || return 1
   fi
   missing="the kubelet on $node has renewed its lease"
   kubelet_has_started >/dev/null 2>&1

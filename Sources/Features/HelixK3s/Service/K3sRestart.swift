@@ -84,6 +84,7 @@ struct K3sRestart {
         "host": node.host, "node": node.name, "role": node.role.rawValue,
         "service": service, "version": expectedVersion?.description ?? "",
         "has_network": node.cluster.providesNetwork,
+        "startup_taints": node.cluster.startupTaints.joined(separator: " "),
         "files": files.map(\.path).joined(separator: " "),
         "removed": files.filter(\.isRemoval).map(\.path).joined(separator: " "),
         "digest": RolledBackChange.digest(of: files), "can_roll_back": canRollBack,

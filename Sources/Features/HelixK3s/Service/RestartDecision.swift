@@ -87,7 +87,10 @@ struct RestartDecision {
     _ unit: K3sHostState.Unit, _ node: K3sNode, _ context: NodeContext
   ) -> String? {
     if unit.crashLoop != nil { return "\(unit.name) is in a crash loop" }
-    if unit.isStarting { return "\(unit.name) is still starting" }
+    let awaitsAddOn =
+      node.role == .agent
+      && context.clusterState.nodes[node.name].map(node.cluster.mayAwaitAddOn) == true
+    if unit.isStarting, !awaitsAddOn { return "\(unit.name) is still starting" }
     if !unit.isEnabled {
       return "\(unit.name) is not enabled, so it would not start after a reboot"
     }

@@ -4,6 +4,7 @@
 # process runs with. Only root can read it, and no function prints a checksum, because the files contain secrets.
 
 . unit-properties.sh
+. unit-process.sh
 
 helix_files_record=/var/lib/helix-infra/k3s-service-files
 
@@ -28,10 +29,6 @@ helix_service_sums() {
 }
 
 helix_invocation() { helix_property "$1" InvocationID; echo "$helix_selected"; }
-
-# `helix_start_time UNIT` prints when the current process started, as `2026-01-05 12:00:00` in UTC; nothing if it never
-# has. BusyBox's date rejects a time zone.
-helix_start_time() { TZ=UTC systemctl show -p ExecMainStartTimestamp "$1" | cut -s -d ' ' -f 2,3; }
 
 # `helix_record_service_files UNIT` records the current files as those of the running process.
 helix_record_service_files() (
