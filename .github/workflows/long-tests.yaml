@@ -29,6 +29,7 @@ jobs:
           - rollbacks-workloads
           - secrets
           - recovery
+          - current-k3s
           - released
           - released-0.2
           - outages

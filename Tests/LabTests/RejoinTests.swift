@@ -20,28 +20,9 @@ extension EndToEndTests {
       return result.output
     }
 
-    /// Moves master-`number` to the address 10.77.0.11`number`, and updates the inventory.
-    private func changeAddress(ofServer number: Int) throws {
-      let (host, new) = ("master-\(number)", "10.77.0.11\(number)")
-      try shell(
-        host,
-        """
-        ip address del 10.77.0.1\(number)/24 dev eth0 && ip address add \(new)/24 dev eth0 &&
-          ip route replace default via 10.77.0.1 && systemctl --no-block restart k3s
-        """)
-      // The lab uses static routes instead of flannel.
-      let routed = try workingCopy.runInLab(
-        "ip", ["route", "replace", "10.42.1\(number).0/24", "via", new])
-      try #require(routed.status == 0, "\(routed.all)")
-      let key = try shell(host, "cut -d ' ' -f 1,2 /etc/ssh/ssh_host_ed25519_key.pub")
-      try workingCopy.write(
-        "ansible_host: \(new)\nhost_key: \(key)", to: "inventory/host_vars/\(host).yaml")
-    }
-
-    /// Removes the new IP address, because it would survive a reinstallation, and powers off the nodes.
-    private func restoreAddress(ofServer number: Int) {
-      _ = try? lab.shell("master-\(number)", "ip address del 10.77.0.11\(number)/24 dev eth0")
-      try? lab.install([])
+    private func changeAddress(of server: String) throws {
+      try workingCopy.changeAddress(of: server)
+      try shell(server, "systemctl --no-block restart k3s")
     }
 
     @Test(
@@ -53,14 +34,14 @@ extension EndToEndTests {
         text = text.replacing("endpoint: 10.77.0.10 ", with: "endpoint: { address: 10.77.0.100 } ")
       }
       let applications = try Applications(formingClusterOf: workingCopy, on: "master-3")
-      defer { restoreAddress(ofServer: 3) }
+      defer { workingCopy.restoreAddresses(of: "master-3") }
       let database = "-n ledger get pod db-0 -o jsonpath='{.spec.nodeName} {.metadata.uid}'"
       let (nodes, pod) = (try workingCopy.nodeIdentities(), try workingCopy.kubectl(database))
       try #require(pod.hasPrefix("master-3 "))
 
       // Expect an empty plan only for the k3s playbook, because the example's /etc/motd contains the changed address.
       try applications.expectWorkloadsSurvive(playbooks: ["playbooks/k3s.yaml"]) {
-        try changeAddress(ofServer: 3)
+        try changeAddress(of: "master-3")
         var status = try workingCopy.helix("status")
         _ = try pollBlocking {
           status = try workingCopy.helix("status")
@@ -103,8 +84,8 @@ extension EndToEndTests {
     func twoServers() throws {
       try workingCopy.writeInventory(servers: 2, agents: 0)
       try workingCopy.formCluster()
-      defer { restoreAddress(ofServer: 2) }
-      try changeAddress(ofServer: 2)
+      defer { workingCopy.restoreAddresses(of: "master-2") }
+      try changeAddress(of: "master-2")
       let refused = try workingCopy.helix("node", "rejoin", "master-2", "--auto-approve")
       #expect(refused.status == 4 && refused.all.contains("one of two"), "\(refused.all)")
       try shell("master-2", "systemctl disable --now k3s")

@@ -39,7 +39,7 @@ struct ServerRejoinTests {
   @Test("keeps the Node and updates its address if the host's address has changed")
   func changedAddress() throws {
     let changed = try scripts(member: nil, node: "ip=192.0.2.77")
-    #expect(!changed.contains("delete node") && changed.contains("addresses=192.0.2.13"))
+    #expect(!changed.contains("delete node") && changed.contains("ipv4=192.0.2.13"))
     #expect(try !scripts(member: nil).contains("patch node"))
   }
 }

@@ -252,6 +252,11 @@ package enum JoinDiagnosis {
       remedy: defaultRouteRemedy, fatal: true),
     // Not fatal: k3s waits up to a minute for the route (k3s pkg/util/net.go).
     errors("Waiting for default network route", cause: noDefaultRoute, remedy: defaultRouteRemedy),
+    // Not fatal: k3s recovers when the cloud controller of another server updates the Node.
+    errors(
+      CrashLoop.nodeAddressError, cause: "the Node has an address that this host does not have",
+      remedy: "correct the host's address and node-ip in the inventory, then run helix-infra apply,"
+        + " which updates the Node"),
     errors("etcdserver: no leader", cause: "etcd has lost quorum", remedy: quorumRemedy),
     // Not fatal: an etcd member requests votes whenever it has no leader, including during a normal join.
     errors(

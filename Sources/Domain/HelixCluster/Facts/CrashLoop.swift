@@ -8,6 +8,11 @@ package struct CrashLoop: Sendable, Hashable {
 
   /// The log line that explains the last exit, with known secrets redacted by the host.
   let fatalLine: String
+
+  /// kube-router's error for a Node whose InternalIP is on no interface (pkg/utils/node.go).
+  static let nodeAddressError = "failed to find interface with specified node ip"
+
+  package var isCausedByNodeAddress: Bool { fatalLine.contains(Self.nodeAddressError) }
 }
 
 extension K3sHostState {

@@ -1,46 +1,70 @@
-import HelixCluster
+package import HelixCluster
 import HelixKubernetes
 import HelixModel
-import HelixPlan
+package import HelixPlan
+import HelixRollout
 import HelixSpec
 
-/// Updates a Node's outdated IP addresses before k3s starts on its host.
+/// Replaces the addresses of a Node that its host no longer has.
 ///
-/// Until k3s commit 11cf25006, the network policy controller reads the Node before the kubelet has updated it, and k3s
-/// exits if the address is on no interface (k3s issue 12844). Once it runs, k3s sets the addresses itself.
-struct NodeAddressUpdate {
-  private let nodeName: String
-  private let oldAddresses: [String]
-  private let newAddresses: [String]
+/// Since kube-router v2.5 (k3s commit 573da0d41), k3s exits at startup if its Node's InternalIP is on no interface. The
+/// kubelet never replaces that address (kubernetes pkg/kubelet/nodestatus/setters.go, `NodeAddress`). k3s's cloud
+/// controller does so once a minute, and an only server exits before that controller has its lease (k3s issue 12844).
+///
+/// A start with `disable-network-policy` would also avoid the exit. But pods would run without their policies, and
+/// every agent that starts meanwhile would keep that setting (k3s pkg/agent/config/config.go, `DisableNPC`).
+package struct NodeAddressUpdate: Sendable {
+  private let node: K3sNode
+  private let machine: MachineFacts
 
-  /// Returns nil if the host has all the addresses of the Node.
-  init?(_ node: K3sNode, _ live: LiveNode, _ machine: MachineFacts) {
-    guard live.addresses.contains(where: machine.lacksAddress) else { return nil }
+  package init(_ node: K3sNode, _ machine: MachineFacts) {
+    self.node = node
+    self.machine = machine
+  }
+
+  /// Returns the address that k3s is most likely to choose; its cloud controller corrects a wrong choice.
+  private func replacement(in family: IPFamily?) -> String? {
     let declared = node.cluster.settings(of: node.host, node.role)["node-ip"]?.items ?? []
     let routed = machine.interfaces.filter { $0.name == machine.defaultInterface }
       .flatMap { interface in
         machine.addresses.filter { IPAddress($0).map(interface.network.contains) == true }
       }
-    let candidates = (declared + [node.member.address] + routed).filter(machine.addresses.contains)
-    nodeName = node.name
-    oldAddresses = live.addresses
-    newAddresses = oldAddresses.compactMap { address in
-      guard machine.lacksAddress(address) else { return address }
-      return candidates.first { IPAddress($0)?.family == IPAddress(address)?.family }
-    }.uniqued()
+    return (declared + [node.member.address] + routed).first {
+      machine.addresses.contains($0) && IPAddress($0)?.family == family
+    }
   }
 
-  var field: FieldChange {
-    FieldChange(
-      "InternalIP", before: oldAddresses.joined(separator: ","),
-      after: newAddresses.joined(separator: ","))
+  /// Returns the change to show in a plan, or nil if the host has all the addresses of the Node.
+  func field(_ live: LiveNode) -> FieldChange? {
+    guard live.addresses.contains(where: machine.lacksAddress) else { return nil }
+    let updated = live.addresses.compactMap {
+      machine.lacksAddress($0) ? replacement(in: IPAddress($0)?.family) : $0
+    }
+    return FieldChange(
+      "InternalIP", before: live.addresses.joined(separator: ","),
+      after: updated.uniqued().joined(separator: ","))
   }
 
-  var instruction: Instruction {
-    .run(
-      titled: "set the addresses of node \(nodeName)",
-      renderScript(
-        PackageResources.set_node_addresses_sh,
-        ["node": nodeName, "addresses": newAddresses.joined(separator: ",")], using: [.kubectl]))
+  /// The instructions for a running server, before k3s starts on the node.
+  var beforeStart: [Instruction] { update(restarts: false) }
+
+  /// The instructions for the node itself once its API has responded, if no API could be used before its start.
+  ///
+  /// The API is ready again when they end.
+  package var afterStart: [Instruction] {
+    update(restarts: true).flatMap { [$0, .wait(HealthGate(node: node).apiReady)] }
+  }
+
+  private func update(restarts: Bool) -> [Instruction] {
+    guard !machine.addresses.isEmpty else { return [] }
+    let script = renderScript(
+      PackageResources.set_node_addresses_sh,
+      [
+        "node": node.name, "host_addresses": machine.addresses.joined(separator: " "),
+        "ipv4": replacement(in: .ipv4) ?? "", "ipv6": replacement(in: .ipv6) ?? "",
+        "restarts": restarts,
+      ], using: [.kubectl, .webhooks])
+    let title = "update the addresses of node \(node.name)"
+    return [.launch(BackgroundScript(title, script: script, timeout: 600))]
   }
 }

@@ -40,6 +40,7 @@ package struct K3sService: K3sResource {
 
   package var ownFacts: [FactQuery] {
     parts.flatMap(\.ownFacts) + [FactQuery(CertificateExpiries.sampleFact, on: node.host)]
+      + [FactQuery(MachineFacts.fact, on: node.host)]
       + (firstServer.map(NodeSettings.facts) ?? [])
       + (node.cluster.rotation?.requiredFacts(of: node) ?? []) + node.restartQueries
   }
@@ -76,7 +77,9 @@ package struct K3sService: K3sResource {
         service: self, decision: decision, context: context,
         files: changes.flatMap(\.files) + removed,
         otherNodesReady: try HealthGate.otherNodesReady(
-          after: self.node, context.clusterState, &facts))
+          after: self.node, context.clusterState, &facts),
+        addresses: NodeAddressUpdate(
+          self.node, try facts.read(MachineFacts.fact, on: self.node.host)))
       if context.membership.joinPoint?.identity == .learned, let server = self.firstServer {
         let url = self.node.cluster.url(self.node.member)
         steps.firstServerConfig = try NodeSettings(server, .server(url: url), &facts).settings(
@@ -252,7 +255,8 @@ package struct K3sService: K3sResource {
     let (decision, context, files) = (steps.decision, steps.context, steps.files)
     let removals = files.filter(\.isRemoval).map { FieldChange($0.path, before: "present") }
     var change = ResourceChange(
-      decision.action, fields: [decision.field] + removals, reason: decision.reason,
+      decision.action, fields: [decision.field, steps.addressField].compactMap(\.self) + removals,
+      reason: decision.reason,
       disruption: decision.isRestart
         ? context.clusterState.restartDescription(node, release: context.versionChange) : nil,
       warnings: [crashLoopWarning(context), irreversibleUpgradeWarning(context)].compactMap(\.self),

@@ -54,9 +54,7 @@ struct K3sStaleNode: K3sResource {
         return .deferred(Diagnostic("no server of \(self.node.cluster.name) is responding"))
       }
       if context.clusterState.canReuseNodeObject(of: self.node, context.state, machine) {
-        return .change(
-          self.rejoinChangeKeepingNode(
-            apiServer, context, NodeAddressUpdate(self.node, stale, machine)))
+        return .change(self.rejoinChangeKeepingNode(stale, machine, apiServer, context))
       }
       var change = self.deletionChange(stale, apiServer, context)
       // `node rejoin` moves only the etcd data, so the volumes are intact.
@@ -132,8 +130,11 @@ struct K3sStaleNode: K3sResource {
   ///
   /// The change removes any old etcd member. It also deletes the node password, which may come from a snapshot.
   private func rejoinChangeKeepingNode(
-    _ apiServer: K3sCluster.Member, _ context: NodeContext, _ addresses: NodeAddressUpdate?
+    _ live: LiveNode, _ machine: MachineFacts, _ apiServer: K3sCluster.Member,
+    _ context: NodeContext
   ) -> ResourceChange {
+    let addresses = NodeAddressUpdate(node, machine)
+    let addressField = addresses.field(live)
     let hasMember = context.clusterState.tracker.votes.members?.contains(node.name) == true
     let removal: [Instruction] =
       hasMember ? [.run(script: EtcdAPI.removalScript(ofMember: node.name))] : []
@@ -143,7 +144,7 @@ struct K3sStaleNode: K3sResource {
         FieldChange(
           "etcd", before: hasMember ? "member without data" : "no member", after: "rejoins"),
         FieldChange("\(node.name).node-password.k3s", after: "registered again"),
-      ] + (addresses.map { [$0.field] } ?? []),
+      ] + [addressField].compactMap(\.self),
       reason: "\(node.host) has no etcd data; it keeps its Node and its pods",
       disruption: hasMember ? "removes the stale etcd member of \(node.name)" : nil,
       dependencies: joinDependencies(apiServer, context),
@@ -152,7 +153,7 @@ struct K3sStaleNode: K3sResource {
           "forget", "prepare \(node.name) to rejoin etcd using \(apiServer.host)",
           on: apiServer.host,
           removal + [.run(script: NodeDeletion(name: node.name).deletePassword)]
-            + (addresses.map { [$0.instruction] } ?? []),
+            + (addressField == nil ? [] : addresses.beforeStart),
           quorumCost: hasMember ? .membership : nil, timeout: 180)
       ])
   }

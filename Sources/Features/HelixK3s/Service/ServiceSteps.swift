@@ -13,6 +13,7 @@ package struct ServiceSteps: Sendable {
   let files: [StagedFile]
   /// The check of the other nodes that follows a restart.
   let otherNodesReady: Wait
+  let addresses: NodeAddressUpdate
   /// The new config for the first server, set only when this node joins as the second server.
   var firstServerConfig: K3sSettings?
   /// Whether the token file update is only an automatic correction, so that the old file remains valid.
@@ -33,10 +34,10 @@ package struct ServiceSteps: Sendable {
   private var usesSQLite: Bool { context.state.datastore == .sqlite }
 
   var all: [Step] {
-    switch role {
-    case .server: [serverStep] + [joinConfigStep].compactMap(\.self)
-    case .agent: [agentStep] + [agentReadinessStep].compactMap(\.self)
-    }
+    var start = role == .server ? serverStep : agentStep
+    start.after += [addressStep?.id].compactMap(\.self)
+    let followUp = role == .server ? joinConfigStep : agentReadinessStep
+    return [addressStep, start, followUp].compactMap(\.self)
   }
 
   private var verb: String {
@@ -49,7 +50,10 @@ package struct ServiceSteps: Sendable {
 
   /// The instructions that start k3s and wait until an agent is running or a server is healthy.
   private var startInstructions: [Instruction] {
-    if decision.isRestart { return [restart.instruction] + trackedFileRecording }
+    if decision.isRestart {
+      let isBlocked = context.state.unit(role).crashLoop?.isCausedByNodeAddress == true
+      return (isBlocked ? ownAddressUpdate : []) + [restart.instruction] + trackedFileRecording
+    }
     // Start k3s without blocking, because systemctl would hang if the node cannot join. Run the checks on the node
     // itself, so that an agent that exits after startup can be diagnosed. An agent that starts before any server
     // waits only for its service to run.
@@ -67,7 +71,8 @@ package struct ServiceSteps: Sendable {
       decision.kind == .wait ? "" : "# start \(unit)\n\(BinaryRecord.verifyScript)\n"
     let preparation: String = verification + removals
     var instructions =
-      [.run(script: preparation + Self.startScript(unit))] + waits.map(Instruction.wait)
+      [.run(script: preparation + Self.startScript(unit))] + ownAddressUpdate
+      + waits.map(Instruction.wait)
     if context.state.hasUnverifiedFiles {
       instructions.append(K3sRestart.resume(on: node, service: unitName))
     }
@@ -122,6 +127,31 @@ package struct ServiceSteps: Sendable {
     systemctl reset-failed \(unit) 2>/dev/null || true
     systemctl --no-block start \(unit)
     """
+  }
+}
+
+// MARK: - Changed addresses
+
+extension ServiceSteps {
+  /// The outdated addresses of a member's Node, unless they may belong to another cloud controller.
+  var addressField: FieldChange? {
+    guard context.membership.isMember, !node.cluster.disablesCloudController else { return nil }
+    return context.clusterState.nodes[node.name].flatMap(addresses.field)
+  }
+
+  private var addressStep: Step? {
+    guard addressField != nil, let server = kubectlHost else { return nil }
+    return service.step(
+      "addresses", "update the addresses of node \(node.name) using kubectl on \(server)",
+      on: server, addresses.beforeStart)
+  }
+
+  /// The update for an only server, whose Node cannot be read until k3s has started.
+  private var ownAddressUpdate: [Instruction] {
+    guard role == .server, context.membership.isMember, node.cluster.servers.count == 1,
+      context.clusterState.nodes.isEmpty
+    else { return [] }
+    return [.wait(healthGate.apiReady)] + addresses.afterStart
   }
 }
 

@@ -63,6 +63,8 @@ package struct SnapshotRestore: Resource {
     var staleServers: [HostName] = []
     /// The agents outside the inventory, if they may have volumes that the restored data lacks.
     var endangeredAgents: CloudAgents?
+    /// The update of the restored server's Node, which has the address of the machine that it had in the snapshot.
+    var addressUpdate: NodeAddressUpdate?
   }
 
   /// Whether the restore itself restarts the containers.
@@ -185,9 +187,13 @@ package struct SnapshotRestore: Resource {
   private func peers(of host: HostName, _ facts: inout FactReader) throws(Diagnostic) -> Peers {
     let agents = cluster.agents.filter { facts.isReachable($0.host) }
     var peers = Peers(agents: agents.map(\.host))
-    for member in cluster.servers + agents where member.host != host {
-      peers.machines.append(
-        (member.nodeName, try facts.read(MachineFacts.fact, on: member.host).machineID))
+    for member in cluster.servers + agents {
+      let machine = try facts.read(MachineFacts.fact, on: member.host)
+      if member.host == host {
+        peers.addressUpdate = NodeAddressUpdate(node(member), machine)
+      } else {
+        peers.machines.append((member.nodeName, machine.machineID))
+      }
     }
     return peers
   }
