@@ -32,7 +32,7 @@ struct CloudAgentsTests {
       *'get nodes '*) printf '%s Unknown\\n' burst-1 elastic-1 retired ;;
       *'get deployment '*) [ -e "$ROOT/absent" ] || echo "deployment.apps/$7" ;;
       *'scale deployment '*) [ ! -e "$ROOT/absent" ] ;;
-      *'delete node '*) ;;
+      *'delete node '* | *finalizers*) ;;
       *) exit 1 ;;
       esac
       """)
@@ -129,7 +129,7 @@ struct CloudAgentsTests {
       .requireStep("cluster/restore#forget")
     let result = try host.apply(step.instructions)
     #expect(result.status == 0, "\(result.all)")
-    let deleted = try host.calls.compactMap { $0.firstMatch(of: /delete node (\S+)/)?.1 }
-    #expect(deleted.map(String.init) == [site.foreignNode, "retired"])
+    let deleted = try host.calls.compactMap { $0.firstMatch(of: /delete node (.*?) --/)?.1 }
+    #expect(deleted.map(String.init) == ["\(site.foreignNode) retired"])
   }
 }

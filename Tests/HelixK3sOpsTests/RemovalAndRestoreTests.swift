@@ -165,26 +165,6 @@ struct RemovalAndRestoreTests {
     #expect(files.keys.map { $0.contains("/before-restore-") } == [!isSameCluster])
   }
 
-  @Test(
-    "a restore deletes stale Node objects")
-  func staleNodes() throws {
-    let etcd = "var/lib/rancher/k3s/server/db/etcd"
-    try host.write("", to: "\(etcd)/helix-restored")
-    try host.program(
-      "k3s",
-      #"""
-      case $* in
-      *'get node worker-1 '*) echo another-machine ;;
-      *'get nodes '*) printf '%s Unknown\n' master-1 retired ;;
-      esac
-      """#)
-    let result = try host.apply(try step("forget", of: "restore-a-snapshot").instructions)
-    #expect(result.status == 0, "\(result.all)")
-    let deleted = try host.calls.compactMap { $0.firstMatch(of: /delete node (\S+)/)?.1 }
-    #expect(deleted == ["worker-1", "retired"])
-    #expect(try host.files(below: [etcd]).isEmpty)
-  }
-
   @Test("the etcd reset gives k3s.environment precedence over the user's environment file")
   func resetEnvironment() throws {
     let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)

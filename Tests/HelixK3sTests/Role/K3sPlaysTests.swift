@@ -154,8 +154,7 @@ struct K3sPlaysTests {
     let result = try host.apply(step.instructions)
     #expect(result.status == 0, "\(result.all)")
     let calls: String = try host.calls.joined(separator: "\n")
-    #expect(calls.contains("delete node retired"))
-    #expect(calls.contains("delete node burst-1") != areKept)
+    #expect(calls.contains(areKept ? "delete node retired --" : "delete node burst-1 retired --"))
   }
 
   @Test(

@@ -12,37 +12,78 @@ kept_label=${kept_label?}
 . kubectl.sh
 . webhooks.sh
 
-# A new machine cannot join under the name of a node that belonged to another machine.
-while read -r name id <&3; do
-  [ -n "$name" ] || continue
-  found=$(helix_kubectl get node "$name" --ignore-not-found \
-    -o jsonpath='{.status.nodeInfo.machineID}')
-  if [ -n "$found" ] && [ "$found" != "$id" ]; then
-    # This waits for the deletion: the node of a server remains until etcd has removed its member.
-    helix_despite_webhooks helix_kubectl delete node "$name" --timeout=50s
-    helix_despite_webhooks helix_kubectl -n kube-system delete secret "$name.node-password.k3s" --ignore-not-found \
-      --wait=false
-  fi
-done 3<<END
-$machines
-END
-
-# `others [FLAG…]` prints the name and the Ready status of each node that is not in the inventory.
-others() {
-  helix_kubectl get nodes "$@" -o jsonpath='{range .items[*]}{.metadata.name} {.status.conditions[?(@.type=="Ready")].status}{"\n"}{end}' |
-    while read -r name ready; do
-      case " $declared " in *" $name "*) ;; *) echo "$name $ready" ;; esac
-    done
+# `rows FIELD ARGUMENT…` lists objects, and prints the name and one field of each.
+rows() {
+  field=$1
+  shift
+  helix_kubectl get "$@" -o jsonpath="{range .items[*]}{.metadata.name} {$field}{\"\\n\"}{end}"
 }
-# The status of an unreachable node becomes Unknown after 40 s. Any other node is running, and is kept.
-tries=0
-while [ "$tries" -lt 15 ] && others | grep -qv ' Unknown$'; do
-  tries=$((tries + 1))
-  sleep 5
+
+# Prints the nodes whose names belong to other machines now. Those machines cannot join while the nodes exist.
+replaced_nodes() {
+  ids=$(rows .status.nodeInfo.machineID nodes) || return
+  printf '%s\n' "$ids" | while read -r name found; do
+    id=$(printf '%s\n' "$machines" | awk -v name="$name" '$1 == name { print $2 }')
+    [ -z "$id" ] || [ -z "$found" ] || [ "$found" = "$id" ] || echo "$name"
+  done
+}
+
+# Prints the name and the Ready status of each node that is not in the inventory and has no label that keeps it.
+undeclared_nodes() {
+  statuses=$(rows '.status.conditions[?(@.type=="Ready")].status' nodes ${kept_label:+-l "!$kept_label"}) || return
+  printf '%s\n' "$statuses" | while read -r name ready; do
+    case " $declared " in *" $name "*) ;; *) [ -z "$name" ] || echo "$name $ready" ;; esac
+  done
+}
+
+# Prints those of these nodes that are unreachable. It waits until each one is either that, or has renewed its lease.
+#
+# The controller manager first waits 15 s for its own lease, and then up to 50 s for each node (kubernetes
+# `node-monitor-grace-period`).
+lost_nodes() {
+  first_leases='' deadline=$(($(date +%s) + 180))
+  while :; do
+    nodes=$(undeclared_nodes) || return
+    undecided=$(printf '%s\n' "$nodes" | awk 'NF && $2 != "Unknown" { print $1 }')
+    if [ -z "$undecided" ] || [ "$(date +%s)" -ge "$deadline" ]; then break; fi
+    leases=$(rows .spec.renewTime leases -n kube-node-lease) || return
+    first_leases=${first_leases:-$leases}
+    renewed=$(printf '%s\n' "$leases" | grep -vxF -e "$first_leases" | cut -d ' ' -f 1)
+    printf '%s\n' "$undecided" | grep -qvxF -e "$renewed" || break
+    sleep 3
+  done
+  printf '%s\n' "$nodes" | awk '$2 == "Unknown" { print $1 }'
+}
+
+# `delete_nodes NAME…` deletes nodes, and waits until k3s has removed its finalizers.
+#
+# The controllers that remove them run only when this server has the leases k3s and k3s-etcd. It waits 45 s for those
+# of the snapshot to expire (k3s pkg/server/server.go, `runControllers`; rancher/wrangler pkg/leader/leader.go).
+delete_nodes() {
+  helix_kubectl delete node "$@" --ignore-not-found --wait=false || return
+  deadline=$(($(date +%s) + 300))
+  while :; do
+    if finalizers=$(helix_kubectl get node "$@" --ignore-not-found -o jsonpath='{..metadata.finalizers}'); then
+      case $finalizers in *wrangler.cattle.io/*) ;; *) return 0 ;; esac
+    fi
+    # A webhook that fails this update also fails that of k3s.
+    if helix_kubectl annotate --overwrite --dry-run=server node "$@" helix.infra/retry=dry-run 2>&1 |
+      grep 'failed calling webhook' >&2
+    then return 1; fi
+    [ "$(date +%s)" -lt "$deadline" ] || { echo "k3s has not finished deleting the nodes $*" >&2; return 1; }
+    sleep 2
+  done
+}
+
+replaced=$(replaced_nodes)
+lost=$(lost_nodes)
+# The passwords come first, because the next run does not find a node that is already deleted.
+for name in $replaced; do
+  helix_despite_webhooks helix_kubectl -n kube-system delete secret "$name.node-password.k3s" --ignore-not-found \
+    --wait=false
 done
-if [ -n "$kept_label" ]; then others -l "!$kept_label"; else others; fi | while read -r name ready; do
-  [ "$ready" != Unknown ] || helix_despite_webhooks helix_kubectl delete node "$name" --ignore-not-found --wait=false
-done
+# shellcheck disable=SC2086  # Each name is one word.
+[ -z "$replaced$lost" ] || helix_despite_webhooks delete_nodes $replaced $lost
 
 rm -f "$helix_data/server/db/etcd/helix-restored"
 # A marker that reappears after a power loss would skip the next restore of the same snapshot.
