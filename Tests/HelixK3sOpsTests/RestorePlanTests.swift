@@ -249,6 +249,19 @@ struct RestorePlanTests {
   }
 
   @Test(
+    "the kubeconfig has the restored server's address unless the endpoint responds",
+    arguments: [
+      ("fresh", "192.0.2.11"), ("stopped-server", "192.0.2.11"), ("server", "192.0.2.10"),
+    ])
+  func kubeconfigAddress(profile: String, address: String) throws {
+    let plan = try K3sScenario(
+      "endpoint 192.0.2.10", servers(profile), "kubeconfig ~/.kube/helix.yaml", Self.restoreFromFile
+    ).plan()
+    let fetch = try plan.requireStep("cluster/kubeconfig#fetch").instructions.first?.script
+    #expect(fetch?.contains("https://\(address):6443") == true)
+  }
+
+  @Test(
     "updates the kubeconfig, or warns instead if the file contains other clusters",
     arguments: [1, 2])
   func kubeconfig(clusters: Int) throws {

@@ -74,13 +74,20 @@ package struct ClusterKubeconfig: Resource {
   }
 
   /// Returns the change that fetches the file from a server that has restored a snapshot, whose CAs are not known yet.
-  package func changeAfterRestore(on source: HostName, _ facts: inout FactReader)
+  ///
+  /// Unless the endpoint already responds, the file has that server's address until the next apply, which may first
+  /// have to set up a virtual IP.
+  package func changeAfterRestore(on server: K3sCluster.Member, _ facts: inout FactReader)
     throws(Diagnostic) -> ResourceChange
   {
+    let source = server.host
     let local = try facts.read(localFact, on: .controller)
     if let local, wouldOverwriteOthers(in: local) { throw otherClustersError }
     guard let rewrite else { throw Diagnostic("cluster \(cluster.name) has no server") }
-    var change = makeChange(local, rewrite, source, "the snapshot may have other CAs")
+    let usesEndpoint = try ClusterState.read(cluster, &facts).isEndpointServing
+    let direct = KubeconfigRewrite(server: cluster.url(server), name: rewrite.name)
+    var change = makeChange(
+      local, usesEndpoint ? rewrite : direct, source, "the snapshot may have other CAs")
     change.fields[0].before = local.map { _ in "current" }
     if let local, try replacesAnotherCluster(local, rewrite, source, &facts) {
       addBackup(

@@ -26,7 +26,7 @@ struct RestoredKubeconfig: Resource {
       return .unchanged(reason: "the restore is refused")
     }
     do throws(Diagnostic) {
-      var change = try kubeconfig.changeAfterRestore(on: source.server.host, &facts)
+      var change = try kubeconfig.changeAfterRestore(on: source.server, &facts)
       let start = StepID(restore.address, SnapshotRestore.startStepName)
       for index in change.steps.indices { change.steps[index].after.append(start) }
       return .change(change)
