@@ -97,6 +97,14 @@ package struct EffectiveSettings: Sendable {
 
 // MARK: - The running process
 
+extension K3sSettings {
+  /// Parses the settings that k3s last started with from a Node's `k3s.io/node-args` annotation.
+  package init?(nodeArguments annotation: String?) {
+    guard let words = annotation.flatMap({ try? JSONReader.read($0) })?.list else { return nil }
+    self = K3sCommandLine(annotation: words.compactMap(\.text)).flags.normalized
+  }
+}
+
 extension EffectiveSettings {
   /// Returns the keys whose values differ between the host's files and the Node's `k3s.io/node-args` annotation.
   ///
@@ -105,8 +113,7 @@ extension EffectiveSettings {
   package func differences(from annotation: String?, _ fingerprints: (any Fingerprinter)? = nil)
     -> [String]
   {
-    guard let words = annotation.flatMap({ try? JSONReader.read($0) })?.list else { return [] }
-    let running = K3sCommandLine(annotation: words.compactMap(\.text)).flags.normalized
+    guard let running = K3sSettings(nodeArguments: annotation) else { return [] }
     let installed = arguments.normalized
     // Ignore the keys that helix-infra rewrites without restarting k3s.
     let ignored = Self.joinKeys.union(K3sFlags.names { $0.secrecy == .always }).union([

@@ -7,7 +7,7 @@ import HelixSpec
 
 /// A resource that changes a k3s node.
 ///
-/// Its changes automatically wait for any required taint updates and component checks.
+/// Its changes automatically wait for any required taint updates, component checks and snapshots.
 package protocol K3sResource: NodeResource {
   /// Compares the resource. Callers use `compare`, which caches the result.
   func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome
@@ -24,6 +24,9 @@ extension K3sResource {
       change.dependencies += K3sLabelsAndTaints.taintUpdateDependencies(before: self.node, &facts)
       let checks = try ComponentCheck.requiredChecks(by: change, of: self.node, &facts)
       change.dependencies += checks
+      if [K3sConfig.kind, K3sService.kind].contains(Self.kind) {
+        change.dependencies += K3sService(node: self.node).removalDependencies(&facts)
+      }
       return .change(change)
     }
   }
