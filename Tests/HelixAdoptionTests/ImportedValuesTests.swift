@@ -109,10 +109,12 @@ struct ImportedValuesTests {
     #expect(refusal.map { "\($0)".contains("canary") } == false)
   }
 
-  @Test("stores a credential as a secret even if its flag is from a newer k3s version")
-  func credentialInUnknownFlag() throws {
+  @Test(
+    "stores a credential as a secret even if its flag is from a newer k3s version",
+    arguments: ["v1.99.0+k3s1", "v1.36.99+k3s1"])
+  func credentialInUnknownFlag(version: String) throws {
     let server = ObservedHost("m1", "server --new-password=canary --new-size=3 --Canary$canary")
-    let result = try observe(server.with { $0.version = "v1.99.0+k3s1" })
+    let result = try observe(server.with { $0.version = version })
     #expect(result.secrets == ["k3s-token=canary-token", "new-password=canary"])
     #expect(result.cluster.serverSettings["new-size"]?.joinedText == "3")
   }

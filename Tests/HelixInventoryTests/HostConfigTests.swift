@@ -40,6 +40,35 @@ struct HostConfigTests {
     #expect(try read("k3s_config: { \(setting) }").warnings == [])
   }
 
+  @Test(
+    "an unknown flag is only a warning if the version is newer than the flag table",
+    arguments: [
+      ("v1.36.6+k3s1", false), ("v1.36.6+k3s2", false), ("v1.36.7+k3s1", true),
+      ("v1.34.13+k3s1", false), ("v1.34.14+k3s1", true), ("v1.37.3+k3s1", true),
+    ])
+  func unknownFlag(version: String, isWarning: Bool) {
+    let found: [Diagnostic]
+    do {
+      found = try read("k3s_config: { new-flag: a }", version: version).warnings
+    } catch {
+      found = error.all
+    }
+    #expect(found.map(\.severity) == [isWarning ? .warning : .error], "\(found)")
+    #expect(found.first?.summary.hasPrefix("unknown flag \"new-flag\"") == true)
+  }
+
+  @Test(
+    "accepts etcd-snapshot-restrictions from the patch version that added it",
+    arguments: [(34, 13), (35, 10), (36, 6), (37, 2)])
+  func snapshotRestrictions(minor: Int, patch: Int) throws {
+    let setting = "k3s_config: { etcd-snapshot-restrictions: [snapshot-dir, s3-bucket] }"
+    #expect(try read(setting, version: "v1.\(minor).\(patch)+k3s1").warnings == [])
+    let error = #expect(throws: Diagnostics.self) {
+      try read(setting, version: "v1.\(minor).\(patch - 1)+k3s1")
+    }
+    #expect(error?.all.first?.remedy?.contains("v1.\(minor).\(patch) or later") == true)
+  }
+
   @Test("a custom flannel backend needs flannel-conf")
   func customFlannelBackend() throws {
     let inventory = try read("k3s_config: { flannel-backend: ipsec, flannel-conf: /a.json }")

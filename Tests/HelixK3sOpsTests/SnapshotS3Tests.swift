@@ -8,7 +8,7 @@ import HelixSpec
 import TestSupport
 import Testing
 
-@Suite("the S3 options of a snapshot")
+@Suite("the S3 options and the directory of a snapshot")
 struct SnapshotS3Tests {
   private static let bucket = "etcd-s3: true\netcd-s3-bucket: backups\n"
   private let host: ShellHost
@@ -17,7 +17,8 @@ struct SnapshotS3Tests {
   ///
   /// As in k3s, nothing is saved if the bucket is unavailable (pkg/etcd/snapshot_handler.go), and a retention of 0
   /// disables the config secret (pkg/etcd/s3/s3.go). The file `old` selects a version without `--etcd-s3-retention`.
-  /// Other versions prune the files in `bucket` that start with the snapshot's name (`SnapshotRetention`).
+  /// Other versions prune the files in `bucket` that start with the snapshot's name (`SnapshotRetention`). The file
+  /// `restricted` names a directory that replaces the requested one (`applySnapshotRestrictions`).
   init() throws {
     host = try ShellHost()
     try host.write("", to: "unit")
@@ -47,6 +48,7 @@ struct SnapshotS3Tests {
       done
       [ "$s3" != true ] || [ ! -e "$ROOT/outage" ] || fail 'failed to initialize S3 client'
       [ ! -e "$ROOT/broken" ] || fail 'failed to check etcd status'
+      [ ! -e "$ROOT/restricted" ] || directory=$(cat "$ROOT/restricted")
       # File times come from a coarser clock than `date`.
       touch -d '+1 second' "$directory/$name-master-1-1766200000"
       [ "$s3" = true ] || exit 0
@@ -59,13 +61,14 @@ struct SnapshotS3Tests {
 
   /// Runs the save step on a host whose config has S3 settings that cluster.yaml may lack.
   private func save(
-    _ operation: any ClusterOperation, config: String, flags: String = "", files: [String] = []
+    _ operation: any ClusterOperation, config: String, flags: String = "", files: [String] = [],
+    declared: String = ""
   ) throws -> ProcessResult {
     try host.write(config, to: "etc/rancher/k3s/config.yaml")
     try host.write(
       "ExecStart={ argv[]=/usr/local/bin/k3s server\(flags) ; ignore_errors=no }\n", to: "unit")
     for file in files { try host.write("", to: file) }
-    var cluster = try K3sCaseCluster("server master-1 server")
+    var cluster = try K3sCaseCluster("server master-1 server\n\(declared)")
     cluster.operation = operation
     let steps = try planCluster(cluster, cluster.observation { _, _ in nil }).graph.steps
     return try host.apply(steps.flatMap(\.instructions))
@@ -143,5 +146,29 @@ struct SnapshotS3Tests {
     #expect(
       given.filter { $0.hasPrefix("--etcd-s3-retention") }
         == (isDisabled ? ["--etcd-s3-retention=0"] : []))
+  }
+
+  @Test(
+    "a snapshot reaches the declared directory although the server restricts the directory",
+    arguments: [
+      ("var/lib/old", "etcd-snapshot-dir: ROOT/var/lib/old", true),
+      ("var/lib/rancher/k3s/server/db/snapshots", "", true),
+      (
+        "var/lib/rancher/k3s/server/db/snapshots",
+        "etcd-snapshot-dir: ROOT/var/lib/new\netcd-disable-snapshots: true", true
+      ),
+      ("var/lib/unknown", "", false),
+    ])
+  func restrictedDirectory(used: String, config: String, isFound: Bool) throws {
+    try host.root.folder(used)
+    try host.write(host.path(used), to: "restricted")
+    let result = try save(
+      SafetySnapshot(),
+      config:
+        "etcd-snapshot-restrictions: all\n\(config.replacing("ROOT", with: host.root.path))\n",
+      declared: "server-config etcd-snapshot-dir /var/lib/new")
+    #expect((result.status == 0) == isFound, "\(result.all)")
+    let saved: [String] = try host.files(below: ["var/lib"]).keys.sorted()
+    #expect(saved == ["\(isFound ? "var/lib/new" : used)/safe-master-1-1766200000"])
   }
 }

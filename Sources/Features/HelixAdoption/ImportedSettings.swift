@@ -78,7 +78,7 @@ struct ImportedSettings {
     let version = cluster.version
     if key == "with-node-id" { return "node-name keeps the name \(node.name) instead" }
     guard K3sFlags.type(of: key) != nil else {
-      return version.minor > K3sFlags.lastMinor && Self.isFlagName(key)
+      return K3sFlags.isNewerThanTable(version) && Self.isFlagName(key)
         ? nil : "it is not a documented flag of k3s"
     }
     let isAgent = node.role == .agent

@@ -48,6 +48,13 @@ struct AdoptionPlanTests {
     #expect(try scenario(server: server).plan().changedAddresses == [])
   }
 
+  @Test("etcd-snapshot-restrictions causes no restart if an earlier `init` omitted it")
+  func omittedRestrictions() throws {
+    var server = Self.server
+    server.files[Self.config]? += "etcd-snapshot-restrictions: all"
+    #expect(try scenario("version v1.36.6+k3s1", server: server).plan().changedAddresses == [])
+  }
+
   @Test(
     "a null setting causes no restart, even if an earlier helix-infra version imported it",
     arguments: ["", "server-config pause-image ~", "server-config etcd-s3-secret-key {null}"])

@@ -42,11 +42,11 @@ extension EffectiveSettings {
     var changed: [String] = []
     let keys = Set(before.values.keys).union(after.values.keys)
     for key in keys.subtracting(uncomparedKeys(for: wanted)).sorted() {
-      // Skip undeclared keys that `init` may have omitted: unknown keys, which servers ignore, and hidden flags,
-      // which earlier versions did not import.
+      // Skip undeclared keys that `init` may have omitted: unknown keys, which servers ignore, and flags that
+      // earlier versions did not know.
       let isTooNew =
         K3sFlags.firstRelease(with: key, after: version, onAgents: role == .agent) != nil
-      if wanted[key] == nil, K3sFlags[key]?.isHidden != false || isTooNew { continue }
+      if wanted[key] == nil, K3sFlags[key]?.wasUnknown != false || isTooNew { continue }
       if try fingerprints.areSame(current.canonicalValues(key), wanted.canonicalValues(key)) {
         continue
       }

@@ -111,7 +111,7 @@ struct ConfigChecks {
   }
 
   private mutating func reportUnknownFlag(_ key: String, at entry: Mapping.Entry, in part: String) {
-    let isNewer = (release?.minor ?? 0) > K3sFlags.lastMinor && K3sFlags.aliases[key] == nil
+    let isNewer = release.map(K3sFlags.isNewerThanTable) == true && K3sFlags.aliases[key] == nil
     let candidates = K3sFlags.names { part != "agent-config" || $0.nodes == .all }
     let dashed = key.replacing("_", with: "-")
     let nearest =
@@ -119,12 +119,11 @@ struct ConfigChecks {
       ?? nearestName(to: dashed, among: K3sFlags.all.map(\.name))
     let diagnostic = Diagnostic(
       "unknown flag \"\(key)\" for k3s v1.\(min(release?.minor ?? .max, K3sFlags.lastMinor))",
-      reason: "a k3s server would ignore it, and an agent would fail to start",
+      reason: (isNewer ? "k3s.version is newer than helix-infra; if it lacks the flag, " : "")
+        + "a k3s server would ignore it, and an agent would fail to start",
       remedy: nearest.map { "did you mean \"\($0)\"?" }
         ?? "see \"k3s server --help\"; write flags without the leading dashes",
       at: entry.keyLocation, severity: isNewer ? .warning : .error)
-    // Report a warning instead of an error if the k3s version is newer than the `K3sFlags` table, because the flag may
-    // be new.
     if isNewer { warnings.append(diagnostic) } else { problems.append(diagnostic) }
   }
 

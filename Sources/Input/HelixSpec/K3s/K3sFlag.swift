@@ -77,10 +77,8 @@ package struct K3sFlag: Sendable {
   package let refusal: Refusal?
   /// Whether the flag disables a node component or moves data to a location unknown to helix-infra.
   package let changesLayout: Bool
-  /// Whether this is a hidden k3s flag.
-  ///
-  /// Earlier helix-infra versions did not import or compare hidden flags.
-  package let isHidden: Bool
+  /// Whether earlier helix-infra versions lacked the flag although k3s had it, and so did not import or compare it.
+  package let wasUnknown: Bool
   /// The first patch version that supports the flag, for v1.28 and each following minor version.
   ///
   /// A nil element means that the minor version never supported the flag. Minor versions beyond the end of the list
@@ -95,7 +93,7 @@ package struct K3sFlag: Sendable {
     default defaultValue: String? = nil, secret: Secrecy = .never, shared: ServerConsistency? = nil,
     fixed: ChangeProcedure? = nil, form: ValueFormat? = nil, check: Check? = nil,
     refusal: Refusal? = nil,
-    changesLayout: Bool = false, isHidden: Bool = false, since: [Int?] = [],
+    changesLayout: Bool = false, wasUnknown: Bool = false, since: [Int?] = [],
     sinceOnAgents: [Int?]? = nil
   ) {
     self.name = name
@@ -111,7 +109,7 @@ package struct K3sFlag: Sendable {
     self.check = check
     self.refusal = refusal
     self.changesLayout = changesLayout
-    self.isHidden = isHidden
+    self.wasUnknown = wasUnknown
     self.firstSupportedPatches = since
     self.firstSupportedAgentPatches = sinceOnAgents ?? since
   }

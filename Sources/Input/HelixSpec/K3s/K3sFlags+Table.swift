@@ -2,7 +2,7 @@ extension K3sFlags {
   /// Every flag of `k3s server` and `k3s agent`, sorted by name.
   ///
   /// These are the flags of v1.29.0 (k3s pkg/cli/cmds) and later additions, taken from k3s's pull requests and its
-  /// release notes up to v1.37.1 (k3s-io/docs docs/release-notes).
+  /// release notes up to `lastPatches` (k3s-io/docs docs/release-notes).
   package static let all: [K3sFlag] = [
     K3sFlag("advertise-address", .text, .servers),
     K3sFlag("advertise-port", .number, .servers),
@@ -14,8 +14,8 @@ extension K3sFlags {
       form: .path),
     K3sFlag("airgap-extra-registry", .list, .all),
     K3sFlag("alsologtostderr", .flag, .all),
-    K3sFlag("apiserver-bind-address", .text, .servers, isHidden: true),
-    K3sFlag("apiserver-port", .number, .servers, isHidden: true),
+    K3sFlag("apiserver-bind-address", .text, .servers, wasUnknown: true),
+    K3sFlag("apiserver-port", .number, .servers, wasUnknown: true),
     K3sFlag("bind-address", .text, .all, sinceOnAgents: [11, 6, 2]),
     K3sFlag(
       "cluster-cidr", .list, .servers, default: "10.42.0.0/16", shared: .required, fixed: .rebuild,
@@ -89,6 +89,9 @@ extension K3sFlags {
     K3sFlag("etcd-snapshot-dir", .text, .servers, form: .path),
     K3sFlag("etcd-snapshot-name", .text, .servers),
     K3sFlag("etcd-snapshot-reconcile-interval", .text, .servers, since: [nil, 15, 11, 7, 3]),
+    K3sFlag(
+      "etcd-snapshot-restrictions", .list, .servers, form: .commaSet, wasUnknown: true,
+      since: [nil, nil, nil, nil, nil, nil, 13, 10, 6, 2]),
     K3sFlag("etcd-snapshot-retention", .number, .servers),
     K3sFlag("etcd-snapshot-schedule-cron", .text, .servers, check: .schedule),
     K3sFlag(
@@ -109,7 +112,7 @@ extension K3sFlags {
     K3sFlag("image-credential-provider-bin-dir", .text, .all, form: .path),
     K3sFlag("image-credential-provider-config", .text, .all, form: .path),
     K3sFlag("image-service-endpoint", .text, .all),
-    K3sFlag("kine-tls", .flag, .servers, isHidden: true),
+    K3sFlag("kine-tls", .flag, .servers, wasUnknown: true),
     K3sFlag("kube-apiserver-arg", .list, .servers, secret: .sometimes, check: .arguments),
     K3sFlag("kube-cloud-controller-arg", .list, .servers, secret: .sometimes, check: .arguments),
     K3sFlag(
@@ -150,7 +153,7 @@ extension K3sFlags {
     K3sFlag(
       "supervisor-metrics", .flag, .servers, shared: .expected, fixed: .outage, since: [11, 6, 2]),
     K3sFlag(
-      "supervisor-port", .number, .servers, default: "6443", refusal: .apiPort, isHidden: true),
+      "supervisor-port", .number, .servers, default: "6443", refusal: .apiPort, wasUnknown: true),
     K3sFlag("system-default-registry", .text, .servers, variable: "K3S_SYSTEM_DEFAULT_REGISTRY"),
     K3sFlag("tls-san", .list, .servers, form: .commaSet),
     K3sFlag("tls-san-security", .flag, .servers, default: "true"),

@@ -43,10 +43,17 @@ package enum K3sFlags {
     return "v1.\(28 + next.offset).\(next.element ?? 0)"
   }
 
-  /// The newest k3s minor version covered by the flag table.
-  ///
-  /// Later versions may have additional flags.
-  package static let lastMinor = 37
+  /// The newest patch version that the flag table covers, for v1.28 and each following minor version.
+  static let lastPatches: [Int] = [15, 15, 14, 14, 13, 13, 13, 10, 6, 2]
+
+  /// The newest k3s minor version that the flag table covers.
+  package static let lastMinor: Int = 27 + lastPatches.count
+
+  /// Returns whether a version may have flags that the table lacks; k3s also adds flags in patch versions.
+  package static func isNewerThanTable(_ release: K3sVersion) -> Bool {
+    release.minor > lastMinor
+      || release.minor >= 28 && release.patch > lastPatches[release.minor - 28]
+  }
 
   /// The packaged components that `disable` accepts; `gateway-api-crd` came with v1.37.0 (k3s issue 14564).
   package static let components = [
