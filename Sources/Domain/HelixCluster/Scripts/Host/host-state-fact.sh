@@ -58,12 +58,13 @@ for helix_default in k3s k3s-agent; do
   [ "$helix_activity" = active ] || continue
   helix_service_files "$helix_unit.service"
   [ "$helix_default" != k3s ] || helix_serves=yes
-  # The start of the process in seconds since 1970: boot time plus its ticks since then.
+  # The last second since 1970 in which the process can have started: boot time plus its ticks since then. Linux
+  # truncates the boot time to a second (fs/proc/stat.c, `show_stat`), so the start can be in the following second.
   # A second has 100 ticks on every architecture that k3s supports (Linux include/asm-generic/param.h, `USER_HZ`).
   read -r helix_line 2>/dev/null <"/proc/$helix_pid/stat" || helix_line=
   # shellcheck disable=SC2086  # The fields after the name are numbers.
   set -- ${helix_line##*) }
-  helix_start=${helix_boot:+$((helix_boot + (${20:-0} + 50) / 100))}
+  helix_start=${helix_boot:+$((helix_boot + ${20:-0} / 100 + 1))}
 done
 
 [ -z "$helix_start" ] || echo "started $helix_start"
