@@ -49,6 +49,19 @@ struct LaunchTests {
     #expect(machine.commands.allSatisfy { $0.line == "sh -s" })
   }
 
+  @Test("a background script gets root's home directory if it starts without HOME, as in a unit")
+  func homeDirectory() async throws {
+    let scratch = try ScratchFolder()
+    let machine = try FakeHost("web-1", in: scratch)
+    for launcher in ["setsid", "systemd-run"] {
+      try machine.writeFile(
+        "#!/bin/sh\nfor runner; do :; done\nenv -u HOME /bin/sh \"$runner\" >/dev/null 2>&1 &\n",
+        in: "bin/\(launcher)", mode: "0755")
+    }
+    try await run(machine).perform(launchInstruction("printenv HOME"))
+    #expect(machine.text(of: "\(recordDirectory(machine))/output") == "/root\n")
+  }
+
   @Test("reports a failed script's status and output, and reruns it next time")
   func scriptFailure() async throws {
     let scratch = try ScratchFolder()

@@ -10,6 +10,9 @@ timeout=${timeout?}
 umask 077
 cd / || :
 . shell-environment.sh
+# systemd sets HOME only for a unit with `User=` (systemd.exec). Without it, kubectl writes its cache to /.kube.
+[ -n "${HOME-}" ] || HOME=~root
+export HOME
 exec 8>>"$step/alive"
 flock 8
 : >"$step/begun"
