@@ -35,12 +35,15 @@ struct JoinScriptTests {
   }
 
   /// Runs the join script in a temporary root directory, with stubs for the system commands.
-  private func boot(_ join: JoinScript) throws -> ProcessResult {
+  private func boot(_ join: JoinScript, stubs others: [String: String] = [:]) throws
+    -> ProcessResult
+  {
     let stubs = [
       "cloud-init": #"case $2 in *label) echo burst-1 ;; *) echo 7 ;; esac"#,
       "curl": #"[ "$4" != -o ] || printf abc >"$5""#, "getent": "echo 192.0.2.11 STREAM",
       "ip": """
       case $* in
+      *'get ') exit 1 ;;
       *default | *203.0.113.11) echo default via 203.0.113.1 dev eth0 proto static ;;
       *) echo 192.0.2.11 dev wg0 src 100.64.0.7 uid 0 ;;
       esac
@@ -48,7 +51,9 @@ struct JoinScriptTests {
       "hostname": "", "chown": "",
       "systemctl": "echo \"$*\" >>\(host.path("systemctl.log"))",
     ]
-    for (name, body) in stubs { try host.stub(name, body) }
+    for (name, body) in stubs.merging(others, uniquingKeysWith: { $1 }) {
+      try host.stub(name, body)
+    }
     return try host.run(script: join.script.displayText)
   }
 
@@ -68,6 +73,17 @@ struct JoinScriptTests {
     #expect(try host.root.mode(of: "usr/local/bin/k3s") == 0o755)
     #expect(host.root.text(of: "etc/systemd/system/k3s-agent.service").contains("ExecStart="))
     #expect(host.root.text(of: "systemctl.log").hasSuffix("--no-block start k3s-agent.service\n"))
+  }
+
+  @Test(
+    "omits node-ip if the cluster's name does not resolve or has no route",
+    arguments: ["getent", "ip"])
+  func noRoute(failing program: String) throws {
+    let booted = try boot(makeJoinScript(), stubs: [program: "exit 2"])
+    #expect(booted.status == 0, "\(booted.all)")
+    #expect(
+      host.root.text(of: "etc/rancher/k3s/config.yaml.d/machine.yaml")
+        == "node-name: burst-1\nkubelet-arg+:\n  - provider-id=linode://7\n")
   }
 
   @Test("writes the agents' files exactly, and omits server files and secret files")

@@ -53,10 +53,9 @@ done
 
 node_ip=
 if $sets_node_ip; then
-  # The source address of the route to the cluster, which may belong to a VPN.
+  # The source address of the route to the cluster, which may belong to a VPN. Without a route, k3s chooses.
   address=$(getent ahosts "$server_host" | awk '{ print $1; exit }')
-  node_ip="
-node-ip: $(ip -o route get "$address" | sed -n 's/.* src \([^ ]*\).*/\1/p')"
+  node_ip=$(ip -o route get "$address" | sed -n 's/.* src \([^ ]*\).*/\nnode-ip: \1/p')
 fi
 put 0600 /etc/rancher/k3s/config.yaml.d/machine.yaml <<end
 node-name: $name$node_ip
