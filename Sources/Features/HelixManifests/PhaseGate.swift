@@ -123,9 +123,8 @@ struct PhaseGate: Resource {
             "the response from \(path) contains \(text)",
             script: """
               \(ScriptLibrary.kubectl)
-              helix_answer=$(helix_kubectl get --raw \(shellQuoted(path)) 2>&1) || helix_failed=1
+              helix_answer=$(helix_kubectl get --raw \(shellQuoted(path))) || exit 1
               printf '%s\\n' "$helix_answer" | tail -n 5
-              [ -z "${helix_failed:-}" ] || exit 1
               case $helix_answer in *\(shellQuoted(text))*) ;; *) exit 1 ;; esac
               """, timeout: phase.timeout, interval: 2))
       ]

@@ -158,6 +158,9 @@ helix_add_warnings() {
     $1 == nonce && $2 == "begin" { number = $3; getline; if (/^(absent|live)$/) print "^" number "\t" }')
   [ -z "$helix_changed" ] || helix_lines=$(printf '%s\n' "$helix_lines" | grep -e "$helix_changed")
   {
+    # The usual function prints stderr last, which loses that order. The program below ignores the debug log.
+    # shellcheck disable=SC2317  # kubectl.sh calls it.
+    helix_without_debug() { "$@"; }
     [ -z "$helix_changed" ] || helix_apply_once --force-conflicts --dry-run=server --validate=false -o name 2>&1
     printf '%s\n' "$1"
   } | awk -v nonce="$helix_nonce" -v numbers="$(helix_column 1 | tr '\n' ' ')" '

@@ -13,24 +13,26 @@ object=${object?}
 # all its fields to `before-first-apply` (kubernetes/apimachinery pkg/util/managedfields/internal/skipnonapplied.go).
 helix_placeholder='{"f:metadata":{"f:annotations":{"f:helix.infra/handed-over":{}}}}'
 
+# Prints MANAGER/OPERATION for each entry, or nothing if the object or its type does not exist.
+helix_read_entries() {
+  { helix_errors=$(helix_kubectl -n "$namespace" get "$object" --ignore-not-found --show-managed-fields \
+    -o jsonpath='{range .metadata.managedFields[*]}{.manager}/{.operation}{"\n"}{end}' 2>&1 >&3); } 3>&1 && return
+  case $helix_errors in *"doesn't have a resource type"*) return 0 ;; esac
+  printf '%s\n' "$helix_errors" >&2
+  return 1
+}
+
 for _ in 1 2 3 4 5 6; do
-  if ! helix_entries=$(helix_kubectl -n "$namespace" get "$object" --ignore-not-found --show-managed-fields \
-    -o jsonpath='{range .metadata.managedFields[*]}entry {.manager}/{.operation}{"\n"}{end}' 2>&1)
-  then
-    case $helix_entries in *"doesn't have a resource type"*) exit 0 ;; esac
-    printf '%s\n' "$helix_entries" >&2
-    exit 1
-  fi
+  helix_entries=$(helix_read_entries) || exit 1
   helix_patch=$(printf '%s\n' "$helix_entries" | awk -v placeholder="$helix_placeholder" '
     function operation(name, key, value) {
       return "{\"op\":\"" name "\",\"path\":\"" path key "\"" (value == "" ? "" : ",\"value\":" value) "}"
     }
-    $0 == "entry helix-infra/Apply" { path = "/metadata/managedFields/" (count + 0) }
-    $1 == "entry" { count++ }
+    $0 == "helix-infra/Apply" { path = "/metadata/managedFields/" (NR - 1) }
     END {
       if (path == "") exit
       printf "%s,", operation("test", "/manager", "\"helix-infra\"")
-      if (count > 1) print operation("remove")
+      if (NR > 1) print operation("remove")
       else print operation("replace", "/manager", "\"helix-infra-handover\"") "," \
         operation("replace", "/fieldsV1", placeholder)
     }')
