@@ -65,7 +65,9 @@ package enum RejectedArguments {
         || term.count >= minimumLength && end(of: Array(term), in: value) != nil
     }
     guard let first = repeated.first, let last = repeated.last else { return nil }
-    return first.startIndex..<last.endIndex
+    let ending: ArraySlice<UInt8> = value[withoutPunctuation(value).endIndex...]
+    let endingLength: Int = cause[last.endIndex...].starts(with: ending) ? ending.count : 0
+    return first.startIndex..<last.endIndex + endingLength
   }
 
   private static func withoutPunctuation(_ term: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
