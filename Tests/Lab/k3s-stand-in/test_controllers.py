@@ -47,7 +47,7 @@ class NodeTest(ClockTestCase):
             "addresses": [{"type": "InternalIP", "address": address}],
             "conditions": [{"type": "Ready", "status": ready[0], "lastHeartbeatTime": ready[1]}]}}
         with unittest.mock.patch.object(settings, "VERSION", version):
-            network_policy.start(unittest.mock.Mock(json=lambda *_: node), "a")
+            network_policy.start(unittest.mock.Mock(json=lambda *_: node), "a", 1_800_000_000)
 
     def test_only_current_k3s_exits_on_an_address_of_no_interface(self):
         self.start(NEW)

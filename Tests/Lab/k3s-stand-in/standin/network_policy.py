@@ -13,9 +13,9 @@ from standin.httpclient import HTTPError, WireError
 FAILED = "failed to start networking: "
 
 
-def start(api: httpclient.Client, name: str) -> None:
+def start(api: httpclient.Client, name: str, kubelet_start: float) -> None:
     """Wait for the Node, and raise if kube-router would not find its address on an interface."""
-    node = await_node(api, name)
+    node = await_node(api, name, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(kubelet_start)))
     # kube-router v2.5 (k3s 573da0d41), pkg/utils/node.go.
     if config.is_current():
         own = [one["local"] for link in config.ip("address", "show") for one in link["addr_info"]]
@@ -26,10 +26,13 @@ def start(api: httpclient.Client, name: str) -> None:
     log.info("Starting network policy controller")
 
 
-def await_node(api: httpclient.Client, name: str) -> dict:
-    """Return the Node once it is initialized and, from k3s 7e253dbf0 on, has reported Ready since this call."""
+def await_node(api: httpclient.Client, name: str, since: str) -> dict:
+    """Return the Node once it is initialized and, from k3s 7e253dbf0 on, has reported Ready since that time.
+
+    k3s uses the start of the controller, which precedes the kubelet's first Ready heartbeat. Here it would not, because
+    the supervisor is slower and the lab's network plugin exists earlier.
+    """
     needs_heartbeat = config.at_least(34, 2)
-    since = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
     limit = 900 if needs_heartbeat else float("inf") if config.at_least(29, 5) else 60
     deadline = time.monotonic() + limit
     while time.monotonic() < deadline:

@@ -6,6 +6,7 @@ import os
 import secrets
 import subprocess
 import sys
+import time
 
 from standin import (
     cloud,
@@ -68,6 +69,7 @@ class Node:
         subprocess.run(["modprobe", "--quiet", "br_netfilter"])
         if not self.settings["container-runtime-endpoint"]:
             containerd.start(self.settings, self.layout, shared["flannel-backend"])
+        kubelet_start = time.time()
         self._start_kubelet(shared)
         tls = httpclient.context(cluster.ca_pem, self.certificate)
         api = httpclient.Client(self.url, tls)
@@ -77,7 +79,7 @@ class Node:
         if not shared["disable-kube-proxy"]:
             self._start_kube_proxy(shared)
         if not shared["disable-network-policy"]:
-            network_policy.start(api, self.name)
+            network_policy.start(api, self.name, kubelet_start)
         return api
 
     def _file(self, name):
