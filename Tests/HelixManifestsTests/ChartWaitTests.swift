@@ -1,5 +1,6 @@
 import HelixModel
 import HelixPlan
+@testable import ResourceTestSupport
 import Testing
 
 @testable import HelixRun
@@ -25,6 +26,13 @@ struct ChartWaitTests {
       try WaitCase.manifest(Self.type, spec: spec),
       live: "live\n\(live)\nafter\n\(WaitCase.json(Self.type, spec: spec))")
     return try #require(steps.first).instructions
+  }
+
+  private func setWorkload(_ kind: String, _ state: String) throws {
+    let observed: String = "generation: 2, seen: 2, \(state)"
+    try cluster.answer(
+      "workloads", StateRow.workload("\(kind)/shop/api", observed, appending: "web"),
+      StateRow.workload("Deployment/shop/unready", "generation: 1", appending: "web-2"))
   }
 
   @Test(
@@ -96,7 +104,7 @@ struct ChartWaitTests {
   @Test("diagnoses the pods of the release once the Job is complete")
   func diagnosesReleasePods() throws {
     try cluster.state(["created": Self.applyTime, "complete": "True"])
-    try cluster.answer("workloads", "web|Deployment/shop/api|1|1|1|1|")
+    try setWorkload("Deployment", "wanted: 1, updated: 1, all: 1")
     try cluster.answer("pods", "api-776447f6-xvq8j\t ImagePullBackOff\t ")
     try cluster.answer("log", "Error: an attempt before the one that succeeded")
     #expect(try cluster.outcome(of: updateInstructions()).state == "waiting")
@@ -108,20 +116,52 @@ struct ChartWaitTests {
   @Test(
     "waits for exactly the pods that a workload's controller replaces",
     arguments: [
-      // The updated, desired, ready and existing pods, the update strategy, and the partition.
-      ("Deployment", "1|1|1|2||", "waiting"),
-      ("Deployment", "1|1|1|1||", "ready"),
-      ("StatefulSet", "|3|3|3|OnDelete|", "ready"),
-      ("StatefulSet", "|3|2|3|OnDelete|", "waiting"),
-      ("StatefulSet", "1|3|3|3|RollingUpdate|2", "ready"),
-      ("StatefulSet", "1|3|3|3|RollingUpdate|1", "waiting"),
-      ("DaemonSet", "|3|3||OnDelete|", "ready"),
-      ("DaemonSet", "2|3|3||RollingUpdate|", "waiting"),
+      ("Deployment", "wanted: 1, updated: 1, all: 2, ready: 1, available: 1", "waiting"),
+      ("Deployment", "wanted: 1, updated: 1, all: 1, ready: 1, available: 1", "ready"),
+      // The pod has not been ready for `minReadySeconds` yet.
+      ("Deployment", "wanted: 1, updated: 1, all: 1, ready: 1", "waiting"),
+      ("StatefulSet", "wanted: 3, all: 3, ready: 3, strategy: OnDelete", "ready"),
+      ("StatefulSet", "wanted: 3, all: 3, ready: 2, strategy: OnDelete", "waiting"),
+      ("StatefulSet", "wanted: 3, updated: 1, all: 3, ready: 3, partition: 2", "ready"),
+      ("StatefulSet", "wanted: 3, updated: 1, all: 3, ready: 3, partition: 1", "waiting"),
+      ("DaemonSet", "wanted: 3, available: 3, strategy: OnDelete", "ready"),
+      ("DaemonSet", "wanted: 3, updated: 2, available: 3, strategy: RollingUpdate", "waiting"),
     ])
   func waitsForReplacedPods(kind: String, progress: String, expected: String) throws {
     try cluster.state(["created": Self.applyTime, "complete": "True"])
-    try cluster.answer("workloads", "web|\(kind)/shop/api|2|2|\(progress)")
+    try setWorkload(kind, progress)
     #expect(try cluster.outcome(of: updateInstructions()).state == expected)
+  }
+
+  @Test(
+    "waits for a Job that helm-controller v0.17.4 and later has suspended",
+    arguments: [
+      // A new Job is suspended until the Job controller has seen it.
+      (applyTime, "has not resumed"),
+      // The previous Job is suspended until its pods have terminated.
+      (timeBeforeApply, "has not processed"),
+    ])
+  func suspendedJob(created: String, cause: String) throws {
+    try cluster.state(["created": created, "suspended": "true"])
+    #expect(try cluster.outcome(of: updateInstructions()).state == "waiting")
+    let error = try #require(try cluster.diagnose(updateInstructions()).finding?.knownError)
+    #expect(error.cause.contains(cause) && !error.isFatal)
+  }
+
+  @Test(
+    "a complete Job counts only if the newest revision of its release is deployed",
+    arguments: [
+      ("9 shop deployed\n10 shop failed", "waiting"),
+      ("1 shop deployed\n2 shop pending-upgrade", "waiting"),
+      ("10 shop deployed\n9 shop failed", "ready"),
+    ])
+  func releaseStatus(revisions: String, expected: String) throws {
+    try cluster.state(["created": Self.applyTime, "complete": "True"])
+    try cluster.answer("revisions", revisions)
+    #expect(try cluster.outcome(of: updateInstructions()).state == expected)
+    let remedy: String? = try cluster.diagnose(updateInstructions()).finding?.knownError
+      .remedy(on: "master-1")
+    #expect((remedy?.contains("helm rollback") == true) == (expected == "waiting"))
   }
 
   @Test("the next apply waits again for a chart that is not installed")

@@ -168,17 +168,17 @@ struct ClusterObjectShellTests {
     arguments: [
       (
         "apps/v1 Deployment",
-        "generation: 2, seen: 2, wanted: 3, updated: 3, all: 3, available: 3, reason: NewReplicaSetAvailable, message: fine",
+        "generation: 2, seen: 2, wanted: 3, updated: 3, all: 3, available: 3, progress: NewReplicaSetAvailable, message: fine",
         true
       ),
       (
         "apps/v1 Deployment",
-        "generation: 2, seen: 1, wanted: 3, updated: 3, all: 3, available: 3, reason: NewReplicaSetAvailable, message: stale",
+        "generation: 2, seen: 1, wanted: 3, updated: 3, all: 3, available: 3, progress: NewReplicaSetAvailable, message: stale",
         false
       ),
       (
         "apps/v1 Deployment",
-        "generation: 2, seen: 2, wanted: 3, updated: 3, all: 4, available: 3, reason: ReplicaSetUpdated, message: one old pod",
+        "generation: 2, seen: 2, wanted: 3, updated: 3, all: 4, available: 3, progress: ReplicaSetUpdated, message: one old pod",
         false
       ),
       (
@@ -187,7 +187,7 @@ struct ClusterObjectShellTests {
       ),
       (
         "apps/v1 Deployment",
-        "generation: 2, seen: 2, wanted: 0, reason: NewReplicaSetAvailable, message: scaled down",
+        "generation: 2, seen: 2, wanted: 0, progress: NewReplicaSetAvailable, message: scaled down",
         true
       ),
       ("apps/v1 DaemonSet", "generation: 1, seen: 1, wanted: 4, updated: 4, available: 4", true),
@@ -195,9 +195,14 @@ struct ClusterObjectShellTests {
       ("apps/v1 DaemonSet", "generation: 1", false),
       (
         "apps/v1 StatefulSet",
-        "generation: 1, seen: 1, wanted: 2, updated: 2, ready: 2, now: a, next: b", true
+        "generation: 1, seen: 1, wanted: 2, updated: 2, ready: 2, now: a, next: b, strategy: RollingUpdate, partition: 0",
+        true
       ),
-      ("apps/v1 StatefulSet", "generation: 1, seen: 1, wanted: 2, ready: 2, now: a, next: a", true),
+      (
+        "apps/v1 StatefulSet",
+        "generation: 1, seen: 1, wanted: 2, ready: 2, now: a, next: a, strategy: RollingUpdate",
+        true
+      ),
       (
         "apps/v1 StatefulSet",
         "generation: 1, seen: 1, wanted: 2, updated: 1, ready: 2, now: a, next: b", false
@@ -232,7 +237,7 @@ struct ClusterObjectShellTests {
     arguments: [
       (
         "apps/v1 Deployment",
-        "generation: 2, seen: 2, wanted: 3, updated: 1, all: 4, available: 3, reason: ProgressDeadlineExceeded, message: image not found"
+        "generation: 2, seen: 2, wanted: 3, updated: 1, all: 4, available: 3, progress: ProgressDeadlineExceeded, message: image not found"
       ),
       ("batch/v1 Job", "failed: True, reason: BackoffLimitExceeded, message: image not found"),
       (
@@ -264,12 +269,12 @@ struct ClusterObjectShellTests {
     arguments: [
       (
         "apps/v1 Deployment",
-        "generation: 2, seen: 2, wanted: 3, updated: 1, all: 4, available: 3, reason: ProgressDeadlineExceeded, message: no image",
+        "generation: 2, seen: 2, wanted: 3, updated: 1, all: 4, available: 3, progress: ProgressDeadlineExceeded, message: no image",
         "no image"
       ),
       (
         "apps/v1 Deployment",
-        "generation: 2, seen: 2, wanted: 3, updated: 3, all: 3, available: 1, reason: NewReplicaSetAvailable, message: fine",
+        "generation: 2, seen: 2, wanted: 3, updated: 3, all: 3, available: 1, progress: NewReplicaSetAvailable, message: fine",
         nil
       ),
       (
@@ -289,6 +294,16 @@ struct ClusterObjectShellTests {
       (
         "apps/v1 StatefulSet",
         "generation: 2, seen: 2, wanted: 3, updated: 2, ready: 2, now: b, next: b, all: 3", nil
+      ),
+      (
+        "apps/v1 StatefulSet",
+        "generation: 2, seen: 2, wanted: 3, updated: 1, all: 3, ready: 2, now: a, next: b, partition: 2",
+        "1 of 1 pods updated, 2 of 3 ready"
+      ),
+      (
+        "apps/v1 StatefulSet",
+        "generation: 2, seen: 2, wanted: 3, updated: 1, all: 3, ready: 3, now: a, next: b, partition: 2",
+        nil
       ),
       ("batch/v1 Job", "failed: True, reason: BackoffLimitExceeded, message: no image", "no image"),
       ("batch/v1 Job", "", nil),
@@ -362,13 +377,10 @@ struct ClusterObjectShellTests {
 
   /// Returns the kubectl output for an object whose state is given as `name: value, …`.
   private static func stateLine(of kind: String, _ state: String) -> String {
-    let pairs = state.split(separator: ", ").map { $0.split(separator: ": ").map(String.init) }
-    let values = Dictionary(uniqueKeysWithValues: pairs.map { ($0[0], $0[1]) })
-    let cells = ObjectRollout.stateColumns.map { values[$0.name] ?? "" }
     let name =
       kind.hasSuffix("HelmChart")
       ? "Job/shop/helm-install-web" : "\(kind.split(separator: " ")[1])/shop/web"
-    return "\(name)|\(cells.joined(separator: "|"))\n"
+    return StateRow.object(name, StateRow.values(in: state)) + "\n"
   }
 
   private func object(of kind: String) throws -> ClusterObject {

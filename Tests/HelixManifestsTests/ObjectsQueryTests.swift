@@ -129,7 +129,7 @@ struct ObjectsQueryTests {
             errors.append(f'resource mapping not found for name: "{name}" namespace: "shop" from "STDIN": '
                           'no matches for kind "Till" in version "example.org/v1"\nensure CRDs are installed first')
         elif "jsonpath" in words:
-            print(f"Deployment/shop/{name}|2|2||||3|1|4|3|||||||||||ProgressDeadlineExceeded|no image")
+            print(f"Deployment/shop/{name}|2|2|3|1|4|3||||||ProgressDeadlineExceeded||||||||||||||no image")
         elif words.startswith("get"):
             if state not in ("absent", "no-namespace"):
                 same = state in ("same", "left")

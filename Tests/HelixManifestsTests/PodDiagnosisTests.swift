@@ -65,7 +65,7 @@ struct PodDiagnosisTests {
 
   @Test("reports the pod states when a rollout exceeds its deadline")
   func deadline() throws {
-    try cluster.state(["generation": "1", "seen": "1", "reason": "ProgressDeadlineExceeded"])
+    try cluster.state(["generation": "1", "seen": "1", "progress": "ProgressDeadlineExceeded"])
     try cluster.answer("pods", "\(Self.pod)\t ImagePullBackOff\t ")
     let outcome = try cluster.outcome(of: waitInstructions)
     #expect(outcome.state == "failed" && outcome.output.contains("ImagePullBackOff"))

@@ -24,6 +24,7 @@ struct WaitCase {
       *' get pods '*restartCount*) name=restarts ;;
       *' get pods '*) name=pods ;;
       *' get deployments,'*) name=workloads ;;
+      *' get secrets,'*) name=revisions ;;
       *'{.data.ready'*) name=record ;;
       *managedFields*) name=applied ;;
       *' get '*observedGeneration*) name=state ;;
@@ -41,10 +42,9 @@ struct WaitCase {
     try host.write(lines.map { $0 + "\n" }.joined(), to: name)
   }
 
-  /// Sets the values that kubectl returns for the `ObjectRollout.stateJSONPath` query.
+  /// Sets the values that kubectl returns for `helix_state_path`.
   func state(_ values: [String: String], kind: String = "Kind") throws {
-    let cells = ObjectRollout.stateColumns.map { values[$0.name] ?? "" }
-    try answer("state", (["\(kind)/shop/web"] + cells).joined(separator: "|"))
+    try answer("state", StateRow.object("\(kind)/shop/web", values))
   }
 
   static func json(_ type: String, spec: String = "{}") -> String {

@@ -14,8 +14,17 @@ struct PackagedComponentsTests {
   private static let manifests = "var/lib/rancher/k3s/server/manifests"
   /// The SHA-256 of an empty manifest.
   private static let checksum = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
-  private static let availableRow = "workload|coredns|1|1|1|1|1|1|"
-  private static let unavailableRow = "workload|coredns|2|2|1|1|1||"
+  private static let complete: String =
+    "generation: 1, seen: 1, wanted: 1, all: 1, updated: 1, available: 1"
+  private static let availableRow = workload(complete)
+  private static let unavailableRow = workload(
+    "generation: 2, seen: 2, wanted: 1, all: 1, updated: 1")
+
+  private static func workload(
+    _ state: String, kind: String = "Deployment", name: String = "coredns"
+  ) -> String {
+    "workload|" + StateRow.workload("\(kind)/kube-system/\(name)", state)
+  }
 
   private let host: ShellHost
   private let components = PackagedComponents(on: "master-1")
@@ -37,6 +46,7 @@ struct PackagedComponentsTests {
       """
       case "$*" in
       *' get nodes '*) sed -n 's/^version|//p' "$ROOT/api" ;;
+      *' get deployments,'*) sed -n 's/^workload|//p' "$ROOT/api" ;;
       *' logs job/'*) sed -n 's/^log|//p' "$ROOT/api" ;;
       *' get '*) row=${7#*\\}}; sed "/^${row%%|*}|/!d" "$ROOT/api" ;;
       *) exit 1 ;;
@@ -87,10 +97,29 @@ struct PackagedComponentsTests {
 
   @Test(
     "does not count an outdated replica as available",
-    arguments: ["workload|coredns|2|1|1|1|1|1|", "workload|coredns|2|2|1|2|1|1|"])
-  func oldReplica(row: String) throws {
+    arguments: [
+      "generation: 2, seen: 1, wanted: 1, all: 1, updated: 1, available: 1",
+      "generation: 2, seen: 2, wanted: 1, all: 2, updated: 1, available: 1",
+    ])
+  func oldReplica(state: String) throws {
     try recordBaseline(Self.availableRow)
-    #expect(try runCheck(row).status == 1)
+    #expect(try runCheck(Self.workload(state)).status == 1)
+  }
+
+  @Test(
+    "requires all replicas to be available, or only one if some were unavailable before",
+    arguments: [
+      (3, "updated: 3, available: 2", 1), (2, "updated: 1, available: 1", 0),
+      (2, "updated: 3", 1), (2, "available: 2", 1),
+      (3, "available: 3, strategy: OnDelete", 0), (3, "available: 2, strategy: OnDelete", 1),
+      (2, "available: 2, strategy: OnDelete", 0),
+    ])
+  func availableReplicas(availableBefore: Int, after: String, status: Int) throws {
+    func row(_ state: String) -> String {
+      Self.workload("generation: 1, seen: 1, wanted: 3, all: 3, \(state)", kind: "DaemonSet")
+    }
+    try recordBaseline(row("updated: 3, available: \(availableBefore)"))
+    #expect(try Int(runCheck(row(after)).status) == status)
   }
 
   @Test(
@@ -128,7 +157,7 @@ struct PackagedComponentsTests {
     arguments: [true, false])
   func requiresTraefikJob(isLastServer: Bool) throws {
     try host.write("", to: "\(Self.manifests)/traefik.yaml")
-    let traefik = "workload|traefik|1|1|1|1|1|1|"
+    let traefik = Self.workload(Self.complete, name: "traefik")
     try recordBaseline(traefik, "chart|traefik|1", "job|helm-install-traefik|a|1")
     let result = try runCheck(
       traefik, "chart|traefik|2", "job|helm-install-traefik|b|", "version|new",

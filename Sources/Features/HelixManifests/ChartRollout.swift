@@ -10,6 +10,10 @@ import HelixSpec
 /// has no `observedGeneration`, and the inputs of the Job's `configHash` differ between controller versions.
 /// Source: k3s-io/helm-controller pkg/controllers/chart/chart.go; `jobPatcher` and `hashObjects` in v0.15.4,
 /// `reconcileJob` and `hashObjects` in v0.17.7.
+///
+/// From v0.17.0, a complete Job does not prove that helm succeeded. A failed upgrade adds a revision, so the restarted
+/// container finds another revision than it expects, and exits with 0 (k3s-io/klipper-helm v0.9.15 `entry`,
+/// `check_revision`). Only v0.17.4 and later replace such a Job. The wait therefore also reads the release's status.
 package enum ChartRollout {
   /// The spec fields that determine what helm installs.
   ///
@@ -78,6 +82,15 @@ extension ChartRollout {
       cause: "k3s's helm-controller has not processed the chart",
       remedy: "check that disable-helm-controller is not set, that the chart is not annotated as"
         + " unmanaged, and that the clocks of the servers agree"),
+    TimeoutDiagnosis.KnownError(
+      "is still suspended",
+      cause: "k3s's helm-controller has not resumed the chart's Job",
+      remedy: "delete the Job, which helm-controller then creates again"),
+    TimeoutDiagnosis.KnownError(
+      "completed without deploying the release",
+      cause: "the last Helm operation on the release did not succeed",
+      remedy: "read the error with helm history and run helm rollback, because the next Job may"
+        + " uninstall a failed release; then correct the chart and run apply again"),
     TimeoutDiagnosis.KnownError(
       "waiting for operator intervention",
       cause: "the Helm release has failed, and failurePolicy: abort prevents another attempt",

@@ -17,7 +17,8 @@ extension ScriptLibrary {
   static let phaseRecord = ScriptLibrary("phase-record.sh", PackageResources.phase_record_sh)
   static let rolloutState = ScriptLibrary(
     "rollout-state.sh", PackageResources.rollout_state_sh,
-    ["helix_state_path": ObjectRollout.stateJSONPath])
+    ["helix_state_columns": ObjectRollout.appendedColumns.map { "|\($0.path)" }.joined()],
+    using: [.workloadRollout])
   static let rolloutBatch = ScriptLibrary("rollout-batch.sh", PackageResources.rollout_batch_sh)
   static let chartState = ScriptLibrary("chart-state.sh", PackageResources.chart_state_sh)
   static let podDiagnosis = ScriptLibrary("pod-diagnosis.sh", PackageResources.pod_diagnosis_sh)

@@ -9,7 +9,7 @@ package struct ObjectRollout {
   ///
   /// rollout-state.sh implements each rule under the same name.
   enum Check: String {
-    case deployment, daemonSet, statefulSet, partitionedStatefulSet, job, chart, namespace
+    case deployment, daemonSet, statefulSet, job, chart, namespace
     /// A CustomResourceDefinition is established.
     case definition
     /// The object only has to exist, because its kind has no known status.
@@ -26,7 +26,7 @@ package struct ObjectRollout {
     /// The awaited state as text, for example `is rolled out`.
     var awaitedState: String {
       switch self {
-      case .deployment, .daemonSet, .statefulSet, .partitionedStatefulSet: "is rolled out"
+      case .deployment, .daemonSet, .statefulSet: "is rolled out"
       case .job: "is complete"
       case .chart: "is installed and ready"
       case .namespace: "is active"
@@ -41,7 +41,7 @@ package struct ObjectRollout {
       switch self {
       case .deployment, .job, .chart, .definition, .condition, .retriedCondition, .helmRepository:
         true
-      case .daemonSet, .statefulSet, .partitionedStatefulSet, .namespace, .existence: false
+      case .daemonSet, .statefulSet, .namespace, .existence: false
       }
     }
 
@@ -88,7 +88,7 @@ package struct ObjectRollout {
     return [.wait(wait), .run(titled: wait.condition, verification)]
   }
 
-  /// The prefix of the subject's line in the output of `stateJSONPath`.
+  /// The prefix of the subject's line in the output of `helix_state_path`.
   var subjectKey: String { "\(subject.kind)/\(subject.namespace ?? "")/\(subject.name)" }
 
   private var diagnosis: (name: String, subject: [String])? {
@@ -108,35 +108,19 @@ package struct ObjectRollout {
 }
 
 extension ObjectRollout {
-  /// The jsonpath that prints one line of rollout state for each object in a list.
-  static let stateJSONPath =
-    "{range .items[*]}{.kind}/{.metadata.namespace}/{.metadata.name}"
-    + stateColumns.map { "|\($0.path)" }.joined() + #"{"\n"}{end}"#
-
-  /// The name and jsonpath of each variable that `helix_read_state` reads, in order.
+  /// The name and jsonpath of each variable that `helix_read_state` reads after `WorkloadRollout.columns`, in order.
   ///
-  /// The last variable is free text. Some variables list alternative paths, of which an object sets at most one.
-  static let stateColumns: [(name: String, path: String)] = [
-    ("generation", path: "{.metadata.generation}"),
-    ("seen", "{.status.observedGeneration}"),
+  /// The last variable is free text.
+  static let appendedColumns: [(name: String, path: String)] = [
     ("created", "{.metadata.creationTimestamp}"), ("deleted", "{.metadata.deletionTimestamp}"),
-    ("type", "{.spec.type}"),
-    ("wanted", "{.spec.replicas}{.status.desiredNumberScheduled}"),
-    ("updated", "{.status.updatedReplicas}{.status.updatedNumberScheduled}"),
-    ("all", "{.status.replicas}"),
-    ("available", "{.status.availableReplicas}{.status.numberAvailable}"),
-    ("ready", "{.status.readyReplicas}"), ("now", "{.status.currentRevision}"),
-    ("next", "{.status.updateRevision}"), ("phase", "{.status.phase}"),
+    ("suspended", "{.spec.suspend}"), ("type", "{.spec.type}"), ("phase", "{.status.phase}"),
     ("complete", condition("Complete", "status")), ("failed", condition("Failed", "status")),
     ("established", condition("Established", "status")),
     ("accepted", condition("NamesAccepted", "status")),
     ("condition", condition("Ready", "status")),
     ("judged", condition("Ready", "observedGeneration")),
     ("stalled", condition("Stalled", "status")),
-    (
-      "reason",
-      ["Progressing", "Failed", "Ready"].map { condition($0, "reason") }.joined()
-    ),
+    ("reason", ["Failed", "Ready"].map { condition($0, "reason") }.joined()),
     (
       "message",
       ["Progressing", "Failed", "NamesAccepted", "Ready"].map { condition($0, "message") }.joined()
@@ -160,8 +144,7 @@ extension ObjectRollout {
     case ("apps", "DaemonSet") where !Self.isOnDelete(spec):
       self.init(check: .daemonSet, subject: manifest)
     case ("apps", "StatefulSet") where !Self.isOnDelete(spec):
-      self.init(
-        check: Self.partition(spec) > 0 ? .partitionedStatefulSet : .statefulSet, subject: manifest)
+      self.init(check: .statefulSet, subject: manifest)
     case ("batch", "Job") where spec?["suspend"]?.value != .bool(true):
       self.init(check: .job, subject: manifest)
     case ("helm.cattle.io", "HelmChart"):
@@ -256,11 +239,5 @@ extension ObjectRollout {
   /// Returns whether a workload's pods are replaced only when they are deleted.
   private static func isOnDelete(_ spec: Mapping?) -> Bool {
     spec?["updateStrategy"]?.mapping?["type"]?.text == "OnDelete"
-  }
-
-  private static func partition(_ spec: Mapping?) -> Int {
-    let rolling = spec?["updateStrategy"]?.mapping?["rollingUpdate"]?.mapping
-    guard case .integer(let number) = rolling?["partition"]?.value else { return 0 }
-    return number
   }
 }

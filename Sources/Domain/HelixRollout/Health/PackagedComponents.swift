@@ -34,7 +34,7 @@ package struct PackagedComponents {
     renderScript(
       PackageResources.packaged_components_sh,
       ["action": action, "program": renderScript(PackageResources.packaged_components_awk)],
-      using: [.dataDir, .kubectl, .serviceFiles])
+      using: [.dataDir, .kubectl, .serviceFiles, .workloadRollout])
   }
 
   private var componentsUnavailableError: Diagnostic {

@@ -1,28 +1,19 @@
 # Reads the baseline of the packaged components, followed by the rows of packaged-components.sh. A baseline has:
 #
-#     was|COMPONENT|complete             All replicas were updated and available.
+#     was|COMPONENT|complete             The workload was rolled out.
 #     was|COMPONENT|degraded             At least one replica was available.
 #     installed|CHART|GENERATION|JOB UID A chart of Traefik whose Job had not failed.
 #
 # If `action` is `record`, it prints the new baseline, which keeps what an earlier one requires. Otherwise it prints the
 # problems, and exits with 1 if a component is not available, or with 4 if k3s has only not applied a change yet.
 
-# The rule of `kubectl rollout status`. The Available condition is useless here: with one replica and `maxUnavailable: 1`
-# it is true without any pod (k3s manifests/coredns.yaml).
-function is_complete(name) {
-  return is_observed[name] && updated[name] >= desired[name] && total[name] <= updated[name] &&
-    available[name] >= desired[name]
-}
-
-function has_recovered(name) {
-  return is_complete(name) || (was[name] == "degraded" && is_observed[name] && updated[name] && available[name])
-}
+function has_recovered(name) { return state[name] == "complete" || (was[name] == "degraded" && state[name] == "degraded") }
 
 function is_installing(chart) { return (chart in job) && !has_succeeded[chart] && !lacks_chart }
 
 function record_component(name) {
   if (!(name in was) && (available[name] || is_unreadable))
-    was[name] = is_unreadable || is_complete(name) ? "complete" : "degraded"
+    was[name] = is_unreadable || state[name] == "complete" ? "complete" : "degraded"
   if (name in was) print "was", name, was[name]
 }
 
@@ -73,8 +64,7 @@ $1 == "chart" { generation[$2] = $3 }
 $1 == "job" && sub(/^helm-install-/, "", $2) { job[$2] = $3; has_succeeded[$2] = $4 + 0 }
 
 $1 == "workload" {
-  is_observed[$2] = $4 + 0 >= $3 + 0
-  desired[$2] = $5 + 0; total[$2] = $6 + 0; updated[$2] = $7 + 0; available[$2] = $8 + 0; rejection[$2] = $9
+  state[$2] = $3; desired[$2] = $4; updated[$2] = $5; total[$2] = $6; available[$2] = $7 + 0; rejection[$2] = $8
 }
 
 $1 == "pod" && $4 != "Succeeded" && $5 != "True" && $6 == "" {

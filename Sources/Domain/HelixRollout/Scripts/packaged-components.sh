@@ -12,6 +12,7 @@ program=${program?}
 . data-dir.sh
 . kubectl.sh
 . service-files.sh
+. workload-rollout.sh
 
 # The file exists until the check has passed, so that a later run repeats it.
 baseline=/var/lib/helix-infra/k3s-components
@@ -53,9 +54,31 @@ lacks_chart() {
     sort -u | wc -l)" -gt 1 ] || return 1
   for job in helm-install-traefik-crd helm-install-traefik; do
     for previous in false true; do
-      helix_kubectl_within 20 -n kube-system logs "job/$job" --tail=20 "--previous=$previous" 2>/dev/null || :
+      # A suspended Job has no pod, for which kubectl would wait.
+      helix_kubectl_within 20 -n kube-system logs "job/$job" --tail=20 "--previous=$previous" \
+        --pod-running-timeout=1s 2>/dev/null || :
     done
   done | grep -q '/static/charts/.*404 Not Found'
+}
+
+# Succeeds if the workload has an available replica, and has begun any update that its controller performs.
+is_partly_rolled_out() {
+  helix_is_observed && [ "${available:-0}" -gt 0 ] && { [ "${updated:-0}" -gt 0 ] || [ "$expected" = 0 ]; }
+}
+
+# Prints `workload|NAME|STATE|DESIRED|UPDATED|TOTAL|AVAILABLE|REJECTION`. A HelmChartConfig can make Traefik a DaemonSet.
+#
+# Both kinds are rolled out only if all desired replicas are available. The Available condition is useless here: with
+# one replica and `maxUnavailable: 1` it is true without any pod (k3s manifests/coredns.yaml).
+read_workloads() {
+  workloads=$(get deployments,daemonsets \
+    "$helix_workload_row"'|{.status.conditions[?(@.type=="ReplicaFailure")].message}') || return 1
+  printf '%s\n' "$workloads" | grep -E '^(Deployment|DaemonSet)/' | while read -r row; do
+    helix_read_workload "$row"
+    if helix_is_rolled_out; then state=complete; elif is_partly_rolled_out; then state=degraded; else state=behind; fi
+    printf '%s\n' \
+      "workload|${helix_object##*/}|$state|${wanted:-0}|${updated:-0}|${all:-0}|${available:-0}|$helix_appended"
+  done
 }
 
 # Prints the rows that the program reads. Each object is read before those that its controller writes, so that an old,
@@ -74,12 +97,7 @@ read_components() {
       echo lacks-chart
     fi ;;
   esac
-  # A HelmChartConfig can make Traefik a DaemonSet. Only one field of each pair exists.
-  row='workload|{.metadata.name}|{.metadata.generation}|{.status.observedGeneration}'
-  row=$row'|{.spec.replicas}{.status.desiredNumberScheduled}|{.status.replicas}{.status.currentNumberScheduled}'
-  row=$row'|{.status.updatedReplicas}{.status.updatedNumberScheduled}'
-  row=$row'|{.status.availableReplicas}{.status.numberAvailable}'
-  get deployments,daemonsets "$row"'|{.status.conditions[?(@.type=="ReplicaFailure")].message}'
+  read_workloads
 }
 
 read_pods() {

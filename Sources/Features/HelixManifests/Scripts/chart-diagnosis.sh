@@ -10,12 +10,16 @@ helix_diagnose_chart() {
   helix_chart "$@"
   if [ -z "$helix_object$complete" ] || [ -n "$outdated" ]; then
     echo "the Job $helix_job has not been created for the current chart"
+  elif [ -n "$undeployed" ]; then
+    echo "the Job $helix_job completed without deploying the release, which is $undeployed"
   elif [ "$complete" = True ]; then
     for helix_workload in $behind; do
       echo "$helix_workload is not rolled out"
       helix_workload=${helix_workload#*/}
       helix_diagnose_pods "${helix_workload%/*}" "${helix_workload#*/}"
     done
+  elif [ "$suspended" = true ] && [ "$failed" != True ]; then
+    echo "the Job $helix_job is still suspended"
   else
     echo "the Job $helix_job is not complete; read its log: kubectl -n $1 logs job/$helix_job"
     helix_diagnose_pods "$1" "$helix_job"

@@ -1,13 +1,36 @@
 # `helix_chart NAMESPACE NAME TARGET-NAMESPACE [replaced]` completes the state of a HelmChart's Job, after
 # `helix_read_state`. For a Job of earlier content it sets `outdated` and clears the result. For a complete Job it
-# sets `behind` to the workloads that are not rolled out. `ChartRollout` explains why the Job's age counts.
+# sets `undeployed` to the status of a release that is not deployed, or else `behind` to the workloads that are not
+# rolled out. `ChartRollout` explains why the Job's age and the release's status count.
 
 # `date -u -d` of uutils 0.0.30 is off by an hour in time zones with daylight saving time.
 helix_seconds() { [ -n "$1" ] && TZ=UTC date -d "$(echo "$1" | tr T ' ' | tr -d Z)" +%s; }
 
+# `helix_undeployed_status NAME NAMESPACE-FLAG` prints the status of a release's newest revision, unless it is deployed.
+#
+# A chart's `driver` selects Secrets or ConfigMaps. Both have these labels (helm pkg/storage/driver).
+helix_undeployed_status() {
+  helix_revisions=$(helix_kubectl get secrets,configmaps "$2" -l "owner=helm,name=$1,status!=superseded" \
+    -o jsonpath='{range .items[*]}{.metadata.labels.version} {.metadata.namespace} {.metadata.labels.status}{"\n"}{end}'
+  ) || return
+  printf '%s\n' "$helix_revisions" | sort -rn | awk 'NF && !seen[$2]++ && $3 != "deployed" { print $3; exit }'
+}
+
+# `helix_workloads_behind NAME NAMESPACE-FLAG` prints up to five workloads of a release that are not rolled out.
+# shellcheck disable=SC2154  # The variables are those of workload-rollout.sh.
+helix_workloads_behind() {
+  helix_row="$helix_workload_row"'|{.metadata.annotations.meta\.helm\.sh/release-name}'
+  helix_workloads=$(helix_kubectl get deployments,daemonsets,statefulsets "$2" \
+    -o jsonpath="{range .items[*]}$helix_row"'{"\n"}{end}') || return
+  printf '%s\n' "$helix_workloads" | while read -r helix_row; do
+    helix_read_workload "$helix_row"
+    [ "$helix_appended" != "$1" ] || helix_is_rolled_out || echo "$helix_object"
+  done | head -n 5 | tr '\n' ' '
+}
+
 # shellcheck disable=SC2034,SC2154  # The variables are those of rollout-state.sh.
 helix_chart() {
-  outdated=$deleted behind=''
+  outdated=$deleted undeployed='' behind=''
   if [ -n "$4" ] && [ -n "$helix_object" ]; then
     # When helix-infra last changed the chart.
     helix_changed=$(helix_seconds "$(helix_kubectl -n "$1" get helmcharts.helm.cattle.io "$2" --show-managed-fields \
@@ -25,19 +48,12 @@ helix_chart() {
     [ -z "$helix_unmanaged" ] || complete=True reason='not needed for an unmanaged chart'
   fi
   [ "$complete" = True ] || return 0
-  # The Helm release, the object, and the progress of its rollout.
-  helix_row='{.metadata.annotations.meta\.helm\.sh/release-name}|{.kind}/{.metadata.namespace}/{.metadata.name}'
-  helix_row=$helix_row'|{.metadata.generation}|{.status.observedGeneration}'
-  helix_row=$helix_row'|{.status.updatedReplicas}{.status.updatedNumberScheduled}'
-  helix_row=$helix_row'|{.spec.replicas}{.status.desiredNumberScheduled}|{.status.readyReplicas}{.status.numberReady}'
-  helix_row=$helix_row'|{.status.replicas}|{.spec.updateStrategy.type}|{.spec.updateStrategy.rollingUpdate.partition}'
   helix_place=${3:+--namespace=$3}
-  helix_workloads=$(helix_kubectl get deployments,daemonsets,statefulsets "${helix_place:--A}" \
-    -o jsonpath="{range .items[*]}$helix_row"'{"\n"}{end}') || exit 1
-  # Old pods count as ready, so all existing pods must be updated (kubectl pkg/polymorphichelpers/rollout_status.go).
-  # No controller updates pods with `OnDelete` or below a partition (helm pkg/kube/ready.go, `statefulSetReady`).
-  behind=$(printf '%s\n' "$helix_workloads" | awk -F '|' -v release="$2" '
-    { expected = $9 == "OnDelete" ? 0 : ($8 + 0 > $6 + 0 ? $8 : $6) - $10 }
-    $1 == release && ($3 != $4 || $5 + 0 < expected || $7 + 0 < $6 + 0) { print $2 }' |
-    head -n 5 | tr '\n' ' ')
+  # The release of a chart that was handed over has no Job, and belongs to its new manager.
+  [ -z "$helix_object" ] || undeployed=$(helix_undeployed_status "$2" "${helix_place:--A}") || exit 1
+  if [ -n "$undeployed" ]; then
+    complete='' reason="complete, but the Helm release is $undeployed"
+  else
+    behind=$(helix_workloads_behind "$2" "${helix_place:--A}") || exit 1
+  fi
 }

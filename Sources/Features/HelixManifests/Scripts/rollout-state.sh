@@ -1,32 +1,30 @@
 # Functions that evaluate the rollout of an object. CHECK is a case of `ObjectRollout.Check`.
 
-# The jsonpath that prints one line for each object of a list; see `ObjectRollout.stateColumns`.
-helix_state_path=${helix_state_path?}
+# The jsonpath of the columns that follow those of a workload; see `ObjectRollout.appendedColumns`.
+helix_state_columns=${helix_state_columns?}
+
+. workload-rollout.sh
+
+# The jsonpath that prints one line for each object of a list.
+# shellcheck disable=SC2034  # The callers read it.
+helix_state_path="{range .items[*]}$helix_workload_row$helix_state_columns"'{"\n"}{end}'
 
 # `helix_read_state LINE` sets the variables that the other functions read. All are empty for a missing object.
 helix_read_state() {
-  # shellcheck disable=SC2034  # chart-state.sh reads `created` and `deleted`.
-  IFS='|' read -r helix_object generation seen created deleted type wanted updated all available ready now next \
-    phase complete failed established accepted condition judged stalled reason message <<HELIX_STATE
-$1
+  helix_read_workload "$1"
+  # shellcheck disable=SC2034  # The functions for charts read `created`, `deleted` and `suspended`.
+  IFS='|' read -r created deleted suspended type phase complete failed established accepted condition judged stalled \
+    reason message <<HELIX_STATE
+$helix_appended
 HELIX_STATE
   # Each report changes its own spec (controlplaneio-fluxcd/flux-operator fluxreport_controller.go).
   case $helix_object in FluxReport/*) judged='' ;; esac
 }
 
-helix_is_observed() { [ "${seen:-0}" -ge "${generation:-1}" ]; }
-
 # `helix_is_ready CHECK` succeeds if the rollout is complete.
 helix_is_ready() {
   case $1 in
-  deployment)
-    helix_is_observed && [ "${updated:-0}" -ge "${wanted:-1}" ] &&
-      [ "${all:-0}" -le "${updated:-0}" ] && [ "${available:-0}" -ge "${updated:-0}" ] ;;
-  daemonSet)
-    helix_is_observed && [ "${updated:-0}" -ge "${wanted:-0}" ] && [ "${available:-0}" -ge "${wanted:-0}" ] ;;
-  statefulSet)
-    helix_is_ready partitionedStatefulSet && { [ "$now" = "$next" ] || [ "${updated:-0}" -ge "${wanted:-1}" ]; } ;;
-  partitionedStatefulSet) helix_is_observed && [ "${ready:-0}" -ge "${wanted:-1}" ] ;;
+  deployment | daemonSet | statefulSet) helix_is_rolled_out ;;
   job) [ "$complete" = True ] ;;
   chart) [ "$complete" = True ] && [ -z "${behind-}" ] ;;
   definition) [ "$established" = True ] ;;
@@ -43,7 +41,7 @@ helix_is_ready() {
 # `helix_has_failed CHECK` succeeds if the controller reports a failure.
 helix_has_failed() {
   case $1 in
-  deployment) helix_is_observed && [ "$reason" = ProgressDeadlineExceeded ] ;;
+  deployment) helix_has_exceeded_deadline ;;
   job | chart) [ "$failed" = True ] ;;
   definition) [ "$accepted" = False ] ;;
   condition | retriedCondition | helmRepository)
@@ -64,22 +62,30 @@ helix_is_unfinished() {
   case $1 in
   # The controller keeps NewReplicaSetAvailable until the next rollout (kubernetes/kubernetes
   # pkg/controller/deployment/progress.go).
-  deployment) case $reason in "" | NewReplicaSetAvailable | DeploymentPaused) false ;; esac ;;
-  daemonSet) [ "${updated:-0}" -lt "${wanted:-0}" ] ;;
-  statefulSet) [ "$now" != "$next" ] || [ "${all:-0}" -lt "${wanted:-1}" ] ;;
+  deployment) case $progress in "" | NewReplicaSetAvailable | DeploymentPaused) false ;; esac ;;
+  daemonSet) [ "${updated:-0}" -lt "$expected" ] ;;
+  # The revisions differ for as long as a partition holds pods back.
+  statefulSet) { [ "$now" != "$next" ] || [ "${all:-0}" -lt "${wanted:-0}" ]; } && ! helix_is_rolled_out ;;
   job | definition) helix_has_failed "$1" ;;
   chart) [ "$complete" != True ] ;;
   *) false ;;
   esac
 }
 
+helix_workload_progress() {
+  helix_updates="${updated:-0} of $expected pods updated"
+  case ${helix_object:+$1} in
+  "") echo 'does not exist yet' ;;
+  deployment) echo "$helix_updates, ${available:-0} available; $message" ;;
+  daemonSet) echo "$helix_updates, ${available:-0} of ${wanted:-0} available" ;;
+  statefulSet) echo "$helix_updates, ${ready:-0} of ${wanted:-0} ready" ;;
+  esac
+}
+
 # `helix_progress CHECK NAME` prints the state for a user.
 helix_progress() {
   case $1 in
-  deployment) echo "${updated:-0} of ${wanted:-1} pods updated, ${available:-0} available; $message" ;;
-  daemonSet) echo "${updated:-0} of ${wanted:-0} pods updated, ${available:-0} available" ;;
-  statefulSet | partitionedStatefulSet)
-    echo "${updated:-0} of ${wanted:-1} pods updated, ${ready:-0} ready" ;;
+  deployment | daemonSet | statefulSet) helix_workload_progress "$1" ;;
   job) echo "Job $2: ${reason:-not complete} $message" ;;
   chart)
     helix_result=${reason:-${complete:+complete}}
