@@ -110,7 +110,7 @@ extension NodeRemoval {
         case $node in '' | *False | *Unknown) ;; *) echo "$node"; exit 1 ;; esac
         """, timeout: 180, interval: 2)
     wait.remedy =
-      "if \(name) is still running, remove it without --lost, or power it off and repeat the command"
+      "check that \(name) is the lost machine; if it is, power it off and repeat the command"
     return wait
   }
 }
