@@ -16,6 +16,7 @@ struct UpgradeWarningsTests {
       "server-config secrets-encryption true", "server master-1 server", "agent worker-1 agent",
       "agent worker-2 agent", "agent worker-3 agent", lines)
     scenario.answers["master-1/k3s-deprecated"] = report + "\n"
+    scenario.answers["master-1/k3s-component"] = "complete\n"
     return try scenario.plan()
   }
 
