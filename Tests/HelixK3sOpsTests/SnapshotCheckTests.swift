@@ -118,6 +118,23 @@ struct SnapshotCheckTests {
     #expect(diagnostic.remedy?.contains("etcd-s3-access-key") == true)
   }
 
+  @Test(
+    "orders a release candidate before its release",
+    arguments: [
+      ("v1.30.0-rc1+k3s1", "v1.30.0+k3s1", true), ("v1.30.0+k3s1", "v1.30.0-rc1+k3s1", false),
+      ("v1.30.0-rc2+k3s1", "v1.30.0-rc10+k3s1", true), ("v1.30.1-rc1+k3s1", "v1.30.0+k3s2", false),
+    ])
+  func releaseCandidates(saved: String, installed: String, isAccepted: Bool) throws {
+    try fillBucket(password: "k3s-token-value")
+    _ = try host.output(of: #"printf ':\020%sB' '\#(saved)' >>"$ROOT/bucket/plain""#)
+    try host.stub("k3s", "echo 'k3s version \(installed) (0)'")
+    let script = SnapshotCheckScript(
+      token: SecretName("k3s-token"), path: host.path("bucket/plain"), newerVersion: .refuse)
+    let result = try host.apply([script.instruction(titled: "check")])
+    #expect((result.status == 0) == isAccepted, "\(result.all)")
+    #expect(result.errors.contains("data from k3s \(saved),") != isAccepted, "\(result.all)")
+  }
+
   // MARK: - etcd restore
 
   private static let snapshots = "var/lib/rancher/k3s/server/db/snapshots"

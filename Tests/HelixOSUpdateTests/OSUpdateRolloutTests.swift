@@ -57,6 +57,16 @@ struct OSUpdateRolloutTests {
     #expect(try host.ask(PendingPackages.fact)?.rebootIsRequired == true)
   }
 
+  @Test("orders a kernel's release candidate before its release")
+  func releaseCandidateKernel() throws {
+    try host.program("apt-get", "true")
+    try host.write("", to: "boot/vmlinuz-6.1.0-26-amd64")
+    try host.write("", to: "boot/vmlinuz-6.1.0-rc7-amd64")
+    #expect(try host.ask(PendingPackages.fact)?.newerKernel == nil)
+    try host.write("", to: "boot/vmlinuz-6.2.0-rc1-amd64")
+    #expect(try host.ask(PendingPackages.fact)?.newerKernel == "6.2.0-rc1-amd64")
+  }
+
   @Test("reports missing package lists, half-installed packages and apt errors")
   func packageErrors() throws {
     try host.program(

@@ -37,6 +37,9 @@ struct UpgradeChannelTests {
       ),
       ("v1.30.4-k3s1", "master-1 v1.30.5+k3s1", "would be a downgrade: master-1 runs"),
       ("v1.30.4-k3s1", "master-1 v1.31.1+k3s1", "would be a downgrade: master-1 runs"),
+      ("v1.30.4-rc1-k3s1", "master-1 v1.30.4+k3s1", "would be a downgrade: master-1 runs"),
+      ("v1.30.4-k3s1", "master-1 v1.30.4+k3s2", "would be a downgrade: master-1 runs"),
+      ("v1.30.4-k3s1", "master-1 v1.30.4-rc2+k3s1", nil),
       ("v1.30.4-k3s1", "master-1 ", "which is not a k3s version"),
       ("latest", "master-1 v1.29.15+k3s1", "which is not a k3s version"),
       (

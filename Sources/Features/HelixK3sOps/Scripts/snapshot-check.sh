@@ -87,14 +87,15 @@ check_token() {
 }
 
 # k3s cannot read what a newer version has written. etcd stores the version of a node twice, as fields 7 and 8
-# of its NodeSystemInfo (k8s.io/api/core/v1/generated.proto).
+# of its NodeSystemInfo (k8s.io/api/core/v1/generated.proto). `sort -V` puts a release candidate before its release
+# only if a tilde introduces it.
 check_version() {
   own=$(/usr/local/bin/k3s --version | sed -n 's/^k3s version \([^ ]*\).*/\1/p')
   newest=$(
     {
       echo "$own"
       content | LC_ALL=C grep -aoE ':.v[0-9]+\.[0-9]+\.[0-9]+[-.a-z0-9]*\+k3s[0-9]+B' | LC_ALL=C sed 's/^:.//; s/B$//'
-    } | sort -uV | tail -n 1
+    } | tr - '~' | sort -uV | tail -n 1 | tr '~' -
   )
   [ "$newest" != "$own" ] || return 0
   problem="the snapshot contains data from k3s $newest, but $own is installed"

@@ -27,8 +27,10 @@ if [ "$(helix_package_manager)" = apt ]; then
   [ -z "$helix_errors" ] || printf '%s\n' "$helix_errors" | sed -n 's/^E: /trouble /p'
   if [ -e /run/reboot-required ] || [ -e /var/run/reboot-required ]; then echo reboot-required; fi
   helix_kernel=$(uname -r)
+  # `sort -V` puts a release candidate before its release only if a tilde introduces it.
   # shellcheck disable=SC2012  # The names of kernels are plain.
-  helix_newest=$(ls /boot/ 2>/dev/null | sed -n "s/^vmlinuz-\(.*-${helix_kernel##*-}\)\$/\1/p" | sort -V | tail -n 1)
+  helix_newest=$(ls /boot/ 2>/dev/null | sed -n "s/^vmlinuz-\(.*-${helix_kernel##*-}\)\$/\1/p" |
+    sed 's/-rc\([0-9]\)/~~rc\1/' | sort -V | tail -n 1 | sed 's/~~rc/-rc/')
   # A host that has booted since and still runs an older kernel is configured to do so.
   if [ -n "$helix_newest" ] && [ "$helix_newest" != "$helix_kernel" ] &&
     [ "$(stat -c %Z "/boot/vmlinuz-$helix_newest")" -gt "$(awk '$1 == "btime" { print $2 }' /proc/stat)" ]
