@@ -33,6 +33,16 @@ struct FolderOriginTests {
     #expect(noFile.summary.hasSuffix("airgap/v1.29.1+k3s2/k3s does not exist"))
   }
 
+  @Test("a release is missing only from a directory that exists")
+  func availability() async throws {
+    #expect(await store.availability(of: k3s, within: .seconds(60)) == .unknown)
+    try scratch.write("", to: "airgap/README")
+    #expect(await store.availability(of: k3s, within: .seconds(60)) == .missing)
+    try scratch.write(checksumListText(), to: "airgap/v1.29.1+k3s2/sha256sum-amd64.txt")
+    let availability = await store.availability(of: k3s, within: .seconds(60))
+    #expect(availability == .available(checksum: sha256(binary)))
+  }
+
   @Test("rejects a file with the wrong checksum without deleting it")
   func checksumMismatch() async throws {
     let file = try scratch.write("evil", to: "airgap/v1.29.1+k3s2/k3s")

@@ -29,6 +29,25 @@ struct ReleaseArtifactStoreTests {
     #expect(!scratch.files(below: "cache").contains { $0.hasSuffix(".part") })
   }
 
+  @Test(
+    "a release is missing only if the mirror answers that it is", arguments: [404, 410, 403, 503])
+  func availability(status: Int) async throws {
+    let server = try ScratchServer { _ in Reply(status: "\(status) No") }
+    let availability = try await makeStore(server).availability(of: k3s, within: .seconds(60))
+    #expect(availability == ([404, 410].contains(status) ? .missing : .unknown))
+  }
+
+  @Test("a lookup does not wait for a slow mirror")
+  func slowLookup() async throws {
+    let server = try ScratchServer { request in
+      var reply = Reply.file(checksumListText(), for: request)
+      reply.throttle = (size: 1, pause: 0.5)
+      return reply
+    }
+    let availability = try await makeStore(server).availability(of: k3s, within: .milliseconds(100))
+    #expect(availability == .unknown)
+  }
+
   @Test("requests files without compression")
   func noCompression() async throws {
     let server = try ScratchServer {

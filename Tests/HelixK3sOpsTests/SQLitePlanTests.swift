@@ -35,6 +35,13 @@ struct SQLitePlanTests {
     #expect(try scenario.writtenConfig(on: "master-1")?["node-ip"]?.joinedText == "192.0.2.11")
   }
 
+  @Test("refuses a snapshot whose restart would start an older binary than the Node reports")
+  func snapshotWithOlderBinary() throws {
+    var scenario = try scenario("reset backups")
+    scenario.answers["master-1/k3s-binary"] = "sha256 other\nversion v1.28.5+k3s1\n"
+    #expect(try scenario.plan().refusals.contains { $0.summary.contains("but its Node reports") })
+  }
+
   private func scripts(of plan: Plan) -> String {
     plan.graph.steps.flatMap(\.instructions).compactMap(\.script).joined(separator: "\n")
   }

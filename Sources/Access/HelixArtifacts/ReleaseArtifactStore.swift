@@ -54,6 +54,14 @@ package struct ReleaseArtifactStore: ArtifactStore {
   }
 
   package func checksum(of artifact: ArtifactReference) async throws -> String {
+    do {
+      return try await findChecksum(of: artifact)
+    } catch let missing as MissingArtifact {
+      throw missing.diagnostic
+    }
+  }
+
+  private func findChecksum(of artifact: ArtifactReference) async throws -> String {
     try checkNames(artifact)
     return try await checksumTasks.value(sharedWorkKey(artifact)) {
       switch origin {
@@ -93,6 +101,43 @@ package struct ReleaseArtifactStore: ArtifactStore {
   }
 }
 
+// MARK: - Optional artifacts
+
+/// The error of a source that answers, but does not have an artifact.
+private struct MissingArtifact: Error {
+  let diagnostic: Diagnostic
+}
+
+extension ReleaseArtifactStore {
+  package enum Availability: Sendable, Equatable {
+    case available(checksum: String)
+    case missing
+    /// The source is unreachable, slow or denies access.
+    case unknown
+  }
+
+  /// Looks up an artifact's checksum, and gives up after `limit`.
+  package func availability(
+    of artifact: ArtifactReference, within limit: Duration = .seconds(5)
+  ) async -> Availability {
+    await withTaskGroup(of: Availability.self) { group in
+      group.addTask {
+        do {
+          return .available(checksum: try await findChecksum(of: artifact))
+        } catch {
+          return error is MissingArtifact ? .missing : .unknown
+        }
+      }
+      group.addTask {
+        try? await Task.sleep(for: limit)
+        return .unknown
+      }
+      defer { group.cancelAll() }
+      return await group.next() ?? .unknown
+    }
+  }
+}
+
 // MARK: - Checksum lists from a mirror
 
 extension ReleaseArtifactStore {
@@ -128,8 +173,12 @@ extension ReleaseArtifactStore {
       _ = try await Transfer.fetch(
         source.url, into: draft, caFile: caFile, idleTimeout: idleTimeout, limit: 1 << 20)
     } catch let failure as TransferFailure {
-      throw ArtifactDiagnostics.transferFailed(
+      let diagnostic = ArtifactDiagnostics.transferFailed(
         failure, of: artifact.checksums, from: source, into: draft)
+      switch failure {
+      case .status(404), .status(410): throw MissingArtifact(diagnostic: diagnostic)
+      default: throw diagnostic
+      }
     }
     let list = try readList(draft, shown: source.displayURL)
     try await cache.publish(draft, as: path)
@@ -147,9 +196,10 @@ extension ReleaseArtifactStore {
 
   private func sum(
     of artifact: ArtifactReference, in list: ChecksumList, shown: String
-  ) throws(Diagnostic) -> String {
+  ) throws(MissingArtifact) -> String {
     guard let sum = list[artifact.file] else {
-      throw ArtifactDiagnostics.missingChecksum(artifact, in: shown, files: list.files)
+      throw MissingArtifact(
+        diagnostic: ArtifactDiagnostics.missingChecksum(artifact, in: shown, files: list.files))
     }
     return sum
   }
@@ -160,8 +210,15 @@ extension ReleaseArtifactStore {
 extension ReleaseArtifactStore {
   private func checksumFromFolder(
     _ artifact: ArtifactReference, _ folder: String
-  ) throws(Diagnostic) -> String {
-    let path = try existingPath(artifact.checksums, of: artifact, in: folder)
+  ) throws -> String {
+    let path: String
+    do throws(Diagnostic) {
+      path = try existingPath(artifact.checksums, of: artifact, in: folder)
+    } catch {
+      // A directory that is absent itself, such as an unmounted share, is no evidence about the release.
+      guard access(folder, X_OK) == 0 else { throw error }
+      throw MissingArtifact(diagnostic: error)
+    }
     return try sum(of: artifact, in: readList(path, shown: path), shown: path)
   }
 

@@ -47,6 +47,14 @@ package struct DesiredState: Sendable {
     return Set(resources.flatMap { $0.artifacts(&facts) })
   }
 
+  /// Returns the release files whose checksums the plan can do without.
+  package func optionalArtifacts(
+    _ observation: Observation, fingerprints: any Fingerprinter
+  ) -> Set<ArtifactReference> {
+    var facts = FactReader(observation: observation, fingerprints: fingerprints)
+    return Set(resources.flatMap { $0.optionalArtifacts(&facts) })
+  }
+
   /// Whether any resource requires verification of the local age identities.
   package var needsIdentityCheck: Bool { resources.contains { $0.needsIdentityCheck } }
 

@@ -45,9 +45,11 @@ extension NodeMaintenance {
 
   private var drain: NodeDrain { NodeDrain(node: node, purpose: Self.purpose, drain: spec.drain) }
 
-  var budgetQueries: [FactQuery] {
-    spec.drain?.respectsBudgets == true
+  var maintenanceQueries: [FactQuery] {
+    let budgets: [FactQuery] =
+      spec.drain?.respectsBudgets == true
       ? node.cluster.servers.map { FactQuery(DisruptionBudgets.fact, on: $0.host) } : []
+    return [FactQuery(InstalledBinary.fact, on: node.host)] + budgets
   }
 
   /// Plans the work, or defers it if the node cannot be taken out of service.
@@ -64,7 +66,8 @@ extension NodeMaintenance {
     }
     let drain = try drain.awaitingBudgets(on: server, &facts)
     let others = try HealthGate.otherNodesReady(after: node, context.clusterState, &facts)
-    return .change(change(work, drain, server, context, others))
+    let change = self.change(work, drain, server, context, others)
+    return work.reboots ? try node.outcome(startingK3s: change, &facts) : .change(change)
   }
 
   /// Returns the change that uncordons the node if an interrupted run left it cordoned.

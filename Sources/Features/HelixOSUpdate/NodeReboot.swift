@@ -13,7 +13,7 @@ struct NodeReboot: NodeMaintenance {
   let spec: OSUpdateSpec
 
   var dependencies: [Dependency] { maintenanceDependencies }
-  var ownFacts: [FactQuery] { node.restartQueries + node.trackedFileQueries + budgetQueries }
+  var ownFacts: [FactQuery] { node.restartQueries + node.trackedFileQueries + maintenanceQueries }
 
   func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     try node.compareInCluster(&facts, waitsForUpgrade: false) {

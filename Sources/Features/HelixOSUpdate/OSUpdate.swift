@@ -21,7 +21,7 @@ package struct OSUpdate: K3sResource, NodeMaintenance {
   }
 
   package var ownFacts: [FactQuery] {
-    [FactQuery(PendingPackages.fact, on: node.host)] + node.trackedFileQueries + budgetQueries
+    [FactQuery(PendingPackages.fact, on: node.host)] + node.trackedFileQueries + maintenanceQueries
   }
 
   package func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {

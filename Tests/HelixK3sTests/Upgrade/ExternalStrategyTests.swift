@@ -51,7 +51,8 @@ struct ExternalStrategyTests {
 
   @Test("joins a node with the oldest server's version during an upgrade")
   func joins() throws {
-    let scenario = try threeServers("agent worker-1 fresh", "node master-1 ready voter runs=\(new)")
+    var scenario = try threeServers("agent worker-1 fresh", "node master-1 ready voter runs=\(new)")
+    scenario.answers["master-1/k3s-binary"] = "sha256 other\nversion \(new)\n"
     #expect(try installs(scenario) == ["worker-1 \(running)"])
   }
 
@@ -61,7 +62,7 @@ struct ExternalStrategyTests {
     #expect(try installs(scenario) == ["master-1 \(new)"])
   }
 
-  @Test("installs a missing binary unless that is a downgrade, and keeps an unrecognized one")
+  @Test("installs a missing binary without a downgrade, and keeps an unrecognized one")
   func missingBinary() throws {
     var scenario = try threeServers("agent worker-1 agent")
     scenario.answers["worker-1/k3s-binary"] = "sha256 partial\n"
@@ -69,7 +70,7 @@ struct ExternalStrategyTests {
     scenario.answers["worker-1/k3s-binary"] = "absent\n"
     #expect(try installs(scenario) == ["worker-1 \(running)"])
     scenario.cluster.nodes.append(("worker-1", ["ready", "runs=\(new)"]))
-    #expect(try installs(scenario) == [])
+    #expect(try installs(scenario) == ["worker-1 \(new)"])
   }
 
   @Test("does not restart k3s because another tool has replaced its binary")
@@ -92,7 +93,8 @@ struct ExternalStrategyTests {
 
   @Test("gives each node the image archives of its own version")
   func images() throws {
-    var scenario = try oneServer("images", "agent worker-1 agent")
+    var scenario = try oneServer(
+      "images", "agent worker-1 agent", "node worker-1 ready runs=\(old)")
     scenario.answers = [
       "worker-1/k3s-binary": "sha256 other\nversion \(old)\n", "master-1/k3s-images": "end\n",
       "worker-1/k3s-images": "end\n",

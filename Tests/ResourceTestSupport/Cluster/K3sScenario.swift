@@ -3,6 +3,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 import TestSupport
+import Testing
 
 /// A test cluster whose facts come from running the real fact scripts on prepared host files.
 struct K3sScenario {
@@ -13,6 +14,8 @@ struct K3sScenario {
   var secrets: [String: String] = [:]
   /// Fact output that overrides the host profiles, keyed by `HOST/FACT`.
   var answers: [String: String] = [:]
+  /// The releases that the source of release files does not have.
+  var missingReleases: Set<String> = []
 
   init(_ lines: String...) throws {
     cluster = try K3sCaseCluster(lines.joined(separator: "\n"))
@@ -84,7 +87,15 @@ struct K3sScenario {
     let desired = try cluster.desired(hosts: cluster.limit ?? cluster.hosts.map(\.name))
     var observation = try cluster.observation { answers["\($0)/\($1.rawValue)"] }
     for artifact in desired.artifacts(observation, fingerprints: fingerprints) {
+      try #require(!missingReleases.contains(artifact.release), "the plan needs \(artifact)")
       observation.checksums[artifact] = "sha256-of-\(artifact.release)"
+    }
+    for artifact in desired.optionalArtifacts(observation, fingerprints: fingerprints) {
+      if missingReleases.contains(artifact.release) {
+        observation.missingArtifacts.insert(artifact)
+      } else {
+        observation.checksums[artifact] = "sha256-of-\(artifact.release)"
+      }
     }
     return try Planner.plan(desired, observation: observation, fingerprints: fingerprints)
   }

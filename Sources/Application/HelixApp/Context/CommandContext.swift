@@ -87,10 +87,27 @@ package struct CommandContext {
         throw diagnostic
       }
     }
+    await lookUpOptionalArtifacts(for: &observation)
     if let identities {
       observation.identities = try secretsContext.identityCheck(of: identities, fingerprints)
     }
     return observation
+  }
+
+  private func lookUpOptionalArtifacts(for observation: inout Observation) async {
+    let optional = project.desired.optionalArtifacts(observation, fingerprints: fingerprints)
+    await withTaskGroup(of: (ArtifactReference, ReleaseArtifactStore.Availability).self) { group in
+      for artifact in optional {
+        group.addTask { [artifacts] in (artifact, await artifacts.availability(of: artifact)) }
+      }
+      for await (artifact, availability) in group {
+        switch availability {
+        case .available(let checksum): observation.checksums[artifact] = checksum
+        case .missing: observation.missingArtifacts.insert(artifact)
+        case .unknown: break
+        }
+      }
+    }
   }
 
   /// Gathers the second round of facts; a host that does not respond keeps its earlier answers.

@@ -122,6 +122,8 @@ package struct InstalledBinary: Sendable, Hashable {
   package var sha256: String
   /// The binary's version, or nil if the binary cannot run or does not report a release tag.
   package var version: K3sVersion?
+  /// Whether the rollback of an upgrade has restored the file, and the node has not been healthy since.
+  var isRolledBack = false
 
   package static let fact = Fact<InstalledBinary?>(
     "k3s-binary",
@@ -136,7 +138,8 @@ package struct InstalledBinary: Sendable, Hashable {
       throw Diagnostic("cannot read \(K3sPaths.binary)", reason: "sha256sum printed no checksum")
     }
     return InstalledBinary(
-      sha256: sha256, version: lines["version"].flatMap { K3sVersion($0) })
+      sha256: sha256, version: lines["version"].flatMap { K3sVersion($0) },
+      isRolledBack: lines.has("rolled-back"))
   }
 
   private var summary: String {

@@ -2,6 +2,7 @@ package import HelixModel
 
 /// The k3s resource type names that other modules use to declare dependencies.
 package enum K3sResourceType {
+  package static let artifact: String = "k3s-artifact"
   package static let service: String = "k3s-service"
   package static let uncordon: String = "k3s-uncordon"
   package static let containers: String = "k3s-containers"

@@ -158,8 +158,17 @@ private struct Members {
     } ?? false
   }
 
+  /// Returns the version of a member's binary, counting an older one as already reinstalled.
   private func installedVersion(_ member: K3sCluster.Member) -> K3sVersion? {
-    observation.value(of: InstalledBinary.fact, on: member.host)?.flatMap(\.version)
+    guard let binary = observation.value(of: InstalledBinary.fact, on: member.host) ?? nil
+    else { return nil }
+    // Most nodes report their binary's version, which saves parsing their state.
+    guard binary.version != clusterState.nodes[member.nodeName]?.version,
+      let state = observation.value(of: K3sHostState.fact, on: member.host)
+    else { return binary.version }
+    let role: K3sNodeRole = cluster.servers.contains(member) ? .server : .agent
+    return NodeBinary(binary, of: member, role, state, in: clusterState, observation)
+      .startingVersion
   }
 }
 

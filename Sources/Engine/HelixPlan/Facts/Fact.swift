@@ -187,8 +187,12 @@ package struct Observation: Sendable, Codable {
   package var hosts: [HostName: HostAnswers]
   /// The published checksums of the release artifacts that the hosts need.
   package var checksums: [ArtifactReference: String]
+  /// The optional artifacts that their source has reported as absent.
+  package var missingArtifacts: Set<ArtifactReference> = []
   /// The result of verifying the local age identities; nil if no resource needs it.
   package var identities: IdentityCheck?
+
+  private enum CodingKeys: String, CodingKey { case hosts, checksums, identities }
 
   package init(
     hosts: [HostName: HostAnswers] = [:], checksums: [ArtifactReference: String] = [:],

@@ -9,6 +9,7 @@ struct ExternalBinary {
   private let clusterState: ClusterState
   /// The binary, or nil if the file is missing.
   let installed: InstalledBinary?
+  let binary: NodeBinary
 
   /// Returns nil if helix-infra manages upgrades, or if the host has yet to join the cluster.
   static func read(_ node: K3sNode, _ facts: inout FactReader) throws(Diagnostic) -> ExternalBinary?
@@ -18,12 +19,13 @@ struct ExternalBinary {
     guard clusterState.isMember(node.role, try node.plannedState(&facts)) else { return nil }
     return ExternalBinary(
       node: node, clusterState: clusterState,
-      installed: try facts.read(InstalledBinary.fact, on: node.host))
+      installed: try facts.read(InstalledBinary.fact, on: node.host),
+      binary: try NodeBinary.read(node, &facts))
   }
 
-  /// The outcome that leaves the binary unchanged, or nil if a missing binary can be installed.
+  /// The outcome that leaves the binary unchanged, or nil if it is missing or older than the Node reports.
   var outcome: ComparisonOutcome? {
-    guard let installed else { return downgradeDeferral.map { .deferred($0) } }
+    guard let installed, binary.replacement == nil else { return nil }
     guard let version = installed.version else {
       return .unchanged(reason: "another tool manages upgrades", warning: unknownVersionWarning)
     }
@@ -34,7 +36,7 @@ struct ExternalBinary {
 
   /// The warning for a restart that would also start another version.
   var restartWarning: Diagnostic? {
-    guard let next = installed?.version, let running = clusterState.nodes[node.name]?.version,
+    guard let next = binary.startingVersion, let running = clusterState.nodes[node.name]?.version,
       next != running
     else { return nil }
     return Diagnostic(
@@ -51,15 +53,5 @@ struct ExternalBinary {
       reason: "the file is damaged, is a custom build, or is being replaced by an upgrade",
       remedy: "if it is damaged, move it aside and run apply to install the servers' version",
       at: node.place, severity: .warning)
-  }
-
-  private var downgradeDeferral: Diagnostic? {
-    let target = clusterState.effectiveVersion
-    guard let last = clusterState.nodes[node.name]?.version, target < last else { return nil }
-    return Diagnostic(
-      "cannot reinstall the missing k3s binary on \(node.host)",
-      reason: "the node last ran \(last), so the oldest server's \(target) would downgrade it",
-      remedy: "copy the binary of \(last) to \(K3sPaths.binary), then run apply again",
-      at: node.place)
   }
 }

@@ -7,7 +7,7 @@ import HelixSpec
 
 /// The k3s binary of the desired version, verified against the release's checksum list.
 struct K3sArtifact: ServicePart {
-  static let kind = "k3s-artifact"
+  static let kind = K3sResourceType.artifact
   let node: K3sNode
 
   var dependencies: [Dependency] { dependencies(on: node.prerequisites) }
@@ -17,14 +17,24 @@ struct K3sArtifact: ServicePart {
     [FactQuery(MachineFacts.fact, on: node.host), FactQuery(InstalledBinary.fact, on: node.host)]
   }
 
-  func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
-    // The mirror may lack a version that another tool has installed.
-    (try? ExternalBinary.read(node, &facts))?.outcome == nil ? targetArtifacts(&facts) : []
+  func followUpFacts(_ facts: inout FactReader) -> [FactQuery] {
+    NodeBinary.followUpFacts(node, &facts)
   }
 
-  /// Returns the binary of the version that this run installs.
+  func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    // The mirror may lack a version that another tool has installed.
+    guard (try? ExternalBinary.read(node, &facts))?.outcome == nil else { return [] }
+    return targetArtifacts(&facts)
+  }
+
+  func optionalArtifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    [(try? Reinstallation.read(node, &facts))?.artifact].compactMap(\.self)
+  }
+
+  /// Returns the binary of the version that this run installs, unless the node only gets its own version back.
   func targetArtifacts(_ facts: inout FactReader) -> [ArtifactReference] {
-    guard let machine = try? facts.read(MachineFacts.fact, on: node.host).architecture,
+    guard (try? Reinstallation.read(node, &facts))?.precedesUpgrade != false,
+      let machine = try? facts.read(MachineFacts.fact, on: node.host).architecture,
       let round = try? UpgradeRound.read(node.cluster, &facts)
     else { return [] }
     return [ArtifactReference.k3s(round.target, machine: machine)].compactMap(\.self)
@@ -32,6 +42,10 @@ struct K3sArtifact: ServicePart {
 
   func comparePartUncached(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
     if let outcome = try ExternalBinary.read(node, &facts)?.outcome { return PartOutcome(outcome) }
+    let reinstallation = try Reinstallation.read(node, &facts)
+    if let reinstallation, !reinstallation.precedesUpgrade {
+      return PartOutcome(try reinstallation.outcome(&facts))
+    }
     if let outcome = try versionChecks.upgradeControllerOutcome(&facts) {
       return PartOutcome(outcome)
     }
@@ -59,17 +73,25 @@ struct K3sArtifact: ServicePart {
       }
       let install = ArtifactInstall(artifact: artifact, sha256: sha256, path: K3sPaths.binary)
       let changesVersion = (installed?.version ?? round.target) != round.target
+      // The rollback of a staged upgrade starts the file that it has replaced.
+      var preparation: [Instruction] = []
+      if let reinstallation, context.state.unit(self.node.role).isRunning {
+        guard let instructions = reinstallation.instructions else {
+          return PartOutcome(.refused(reinstallation.unavailableError))
+        }
+        preparation = instructions
+      }
       let hasSELinux = try facts.read(MachineFacts.fact, on: self.node.host).selinux != nil
       return self.replace([.artifact(install)], context) { placement in
         var placed = install
         // Back up the previous binary only for in-place installs. For staged installs, the restart script backs it up.
-        if changesVersion, placement == .inPlace {
+        if changesVersion, placement == .inPlace, reinstallation == nil {
           placed.keepingPreviousAt = "\(K3sPaths.binary).prev"
         }
         let binary = StartupFile.artifact(placed)
         let label = hasSELinux && placement == .inPlace ? [SELinuxState.labelBinary] : []
         var change = self.installChange(
-          [binary.instruction(placement)] + label, sha256, installed, context)
+          preparation + [binary.instruction(placement)] + label, sha256, installed, context)
         if placement == .inPlace { change.dependencies += self.uploadDependencies(context) }
         return change
       }

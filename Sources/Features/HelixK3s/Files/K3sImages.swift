@@ -23,11 +23,11 @@ struct K3sImages: ServicePart {
   }
 
   func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
-    guard let binary = (try? ExternalBinary.read(node, &facts))?.installed else {
+    guard let external = try? ExternalBinary.read(node, &facts), external.installed != nil else {
       return archives(&facts)
     }
     // Another tool upgrades the nodes one by one, and each needs the images of its own version.
-    return binary.version.map { archives(of: $0, &facts) } ?? []
+    return external.binary.startingVersion.map { archives(of: $0, &facts) } ?? []
   }
 
   /// Returns the archives of a version, by default the version that this run installs.

@@ -20,7 +20,9 @@ struct K3sContainers: Resource {
   var address: ResourceAddress { node.address(Self.kind) }
   var location: SourceLocation? { node.location }
   var requiredFacts: [FactQuery] {
-    node.cluster.facts.clusterState + [FactQuery(K3sHostState.fact, on: node.host)]
+    node.cluster.facts.clusterState + [
+      FactQuery(K3sHostState.fact, on: node.host), FactQuery(InstalledBinary.fact, on: node.host),
+    ]
   }
 
   /// Returns the resource for a node, or nil if its containers need no restart.
@@ -71,7 +73,7 @@ struct K3sContainers: Resource {
     {
       change.warnings = [warning]
     }
-    return .change(change)
+    return node.role == .agent ? try node.outcome(startingK3s: change, &facts) : .change(change)
   }
 
   func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool {

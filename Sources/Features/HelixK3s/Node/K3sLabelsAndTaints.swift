@@ -38,7 +38,9 @@ struct K3sLabelsAndTaints: Resource {
   }
 
   var requiredFacts: [FactQuery] {
-    api.requiredFacts + [FactQuery(K3sHostState.fact, on: node.host)]
+    api.requiredFacts + [
+      FactQuery(K3sHostState.fact, on: node.host), FactQuery(InstalledBinary.fact, on: node.host),
+    ]
       + node.cluster.servers.map { FactQuery(fact, on: $0.host) } + NodeSettings.facts(of: node)
   }
 

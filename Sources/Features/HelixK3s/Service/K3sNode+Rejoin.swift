@@ -31,6 +31,11 @@ extension K3sNode {
     K3sArtifact(node: self).targetArtifacts(&facts) + K3sImages(node: self).archives(&facts)
   }
 
+  /// Returns the binary that the server needs so that it does not rejoin with an older version than its Node reports.
+  package func reinstalledArtifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    K3sArtifact(node: self).optionalArtifacts(&facts)
+  }
+
   /// The resources that join an installed server to etcd, in order.
   package var joinResources: [any Resource] {
     let service = K3sService(node: self)

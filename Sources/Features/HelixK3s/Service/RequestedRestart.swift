@@ -80,23 +80,25 @@ private struct RestartChecks: Resource {
     }
     guard mode == .restart else { return nil }
     let isUpgraded = try UpgradeRound.read(node.cluster, &facts).changes[node.host] != nil
-    let binaries = facts.changing(K3sArtifact.kind, on: node.host)
-    guard isUpgraded || binaries.contains(where: \.change.needsRestart) else { return nil }
+    let isReplaced = facts.changing(K3sArtifact.kind, on: node.host).contains(
+      where: \.change.needsRestart)
+    let isOnlyReinstalled = try Reinstallation.read(node, &facts)?.precedesUpgrade == false
+    guard isUpgraded || isReplaced && !isOnlyReinstalled else { return nil }
     return Diagnostic(
       "\(node.host) has a pending k3s upgrade",
-      reason: "node restart does not replace the k3s binary",
+      reason: "node restart does not change the k3s version",
       remedy: "set k3s.version to the running version, or upgrade, which also restarts k3s:"
         + " helix-infra apply", at: node.place)
   }
 
-  /// Returns an error if k3s would start with another version, without the order and the checks of an upgrade.
+  /// Returns an error if k3s would start with a newer version, without the order and the checks of an upgrade.
   private func replacedBinaryError(
     of node: K3sNode, _ clusterState: ClusterState, _ facts: inout FactReader
   ) throws(Diagnostic) -> Diagnostic? {
     guard try facts.read(K3sHostState.fact, on: node.host).unit(node.role).isActive,
       let running = clusterState.nodes[node.name]?.version
     else { return nil }
-    let installed = try facts.read(InstalledBinary.fact, on: node.host)?.version
+    let installed = try NodeBinary.read(node, &facts).startingVersion
     guard installed != running else { return nil }
     let tool =
       node.cluster.isUpgradedExternally ? "the tool that manages upgrades" : "helix-infra apply"

@@ -43,7 +43,8 @@ struct VersionInstallChecks {
     guard let behind, let version = clusterState.versions[behind.host] else { return nil }
     return Diagnostic(
       "\(node.host) would run a newer k3s version than \(behind.host)",
-      reason: "\(behind.host) runs \(version), and an agent must not be newer than its servers",
+      reason:
+        "\(behind.host) has installed \(version), and an agent must not be newer than its servers",
       remedy: "upgrade the servers first, or run apply without --limit",
       at: node.cluster.version.location)
   }
@@ -59,7 +60,7 @@ extension VersionInstallChecks {
   {
     let cluster = node.cluster
     guard let upgrade = cluster.upgrade, upgrade.strategy == .controller,
-      let installed = try facts.read(InstalledBinary.fact, on: node.host)?.version
+      let installed = try NodeBinary.read(node, &facts).startingVersion
     else { return nil }
     let clusterState = try ClusterState.read(cluster, &facts)
     guard clusterState.isMember(node.role, try node.plannedState(&facts)) else {
@@ -67,7 +68,8 @@ extension VersionInstallChecks {
     }
     let wanted = cluster.version.value
     if upgrade.channel != nil {
-      return .unchanged(reason: "running \(installed); the release channel determines the version")
+      return .unchanged(
+        reason: "has installed \(installed); the release channel determines the version")
     }
     let round = try UpgradeRound.read(cluster, &facts)
     if installed == wanted {
@@ -76,7 +78,7 @@ extension VersionInstallChecks {
     if wanted < installed { return .refused(downgradeError(from: installed)) }
     if let diagnostic = missingRoleDeferral(from: installed) { return .deferred(diagnostic) }
     return .unchanged(
-      reason: "running \(installed); system-upgrade-controller upgrades it to \(wanted)")
+      reason: "has installed \(installed); system-upgrade-controller upgrades it to \(wanted)")
   }
 
   /// Returns a deferral if the node's changes must wait for system-upgrade-controller to upgrade it.
@@ -90,7 +92,7 @@ extension VersionInstallChecks {
   private func missingRoleDeferral(from installed: K3sVersion) -> Diagnostic? {
     guard !node.cluster.rolesInRun.contains(RoleSpec.systemUpgrade.name) else { return nil }
     return Diagnostic(
-      "\(node.host) runs \(installed), but cluster.yaml specifies \(node.cluster.version.value)",
+      "\(node.host) has installed \(installed), but cluster.yaml specifies \(node.cluster.version.value)",
       reason: "upgrade.strategy is controller, but this run does not include the role"
         + " \(RoleSpec.systemUpgrade.name)",
       remedy:

@@ -29,6 +29,10 @@ struct RejoinPhase: Resource {
     keepsInstalledVersion(&facts) ? [] : server.joinArtifacts(&facts)
   }
 
+  func optionalArtifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    keepsInstalledVersion(&facts) ? [] : server.reinstalledArtifacts(&facts)
+  }
+
   func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
     try resource.quorum(&facts)
   }
@@ -54,13 +58,15 @@ struct RejoinPhase: Resource {
 
   /// Returns whether the server rejoins with its installed k3s version.
   ///
-  /// This is impossible if all other servers are newer. Once the old member is removed, etcd raises the cluster
-  /// version and rejects older members (etcd server/etcdserver/cluster_util.go, `isCompatibleWithCluster`).
+  /// This is impossible if its Node or all other servers are newer. Once the old member is removed, etcd raises the
+  /// cluster version and rejects older members (etcd server/etcdserver/cluster_util.go, `isCompatibleWithCluster`).
   private func keepsInstalledVersion(_ facts: inout FactReader) -> Bool {
     guard let versions = try? ClusterState.read(server.cluster, &facts).versions else {
       return true
     }
-    guard let own = versions[server.host] else { return false }
+    guard let own = versions[server.host],
+      (try? NodeBinary.read(server, &facts))?.replacement == nil
+    else { return false }
     return versions.filter { $0.key != server.host }.values.min().map { $0 <= own } ?? true
   }
 }

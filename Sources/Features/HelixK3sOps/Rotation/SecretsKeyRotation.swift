@@ -48,6 +48,13 @@ struct SecretsKeyRotation: Resource {
     }
     var change = rotationChange(command, stage, on: server ?? cluster.servers[0].host)
     if server == nil { change.warnings.append(keyLossWarning) }
+    // The repair restarts these servers before the rollout could reinstall their binaries.
+    for member in cluster.servers where stage.serversFailingToStart.contains(member.host) {
+      let node = cluster.node(member, .server, at: cluster.version.location)
+      if case .refused(let diagnostic) = try node.outcome(startingK3s: change, &facts) {
+        return .refused(diagnostic)
+      }
+    }
     return .change(change)
   }
 

@@ -58,10 +58,10 @@ struct SnapshotSave: Resource {
           "upload", "verify that k3s uploaded the snapshot to S3", on: host, after: steps.map(\.id),
           [S3Snapshots.verifyUpload(name, of: cluster, on: host)]))
     }
-    return .change(
-      ResourceChange(
-        .create, fields: [FieldChange("snapshot", after: "\(name)-… on \(host)")],
-        reason: "requested", disruption: sqlite?.outageDescription, steps: steps))
+    let change = ResourceChange(
+      .create, fields: [FieldChange("snapshot", after: "\(name)-… on \(host)")],
+      reason: "requested", disruption: sqlite?.outageDescription, steps: steps)
+    return try sqlite?.node.outcome(startingK3s: change, &facts) ?? .change(change)
   }
 
   private func uploadUnsupportedError(from server: K3sNode) -> Diagnostic {
