@@ -183,6 +183,6 @@ struct UpgradeBlockersTests {
     #expect(pods.last?.name == "apply-m1-41")
     #expect(pods.last?.failure == "upgrade exited with status 1: out of space")
     #expect(pods.first?.failure == "upgrade exited with status 1")
-    #expect(try host.calls.count <= 4)
+    #expect(try host.calls.count <= 5)
   }
 }

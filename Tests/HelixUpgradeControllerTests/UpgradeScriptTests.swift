@@ -137,6 +137,20 @@ struct UpgradeScriptTests {
     #expect(calls[0].hasSuffix("--ignore-not-found apply-m1"))
   }
 
+  @Test("deletes a held node's completed Job, which would prevent a new one")
+  func releasesAfterCompletion() throws {
+    try host.program(
+      "k3s",
+      """
+      case "$*" in
+      *' get jobs '*Complete*) echo 'apply-m1|True' ;;
+      *' get node '*) printf 'server-plan|open|' ;;
+      esac
+      """)
+    let calls = try mutatingCalls(scripts(.server).allowUpgrade("master-1"))
+    #expect(calls.first == "-n system-upgrade delete job --ignore-not-found apply-m1", "\(calls)")
+  }
+
   @Test(
     "records a server's cordon state before the first upgrade attempt, and keeps it on retries",
     arguments: [

@@ -16,15 +16,7 @@ extension EndToEndTests {
     @Test("upgrades through system-upgrade-controller without losing an acknowledged write")
     func upgradesWithController() throws {
       try configureUpgrade("controller: { version: v0.13.4 }")
-      try workingCopy.editClusterFile { text in
-        text = text.replacingOccurrences(
-          of: "  artifacts:",
-          with: """
-              registries:
-                mirrors: { docker.io: { endpoint: ["http://10.77.0.1:8000"] } }
-              artifacts:
-            """)
-      }
+      try useLabRegistry()
       try workingCopy.writeInventory(servers: 3, agents: 1)
       try workingCopy.formCluster()
       let writer = try APIWriter(workingCopy)
@@ -39,6 +31,63 @@ extension EndToEndTests {
       try upgrade(to: Lab.nextMinorRelease)
 
       try writer.expectNoLostWrites()
+    }
+
+    @Test("reports a Job that did not restart k3s, and reinstalls an older binary")
+    func jobWithoutRestart() throws {
+      try configureUpgrade("controller: { version: v0.13.4 }")
+      try useLabRegistry()
+      try workingCopy.writeInventory(servers: 1, agents: 1)
+      try workingCopy.formCluster()
+
+      // With the new binary in place, the Job ends as it does after a pod has failed before it signaled k3s.
+      try workingCopy.setRelease(Lab.patchRelease)
+      try installBinary(Lab.patchRelease, on: "worker-1")
+      let failed = try workingCopy.helix("apply", "--auto-approve", Self.playbook)
+      try #require(failed.status != 0 && failed.all.contains("gave up after"), "\(failed.all)")
+      let status = try workingCopy.helix("upgrade", "status")
+      #expect(status.status == 1 && status.all.contains("without restarting k3s"), "\(status.all)")
+      let fix = try #require(
+        failed.all.firstMatch(of: /helix-infra exec --become worker-1 -- (.*)/), "\(failed.all)")
+      let fixed = try workingCopy.helix("exec", "--become", "worker-1", "--", String(fix.1))
+      try #require(fixed.status == 0, "\(fixed.all)")
+      try upgrade(to: Lab.patchRelease)
+
+      for host in ["master-1", "worker-1"] { try installBinary(Lab.release, on: host) }
+      let reboot = try workingCopy.helix(
+        "node", "restart", "--reboot", "--auto-approve", "worker-1")
+      #expect(reboot.status == 4 && reboot.all.contains("has installed"), "\(reboot.all)")
+      // Only the journal has the version of a stopped cluster.
+      try #require(try workingCopy.lab.shell("master-1", "systemctl stop k3s").status == 0)
+      try workingCopy.apply()
+      let binaries = try workingCopy.runOnAllHosts("k3s --version")
+      #expect(binaries.values.allSatisfy { $0.contains(Lab.patchRelease) }, "\(binaries)")
+      try workingCopy.expectAllNodesRun(Lab.patchRelease)
+      try workingCopy.expectEmptyPlan()
+    }
+
+    private func installBinary(_ release: String, on host: String) throws {
+      let result = try workingCopy.lab.shell(
+        host,
+        """
+        set -e
+        case $(uname -m) in aarch64) file=k3s-arm64 ;; *) file=k3s ;; esac
+        curl -fsS -o /root/k3s "http://10.77.0.1:8000/\(release)/$file"
+        install /root/k3s /usr/local/bin/k3s
+        """)
+      try #require(result.status == 0, "\(result.all)")
+    }
+
+    private func useLabRegistry() throws {
+      try workingCopy.editClusterFile { text in
+        text = text.replacingOccurrences(
+          of: "  artifacts:",
+          with: """
+              registries:
+                mirrors: { docker.io: { endpoint: ["http://10.77.0.1:8000"] } }
+              artifacts:
+            """)
+      }
     }
 
     private func configureUpgrade(_ settings: String) throws {

@@ -180,6 +180,12 @@ extension NodeUpgrades {
       stepID(node, "record"), title: "record the workloads on \(node.name)", on: host, instructions)
   }
 
+  private func upgrade(_ node: UpgradeNode, until wait: Wait) -> [Instruction] {
+    let unrestarted = UnrestartedNode(
+      node: node, cluster: plan.rollout.cluster, unit: plan.hosts[node.name]?.unit)
+    return [scripts.allowUpgrade(node.name), .wait(unrestarted.addingRemedy(to: wait))]
+  }
+
   /// Lets the controller upgrade one server, and waits until the server is healthy.
   private func upgradeServer(_ node: UpgradeNode) -> Step? {
     guard let server = plan.hosts[node.name]?.node else { return nil }
@@ -187,10 +193,8 @@ extension NodeUpgrades {
     let gate = HealthGate(node: server, usesSQLite: usesSQLite)
     var instructions: [Instruction] =
       usesSQLite ? [] : [.run(script: EtcdLeadership.transferScript)]
-    instructions += [
-      scripts.allowUpgrade(node.name),
-      .wait(scripts.untilUpgraded(node.name, within: scripts.plan.deadline + 120)),
-    ]
+    instructions += upgrade(
+      node, until: scripts.untilUpgraded(node.name, within: scripts.plan.deadline + 120))
     instructions += gate.localChecks.map { .wait($0) } + [.wait(scripts.untilDone(node.name))]
     if !usesSQLite { instructions.append(.wait(EtcdLeadership.electionWait)) }
     if scripts.plan.uncordonsNodes { instructions.append(scripts.restoreCordons(of: [node.name])) }
@@ -205,7 +209,7 @@ extension NodeUpgrades {
   /// The step runs on a server, because the agent may not be in the inventory.
   private func upgradeAgent(_ node: UpgradeNode) -> Step {
     let wait = scripts.untilAgentIsDone(node.name, within: scripts.plan.deadline + 600)
-    var instructions: [Instruction] = [scripts.allowUpgrade(node.name), .wait(wait)]
+    var instructions: [Instruction] = upgrade(node, until: wait)
     if scripts.plan.uncordonsNodes { instructions.append(scripts.restoreCordons(of: [node.name])) }
     return Step(
       stepID(node, "upgrade"), title: "upgrade \(node.name) to \(scripts.targetDescription)",

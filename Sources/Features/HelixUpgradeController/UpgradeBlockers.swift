@@ -41,6 +41,8 @@ package struct UpgradeBlockers: Sendable, Hashable {
 
   var pods: [Pod]
   var budgets: [Budget]
+  /// The names of the nodes whose Job has completed without restarting k3s, by UpgradePlan.
+  var unrestartedNodes: [String: Set<String>] = [:]
 
   static let none = UpgradeBlockers(pods: [], budgets: [])
 
@@ -50,7 +52,7 @@ package struct UpgradeBlockers: Sendable, Hashable {
 
   private static let command = renderScript(
     PackageResources.read_upgrade_blockers_sh, ["pod_rows": podRow, "budget_rows": budgetRow],
-    using: [.kubectl])
+    using: [.kubectl, .unrestartedNodes])
 
   private static let podRow =
     #"{range .items[*]}pod {.metadata.name}{"\t"}{.metadata.labels.job-name}{"\t"}"#
@@ -85,6 +87,9 @@ package struct UpgradeBlockers: Sendable, Hashable {
       && !cells[4].contains(DisruptionBudgets.longhornSelectorText)
     {
       blockers.budgets.append(Budget(name: cells[0], pods: "\(cells[2]) of \(cells[3])"))
+    }
+    for cells in lines.rows("unrestarted") where cells.count == 2 {
+      blockers.unrestartedNodes[cells[0], default: []].insert(cells[1])
     }
     for index in blockers.pods.indices {
       blockers.pods[index].lastLine = lastLine(of: logs[blockers.pods[index].name] ?? [])

@@ -19,8 +19,12 @@ package enum UpgradeDiagnosis {
   }
 
   private static let script = renderScript(
-    PackageResources.diagnose_upgrade_sh, ["lifted": DisruptionBudgets.longhornSelectorText],
-    using: [.kubectl])
+    PackageResources.diagnose_upgrade_sh,
+    [
+      "lifted": DisruptionBudgets.longhornSelectorText,
+      "not_restarted": UnrestartedNode.knownError.pattern,
+    ],
+    using: [.kubectl, .unrestartedNodes])
 
   // Sources: k3s-upgrade's scripts/upgrade.sh, kubectl drain, and the controller's pkg/upgrade/controller.go. The
   // "DeadlineExceeded" pattern has the prefix "failed: " so that it matches only failed Jobs. The kubelet reports the
@@ -34,6 +38,7 @@ package enum UpgradeDiagnosis {
           + " upgrade.controller.registry in cluster.yaml"
       )
     } + [
+      UnrestartedNode.knownError,
       TimeoutDiagnosis.KnownError(
         "is more recent than", cause: "the target k3s version was built before the running version",
         remedy:

@@ -56,6 +56,13 @@ struct UpgradePlanResource: Resource {
         ? servers.map { FactQuery(DisruptionBudgets.fact, on: $0.host) } : [])
   }
 
+  func optionalArtifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    guard case .available(let host)? = try? api.availability(&facts),
+      let rollout = try? UpgradeRollout.read(api, spec, release, on: host, &facts)
+    else { return [] }
+    return UpgradeReleases(rollout, role, facts.observation).artifacts
+  }
+
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     switch try api.availability(&facts) {
     case .unavailable(let diagnostic): return .deferred(diagnostic)
@@ -66,28 +73,36 @@ struct UpgradePlanResource: Resource {
       }
       let clusterState = try ClusterState.read(api.cluster, &facts)
       if case .refused(let diagnostic) = rollout.next { return .refused(diagnostic) }
+      let processes = self.processes(rollout, &facts)
       let lints = UpgradeLints(
-        rollout, voterCount: clusterState.tracker.votes.voters.count,
-        processes: processes(rollout, &facts))
+        rollout, voterCount: clusterState.tracker.votes.voters.count, processes: processes)
       if let error = lints.errors(role).first { return .refused(error) }
       if let obstacle = blockedOutcome(rollout, clusterState) { return obstacle }
       if let obstacle = try checkDiskSpace(rollout, &facts) { return obstacle }
-      return outcome(
-        UpgradePlanSteps(
-          resource: self, rollout: rollout, clusterState: clusterState, apiServer: host,
-          hosts: try hosts(&facts)),
-        warnings: lints.warnings + (try versionWarnings(rollout, &facts)))
+      let steps = UpgradePlanSteps(
+        resource: self, rollout: rollout, clusterState: clusterState, apiServer: host,
+        hosts: try hosts(processes, &facts))
+      let warnings: [Diagnostic] =
+        lints.warnings + (try versionWarnings(rollout, &facts))
+        + UpgradeReleases(rollout, role, facts.observation).warnings
+      let outcome = self.outcome(steps, warnings: warnings)
+      // A SQLite snapshot restarts k3s before the Job replaces the binary.
+      guard case .change(let change) = outcome, role == .server,
+        !rollout.pendingNodes(.server).isEmpty, let server = clusterState.sqliteServer
+      else { return outcome }
+      return try server.node.outcome(startingK3s: change, &facts)
     }
   }
 
   private func hosts(
-    _ facts: inout FactReader
+    _ processes: [String: K3sProcesses], _ facts: inout FactReader
   ) throws(Diagnostic) -> [String: UpgradePlanSteps.Host] {
     var hosts: [String: UpgradePlanSteps.Host] = [:]
     for member in members where facts.isReachable(member.host) {
       hosts[member.nodeName] = UpgradePlanSteps.Host(
         node: api.cluster.node(member, role, at: plan.location),
-        versionBeforeUpgrade: try facts.read(UpgradeVerification.fact, on: member.host))
+        versionBeforeUpgrade: try facts.read(UpgradeVerification.fact, on: member.host),
+        unit: processes[member.nodeName]?.selectedProcesses.first?.unit)
     }
     return hosts
   }

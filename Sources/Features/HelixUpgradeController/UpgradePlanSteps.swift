@@ -22,6 +22,8 @@ struct UpgradePlanSteps {
     let node: K3sNode
     /// The node's previous version, if an earlier run started its upgrade but did not verify it.
     let versionBeforeUpgrade: String?
+    /// The systemd unit of k3s, if the node is pending and the unit is known.
+    let unit: String?
   }
 
   var role: K3sNodeRole { resource.role }

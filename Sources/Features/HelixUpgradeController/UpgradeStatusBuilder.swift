@@ -100,6 +100,7 @@ package struct UpgradeStatusBuilder {
 
   private func reason(_ node: UpgradeNode, _ job: UpgradeJob?) -> String? {
     if node.isUnreachable { return "the kubelet has stopped posting node status" }
+    if isUnrestarted(node) { return "the Job \(UnrestartedNode.knownError.pattern)" }
     guard let job, job.state != .complete else { return nil }
     let pods = pods(of: job)
     if let waiting = pullErrors(job).first { return waiting }
@@ -112,6 +113,16 @@ package struct UpgradeStatusBuilder {
       return "draining; PodDisruptionBudget \(budget.name) allows no disruption"
     }
     return pods.first { $0.phase == "Pending" }.map { "pod \($0.name) is pending" }
+  }
+
+  private func isUnrestarted(_ node: UpgradeNode) -> Bool {
+    guard usesController || isExternal, !node.isUnreachable, let running = node.version else {
+      return false
+    }
+    return liveObjects.k3sPlans.contains { plan in
+      blockers.unrestartedNodes[plan.name]?.contains(node.name) == true
+        && running < K3sVersion(imageTag: plan.latestVersion) ?? running
+    }
   }
 
   private static let imagePullReasons = ["ErrImagePull", "ImagePullBackOff", "InvalidImageName"]
@@ -152,6 +163,9 @@ extension UpgradeStatusBuilder {
     if usesController {
       problems +=
         controllerProblems + jobProblems + drainWarnings + labelWarnings + unmanagedJobWarnings
+    }
+    problems += liveObjects.nodes.filter(isUnrestarted).map {
+      UnrestartedNode(node: $0, cluster: rollout.cluster).error
     }
     problems += cordonProblems + unreachableNodeProblems
     if usesController {

@@ -44,7 +44,7 @@ extension UpgradeScripts {
         echo "$helix_version"
         [ -n "$helix_tag" ] && helix_is_target "$helix_version"
         """,
-      timeout: timeout, interval: 5, diagnosis: UpgradeDiagnosis.name, of: [name, node])
+      timeout: timeout, interval: 3, diagnosis: UpgradeDiagnosis.name, of: [name, node])
   }
 
   /// Waits until the controller has finished upgrading a node.

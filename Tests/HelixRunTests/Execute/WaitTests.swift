@@ -182,6 +182,20 @@ struct WaitTests {
     #expect(error?.reason == "the token is another cluster's")
   }
 
+  @Test("a wait can replace the fix of a known error")
+  func knownRemedy() async throws {
+    let journal = CommandOutput(status: 0, output: "token mismatch\n")
+    let shell = ScriptedShell(
+      "web-1",
+      [("is-ready;", respondInOrder([notReady])), ("read-journal;", respondInOrder([journal]))])
+    let run = TestRun(shells: [shell], diagnoses: ["joining": joinDiagnosis], clock: clock)
+    var wait = Wait("web-1 is ready", script: "is-ready;", timeout: 600, diagnosis: "joining")
+    wait.knownRemedies = ["token mismatch": "fix web-2"]
+    let instruction = Instruction.wait(wait)
+    let error = await #expect(throws: Diagnostic.self) { try await run.perform(instruction) }
+    #expect(error?.remedy == "fix web-2")
+  }
+
   @Test("keeps waiting if a fatal error does not persist")
   func fatalOnce() async throws {
     let fatal = CommandOutput(status: 0, output: "token mismatch\n")

@@ -24,6 +24,7 @@ import Testing
 ///     pod apply-1 master-1 Failed upgrade Error MESSAGE
 ///     log apply-1 TEXT
 ///     budget shop/web
+///     unrestarted agent-plan worker-1
 ///     blocks shop/db worker-1
 ///     foreign k3s-server v1.29.9+k3s1 prepare=no selector=LABEL|none namespace=other hash=HASH flux=NAME
 ///     process worker-1 812 host there /usr/local/bin/k3s k3s-agent.service     none
@@ -406,7 +407,8 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
       "log \(words[0])-x\t\(words.dropFirst().joined(separator: " "))"
     }
     let budgets = rows("budget").map { "budget \($0[0])\t0\t1\t1\t{}" }
-    return (pods + logs + budgets).joined(separator: "\n") + "\n"
+    let unrestarted: [String] = rows("unrestarted").map { "unrestarted \($0[0])\t\($0[1])" }
+    return (pods + logs + budgets + unrestarted).joined(separator: "\n") + "\n"
   }
 }
 

@@ -314,6 +314,8 @@ package struct Wait: Hashable, Sendable, Codable {
   package var showsOutput: Bool?
   /// The fix to suggest after a timeout without a diagnosed cause.
   package var remedy: String?
+  /// Fixes that replace those of the diagnosis, by the pattern of the known error.
+  package var knownRemedies: [String: String]?
 
   package init(
     _ condition: String, script: String, timeout: Int, interval: Int = 1,

@@ -124,9 +124,10 @@ extension InstructionRunner {
       : "timed out after \(DurationText(time).inSeconds) waiting until \(wait.condition)"
     let lines =
       policy.evidence.isEmpty ? plainLines(last.output + last.errors) : policy.evidence
+    let known = policy.finding?.knownError
     return Diagnostic(
-      summary, reason: policy.finding?.knownError.cause,
-      remedy: policy.finding?.knownError.remedy(on: host) ?? wait.remedy
+      summary, reason: known?.cause,
+      remedy: known.map { wait.knownRemedies?[$0.pattern] ?? $0.remedy(on: host) } ?? wait.remedy
         ?? "check the host's load and logs, then run apply again",
       evidence: evidence(status: last.status, lines))
   }

@@ -4,10 +4,17 @@
 
 # Text in the selector of a disruption budget that a drain lifts.
 lifted=${lifted?}
+# The pattern of the known error for a Job that has not restarted k3s.
+not_restarted=${not_restarted?}
 
 . kubectl.sh
+. unrestarted-nodes.sh
 
 helix_served || { echo "k3s is not running on this host"; exit 0; }
+if [ -n "$2" ] && [ -n "$(helix_unrestarted_nodes "$1" "$2")" ]; then
+  echo "the Job on $2 has $not_restarted"
+  exit 0
+fi
 helix_of="upgrade.cattle.io/plan${1:+=$1}${2:+,upgrade.cattle.io/node=$2}"
 helix_own() { helix_kubectl -n system-upgrade "$@"; }
 

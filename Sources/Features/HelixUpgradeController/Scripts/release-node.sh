@@ -20,6 +20,10 @@ if [ "${helix_node%%|*}" = "$plan" ]; then
     '|'*) helix_annotate "$node" --overwrite helix.infra/before-upgrade=open ;;
     esac
   fi
+  # The controller creates no Job while an earlier one exists, such as one that has not restarted k3s.
+  helix_failed=$helix_ended
+  helix_delete_jobs "$node" Complete
+  helix_ended=$helix_failed$helix_ended
   helix_label "$node" due
   helix_annotate "$node" helix.infra/holds-plan-
 fi

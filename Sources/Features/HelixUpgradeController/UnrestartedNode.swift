@@ -1,0 +1,53 @@
+import HelixCluster
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The messages about a node whose upgrade Job has completed without restarting k3s; see unrestarted-nodes.sh.
+struct UnrestartedNode {
+  let node: UpgradeNode
+  let cluster: K3sCluster
+  /// The systemd unit of k3s, if it is known.
+  var unit: String?
+
+  static let knownError = TimeoutDiagnosis.KnownError(
+    "completed without restarting k3s",
+    cause: "the upgrade Job completed, but k3s still runs the previous version",
+    remedy: "restart k3s on that node, then run apply again", fatal: true)
+
+  /// The restart that the Job has omitted.
+  ///
+  /// `node restart` is no fix: it refuses to change a node's version, and selects only inventory hosts.
+  private var remedy: String {
+    let command = "systemctl restart \(unit ?? node.role.service)"
+    let hasPeers = node.isServer && cluster.servers.count > 1
+    let advice =
+      "restart k3s on \(node.name)" + (hasPeers ? " while the other servers are healthy" : "")
+      + (cluster.isUpgradedExternally ? "" : ", then run apply again")
+    guard let member = cluster.members.first(where: { $0.nodeName == node.name }) else {
+      return "\(advice); on that machine, run: sudo \(command)"
+    }
+    return "\(advice): \(FixCommand.asRoot(command, on: member.host))"
+  }
+
+  var error: Diagnostic {
+    Diagnostic(
+      "the upgrade Job on \(node.name) \(Self.knownError.pattern)",
+      reason: "the controller has marked the node as done, and creates no other Job for it",
+      remedy: remedy)
+  }
+
+  /// Returns a wait for the node's upgrade that reports this node's fix.
+  func addingRemedy(to wait: Wait) -> Wait {
+    var wait = wait
+    wait.knownRemedies = [Self.knownError.pattern: remedy]
+    return wait
+  }
+}
+
+extension ScriptLibrary {
+  /// Defines `helix_unrestarted_nodes`.
+  static let unrestartedNodes = ScriptLibrary(
+    "unrestarted-nodes.sh", PackageResources.unrestarted_nodes_sh, using: [.kubectl])
+}
