@@ -62,6 +62,21 @@ struct NodeStartTests {
     #expect(try passes(host(renewed: lease.renewed), role) == lease.passes)
   }
 
+  @Test(
+    "only a start that creates the Node does not wait for the Lease",
+    arguments: [
+      ("server master-1 fresh", "master-1", false),
+      ("server master-1 stopped-server", "master-1", true),
+      ("server master-1 server\nagent worker-1 fresh", "worker-1", false),
+      ("server master-1 stopped-server\nagent worker-1 fresh", "worker-1", true),
+    ])
+  func newNode(hosts: String, host: String, waits: Bool) throws {
+    var scenario = try K3sScenario(hosts)
+    if !hosts.hasPrefix("server master-1 fresh") { try scenario.setConfig(of: "master-1") }
+    let start = try scenario.plan().requireStep("\(host)/k3s-service#start")
+    #expect(start.instructions.contains { $0.script?.contains("get lease") == true } == waits)
+  }
+
   @Test("a recent renewal counts if the clock was set back", arguments: [(0, true), (-900, false)])
   func clockSetBack(renewed: Int, isAccepted: Bool) throws {
     #expect(try passes(host(started: 7200, renewed: renewed), .agent) == isAccepted)

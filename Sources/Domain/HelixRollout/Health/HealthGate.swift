@@ -16,6 +16,11 @@ package struct HealthGate: Sendable {
   private let usesSQLite: Bool
   /// Whether the node must be Ready; otherwise it only has to register, because it may have no network plugin yet.
   package var requiresReady: Bool
+  /// Whether the kubelet that starts now creates the Node, whose conditions then cannot be from an earlier process.
+  ///
+  /// Such a kubelet creates its Lease only at the second attempt, after ten seconds (kubernetes component-helpers
+  /// apimachinery/lease/controller.go, `ensureLease`), and every joining server would wait for that in turn.
+  package var registersNode = false
 
   /// Creates the health checks for a node.
   ///
@@ -57,12 +62,11 @@ package struct HealthGate: Sendable {
 
   /// The checks that run on the node itself, in startup order.
   package var localChecks: [Wait] {
-    switch role {
-    case .server:
-      [serviceRunning, apiReady] + (usesSQLite ? [] : [etcdIsHealthy]) + [
-        leaseRenewed, serverReady,
-      ]
-    case .agent: [serviceRunning, leaseRenewed, kubeletReady]
+    let lease: [Wait] = registersNode ? [] : [leaseRenewed]
+    let etcd: [Wait] = usesSQLite ? [] : [etcdIsHealthy]
+    return switch role {
+    case .server: [serviceRunning, apiReady] + etcd + lease + [serverReady]
+    case .agent: [serviceRunning] + lease + [kubeletReady]
     }
   }
 

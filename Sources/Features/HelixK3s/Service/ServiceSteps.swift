@@ -27,8 +27,13 @@ package struct ServiceSteps: Sendable {
   private var unitName: String { context.state.unit(role).name }
 
   private var healthGate: HealthGate {
-    HealthGate(
+    var gate = HealthGate(
       node: node, release: context.versionChange?.to, service: unitName, usesSQLite: usesSQLite)
+    let state = context.clusterState
+    gate.registersNode =
+      decision.kind == .start
+      && (state.isNew || !state.nodes.isEmpty && state.nodes[node.name] == nil)
+    return gate
   }
 
   private var usesSQLite: Bool { context.state.datastore == .sqlite }
