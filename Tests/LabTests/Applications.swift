@@ -26,17 +26,19 @@ struct Applications {
     if let others { try workingCopy.kubectl("uncordon \(others)") }
   }
 
-  /// Runs `scenario` while a client inserts database rows through the web app.
+  /// Runs `scenario` while a client inserts database rows through the web app, at the address of `server`.
   ///
   /// Afterwards, the cluster must work and the plan must be empty.
-  func expectWorkloadsSurvive(playbooks: [String] = [], _ scenario: () throws -> Void) throws {
-    let writer = try workingCopy.start(Self.program, ["write"])
+  func expectWorkloadsSurvive(
+    through server: String = "master-1", playbooks: [String] = [], _ scenario: () throws -> Void
+  ) throws {
+    let writer = try workingCopy.start(Self.program, ["--node", server, "write"])
     let result = Result<Void, any Error> { try scenario() }
     writer.signal(SIGTERM)
     let written = writer.finish()
     try result.get()
     #expect(written.status == 0, "\(written.all)")
-    try expectWorking(planning: playbooks)
+    try expectWorking(on: server, planning: playbooks)
   }
 
   /// Expects that the cluster of `server` works and has every row, and that the plan with `arguments` is empty.

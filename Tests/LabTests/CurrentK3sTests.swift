@@ -36,7 +36,7 @@ extension EndToEndTests {
       let name = try #require(
         FileManager.default.contentsOfDirectory(atPath: backups).first { $0.hasPrefix("kept-") })
 
-      try applications.expectWorkloadsSurvive {
+      try applications.expectWorkloadsSurvive(through: "master-2") {
         for server in ["master-1", "master-2", "master-3"] {
           try #require(try lab.control("wipe", server).status == 0)
         }
