@@ -20,6 +20,6 @@ if helix_served; then
   [ -z "$helix_pod" ] || helix_kubectl -n system-upgrade logs "$helix_pod" --all-containers --tail=10 2>/dev/null |
     awk -v pod="$helix_pod" '{ print "log " pod "\t" $0 }'
   helix_kubectl get poddisruptionbudgets.policy -A -o jsonpath="$budget_rows"
-  helix_unrestarted_nodes | sed 's/^/unrestarted /'
+  helix_unrestarted_nodes '' '' | sed 's/^/unrestarted /'
 fi
 true

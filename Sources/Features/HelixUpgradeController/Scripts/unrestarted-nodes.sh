@@ -24,7 +24,8 @@ helix_outlives_job() (
     [ -n "$renewed" ] && [ "$(date -d "$renewed" +%s)" -ge "$since" ]
 )
 
-# `helix_unrestarted_nodes [PLAN NODE]` prints the UpgradePlan and the name of each such node, separated by a tab.
+# `helix_unrestarted_nodes PLAN NODE` prints the UpgradePlan and the name of each such node, separated by a tab. An empty
+# argument selects all.
 helix_unrestarted_nodes() (
   helix_kubectl -n system-upgrade get plans.upgrade.cattle.io \
     -o jsonpath='{range .items[*]}{.metadata.name} {.status.latestHash} {.status.latestVersion}{"\n"}{end}' |
