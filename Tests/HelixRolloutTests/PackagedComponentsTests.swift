@@ -48,7 +48,7 @@ struct PackagedComponentsTests {
       *' get nodes '*) sed -n 's/^version|//p' "$ROOT/api" ;;
       *' get deployments,'*) sed -n 's/^workload|//p' "$ROOT/api" ;;
       *' logs job/'*) sed -n 's/^log|//p' "$ROOT/api" ;;
-      *' get '*) row=${7#*\\}}; sed "/^${row%%|*}|/!d" "$ROOT/api" ;;
+      *' get '*) for row; do :; done; row=${row#*\\}}; sed "/^${row%%|*}|/!d" "$ROOT/api" ;;
       *) exit 1 ;;
       esac
       """)
@@ -165,5 +165,20 @@ struct PackagedComponentsTests {
       "log|Error: failed to fetch https://10.43.0.1:443/static/charts/traefik.tgz : 404 Not Found")
     #expect(result.status == (isLastServer ? 1 : 0))
     #expect(result.output.contains("helm-install-traefik has not completed") == isLastServer)
+  }
+
+  @Test(
+    "a complete Job of Traefik counts only if the newest release is deployed, or had failed before",
+    arguments: [("deployed", "deployed", 0), ("deployed", "failed", 1), ("failed", "failed", 0)])
+  func failedRelease(before: String, after: String, status: Int32) throws {
+    try host.write("", to: "\(Self.manifests)/traefik.yaml")
+    let traefik = Self.workload(Self.complete, name: "traefik")
+    try recordBaseline(
+      traefik, "chart|traefik|1", "job|helm-install-traefik|a|1", "release|traefik|9|\(before)")
+    let result = try runCheck(
+      traefik, "chart|traefik|2", "job|helm-install-traefik|b|1", "release|traefik|10|\(after)",
+      "release|traefik|9|\(before)")
+    #expect(result.status == status, "\(result.all)")
+    #expect(result.output.contains("the Helm release is failed") == (status == 1))
   }
 }

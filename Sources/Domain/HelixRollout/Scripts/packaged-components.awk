@@ -2,7 +2,7 @@
 #
 #     was|COMPONENT|complete             The workload was rolled out.
 #     was|COMPONENT|degraded             At least one replica was available.
-#     installed|CHART|GENERATION|JOB UID A chart of Traefik whose Job had not failed.
+#     installed|CHART|GENERATION|JOB UID A chart of Traefik whose Job and release had not failed.
 #
 # If `action` is `record`, it prints the new baseline, which keeps what an earlier one requires. Otherwise it prints the
 # problems, and exits with 1 if a component is not available, or with 4 if k3s has only not applied a change yet.
@@ -11,6 +11,9 @@ function has_recovered(name) { return state[name] == "complete" || (was[name] ==
 
 function is_installing(chart) { return (chart in job) && !has_succeeded[chart] && !lacks_chart }
 
+# With helm-controller v0.17.0 to v0.17.3, the Job of a failed upgrade completes; see `ChartRollout`.
+function is_undeployed(chart) { return (chart in release) && release[chart] != "deployed" && !lacks_chart }
+
 function record_component(name) {
   if (!(name in was) && (available[name] || is_unreadable))
     was[name] = is_unreadable || state[name] == "complete" ? "complete" : "degraded"
@@ -18,7 +21,7 @@ function record_component(name) {
 }
 
 function record_chart(chart) {
-  if ((chart in old_generation) || ((chart in generation) && !is_installing(chart)))
+  if ((chart in old_generation) || ((chart in generation) && !is_installing(chart) && !is_undeployed(chart)))
     print "installed", chart, generation[chart], job[chart]
 }
 
@@ -47,6 +50,7 @@ function check_component(name) {
 function check_chart(chart) {
   if (!(chart in old_generation)) return
   if (is_installing(chart)) fail("helm-install-" chart, "has not completed")
+  else if (is_undeployed(chart)) fail("helm-install-" chart, "has completed, but the Helm release is " release[chart])
   else if (generation[chart] != old_generation[chart] && (job[chart] == "" || job[chart] == old_job[chart]))
     unapplied = unapplied "k3s has not started a Job for the changed HelmChart " chart "\n"
 }
@@ -62,6 +66,7 @@ $1 == "manifest" { enabled[++components] = $2; addon[$2] = $3; checksum[$2] = $4
 $1 == "addon" { applied[$2] = $3 }
 $1 == "chart" { generation[$2] = $3 }
 $1 == "job" && sub(/^helm-install-/, "", $2) { job[$2] = $3; has_succeeded[$2] = $4 + 0 }
+$1 == "release" && $3 + 0 > revision[$2] + 0 { revision[$2] = $3; release[$2] = $4 }
 
 $1 == "workload" {
   state[$2] = $3; desired[$2] = $4; updated[$2] = $5; total[$2] = $6; available[$2] = $7 + 0; rejection[$2] = $8

@@ -93,6 +93,9 @@ read_components() {
     get helmcharts.helm.cattle.io 'chart|{.metadata.name}|{.metadata.generation}' || :
     installers=$(get jobs 'job|{.metadata.name}|{.metadata.uid}|{.status.succeeded}') || return 1
     printf '%s\n' "$installers"
+    # Helm stores each revision of a release in a Secret (helm pkg/storage/driver/secrets.go).
+    get secrets 'release|{.metadata.labels.name}|{.metadata.labels.version}|{.metadata.labels.status}' \
+      -l 'owner=helm,name in (traefik,traefik-crd),status!=superseded' || return 1
     if printf '%s\n' "$installers" | grep -qE '^job[|]helm-install-traefik(-crd)?[|].*[|]$' && lacks_chart; then
       echo lacks-chart
     fi ;;
