@@ -24,6 +24,8 @@ extension EndToEndTests {
       workingCopy.binary = try #require(version2Binary)
       try #require(try workingCopy.helix("--version").output.hasPrefix("0.2.0"))
       try workingCopy.lab.install(workingCopy.hosts)
+      // The node's network outlives the test.
+      defer { _ = try? workingCopy.lab.shell("master-1", "systemctl stop keepalived") }
       try workingCopy.apply()
       try workingCopy.waitForActiveServers()
 
