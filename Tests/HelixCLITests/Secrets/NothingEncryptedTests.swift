@@ -94,6 +94,62 @@ struct NothingEncryptedTests {
     #expect(try fixture.helix(["validate"]).errors == "")
   }
 
+  @Test(
+    "check fails for a file without a known extension, until the printed fix has run",
+    .needsProgram("sops"),
+    arguments: [
+      ("other/group_vars/all", "yaml", "login: canary\n"),
+      ("other/host_vars/cp-1", "json", "{ \"login\": \"canary\" }\n"),
+      (".env.production", "dotenv", "LOGIN=canary\n"),
+      (".env.sops.prod", "dotenv", "LOGIN=canary\n"),
+    ])
+  func unknownExtension(path: String, format: String, text: String) throws {
+    try writeWithSOPS(text, to: path, ["--input-type=\(format)", "--output-type=\(format)"])
+    let result = try fixture.secrets("check")
+    expectReport(of: [path], as: "error", in: result)
+
+    try fixture.write("creation_rules: [{ age: \(recipient) }]\n", to: ".sops.yaml")
+    for command in ["decrypt", "encrypt"] {
+      #expect(result.errors.contains("secrets \(command) -i \(path) --input-type \(format)"))
+      #expect(try fixture.secrets(command, "-i", path, "--input-type", format).status == 0)
+    }
+    #expect(try fixture.secrets("check").status == 0)
+  }
+
+  @Test("check fails for dotenv names with a suffix, and for a secret in braces")
+  func disguisedValues() throws {
+    let files: [String: String] = [
+      ".env.sops.prod": "LOGIN=canary\n", "prod.sops.env.local": "LOGIN=canary\n",
+      "private/token.yaml": "k3s-token: \"{{canary}}\"\n",
+    ]
+    for (path, text) in files { try fixture.write(text, to: path) }
+    try fixture.write("{}\n", to: ".sops.yaml")
+    expectReport(of: Array(files.keys), as: "error", in: try fixture.secrets("check"))
+  }
+
+  @Test("check fails for a kustomization only if it has secret literals", .needsProgram("sops"))
+  func kustomizations() throws {
+    let files: [String: String] = [
+      "a/kustomization.yaml": "resources: [a.yaml]\n",
+      "b/base.yaml": "kind: Kustomization\nresources: [a.yaml]\n",
+      "c/part.yaml": "kind: Component\nsecretGenerator: [{ name: a, envs: [a.env] }]\n",
+      "d/kustomization.yaml": "secretGenerator: [{ name: a, literals: [login=canary] }]\n",
+    ]
+    for (path, text) in files { try writeWithSOPS(text, to: path) }
+    let result = try fixture.secrets("check")
+    expectReport(of: ["d/kustomization.yaml"], as: "error", in: result)
+    #expect(result.output.hasSuffix(" 1 problem found.\n"), "\(result.all)")
+  }
+
+  @Test("validate warns about the target of a symbolic link in secrets.files")
+  func symbolicLink() throws {
+    try fixture.write("k3s-token: canary\n", to: "private/real.yaml")
+    let link = try run("ln", ["-s", "real.yaml", "private/token.yaml"], in: fixture.folder)
+    try #require(link.status == 0, "\(link.all)")
+    let errors: String = try fixture.helix(["validate"]).errors
+    #expect(errors.ranges(of: "private/real.yaml is encrypted").count == 1, "\(errors)")
+  }
+
   @Test("check fails for the staged version of a file")
   func staged() throws {
     try fixture.write("k3s-token: canary\n", to: "private/token.yaml")
@@ -107,6 +163,8 @@ struct NothingEncryptedTests {
   @Test("check accepts ordinary variables, manifests, vault data and files without values")
   func harmlessFiles() throws {
     let vault = "$ANSIBLE_VAULT;1.1;AES256\n  6162\n"
+    let anchors: String =
+      "keys: [&a \(recipient)]\ncreation_rules: [{ key_groups: [{ age: [*a] }] }]\n"
     let files: [String: String] = [
       "private/token.yaml": "# None yet.\n", "vars/empty.sops.yaml": "a: ''\nb:\n",
       "vars/plain.yaml": "user: app\nsops: { version: 3.9 }\n", "app/plain.env": "USER=app\n",
@@ -117,7 +175,8 @@ struct NothingEncryptedTests {
       "other/.sops.yaml": "creation_rules: [{ age: \(recipient) }]\n",
       "other/production.sops.yaml": "creation_rules: [{ age: \(recipient) }]\n",
       "other/play.sops.yaml": "- hosts: all\n", "docs/using.sops.md": "Text\n",
-      "old.sops.d/plain.yaml": "user: app\n",
+      "old.sops.d/plain.yaml": "user: app\n", "app/prod.sops.env.example": "LOGIN=example\n",
+      "other/.sops.yml": anchors, "other/ci.sops.yaml": anchors,
     ]
     for (path, text) in files { try fixture.write(text, to: path) }
     try fixture.write(

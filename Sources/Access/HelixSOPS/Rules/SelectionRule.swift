@@ -162,10 +162,18 @@ extension SOPSText {
     guard !items.contains(where: \.isEncrypted) else { return nil }
     guard !countingEveryValue else { return items.first(where: \.isUnencrypted)?.valueLocation }
     let objects = KubernetesSecretDetector(items)
-    let configurationKeys: [String?] = ["creation_rules", "destination_rules", "stores"]
+    let configurationKeys: [String?] = ["destination_rules", "stores"]
+    let configurations: Set<Int> = Set(
+      items.filter { $0.keys.first == "creation_rules" }.map(\.document))
     let variable: SOPSItem? = items.first { item in
-      item.isUnencrypted && !objects.isInManifest(item)
-        && !configurationKeys.contains(item.keys.first)
+      guard item.isUnencrypted, !configurations.contains(item.document) else { return false }
+      // A kustomization needs neither `apiVersion` nor `kind`.
+      if file.baseName.hasPrefix("kustomization.")
+        || ["Kustomization", "Component"].contains(objects.kind(of: item))
+      {
+        return item.keys == ["secretGenerator", "literals"]
+      }
+      return !objects.isInManifest(item) && !configurationKeys.contains(item.keys.first)
     }
     return variable?.valueLocation ?? plaintextSecretValues.first
   }

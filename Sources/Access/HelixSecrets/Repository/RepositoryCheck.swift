@@ -52,11 +52,14 @@ package enum RepositoryCheck {
   private static func nothingEncryptedError(
     _ file: RepositoryScan.File, _ place: ValueLocation, _ document: EncryptedDocument?
   ) -> Diagnostic {
-    let path = shellQuoted(file.path)
-    let decrypt: String = document == nil ? "" : "helix-infra secrets decrypt -i \(path) && "
+    var arguments: String = "-i \(shellQuoted(file.path))"
+    if let format = document?.format, format != SOPSFormat(path: file.path) {
+      arguments += " --input-type \(format.rawValue)"
+    }
+    let decrypt: String = document == nil ? "" : "helix-infra secrets decrypt \(arguments) && "
     let remedy: String =
       "rotate its secrets if it was pushed; give it a rule in .sops.yaml that selects its values,"
-      + " such as one without encrypted_regex, then run: \(decrypt)helix-infra secrets encrypt -i \(path)"
+      + " such as one without encrypted_regex, then run: \(decrypt)helix-infra secrets encrypt \(arguments)"
     return Diagnostic(
       "no value in \(file.path) is encrypted",
       reason: (document == nil ? "" : "although the file has SOPS metadata, ")

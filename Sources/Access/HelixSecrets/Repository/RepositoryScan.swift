@@ -166,27 +166,24 @@ private struct FileScanner: Sendable {
     let identities = detectsIdentities ? identityLineNumbers(in: bytes) : []
     guard identities.isEmpty else { return .identities(lines: identities) }
     if unencrypted?.isFingerprintKey(path) == true { return .fingerprintKey }
-    let format = SOPSFormat(path: path)
     if containsText(bytes, "ENC[AES256_GCM,data:") {
       do throws(SOPSProblem) {
-        let document = try EncryptedDocument(bytes, format: format, file: path)
+        let document = try EncryptedDocument(bytes, format: SOPSFormat(path: path), file: path)
         return nothingEncrypted(in: document.text, document) ?? .encrypted(document)
       } catch {
         guard case .notEncrypted = error else { return .broken(error) }
       }
-      // With --input-type, sops encrypts dotenv files of any name, such as .env.production.
-      if format == .binary,
-        let document = try? EncryptedDocument(bytes, format: .dotenv, file: path),
-        let content = nothingEncrypted(in: document.text, document)
-      {
-        return content
+      if let document = documentWithInputType(bytes, path) {
+        if let content = nothingEncrypted(in: document.text, document) { return content }
+        if document.unencryptedValues.isEmpty { return nil }
       }
     }
+    let format: SOPSFormat = isSOPSDotenv(bytes, path) ? .dotenv : SOPSFormat(path: path)
     let secret: RepositoryScan.Content? =
       unencrypted?.isSecret(path, bytes) == true ? .secret : secretManifest(bytes, path)
     let selection: SelectionRule? = requiresEncryption(path, by: rule) ? rule?.selectionRule : nil
     let isDeclared: Bool =
-      isDeclaredAsEncrypted(path) && !bytes.starts(with: "$ANSIBLE_VAULT;".utf8)
+      isDeclaredAsEncrypted(path, format) && !bytes.starts(with: "$ANSIBLE_VAULT;".utf8)
     guard selection != nil || isDeclared else { return secret }
     do throws(Diagnostic) {
       let text = try parse(bytes, as: format, path)
@@ -209,12 +206,27 @@ private struct FileScanner: Sendable {
     }
   }
 
+  /// Parses a file without a known extension that sops wrote with `--input-type`, such as `group_vars/all`.
+  private func documentWithInputType(_ bytes: [UInt8], _ path: String) -> EncryptedDocument? {
+    guard SOPSFormat(path: path) == .binary else { return nil }
+    let formats: [SOPSFormat] = [.json, .yaml, .dotenv, .ini]
+    return formats.lazy.compactMap { try? EncryptedDocument(bytes, format: $0, file: path) }.first
+  }
+
+  /// Whether a file is a dotenv file with a name such as `.env.sops.prod`, and not a template for one.
+  private func isSOPSDotenv(_ bytes: [UInt8], _ path: String) -> Bool {
+    let name: String = path.baseName
+    let templateEndings: [String] = [".j2", ".example", ".sample", ".template"]
+    return SOPSFormat(path: path) == .binary && name.contains(".sops.") && name.contains(".env.")
+      && !templateEndings.contains { name.hasSuffix($0) }
+      && (try? SOPSText.parse(bytes, format: .dotenv, file: path)) != nil
+  }
+
   /// Whether `secrets.files` or the file's name declares that it is encrypted, whatever the rules are.
-  private func isDeclaredAsEncrypted(_ path: String) -> Bool {
+  private func isDeclaredAsEncrypted(_ path: String, _ format: SOPSFormat) -> Bool {
     let name = path.baseName
     return isSecretFile(path)
-      || name.contains(".sops.") && SOPSFormat(path: path) != .binary
-        && !Self.exemptNames.contains(name)
+      || name.contains(".sops.") && format != .binary && !Self.exemptNames.contains(name)
   }
 
   private func isSecretFile(_ path: String) -> Bool {
@@ -253,10 +265,12 @@ private struct FileScanner: Sendable {
 
   /// Parses a file with its Jinja expressions removed, or parses the original text if that fails.
   ///
-  /// Removing expressions can break valid YAML, such as a block scalar in a Prometheus rule.
+  /// Removing expressions can break valid YAML, such as a block scalar in a Prometheus rule. The values of
+  /// `secrets.files` are not templates, so braces in them are part of the secret.
   private func parse(_ bytes: [UInt8], as format: SOPSFormat, _ path: String) throws(Diagnostic)
     -> SOPSText
   {
+    if isSecretFile(path) { return try SOPSText.parse(bytes, format: format, file: path) }
     do throws(Diagnostic) {
       return try SOPSText.parse(removingTemplateExpressions(bytes), format: format, file: path)
     } catch {

@@ -1,3 +1,4 @@
+import FoundationEssentials
 import HelixModel
 import HelixSOPS
 import HelixSecrets
@@ -8,7 +9,8 @@ extension Project {
   ///
   /// This check needs no decryption key.
   func nothingEncryptedWarnings() -> [Diagnostic] {
-    let secretFiles: [String] = inventory.cluster?.secrets?.files.map(\.value) ?? []
+    let secretFiles: [String] =
+      inventory.cluster?.secrets?.files.map { Self.linkTarget($0.value) } ?? []
     // Variables with SOPS metadata must have such a name, but a task may copy a dotenv file of any name.
     let others: [String] = sources.keys.filter {
       $0.baseName.contains(".sops.") || SOPSFormat(path: $0) == .dotenv
@@ -17,5 +19,11 @@ extension Project {
       of: (secretFiles + others.sorted()).uniqued(), config: nil, workingFolder: ".",
       isRepository: false, secretFiles: secretFiles)
     return RepositoryCheck.nothingEncryptedWarnings(scan)
+  }
+
+  /// Resolves a path if it is a symbolic link, because the scan skips links.
+  private static func linkTarget(_ path: String) -> String {
+    let isLink: Bool = (try? FileManager.default.destinationOfSymbolicLink(atPath: path)) != nil
+    return isLink ? URL(fileURLWithPath: path).resolvingSymlinksInPath().path : path
   }
 }
