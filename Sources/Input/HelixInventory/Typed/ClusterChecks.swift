@@ -250,7 +250,10 @@ struct ClusterChecks {
             ? "choose an unused address"
             : "set k3s.endpoint to a virtual IP, a load balancer or a server",
           at: endpoint.location))
-    } else if k3s.declaresVirtualIP, let server = hostMatchingEndpoint(servers) {
+    } else if k3s.declaresVirtualIP,
+      let server = hostMatchingEndpoint(servers)
+        ?? servers.first(where: { nodeIPs(of: $0).contains { $0 == address } })
+    {
       warnings.append(
         Diagnostic(
           "the virtual IP is the address of the server \(server)",
@@ -266,6 +269,15 @@ struct ClusterChecks {
           remedy: "set k3s.endpoint to a virtual IP, a DNS name or a load balancer",
           at: endpoint.location,
           severity: .warning))
+    }
+  }
+
+  /// Returns the addresses in the `node-ip` of a host's `k3s_config`, which is a list or comma-separated text.
+  private func nodeIPs(of host: HostName) -> [IPAddress] {
+    guard let setting: YAMLNode = hostConfigs[host]?["node-ip"] else { return [] }
+    let texts: [String] = (setting.list ?? [setting]).compactMap(\.scalarText)
+    return texts.flatMap { $0.split(separator: ",") }.compactMap {
+      IPAddress(String($0).trimmingWhitespace)
     }
   }
 }
