@@ -298,7 +298,12 @@ struct ClusterObjectShellTests {
       (
         "apps/v1 StatefulSet",
         "generation: 2, seen: 2, wanted: 3, updated: 1, all: 3, ready: 2, now: a, next: b, partition: 2",
-        "1 of 1 pods updated, 2 of 3 ready"
+        nil
+      ),
+      (
+        "apps/v1 StatefulSet",
+        "generation: 2, seen: 2, wanted: 3, updated: 1, all: 3, ready: 2, now: a, next: b, partition: 1",
+        "1 of 2 pods updated, 2 of 3 ready"
       ),
       (
         "apps/v1 StatefulSet",

@@ -64,8 +64,11 @@ helix_is_unfinished() {
   # pkg/controller/deployment/progress.go).
   deployment) case $progress in "" | NewReplicaSetAvailable | DeploymentPaused) false ;; esac ;;
   daemonSet) [ "${updated:-0}" -lt "$expected" ] ;;
-  # The revisions differ for as long as a partition holds pods back.
-  statefulSet) { [ "$now" != "$next" ] || [ "${all:-0}" -lt "${wanted:-0}" ]; } && ! helix_is_rolled_out ;;
+  statefulSet)
+    # The revisions differ for as long as a partition holds pods back.
+    if [ "${partition:-0}" -gt 0 ]
+    then [ "${updated:-0}" -lt "$expected" ]
+    else { [ "$now" != "$next" ] || [ "${all:-0}" -lt "${wanted:-0}" ]; } && ! helix_is_rolled_out; fi ;;
   job | definition) helix_has_failed "$1" ;;
   chart) [ "$complete" != True ] ;;
   *) false ;;
