@@ -43,6 +43,17 @@ struct FolderOriginTests {
     #expect(availability == .available(checksum: sha256(binary)))
   }
 
+  @Test("a lookup does not wait for a read that cannot be cancelled")
+  func blockedLookup() async throws {
+    let list = try scratch.write("", to: "airgap/v1.29.1+k3s2/sha256sum-amd64.txt")
+    try #require(unlink(list) == 0 && mkfifo(list, 0o600) == 0)
+    #expect(await store.availability(of: k3s, within: .milliseconds(100)) == .unknown)
+    // Opening the pipe releases the reader.
+    let descriptor = open(list, O_RDWR)
+    unlink(list)
+    close(descriptor)
+  }
+
   @Test("rejects a file with the wrong checksum without deleting it")
   func checksumMismatch() async throws {
     let file = try scratch.write("evil", to: "airgap/v1.29.1+k3s2/k3s")

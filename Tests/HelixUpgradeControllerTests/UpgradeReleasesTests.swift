@@ -14,7 +14,9 @@ struct UpgradeReleasesTests {
       text: "node master-1 v1.29.1+k3s2 server\nnode worker-1 v1.29.1+k3s2\n\(settings)")
     let desired = try fixture.desired()
     var observation = try fixture.observation()
-    let artifacts = desired.optionalArtifacts(observation, fingerprints: PlainFingerprints())
+    let optional = desired.optionalArtifacts(observation, fingerprints: PlainFingerprints())
+    var artifacts: Set<ArtifactReference> = []
+    for case .forWarning(let artifact) in optional { artifacts.insert(artifact) }
     observation.missingArtifacts = artifacts.filter { missing.contains($0.release) }
     let plan = try Planner.plan(
       desired, observation: observation, fingerprints: PlainFingerprints())

@@ -117,24 +117,28 @@ extension ReleaseArtifactStore {
   }
 
   /// Looks up an artifact's checksum, and gives up after `limit`.
+  ///
+  /// A task group would wait for the cancelled lookup, and libcurl cannot interrupt the resolution of a host name.
   package func availability(
     of artifact: ArtifactReference, within limit: Duration = .seconds(5)
   ) async -> Availability {
-    await withTaskGroup(of: Availability.self) { group in
-      group.addTask {
-        do {
-          return .available(checksum: try await findChecksum(of: artifact))
-        } catch {
-          return error is MissingArtifact ? .missing : .unknown
-        }
+    let (results, continuation) = AsyncStream<Availability>.makeStream()
+    let lookup = Task {
+      do {
+        continuation.yield(.available(checksum: try await findChecksum(of: artifact)))
+      } catch {
+        continuation.yield(error is MissingArtifact ? .missing : .unknown)
       }
-      group.addTask {
-        try? await Task.sleep(for: limit)
-        return .unknown
-      }
-      defer { group.cancelAll() }
-      return await group.next() ?? .unknown
     }
+    let timer = Task {
+      try? await Task.sleep(for: limit)
+      continuation.finish()
+    }
+    defer {
+      lookup.cancel()
+      timer.cancel()
+    }
+    return await results.first { _ in true } ?? .unknown
   }
 }
 

@@ -50,7 +50,7 @@ package struct DesiredState: Sendable {
   /// Returns the release files whose checksums the plan can do without.
   package func optionalArtifacts(
     _ observation: Observation, fingerprints: any Fingerprinter
-  ) -> Set<ArtifactReference> {
+  ) -> Set<OptionalArtifact> {
     var facts = FactReader(observation: observation, fingerprints: fingerprints)
     return Set(resources.flatMap { $0.optionalArtifacts(&facts) })
   }

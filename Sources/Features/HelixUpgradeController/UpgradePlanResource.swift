@@ -56,11 +56,11 @@ struct UpgradePlanResource: Resource {
         ? servers.map { FactQuery(DisruptionBudgets.fact, on: $0.host) } : [])
   }
 
-  func optionalArtifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+  func optionalArtifacts(_ facts: inout FactReader) -> [OptionalArtifact] {
     guard case .available(let host)? = try? api.availability(&facts),
       let rollout = try? UpgradeRollout.read(api, spec, release, on: host, &facts)
     else { return [] }
-    return UpgradeReleases(rollout, role, facts.observation).artifacts
+    return UpgradeReleases(rollout, role, facts.observation).artifacts.map { .forWarning($0) }
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {

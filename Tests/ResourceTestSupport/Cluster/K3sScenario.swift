@@ -90,9 +90,11 @@ struct K3sScenario {
       try #require(!missingReleases.contains(artifact.release), "the plan needs \(artifact)")
       observation.checksums[artifact] = "sha256-of-\(artifact.release)"
     }
-    for artifact in desired.optionalArtifacts(observation, fingerprints: fingerprints) {
+    for case .forChange(let artifact) in desired.optionalArtifacts(
+      observation, fingerprints: fingerprints)
+    {
       if missingReleases.contains(artifact.release) {
-        observation.missingArtifacts.insert(artifact)
+        observation.artifactErrors[artifact] = Diagnostic("the server returned HTTP 404")
       } else {
         observation.checksums[artifact] = "sha256-of-\(artifact.release)"
       }

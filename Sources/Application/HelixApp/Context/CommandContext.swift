@@ -87,26 +87,29 @@ package struct CommandContext {
         throw diagnostic
       }
     }
-    await lookUpOptionalArtifacts(for: &observation)
+    try await lookUpOptionalArtifacts(for: &observation)
     if let identities {
       observation.identities = try secretsContext.identityCheck(of: identities, fingerprints)
     }
     return observation
   }
 
-  private func lookUpOptionalArtifacts(for observation: inout Observation) async {
+  private func lookUpOptionalArtifacts(for observation: inout Observation) async throws {
     let optional = project.desired.optionalArtifacts(observation, fingerprints: fingerprints)
-    await withTaskGroup(of: (ArtifactReference, ReleaseArtifactStore.Availability).self) { group in
-      for artifact in optional {
-        group.addTask { [artifacts] in (artifact, await artifacts.availability(of: artifact)) }
+    for case .forChange(let artifact) in optional {
+      do {
+        observation.checksums[artifact] = try await artifacts.checksum(of: artifact)
+      } catch let diagnostic as Diagnostic {
+        observation.artifactErrors[artifact] = diagnostic
       }
-      for await (artifact, availability) in group {
-        switch availability {
-        case .available(let checksum): observation.checksums[artifact] = checksum
-        case .missing: observation.missingArtifacts.insert(artifact)
-        case .unknown: break
+    }
+    await withTaskGroup(of: ArtifactReference?.self) { group in
+      for case .forWarning(let artifact) in optional {
+        group.addTask { [artifacts] in
+          await artifacts.availability(of: artifact) == .missing ? artifact : nil
         }
       }
+      for await case let artifact? in group { observation.missingArtifacts.insert(artifact) }
     }
   }
 

@@ -189,6 +189,8 @@ package struct Observation: Sendable, Codable {
   package var checksums: [ArtifactReference: String]
   /// The optional artifacts that their source has reported as absent.
   package var missingArtifacts: Set<ArtifactReference> = []
+  /// The errors of the lookups for `OptionalArtifact.forChange`.
+  package var artifactErrors: [ArtifactReference: Diagnostic] = [:]
   /// The result of verifying the local age identities; nil if no resource needs it.
   package var identities: IdentityCheck?
 

@@ -27,8 +27,8 @@ struct K3sArtifact: ServicePart {
     return targetArtifacts(&facts)
   }
 
-  func optionalArtifacts(_ facts: inout FactReader) -> [ArtifactReference] {
-    [(try? Reinstallation.read(node, &facts))?.artifact].compactMap(\.self)
+  func optionalArtifacts(_ facts: inout FactReader) -> [OptionalArtifact] {
+    (try? Reinstallation.read(node, &facts)).map { [.forChange($0.artifact)] } ?? []
   }
 
   /// Returns the binary of the version that this run installs, unless the node only gets its own version back.

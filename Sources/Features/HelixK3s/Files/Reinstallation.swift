@@ -17,7 +17,7 @@ struct Reinstallation {
   let precedesUpgrade: Bool
   /// The checksum, or nil if the source did not provide it.
   private let sha256: String?
-  private let isMissingFromSource: Bool
+  private let lookupError: Diagnostic?
   private let hasSELinux: Bool
 
   /// Returns nil if neither the node's binary nor the one that this run would install is too old.
@@ -45,7 +45,7 @@ struct Reinstallation {
       node: node, binary: binary, version: version, artifact: artifact,
       precedesUpgrade: isUpgraded,
       sha256: facts.observation.checksums[artifact],
-      isMissingFromSource: facts.observation.missingArtifacts.contains(artifact),
+      lookupError: facts.observation.artifactErrors[artifact],
       hasSELinux: machine.selinux != nil)
   }
 
@@ -76,10 +76,10 @@ struct Reinstallation {
   private var mismatch: String { binary.mismatch(on: node.host) }
 
   var unavailableError: Diagnostic {
-    let problem = isMissingFromSource ? "does not have" : "did not return the checksum of"
+    let causes: [String?] = [mismatch, lookupError?.summary, lookupError?.reason]
     return Diagnostic(
       "cannot reinstall k3s \(version) on \(node.host)",
-      reason: "\(mismatch), and the source of release files \(problem) that version",
+      reason: causes.compactMap(\.self).joined(separator: "; "),
       remedy: "make \(version) available through k3s.artifacts in cluster.yaml, or copy its binary"
         + " to \(K3sPaths.binary) on \(node.host); then run the command again",
       at: node.place)

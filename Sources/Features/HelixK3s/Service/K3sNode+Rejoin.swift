@@ -32,7 +32,7 @@ extension K3sNode {
   }
 
   /// Returns the binary that the server needs so that it does not rejoin with an older version than its Node reports.
-  package func reinstalledArtifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+  package func reinstalledArtifacts(_ facts: inout FactReader) -> [OptionalArtifact] {
     K3sArtifact(node: self).optionalArtifacts(&facts)
   }
 

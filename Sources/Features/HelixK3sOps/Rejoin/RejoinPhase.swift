@@ -29,7 +29,7 @@ struct RejoinPhase: Resource {
     keepsInstalledVersion(&facts) ? [] : server.joinArtifacts(&facts)
   }
 
-  func optionalArtifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+  func optionalArtifacts(_ facts: inout FactReader) -> [OptionalArtifact] {
     keepsInstalledVersion(&facts) ? [] : server.reinstalledArtifacts(&facts)
   }
 
