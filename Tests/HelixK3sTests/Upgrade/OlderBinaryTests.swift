@@ -31,6 +31,10 @@ struct OlderBinaryTests {
     try K3sScenario.profile(host.hasPrefix("master") ? "server" : "agent", "k3s-state")
   }
 
+  private func mismatch(on host: String) -> String {
+    "\(host) has installed \(old), but its Node reports \(reported)"
+  }
+
   /// Returns the release and the file name of each binary that a plan installs on a host, in order.
   private func installs(_ plan: Plan, on host: String) -> [String] {
     #expect(plan.refusals.isEmpty, "\(plan.refusals)")
@@ -106,8 +110,9 @@ struct OlderBinaryTests {
   func unavailableRelease(strategy: String) throws {
     var scenario = try scenario(replacedOn: "worker-1", "upgrade \(strategy)", "version \(new)")
     scenario.missingReleases = [reported]
-    let refusals = try scenario.plan().refusals.map(\.summary)
-    #expect(refusals.contains("cannot reinstall k3s \(reported) on worker-1"), "\(refusals)")
+    let refusals = try scenario.plan().refusals
+    let refusal = refusals.first { $0.summary == "cannot reinstall k3s \(reported) on worker-1" }
+    #expect(refusal?.reason?.hasSuffix("HTTP 404") == true, "\(refusals)")
   }
 
   @Test("blocks a reboot", arguments: ["reboot *", "os-update"], nodes)
@@ -118,6 +123,58 @@ struct OlderBinaryTests {
       try scenario.plan().refusals.map(\.summary) == [
         "\(host) has installed \(old), but its Node reports \(reported)"
       ])
+  }
+
+  @Test("blocks the recovery of quorum", arguments: ["master-1", "worker-1"])
+  func quorumRecovery(host: String) throws {
+    var scenario = try K3sScenario(
+      "version \(reported)", "server master-1 stopped-server", "server master-2 silent",
+      "server master-3 silent", "agent worker-1 agent", "lost master-2 master-3")
+    scenario.answers["\(host)/k3s-last-version"] = "version \(reported)\n"
+    #expect(try scenario.plan().refusals.isEmpty)
+    scenario.answers["\(host)/k3s-binary"] = "sha256 other\nversion \(old)\n"
+    let plan = try scenario.plan()
+    #expect(
+      plan.refusals.map(\.remedy) == [
+        "copy the binary of \(reported) to /usr/local/bin/k3s on \(host), then run the command again"
+      ])
+    #expect(!plan.graph.steps.contains { $0.id.address.kind == "restore" })
+  }
+
+  @Test(
+    "blocks the SQLite snapshot of a disabled component", arguments: ["", "turns before: true"])
+  func disabledComponent(hooks: String) throws {
+    var scenario = try K3sScenario(
+      "version \(reported)", "server master-1 server", "node master-1 ready",
+      "server-config disable [shop]", "server-config secrets-encryption true", hooks)
+    scenario.answers["master-1/k3s-binary"] = "sha256 other\nversion \(old)\n"
+    scenario.answers["master-1/k3s-component"] = "manifest\nobject Namespace shop\ncomplete\n"
+    scenario.answers["master-1/k3s-state"] = try state(of: "master-1")
+      .replacing("datastore etcd", with: "datastore sqlite")
+      .replacing("etcd healthy", with: "etcd absent")
+    let plan = try scenario.plan()
+    #expect(plan.refusals.map(\.summary) == [mismatch(on: "master-1")])
+    #expect(plan.restartedHosts.isEmpty)
+  }
+
+  @Test("blocks the repair of a server's Secrets encryption key")
+  func secretsKeyRepair() throws {
+    var scenario = try scenario(
+      replacedOn: "master-1", "rotate secrets-key", "version v1.33.4+k3s1", "runs v1.33.4+k3s1",
+      "node master-1 voter keys=prepare-2", "node master-2 ready voter keys=start-1",
+      "node master-3 ready voter keys=start-1")
+    scenario.answers["master-1/k3s-secrets-key"] = "changed 100\nstuck\nend\n"
+    let refusals = try scenario.plan().refusals.map(\.summary)
+    #expect(refusals.contains { $0.hasPrefix("master-1 has installed \(old)") }, "\(refusals)")
+  }
+
+  @Test("is reinstalled before an agent restarts its containers")
+  func containerRestart() throws {
+    var scenario = try scenario(replacedOn: "worker-1")
+    scenario.answers["worker-1/k3s-state"] = try state(of: "worker-1") + "containers-since 100\n"
+    scenario.answers["master-1/k3s-state"] = try state(of: "master-1") + "restored 200\n"
+    let restart = "worker-1/k3s-containers#restart-containers"
+    #expect(try scenario.plan().runs(restart, after: "worker-1/k3s-artifact#install"))
   }
 
   @Test("does not block an OS update without a reboot")

@@ -23,6 +23,9 @@ struct ComponentSnapshot: Resource {
     let prerequisites: [ResourceAddress] =
       NodeHooks(restart: node).prerequisites + [BeforeAllHook.address]
     if let server = state.sqliteServer {
+      // The copy cannot wait for a reinstallation, which waits for the `before` hook.
+      let binary = try NodeBinary.read(server.node, &facts)
+      guard binary.replacement == nil else { return .refused(olderBinaryError(binary)) }
       // The copy stops k3s, so it must not overlap with the steps that use the API.
       var change = change(server.save(id, as: Self.name), on: node.host, after: prerequisites)
       change.dependencies += K3sLabelsAndTaints.taintUpdateDependencies(before: node, &facts)
@@ -61,6 +64,15 @@ struct ComponentSnapshot: Resource {
       dependencies: Dependency.on(earlier, .succeededIfChanged)
         + Dependency.on([ClusterState.service(node.host)], .planned),
       steps: [save])
+  }
+
+  private func olderBinaryError(_ binary: NodeBinary) -> Diagnostic {
+    Diagnostic(
+      binary.mismatch(on: node.host),
+      reason:
+        "the snapshot before \(names) is disabled restarts k3s, which would downgrade the node",
+      remedy: "remove \(names) from disable, apply to reinstall k3s, and then add it again",
+      at: node.location)
   }
 
   private var stoppedClusterError: Diagnostic {

@@ -2,6 +2,7 @@ import HelixCluster
 import HelixKubernetes
 import HelixModel
 import HelixPlan
+import HelixSpec
 
 /// Recovers etcd after most of its members were lost permanently.
 ///
@@ -25,6 +26,13 @@ struct QuorumRecovery: Resource {
   var requiredFacts: [FactQuery] {
     cluster.facts.clusterState + cluster.servers.map { FactQuery(Self.revisionFact, on: $0.host) }
       + cluster.lostServerQueries
+      + cluster.agents.flatMap {
+        [FactQuery(K3sHostState.fact, on: $0.host), FactQuery(InstalledBinary.fact, on: $0.host)]
+      }
+  }
+
+  func followUpFacts(_ facts: inout FactReader) -> [FactQuery] {
+    cluster.nodes(at: location).flatMap { NodeBinary.followUpFacts($0, &facts) }
   }
 
   /// A fact that reads a server's etcd revision from the metrics, which are available even without quorum.
@@ -65,11 +73,15 @@ struct QuorumRecovery: Resource {
     }
     let best = revisions.max { ($0.revision ?? 0) < ($1.revision ?? 0) }
     guard let server = best?.server else { return .unchanged(reason: "no server has etcd data") }
+    let agents: [K3sCluster.Member] = cluster.agents.filter { facts.isReachable($0.host) }
+    for node in [restore.node(server)] + agents.map({ restore.node($0, .agent) }) {
+      if let refusal = try olderBinaryError(node, &facts) { return .refused(refusal) }
+    }
     // The survivor may have missed writes, and no API can list the volumes.
     var change = restore.change(
       from: .init(server: server, path: nil),
       .init(
-        agents: cluster.agents.map(\.host).filter(facts.isReachable), endangeredAgents: cloudAgents)
+        agents: agents.map(\.host), endangeredAgents: cloudAgents)
     )
     let names = lostNodeNames.joined(separator: ", ")
     change.action = .update
@@ -83,6 +95,19 @@ struct QuorumRecovery: Resource {
       + "; \(restore.containerDisruption)"
     cloudAgents?.announceStop(in: &change, on: server.host)
     return .change(change)
+  }
+
+  /// The k3s role cannot reinstall the binary, because it defers all changes until etcd has quorum.
+  private func olderBinaryError(_ node: K3sNode, _ facts: inout FactReader) throws(Diagnostic)
+    -> Diagnostic?
+  {
+    let binary = try NodeBinary.read(node, &facts)
+    guard let version = binary.replacement else { return nil }
+    return Diagnostic(
+      binary.mismatch(on: node.host),
+      reason: "the recovery of etcd starts k3s again, which would downgrade the node",
+      remedy: "copy the binary of \(version) to \(K3sPaths.binary) on \(node.host), then run the"
+        + " command again", at: node.place)
   }
 
   private func unknownRoleError(_ name: String) -> Diagnostic {
