@@ -16,8 +16,18 @@ struct ComponentObjectsTests {
     }
     try server.host.write("", to: "\(Self.manifests)/traefik.yaml")
     let found = try server.ask(ComponentObjects.fact(of: "traefik"))
-    #expect(found.hasManifest && !found.isComplete)
+    #expect(found.hasManifest && !found.isComplete && !found.lacksAddon)
     #expect(try !server.ask(ComponentObjects.fact(of: "servicelb")).isComplete)
+  }
+
+  @Test("reports a manifest without an Addon", arguments: ["sh", "busybox sh"])
+  func missingAddon(shell: String) throws {
+    let server = try FakeKubectl { _ in
+      "#!/bin/sh\ncase $* in *addons*) echo List ;; *) echo ok ;; esac\n"
+    }
+    try server.host.write("", to: "\(Self.manifests)/traefik.yaml")
+    let found = try server.ask(ComponentObjects.fact(of: "traefik"), in: shell)
+    #expect(found.lacksAddon && !found.isComplete)
   }
 
   @Test("selects manifests by name and by directory, as k3s does", arguments: ["sh", "busybox sh"])

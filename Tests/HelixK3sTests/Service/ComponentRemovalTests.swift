@@ -127,6 +127,20 @@ struct ComponentRemovalTests {
     #expect(removals(plan).count == (isPending ? 1 : 0) && savesSnapshot(plan) == isPending)
   }
 
+  @Test(
+    "has nothing left to delete only if another server has deleted the Addon",
+    arguments: [
+      ("no-addon", "traefik", false), ("no-addon", "coredns", true), ("", "traefik", true),
+    ])
+  func partialRollout(found: String, disabled: String, isSaved: Bool) throws {
+    let node = #"node master-1 ready voter args=["server","--disable","\#(disabled)"]"#
+    var scenario = try scenario("config disable traefik\n\(node)", found: "manifest\n\(found)\n")
+    scenario.answers["master-1/k3s-component"] = "complete\n"
+    let plan = try scenario.plan()
+    #expect(removals(plan).isEmpty != isSaved && savesSnapshot(plan) == isSaved)
+    #expect(plan.restartedHosts.contains("master-2"))
+  }
+
   @Test("copies SQLite before the restart, and not while a hook uses the API")
   func sqlite() throws {
     var scenario = try scenario(

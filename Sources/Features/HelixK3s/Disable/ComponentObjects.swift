@@ -13,6 +13,8 @@ struct ComponentObjects: Sendable {
 
   /// Whether the server has a manifest that the entry selects.
   let hasManifest: Bool
+  /// Whether the API has no Addon for such a manifest.
+  let lacksAddon: Bool
   /// Whether the API has answered; otherwise the lists are empty.
   let isComplete: Bool
   /// The objects of the manifests, as `KIND NAMESPACE/NAME`.
@@ -28,6 +30,7 @@ struct ComponentObjects: Sendable {
   init(_ output: String) {
     let lines = FactLines(output)
     hasManifest = lines.has("manifest")
+    lacksAddon = lines.has("no-addon")
     isComplete = lines.has("complete")
     objects = lines.all("object").sorted()
     claims = lines.all("claim").sorted()

@@ -35,6 +35,15 @@ struct ComponentRemoval: Resource {
     guard found.isComplete ? !found.objects.isEmpty : found.hasManifest || isPackaged else {
       return nil
     }
+    // After a partial rollout, another server has already deleted the objects and their Addon.
+    if found.lacksAddon, isDisabledOnAnyServer(&facts) { return nil }
+  }
+
+  private func isDisabledOnAnyServer(_ facts: inout FactReader) -> Bool {
+    guard let state = try? ClusterState.read(node.cluster, &facts) else { return false }
+    return state.nodes.values.contains {
+      K3sSettings(nodeArguments: $0.arguments)?["disable"]?.items.contains(component) == true
+    }
   }
 
   static func address(of component: String, on host: HostName) -> ResourceAddress {

@@ -4,6 +4,7 @@
 #   object KIND NAME          an object of such a manifest
 #   claim NAME                a claim in a Namespace or a Helm release among those objects
 #   crd NAME COUNT POLICY     a CRD among those objects or in such a release, and the number of objects of its type
+#   no-addon                  the API has no Addon for such a manifest, so its objects are unknown
 #   complete                  the API has answered every request
 
 . component-manifests.sh
@@ -19,7 +20,7 @@ helix_list() (
 )
 
 # k3s applies each manifest with an Addon as its owner, and records the types in the Addon. It deletes the objects of
-# those types that have this owner (pkg/deploy/controller.go, `delete`).
+# those types that have this owner (pkg/deploy/controller.go, `delete`). The status is 3 if an Addon is missing.
 helix_list_manifest_objects() (
   addons=$(helix_list '.metadata.name .metadata.annotations.addon\.k3s\.cattle\.io/gvks' addons.k3s.cattle.io) || exit
   owner='.metadata.annotations.objectset\.rio\.cattle\.io/owner'
@@ -27,7 +28,7 @@ helix_list_manifest_objects() (
     name=${file##*/}
     # k3s has never applied a manifest that was skipped from the start.
     printf '%s\n' "$addons" | awk -F '|' -v name="${name%%.*}" '$1 == name && $2 { print; found = 1 } END { exit !found }' ||
-      [ -z "$file" ] || [ -e "$file.skip" ] || exit
+      [ -z "$file" ] || [ -e "$file.skip" ] || exit 3
   done) || exit
   [ -n "$selected" ] || exit 0
   # `apps/v1, Kind=Deployment` becomes `Deployment.v1.apps`.
@@ -62,7 +63,8 @@ helix_list_contents() (
 helix_fields='.kind .metadata.namespace .metadata.name .spec.targetNamespace'
 helix_files=$(helix_component_manifests -L)
 [ -z "$helix_files" ] || echo manifest
-helix_served && helix_objects=$(helix_list_objects) || exit 0
+helix_served || exit 0
+helix_objects=$(helix_list_objects) || { [ $? != 3 ] || echo no-addon; exit 0; }
 helix_contents='' helix_instances=''
 if printf '%s\n' "$helix_objects" | grep -Eq '^(HelmChart|Namespace|CustomResourceDefinition|PersistentVolumeClaim)[|]'; then
   helix_contents=$(helix_list_contents) || exit 0
