@@ -69,7 +69,9 @@ struct UnrestartedNodeTests {
       }
       #expect(status.state == (isStuck ? .stuck : .underWay))
       #expect(status.nodes.map(\.mark) == ["done", "waiting"])
-      let command = "helix-infra exec --become worker-1 -- systemctl restart k3s-agent"
+      let command =
+        "helix-infra exec --become worker-1 --"
+        + #" 'systemctl restart k3s-agent || systemctl try-restart "k3s*.service"'"#
       #expect(status.problems.contains { $0.remedy?.hasSuffix(command) == true } == isStuck)
     }
   }

@@ -16,17 +16,23 @@ struct UnrestartedNode {
     cause: "the upgrade Job completed, but k3s still runs the previous version",
     remedy: "restart k3s on that node, then run apply again", fatal: true)
 
+  /// An adopted agent may run in k3s.service or k3s-node.service; `try-restart` affects only a running unit.
+  private var command: String {
+    let restart = "systemctl restart \(unit ?? node.role.service)"
+    guard unit == nil, !node.isServer else { return restart }
+    return #"\#(restart) || systemctl try-restart "k3s*.service""#
+  }
+
   /// The restart that the Job has omitted.
   ///
   /// `node restart` is no fix: it refuses to change a node's version, and selects only inventory hosts.
   private var remedy: String {
-    let command = "systemctl restart \(unit ?? node.role.service)"
     let hasPeers = node.isServer && cluster.servers.count > 1
     let advice =
       "restart k3s on \(node.name)" + (hasPeers ? " while the other servers are healthy" : "")
       + (cluster.isUpgradedExternally ? "" : ", then run apply again")
     guard let member = cluster.members.first(where: { $0.nodeName == node.name }) else {
-      return "\(advice); on that machine, run: sudo \(command)"
+      return "\(advice); on that machine, run as root: \(command)"
     }
     return "\(advice): \(FixCommand.asRoot(command, on: member.host))"
   }
@@ -49,5 +55,5 @@ struct UnrestartedNode {
 extension ScriptLibrary {
   /// Defines `helix_unrestarted_nodes`.
   static let unrestartedNodes = ScriptLibrary(
-    "unrestarted-nodes.sh", PackageResources.unrestarted_nodes_sh, using: [.kubectl])
+    "unrestarted-nodes.sh", PackageResources.unrestarted_nodes_sh, using: [.apiTime, .kubectl])
 }
