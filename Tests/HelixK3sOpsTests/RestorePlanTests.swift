@@ -249,16 +249,41 @@ struct RestorePlanTests {
   }
 
   @Test(
-    "the kubeconfig has the restored server's address unless the endpoint responds",
+    "the kubeconfig has the restored server's address if the endpoint does not lead there yet",
     arguments: [
-      ("fresh", "192.0.2.11"), ("stopped-server", "192.0.2.11"), ("server", "192.0.2.10"),
+      ("fresh", "192.0.2.10", true, "192.0.2.11"), ("server", "192.0.2.10", true, "192.0.2.10"),
+      ("fresh", "192.0.2.10", false, "192.0.2.10"), ("server", "192.0.2.12", false, "192.0.2.11"),
     ])
-  func kubeconfigAddress(profile: String, address: String) throws {
-    let plan = try K3sScenario(
-      "endpoint 192.0.2.10", servers(profile), "kubeconfig ~/.kube/helix.yaml", Self.restoreFromFile
-    ).plan()
-    let fetch = try plan.requireStep("cluster/kubeconfig#fetch").instructions.first?.script
-    #expect(fetch?.contains("https://\(address):6443") == true)
+  func kubeconfigAddress(profile: String, endpoint: String, isVirtual: Bool, used: String) throws {
+    var scenario = try K3sScenario(
+      "endpoint \(endpoint)", servers(profile, profile), "kubeconfig ~/.kube/helix.yaml",
+      Self.restoreFromFile)
+    scenario.cluster.usesVirtualIP = isVirtual
+    let fetch = try scenario.plan().requireStep("cluster/kubeconfig#fetch").instructions.first
+    #expect(fetch?.script?.contains("https://\(used):6443") == true)
+  }
+
+  @Test(
+    "replaces a lost address in config.yaml before the reset, and refuses one that is set elsewhere",
+    arguments: [K3sPaths.config, "k3s.service"])
+  func lostAddress(origin: String) throws {
+    var scenario = try K3sScenario(servers("stopped-server"), Self.restoreFromFile)
+    scenario.answers["master-1/k3s-state"] =
+      try K3sScenario.profile("stopped-server", "k3s-state")
+      + "setting k3s\tnode-ip\t\(origin)\t192.0.2.7\n"
+    let plan = try scenario.plan()
+    guard origin == K3sPaths.config else {
+      #expect(plan.refusals.map(\.summary) == ["node-ip 192.0.2.7 is not an address of master-1"])
+      return
+    }
+    let host = try ShellHost()
+    let config = { (address: String) in
+      "node-ip: \(address)\nbind-address: '\(address)'\ntls-san: [192.0.2.77, \(address)]\n"
+    }
+    try host.write(config("192.0.2.7"), to: "etc/rancher/k3s/config.yaml")
+    let reset = try plan.requireStep("cluster/restore#reset")
+    #expect(try host.apply([reset.instructions[0]]).status == 0)
+    #expect(try host.read("etc/rancher/k3s/config.yaml") == config("192.0.2.11"))
   }
 
   @Test(

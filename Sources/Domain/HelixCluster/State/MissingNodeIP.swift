@@ -2,6 +2,11 @@ package import HelixModel
 package import HelixSpec
 
 extension K3sHostState {
+  /// Returns the addresses in the `node-ip` that is in effect on the host.
+  package func nodeIPs(_ role: K3sNodeRole) -> [String] {
+    settings[role, "node-ip"].map { K3sConfigValue.text($0.value).items } ?? []
+  }
+
   /// Returns a diagnostic if a `node-ip` address is not assigned to any of the host's interfaces.
   ///
   /// A missing primary address is an error. Any other missing address is a warning.
@@ -9,7 +14,7 @@ extension K3sHostState {
     of member: K3sCluster.Member, _ role: K3sNodeRole, _ machine: MachineFacts
   ) -> Diagnostic? {
     guard let setting = settings[role, "node-ip"] else { return nil }
-    let configured = K3sConfigValue.text(setting.value).items
+    let configured = nodeIPs(role)
     guard let missing = configured.first(where: machine.lacksAddress) else { return nil }
     let isPrimary = missing == configured.first
     return Diagnostic(

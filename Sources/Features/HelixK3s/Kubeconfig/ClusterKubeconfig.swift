@@ -75,8 +75,7 @@ package struct ClusterKubeconfig: Resource {
 
   /// Returns the change that fetches the file from a server that has restored a snapshot, whose CAs are not known yet.
   ///
-  /// Unless the endpoint already responds, the file has that server's address until the next apply, which may first
-  /// have to set up a virtual IP.
+  /// The file has that server's address if the endpoint leads there only after the next apply.
   package func changeAfterRestore(on server: K3sCluster.Member, _ facts: inout FactReader)
     throws(Diagnostic) -> ResourceChange
   {
@@ -84,7 +83,12 @@ package struct ClusterKubeconfig: Resource {
     let local = try facts.read(localFact, on: .controller)
     if let local, wouldOverwriteOthers(in: local) { throw otherClustersError }
     guard let rewrite else { throw Diagnostic("cluster \(cluster.name) has no server") }
-    let usesEndpoint = try ClusterState.read(cluster, &facts).isEndpointServing
+    let isAnotherServer = cluster.servers.contains {
+      $0 != server && cluster.url($0) == rewrite.server
+    }
+    let isEndpointServing = try ClusterState.read(cluster, &facts).isEndpointServing
+    // A load balancer is kept, because this machine may have no other route to the server.
+    let usesEndpoint = !isAnotherServer && (!cluster.usesVirtualIP || isEndpointServing)
     let direct = KubeconfigRewrite(server: cluster.url(server), name: rewrite.name)
     var change = makeChange(
       local, usesEndpoint ? rewrite : direct, source, "the snapshot may have other CAs")

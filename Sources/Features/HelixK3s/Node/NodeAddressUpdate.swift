@@ -1,6 +1,6 @@
 package import HelixCluster
 import HelixKubernetes
-import HelixModel
+package import HelixModel
 package import HelixPlan
 import HelixRollout
 import HelixSpec
@@ -23,7 +23,7 @@ package struct NodeAddressUpdate: Sendable {
   }
 
   /// Returns the address that k3s is most likely to choose; its cloud controller corrects a wrong choice.
-  private func replacement(in family: IPFamily?) -> String? {
+  package func replacement(in family: IPFamily?) -> String? {
     let declared = node.cluster.settings(of: node.host, node.role)["node-ip"]?.items ?? []
     let routed = machine.interfaces.filter { $0.name == machine.defaultInterface }
       .flatMap { interface in

@@ -22,6 +22,8 @@ extension SnapshotRestore {
     var installsK3s = false
     /// Whether one server has restored data, while others still have the data that it replaces.
     var continuesRestore = false
+    /// The correction of the server's config, if the host has a new address.
+    var configuredAddress: ConfiguredAddress?
   }
 
   /// The marker file that lets an interrupted restore resume.
@@ -66,6 +68,10 @@ extension SnapshotRestore {
     }
     if let mismatch = datastoreMismatch(source, clusterState) { throw mismatch }
     if source.isRemote, usesS3ConfigSecret { throw s3ConfigSecretRefusal }
+    if !source.installsK3s, !isSQLite, let state = clusterState.states[source.server.host] {
+      let machine = try facts.read(MachineFacts.fact, on: source.server.host)
+      source.configuredAddress = try ConfiguredAddress(node(source.server), state, machine)
+    }
     return source
   }
 

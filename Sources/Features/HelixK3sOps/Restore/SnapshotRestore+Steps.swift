@@ -129,7 +129,7 @@ extension SnapshotRestore {
     return [
       step(
         Self.resetStepName, "restore etcd from \(origin) on \(host)", on: host,
-        [
+        [source.configuredAddress?.instruction].compactMap(\.self) + [
           .write(FileWrite(path: K3sPaths.token, content: tokenLine, mode: "0600")),
           .launch(BackgroundScript("restore etcd from \(origin)", script: script, timeout: 3600)),
         ])

@@ -214,7 +214,8 @@ package struct SnapshotRestore: Resource {
     }
     return ResourceChange(
       .replace,
-      fields: [FieldChange("data", before: "current", after: "snapshot \(name)")],
+      fields: [FieldChange("data", before: "current", after: "snapshot \(name)")]
+        + [source.configuredAddress?.field].compactMap(\.self),
       reason: "requested",
       disruption: "stops all servers; changes made after the snapshot are lost"
         + (part == .whole ? "; \(containerDisruption)" : ""),

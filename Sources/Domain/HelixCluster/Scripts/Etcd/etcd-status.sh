@@ -12,7 +12,7 @@ helix_metric_pattern=${helix_metric_pattern?}
 # more than the one process; `/metrics` also responds where that fails. The list of members is a quorum read too, so
 # it is never stale. k3s's `/db/info` has the same list, but with `bind-address` it may need the token (k3s
 # pkg/server/auth/auth.go, `IsLocalOrHasRole`). A member that was removed from etcd while it ran leaves a tombstone,
-# and rejoins by itself.
+# and rejoins automatically.
 helix_etcd() {
   [ -d "$helix_data/server/db/etcd/member" ] || { echo etcd absent; return; }
   helix_etcd_report=$({
