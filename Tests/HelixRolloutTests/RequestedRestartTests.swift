@@ -180,13 +180,19 @@ struct RequestedRestartTests {
     let reboot = try #require(planned.graph.steps.first { $0.id.name == "reboot" })
     let waits = reboot.instructions.filter { if case .wait = $0 { true } else { false } }
     let host = try ShellHost()
-    try host.stub("systemctl", "true")
-    try host.write("credentials", to: "var/lib/rancher/k3s/agent/kubelet.kubeconfig")
+    try host.stub("systemctl", "case \"$*\" in \(StartedKubelet.systemctl) esac")
     func passes(ready: String, boot: String = "$(cat /proc/sys/kernel/random/boot_id)") throws
       -> Bool
     {
       try host.stub(
-        "k3s", "case \"$*\" in *bootID*) echo \(boot) ;; *) echo ready=\(ready) voter= ;; esac")
+        "k3s",
+        """
+        case "$*" in
+        \(StartedKubelet.k3s)
+        *bootID*) echo \(boot) ;;
+        *) echo ready=\(ready) voter= ;;
+        esac
+        """)
       return try host.apply(waits).status == 0
     }
     #expect(try passes(ready: "True"))

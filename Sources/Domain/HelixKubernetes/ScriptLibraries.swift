@@ -7,6 +7,7 @@ extension ScriptLibrary {
   /// Defines `helix_without_debug`; `kubectl` includes it.
   package static let withoutDebug = ScriptLibrary(
     "without-debug.sh", PackageResources.without_debug_sh)
+  package static let apiTime = ScriptLibrary("api-time.sh", PackageResources.api_time_sh)
   /// Pauses and resumes admission webhooks; needs `kubectl`.
   package static let webhooks = ScriptLibrary("webhooks.sh", PackageResources.webhooks_sh)
   /// Defines `helix_blocking_budgets` and `helix_report_blocking_budgets`.

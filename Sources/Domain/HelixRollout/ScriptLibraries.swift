@@ -15,7 +15,7 @@ extension ScriptLibrary {
       "helix_container_selection": renderScript(PackageResources.container_selection_awk),
     ])
   static let nodeLease = ScriptLibrary(
-    "node-lease.sh", PackageResources.node_lease_sh, using: [.unitProcess])
+    "node-lease.sh", PackageResources.node_lease_sh, using: [.apiTime, .unitProcess])
   static let drain = ScriptLibrary(
     "drain.sh", PackageResources.drain_sh, using: [.disruptionBudgets])
 }

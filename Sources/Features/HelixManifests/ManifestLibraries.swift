@@ -20,7 +20,8 @@ extension ScriptLibrary {
     ["helix_state_columns": ObjectRollout.appendedColumns.map { "|\($0.path)" }.joined()],
     using: [.workloadRollout])
   static let rolloutBatch = ScriptLibrary("rollout-batch.sh", PackageResources.rollout_batch_sh)
-  static let chartState = ScriptLibrary("chart-state.sh", PackageResources.chart_state_sh)
+  static let chartState = ScriptLibrary(
+    "chart-state.sh", PackageResources.chart_state_sh, using: [.apiTime])
   static let podDiagnosis = ScriptLibrary("pod-diagnosis.sh", PackageResources.pod_diagnosis_sh)
   static let chartDiagnosis = ScriptLibrary(
     "chart-diagnosis.sh", PackageResources.chart_diagnosis_sh)

@@ -77,6 +77,13 @@ struct NodeStartTests {
     #expect(start.instructions.contains { $0.script?.contains("get lease") == true } == waits)
   }
 
+  @Test("the Lease is read with BusyBox's date")
+  func busyBox() throws {
+    let host = try host()
+    try host.stub("date", #"exec busybox date "$@""#)
+    #expect(try passes(host, .agent))
+  }
+
   @Test("a recent renewal counts if the clock was set back", arguments: [(0, true), (-900, false)])
   func clockSetBack(renewed: Int, isAccepted: Bool) throws {
     #expect(try passes(host(started: 7200, renewed: renewed), .agent) == isAccepted)

@@ -3,19 +3,20 @@
 # The conditions of a Node are no such evidence: they may come from a snapshot or from an earlier process, and a kubelet
 # reports unchanged conditions only every five minutes (k3s pkg/daemons/agent/agent.go, `NodeStatusReportFrequency`).
 
+. api-time.sh
 . unit-process.sh
 
 # `helix_lease_is_renewed NODE TIME [KUBECONFIG]` succeeds if the kubelet has renewed its lease since a time, in seconds
 # since 1970. A kubelet may read its own lease (kubernetes plugin/pkg/auth/authorizer/node/node_authorizer.go).
 helix_lease_is_renewed() {
   helix_renewed=$(helix_kubectl_within 15 ${3:+--kubeconfig "$3"} -n kube-node-lease get lease "$1" \
-    -o 'jsonpath={.spec.renewTime}') && [ "$(date -d "$helix_renewed" +%s)" -ge "$2" ]
+    -o 'jsonpath={.spec.renewTime}') && [ -n "$helix_renewed" ] && [ "$(helix_api_time "$helix_renewed")" -ge "$2" ]
 }
 
 # `helix_kubelet_is_running NODE UNIT [KUBECONFIG]` succeeds if the unit's current process has renewed the lease.
 helix_kubelet_is_running() {
   helix_has_process "$2" && helix_started=$(helix_start_time "$2") && [ -n "$helix_started" ] || return 1
-  helix_started=$(date -u -d "$helix_started" +%s) || return 1
+  helix_started=$(helix_api_time "$helix_started") || return 1
   # A start in the future means that the clock was set back. A lease lasts 40 s.
   [ "$helix_started" -le "$(date +%s)" ] || helix_started=$(($(date +%s) - 40))
   # The previous process may have renewed the lease in the second in which this one started.

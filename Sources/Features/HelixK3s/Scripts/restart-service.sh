@@ -28,7 +28,7 @@ passing_since='' was_passing_since=''
 #
 # If the clock was set back, renewals seem to precede the start. Of three values, only the first can really do so.
 kubelet_has_started() {
-  started=$(helix_start_time "$unit") && [ -n "$started" ] && since=$(date -u -d "$started" +%s) || return 1
+  started=$(helix_start_time "$unit") && since=$(helix_api_time "$started") || return 1
   # The previous process may have reported in the second in which this one started.
   since=$((since + 1))
   [ "$observed_start" = "$started" ] ||
@@ -44,7 +44,7 @@ kubelet_has_started() {
   [ "$helix_renewed" = "$first_renewal" ] || return 0
   heartbeat=$(helix_kubectl_within 15 ${kubeconfig:+--kubeconfig "$kubeconfig"} get node "$node" \
     -o 'jsonpath={range .status.conditions[?(@.type=="Ready")]}{.status} {.lastHeartbeatTime}{end}') &&
-    [ "${heartbeat% *}" = True ] && [ "$(date -d "${heartbeat#* }" +%s)" -ge "$since" ]
+    [ "${heartbeat% *}" = True ] && [ "$(helix_api_time "${heartbeat#* }")" -ge "$since" ]
 }
 
 # `is_healthy VERSION` runs the checks in the order in which they pass, and sets `missing` to the first that fails.

@@ -3,8 +3,7 @@
 # sets `undeployed` to the status of a release that is not deployed, or else `behind` to the workloads that are not
 # rolled out. `ChartRollout` explains why the Job's age and the release's status count.
 
-# `date -u -d` of uutils 0.0.30 is off by an hour in time zones with daylight saving time.
-helix_seconds() { [ -n "$1" ] && TZ=UTC date -d "$(echo "$1" | tr T ' ' | tr -d Z)" +%s; }
+. api-time.sh
 
 # `helix_undeployed_status NAME NAMESPACE-FLAG` prints the status of a release's newest revision, unless it is deployed.
 #
@@ -33,11 +32,11 @@ helix_chart() {
   outdated=$deleted undeployed='' behind=''
   if [ -n "$4" ] && [ -n "$helix_object" ]; then
     # When helix-infra last changed the chart.
-    helix_changed=$(helix_seconds "$(helix_kubectl -n "$1" get helmcharts.helm.cattle.io "$2" --show-managed-fields \
+    helix_changed=$(helix_api_time "$(helix_kubectl -n "$1" get helmcharts.helm.cattle.io "$2" --show-managed-fields \
       -o jsonpath='{range .metadata.managedFields[?(@.manager=="helix-infra")]}{.time}{"\n"}{end}' |
       sort | tail -n 1)") || exit 1
     # The clocks of two API servers may differ by 2 seconds.
-    [ "$(helix_seconds "$created")" -ge "$((helix_changed - 2))" ] || outdated=yes
+    [ "$(helix_api_time "$created")" -ge "$((helix_changed - 2))" ] || outdated=yes
   fi
   [ -z "$outdated" ] || complete='' failed='' message='' reason='not recreated for the current chart yet'
   # A ready check, which has no target namespace, can name a chart that was handed over. helm-controller deletes the Job

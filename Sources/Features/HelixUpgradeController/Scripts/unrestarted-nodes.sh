@@ -3,6 +3,7 @@
 # If a pod fails between copying the binary and signaling k3s, the next pod finds equal binaries and succeeds
 # (k3s-io/k3s-upgrade scripts/upgrade.sh, `replace_binary`). The controller then labels the node as done.
 
+. api-time.sh
 . kubectl.sh
 
 # `helix_outlives_job PLAN TAG NODE` succeeds if the kubelet has renewed its lease well after the Job completed.
@@ -17,11 +18,11 @@ helix_outlives_job() (
     since=$(($(date +%s) - 15))
   else
     ! printf '%s\n' "$jobs" | grep -qx 'at ' || exit 1
-    completed=$(date -d "$(printf '%s\n' "$jobs" | cut -c 4- | sort | tail -n 1)" +%s) || exit 1
+    completed=$(helix_api_time "$(printf '%s\n' "$jobs" | cut -c 4- | sort | tail -n 1)") || exit 1
     since=$((completed + 30))
   fi
   renewed=$(helix_kubectl -n kube-node-lease get lease "$3" -o jsonpath='{.spec.renewTime}') &&
-    [ -n "$renewed" ] && [ "$(date -d "$renewed" +%s)" -ge "$since" ]
+    [ -n "$renewed" ] && [ "$(helix_api_time "$renewed")" -ge "$since" ]
 )
 
 # `helix_unrestarted_nodes PLAN NODE` prints the UpgradePlan and the name of each such node, separated by a tab. An empty
