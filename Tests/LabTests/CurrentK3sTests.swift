@@ -27,7 +27,6 @@ extension EndToEndTests {
         text = text.replacing("endpoint: 10.77.0.10 ", with: "endpoint: { address: 10.77.0.100 } ")
       }
       let applications = try Applications(formingClusterOf: workingCopy, on: "worker-1")
-      defer { workingCopy.restoreAddresses(of: "master-1") }
       // The restored server must wait for this lease before it can delete the old servers' Nodes.
       try workingCopy.kubectl(
         #"-n kube-system patch lease k3s-etcd -p '{"spec":{"holderIdentity":"master-2"}}'"#)
@@ -55,7 +54,6 @@ extension EndToEndTests {
     func changedAddresses() throws {
       try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.formCluster()
-      defer { workingCopy.restoreAddresses(of: "master-1", "worker-1") }
       let nodes = try workingCopy.nodeIdentities()
 
       let agent = try workingCopy.changeAddress(of: "worker-1")
@@ -90,9 +88,11 @@ extension EndToEndTests {
         ).replacing("kubelet-arg:\n", with: "kubelet-arg:\n      - cloud-provider=external\n")
         text += "\nmanifests: { files: [manifests] }\n"
       }
-      try workingCopy.write(
-        "- { hosts: k3s_cluster, become: true, roles: [helix.infra.k3s, helix.infra.manifests] }\n",
-        to: "playbooks/k3s.yaml")
+      // As in the example, the manifests have a play of their own, which waits for the agents.
+      let plays = ["k3s", "manifests"].map {
+        "- { hosts: k3s_cluster, become: true, roles: [helix.infra.\($0)] }\n"
+      }
+      try workingCopy.write(plays.joined(), to: "playbooks/k3s.yaml")
       try workingCopy.write(
         String(contentsOf: repository.appending(path: "Tests/Lab/add-ons.yaml"), encoding: .utf8),
         to: "manifests/add-ons.yaml")

@@ -34,7 +34,6 @@ extension EndToEndTests {
         text = text.replacing("endpoint: 10.77.0.10 ", with: "endpoint: { address: 10.77.0.100 } ")
       }
       let applications = try Applications(formingClusterOf: workingCopy, on: "master-3")
-      defer { workingCopy.restoreAddresses(of: "master-3") }
       let database = "-n ledger get pod db-0 -o jsonpath='{.spec.nodeName} {.metadata.uid}'"
       let (nodes, pod) = (try workingCopy.nodeIdentities(), try workingCopy.kubectl(database))
       try #require(pod.hasPrefix("master-3 "))
@@ -84,7 +83,6 @@ extension EndToEndTests {
     func twoServers() throws {
       try workingCopy.writeInventory(servers: 2, agents: 0)
       try workingCopy.formCluster()
-      defer { workingCopy.restoreAddresses(of: "master-2") }
       try changeAddress(of: "master-2")
       let refused = try workingCopy.helix("node", "rejoin", "master-2", "--auto-approve")
       #expect(refused.status == 4 && refused.all.contains("one of two"), "\(refused.all)")

@@ -2,15 +2,10 @@ import TestSupport
 import Testing
 
 extension WorkingCopy {
-  /// Returns the last byte of a host's usual address.
-  private func number(of host: String) throws -> Int {
-    try #require(Int(host.suffix(1))) + (host.hasPrefix("master") ? 10 : 20)
-  }
-
-  /// Moves a host from 10.77.0.NN to 10.77.0.1NN, updates the inventory, and returns the new address.
+  /// Moves a host from 10.77.0.NN to 10.77.0.1NN until its power is cut, updates the inventory, and returns the address.
   @discardableResult
   func changeAddress(of host: String) throws -> String {
-    let number = try number(of: host)
+    let number = try #require(Int(host.suffix(1))) + (host.hasPrefix("master") ? 10 : 20)
     let new = "10.77.0.1\(number)"
     let moved = try lab.shell(
       host,
@@ -27,14 +22,6 @@ extension WorkingCopy {
     try write(
       "ansible_host: \(new)\nhost_key: \(moved.output)", to: "inventory/host_vars/\(host).yaml")
     return new
-  }
-
-  /// Removes the new addresses, because they would survive a reinstallation, and powers off the nodes.
-  func restoreAddresses(of hosts: String...) {
-    for host in hosts {
-      _ = try? lab.shell(host, "ip address del 10.77.0.1\(number(of: host))/24 dev eth0")
-    }
-    try? lab.install([])
   }
 
   func internalIP(of node: String) throws -> String {

@@ -41,7 +41,9 @@ ensure_node_network() {
     ip -netns "$controller" link set "$node" master "$BRIDGE" up
   fi
   address=$(address_of "$node")
-  ip -netns "$namespace" address replace "$address/24" dev eth0
+  # The namespace outlives a power cut, with the addresses that a test or keepalived has set.
+  ip -netns "$namespace" -4 address flush dev eth0
+  ip -netns "$namespace" address add "$address/24" dev eth0
   ip -netns "$namespace" link set eth0 up
   # k3s exits on a host without a default route.
   ip -netns "$namespace" route replace default via "$CONTROLLER_ADDRESS"

@@ -62,7 +62,7 @@ class FrontDoor:
         tls.load_verify_locations(self.layout.tls_file("client-ca.crt"))
         tls.verify_mode = ssl.CERT_OPTIONAL
         network.listen(self._serve, address, port, tls)
-        if config.at_least(30, 2) and address not in ("0.0.0.0", "::"):
+        if config.has_backport((29, 6), (30, 2)) and address not in ("0.0.0.0", "::"):
             for loopback in network.LOOPBACKS:
                 with contextlib.suppress(OSError):
                     network.listen(self._serve, loopback, port, tls)

@@ -6,14 +6,14 @@ import os
 from standin import log
 from standin import settings as config
 
-SINCE = (31, 2)  # k3s 8ce04d3af, backported to v1.29.10 and v1.30.6
+SINCE = ((29, 10), (30, 6), (31, 2))  # k3s 8ce04d3af
 EXTERNAL = ("crictl", "ctr", "kubectl")
 TRUE = ("1", "t", "T", "true", "True", "TRUE")
 
 
 def announce(program: str, command: str, arguments: list[str], environ: dict[str, str] = os.environ) -> None:
     """Log the directory of the programs and the whole command line. The launcher prints k3s's own help itself."""
-    if not config.at_least(*SINCE) or "--help" in arguments and command not in EXTERNAL:
+    if not config.has_backport(*SINCE) or "--help" in arguments and command not in EXTERNAL:
         return
     values = file_values(arguments, environ)
     if environ.get("K3S_DEBUG") in TRUE or "--debug" in arguments or values.get("debug") in TRUE:

@@ -32,7 +32,7 @@ def await_node(api: httpclient.Client, name: str, since: str) -> dict:
     k3s uses the start of the controller, which precedes the kubelet's first Ready heartbeat. Here it would not, because
     the supervisor is slower and the lab's network plugin exists earlier.
     """
-    needs_heartbeat = config.at_least(34, 2)
+    needs_heartbeat = config.has_backport((31, 14), (32, 10), (33, 6), (34, 2))
     limit = 900 if needs_heartbeat else float("inf") if config.at_least(29, 5) else 60
     deadline = time.monotonic() + limit
     while time.monotonic() < deadline:

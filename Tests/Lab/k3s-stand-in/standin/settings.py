@@ -127,9 +127,15 @@ def at_least(minor, patch):
     return tuple(map(int, re.match(r"v1\.(\d+)\.(\d+)", VERSION).groups())) >= (minor, patch)
 
 
+def has_backport(*releases: tuple[int, int]) -> bool:
+    """Whether this artifact has a change, given the first (minor, patch) that has it for each minor version."""
+    minor = int(VERSION.split(".")[1])
+    return minor > max(releases)[0] or any(first[0] == minor and at_least(*first) for first in releases)
+
+
 def is_current() -> bool:
     """Whether a stale Node address makes this version exit. Older ones are spared the waits that lead to it."""
-    return at_least(32, 6)
+    return has_backport((30, 14), (31, 10), (32, 6), (33, 2))
 
 
 def flags_of(command):
