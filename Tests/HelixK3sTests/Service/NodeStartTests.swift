@@ -16,7 +16,9 @@ struct NodeStartTests {
   private static let notReady = "node.kubernetes.io/not-ready"
   private static let uninitialized = "node.cloudprovider.kubernetes.io/uninitialized"
 
-  /// Returns a host whose Node is Ready. Times are in seconds from now, and an empty `renewed` means no Lease.
+  /// Returns a host whose Node is Ready.
+  ///
+  /// Times are in seconds from now. If `renewed` is nil, there is no Lease.
   private func host(
     state: String = "running", started: Int = -100, renewed: Int? = -5, taints: String = ""
   ) throws -> ShellHost {
