@@ -183,11 +183,12 @@ struct ReportTests {
       .path
     let names =
       "eval:[...document.querySelectorAll('.group .name')].filter((e) => /^(master|worker)-/.test(e.textContent)).length"
-    #expect(
-      try browse(
-        "\(directory)/run-record.jsonl", names, countAction(".critical, #voters"),
-        visibleTextAction("#summary div:first-child dd"))
-        == ["\(hosts)", "0", "done"])
+    let shown = try browse(
+      "\(directory)/run-record.jsonl", names, countAction(".critical, #voters"),
+      visibleTextAction("#summary div:first-child dd"))
+    #expect(shown[0] == "\(hosts)" && shown[2] == "done")
+    // These versions of 0.1 recorded neither dependencies nor votes.
+    #expect((shown[1] == "0") == version.hasPrefix("0.1"))
     #expect(
       try browse("\(directory)/saved.plan", visibleTextAction("#interruptions li"))[0].contains(
         "restarts k3s on master-"))

@@ -10,13 +10,13 @@
 # k3s-upgrade fails when a second command line has "k3s " and then "server" or "agent" (k3s-io/k3s-upgrade
 # scripts/upgrade.sh, `get_k3s_process_info`), as a node's name may.
 helix_kubectl_within() {
-  helix_kubectl_limit=$1
+  helix_within=$1
   shift
   # shellcheck disable=SC3013  # dash and BusyBox have -ef.
   if [ /usr/local/bin/kubectl -ef /usr/local/bin/k3s ]
-  then set -- /usr/local/bin/kubectl "$@"
-  else set -- /usr/local/bin/k3s kubectl "$@"; fi
-  helix_without_debug env NO_PROXY='*' timeout "$helix_kubectl_limit" "$@"
+  then set -- NO_PROXY='*' /usr/local/bin/kubectl "$@"
+  else set -- NO_PROXY='*' /usr/local/bin/k3s kubectl "$@"; fi
+  helix_without_debug timeout "$helix_within" env "$@"
 }
 
 # `helix_kubectl ARGUMENT…` runs the kubectl of a server, with a time limit for an API that hangs.

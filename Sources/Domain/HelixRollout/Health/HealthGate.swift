@@ -50,7 +50,7 @@ package struct HealthGate: Sendable {
     }
     return wait(
       condition, calling: ["helix_agent_is_running", unit, node.name, taints] + kubeconfig,
-      using: [.kubectl, .unitProcess])
+      using: [.kubectl, .nodeLease])
   }
 
   private var leaseRenewed: Wait {

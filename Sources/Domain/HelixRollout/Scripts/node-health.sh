@@ -11,7 +11,7 @@ helix_service_is_active() {
 }
 
 # `helix_agent_is_running UNIT NODE TAINTS KUBECONFIG` also accepts a unit that is still starting while its Node has one
-# of the taints; see `K3sCluster.startupTaints`. It requires unit-process.sh.
+# of the taints; see `K3sCluster.startupTaints`. It requires node-lease.sh.
 helix_agent_is_running() {
   ! helix_service_is_active "$1" || return 0
   [ -n "$3" ] && helix_is_starting "$1" || return 1

@@ -1,10 +1,15 @@
-# Shell functions that detect a running kubelet by its Lease. They require kubectl.sh.
+# Shell functions that detect a running kubelet by its unit and its Lease. They require kubectl.sh.
 #
 # The conditions of a Node are no such evidence: they may come from a snapshot or from an earlier process, and a kubelet
 # reports unchanged conditions only every five minutes (k3s pkg/daemons/agent/agent.go, `NodeStatusReportFrequency`).
 
 . api-time.sh
 . unit-process.sh
+
+# `helix_is_starting UNIT` succeeds if the process runs, but has not reported to systemd that it is ready.
+helix_is_starting() { [ "$(systemctl show -p SubState "$1")" = SubState=start ]; }
+
+helix_has_process() { systemctl is-active --quiet "$1" || helix_is_starting "$1"; }
 
 # `helix_lease_is_renewed NODE TIME [KUBECONFIG]` succeeds if the kubelet has renewed its lease since a time, in seconds
 # since 1970. A kubelet may read its own lease (kubernetes plugin/pkg/auth/authorizer/node/node_authorizer.go).
