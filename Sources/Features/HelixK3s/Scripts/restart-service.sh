@@ -6,7 +6,7 @@
 
 . node-health.sh
 . k3s-journal.sh
-. service-files.sh
+. record-service-files.sh
 . verify-binary.sh
 
 # An agent has no admin kubeconfig, but its kubelet may read its own node and lease (kubernetes

@@ -129,7 +129,7 @@ extension ScriptLibrary {
     using: [.selinuxLabel, .k3sLabel, .dropInLink])
   fileprivate static let restartService = ScriptLibrary(
     "restart-service.sh", PackageResources.restart_service_sh,
-    using: [.nodeHealth, .k3sJournal, .serviceFiles, .verifyBinary])
+    using: [.nodeHealth, .k3sJournal, .recordServiceFiles, .verifyBinary])
   fileprivate static let restartOutcome = ScriptLibrary(
     "restart-outcome.sh", PackageResources.restart_outcome_sh, using: [.newestSnapshot])
   fileprivate static let imagePulls = ScriptLibrary(

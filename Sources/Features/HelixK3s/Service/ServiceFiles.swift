@@ -24,7 +24,7 @@ package enum ServiceFiles {
   }
 
   static func recordScript(_ unit: String) -> String {
-    "\(ScriptLibrary.serviceFiles)\nhelix_record_service_files \(shellQuoted(unit))"
+    "\(ScriptLibrary.recordServiceFiles)\nhelix_record_service_files \(shellQuoted(unit))"
   }
 
   /// Returns the service files that earlier tasks in this run will write or delete.
@@ -87,4 +87,9 @@ package enum ServiceFiles {
     guard parts.count == 2 else { return path == pattern }
     return path.hasPrefix(parts[0]) && path.hasSuffix(parts[1])
   }
+}
+
+extension ScriptLibrary {
+  static let recordServiceFiles = ScriptLibrary(
+    "record-service-files.sh", PackageResources.record_service_files_sh, using: [.serviceFiles])
 }

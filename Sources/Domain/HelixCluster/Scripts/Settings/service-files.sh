@@ -30,17 +30,6 @@ helix_service_sums() {
 
 helix_invocation() { helix_property "$1" InvocationID; echo "$helix_selected"; }
 
-# `helix_record_service_files UNIT` records the current files as those of the running process.
-helix_record_service_files() (
-  invocation=$(helix_invocation "$1")
-  [ -n "$invocation" ] || exit 0
-  umask 077
-  mkdir -p "${helix_files_record%/*}"
-  helix_read_service_files "$1"
-  { echo "$invocation"; helix_print "$helix_sums" | sort -u; } >"$helix_files_record.new" &&
-    mv -f "$helix_files_record.new" "$helix_files_record"
-)
-
 # `helix_service_files UNIT` prints `watches PATTERN` for each pattern, and `newer PATH` for each file that was added,
 # changed or removed since the process started. If there is none, it prints `unrecorded UNIT` for a missing or
 # outdated record.
