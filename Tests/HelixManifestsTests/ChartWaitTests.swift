@@ -151,17 +151,36 @@ struct ChartWaitTests {
   @Test(
     "a complete Job counts only if the newest revision of its release is deployed",
     arguments: [
-      ("9 shop deployed\n10 shop failed", "waiting"),
-      ("1 shop deployed\n2 shop pending-upgrade", "waiting"),
-      ("10 shop deployed\n9 shop failed", "ready"),
+      (["shop 9 deployed", "shop 10 failed"], "waiting"),
+      (["shop 1 deployed", "shop 2 pending-upgrade"], "waiting"),
+      (["shop 10 deployed", "shop 9 failed"], "ready"),
+      (["shop 1 deployed", "blog 2 failed"], "ready"),
     ])
-  func releaseStatus(revisions: String, expected: String) throws {
+  func releaseStatus(revisions: [String], expected: String) throws {
     try cluster.state(["created": Self.applyTime, "complete": "True"])
-    try cluster.answer("revisions", revisions)
+    let rows: [String] = revisions.map { $0.split(separator: " ") }.map {
+      "\($0[0])  secret/sh.helm.release.v1.web.v\($0[1])  helm.sh/release.v1  1  5m  \($0[1])  web  \($0[2])"
+    }
+    try cluster.answer("revisions", rows.joined(separator: "\n"))
     #expect(try cluster.outcome(of: updateInstructions()).state == expected)
     let remedy: String? = try cluster.diagnose(updateInstructions()).finding?.knownError
       .remedy(on: "master-1")
     #expect((remedy?.contains("helm rollback") == true) == (expected == "waiting"))
+  }
+
+  @Test(
+    "the next plan waits again if the chart's own release is not deployed",
+    arguments: [
+      ("release shop/web failed\njob shop/helm-install-web\n", true),
+      ("release blog/web failed\nrelease shop/api failed\njob shop/helm-install-web\n", false),
+      // helm-controller has deleted the Job of a chart that was handed over.
+      ("release shop/web failed\njob blog/helm-install-web\n", false),
+    ])
+  func plansUndeployedRelease(releases: String, waits: Bool) throws {
+    let steps = try WaitCase.steps(
+      try WaitCase.manifest(Self.type, spec: Self.spec), live: "same", phases: "ready apps\n",
+      releases: releases)
+    #expect(steps.isEmpty != waits)
   }
 
   @Test("the next apply waits again for a chart that is not installed")

@@ -104,6 +104,11 @@ extension RealObjectsTests {
     func expectReady(_ isReady: Bool, _ state: Comment) throws {
       #expect(try passes(chart.rollout, on: api) == isReady, state)
     }
+    func plannedStatus() throws -> String? {
+      let fact = UndeployedReleases.fact
+      let output: String = try api.server.perform(fact.request.command).output
+      return try fact.parse(FactAnswer(status: 0, output: output)).status(of: chart.manifest)
+    }
     func addRevision(_ number: Int, _ status: String, as type: String) throws {
       let labels: String =
         #"{"owner":"helm","name":"web","version":"\#(number)","status":"\#(status)"}"#
@@ -134,9 +139,11 @@ extension RealObjectsTests {
       #"patch pod \#(name) --subresource=status -p '{"status":{"phase":"Succeeded"}}'"#)
     try api.kubectl("wait --for=condition=Complete job/helm-install-web --timeout=120s")
     try expectReady(false, "complete after a failed upgrade")
+    #expect(try plannedStatus() == "failed")
 
     try addRevision(11, "deployed", as: "ConfigMap")
     try expectReady(true, "deployed")
+    #expect(try plannedStatus() == nil)
 
     try store([WorkloadStatus(kind: "DaemonSet", available: 2)], on: api)
     try api.kubectl("annotate daemonset w0 meta.helm.sh/release-name=web")

@@ -63,9 +63,10 @@ struct WaitCase {
 
   /// Returns the planned steps for an object in the phase `apps`.
   ///
-  /// `live` and `phases` are the outputs of the object fact and the phase record fact.
-  static func steps(_ manifest: ManifestObject, live: String, phases: String = "") throws -> [Step]
-  {
+  /// `live`, `phases` and `releases` are the outputs of the facts of the object, the phase record and the Helm releases.
+  static func steps(
+    _ manifest: ManifestObject, live: String, phases: String = "", releases: String = ""
+  ) throws -> [Step] {
     var cluster = try K3sCaseCluster(
       """
       config kubelet-arg [image-gc-high-threshold=55]
@@ -80,6 +81,7 @@ struct WaitCase {
       case "phases": "\(phases)whole\n"
       case "applied-objects": "whole\n"
       case "object": "\(live)\nwhole\n"
+      case "helm-releases": releases
       default: nil
       }
     }

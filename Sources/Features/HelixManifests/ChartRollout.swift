@@ -48,13 +48,19 @@ package enum ChartRollout {
   /// wait for DNS or for the CRDs of another chart.
   static func rollout(of manifest: ManifestObject, replacesJob: Bool) -> ObjectRollout {
     var job = manifest
-    (job.apiVersion, job.kind, job.name) = ("batch/v1", "Job", "helm-install-\(manifest.name)")
+    (job.apiVersion, job.kind, job.name) = ("batch/v1", "Job", jobName(of: manifest))
     let namespace = manifest.namespace ?? "default"
-    // A readiness check has no HelmChart spec, so `target` is nil and the workloads are looked up in all namespaces.
-    let target = manifest.body["spec"]?.mapping.map { $0["targetNamespace"]?.text ?? namespace }
+    let target = targetNamespace(of: manifest)
     return ObjectRollout(
       check: .chart, subject: job,
       chartArguments: [namespace, manifest.name, target ?? "", replacesJob ? "replaced" : ""])
+  }
+
+  static func jobName(of chart: ManifestObject) -> String { "helm-install-\(chart.name)" }
+
+  /// Returns the namespace of the release; nil for a readiness check, which has no spec and searches all namespaces.
+  static func targetNamespace(of chart: ManifestObject) -> String? {
+    chart.body["spec"]?.mapping.map { $0["targetNamespace"]?.text ?? chart.namespace ?? "default" }
   }
 }
 

@@ -106,8 +106,9 @@ package struct ClusterObject: Resource {
     let record = phase == nil ? nil : PhaseRecord.fact.request
     let volumes =
       HelmReleaseTarget(of: manifest) == nil ? nil : HelmReleaseTarget.volumesFact.request
+    let releases = rollout?.check == .chart ? UndeployedReleases.fact.request : nil
     return api.queries(
-      [fact.request, definitionFact?.request, record, volumes].compactMap(\.self), &facts)
+      [fact.request, definitionFact?.request, record, volumes, releases].compactMap(\.self), &facts)
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -144,15 +145,16 @@ package struct ClusterObject: Resource {
     if let expiringJob, let outcome = try compare(expiringJob, state, &facts, on: host) {
       return outcome
     }
+    let release: String? = try undeployedRelease(&facts, on: host)
     switch state {
     case .absent(let missing): return .change(creationChange(missing, on: host))
-    case .same(let unfinished): return planUnchangedObject(unfinished, on: host)
+    case .same(let unfinished): return planUnchangedObject(unfinished ?? release, on: host)
     case .present(let live, _, _) where isCreateOnly, .refused(let live?, _) where isCreateOnly:
       return LiveObject.isTerminating(live)
         ? .deferred(terminatingDiagnostic)
         : .unchanged(reason: "object already exists and is managed by its controller")
     case .present(let live, let after, let unfinished):
-      return compareWithDryRun(live, after, unfinished, on: host)
+      return compareWithDryRun(live, after, unfinished ?? release, on: host)
     case .refused(let live, let message):
       let refusal = ApplyFailure(object: self, live: live, message: message, server: host)
       guard case .refused = refusal.outcome, refusal.conflicts.isEmpty,
@@ -163,6 +165,15 @@ package struct ClusterObject: Resource {
         ? .change(creationChange(.nothing, and: "its CRD is updated first", on: host))
         : .deferred(refusal.pendingCRDDiagnostic)
     }
+  }
+
+  /// Describes the release of a HelmChart, unless it is deployed.
+  private func undeployedRelease(_ facts: inout FactReader, on host: HostName) throws(Diagnostic)
+    -> String?
+  {
+    guard rollout?.check == .chart else { return nil }
+    let status: String? = try facts.read(UndeployedReleases.fact, on: host).status(of: manifest)
+    return status.map { "the Helm release is \($0)" }
   }
 
   /// Compares a Job that has a TTL; returns nil if the regular comparison applies.

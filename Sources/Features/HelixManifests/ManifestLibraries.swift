@@ -21,7 +21,8 @@ extension ScriptLibrary {
     using: [.workloadRollout])
   static let rolloutBatch = ScriptLibrary("rollout-batch.sh", PackageResources.rollout_batch_sh)
   static let chartState = ScriptLibrary(
-    "chart-state.sh", PackageResources.chart_state_sh, using: [.apiTime])
+    "chart-state.sh", PackageResources.chart_state_sh, using: [.apiTime, .helmReleases])
+  static let helmReleases = ScriptLibrary("helm-releases.sh", PackageResources.helm_releases_sh)
   static let podDiagnosis = ScriptLibrary("pod-diagnosis.sh", PackageResources.pod_diagnosis_sh)
   static let chartDiagnosis = ScriptLibrary(
     "chart-diagnosis.sh", PackageResources.chart_diagnosis_sh)

@@ -257,6 +257,28 @@ struct OlderBinaryTests {
     #expect(try host.ask(InstalledBinary.fact)?.isRolledBack == isRolledBack)
   }
 
+  @Test(
+    "is not started on an agent by a restore", arguments: ["server", "stopped-server", "fresh"])
+  func restoreSkipsAgent(servers: String) throws {
+    var scenario = try scenario(
+      replacedOn: "worker-1", "restore backups/etcd-snapshot-1 cafe", servers: servers)
+    scenario.answers["worker-1/k3s-last-version"] = "version \(reported)\n"
+    let plan = try scenario.plan()
+    #expect(plan.refusals.isEmpty, "\(plan.refusals)")
+    #expect(plan.graph.steps.contains { $0.id.name == "reset" })
+    #expect(!plan.graph.steps.contains { $0.host == "worker-1" })
+    #expect(plan.warnings.contains { $0.summary.hasPrefix("worker-1 has installed \(old)") })
+  }
+
+  @Test("is started on an agent by a restore that returns the servers to that version")
+  func restoreRollsBackAgent() throws {
+    var scenario = try scenario(replacedOn: "worker-1", "restore backups/etcd-snapshot-1 cafe")
+    for server in ["master-1", "master-2", "master-3"] {
+      scenario.answers["\(server)/k3s-binary"] = scenario.answers["worker-1/k3s-binary"]
+    }
+    #expect(try scenario.plan().graph.steps.contains { $0.id.name == "detach-worker-1" })
+  }
+
   @Test("is kept if a restore has returned the servers to an older version")
   func afterRestore() throws {
     var scenario = try scenario(

@@ -6,7 +6,7 @@ package import HelixSpec
 ///
 /// k3s must never start with an older binary, which would downgrade the node. The k3s role reinstalls the reported
 /// version before it starts k3s, and any other change that starts k3s passes `K3sNode.outcome(startingK3s:_:)`. Only a
-/// rollback and a restore are exempt.
+/// rollback and the servers of a restore are exempt.
 package struct NodeBinary: Sendable {
   /// The version of the file; nil if the file is missing or reports none.
   package let installed: K3sVersion?
@@ -30,6 +30,12 @@ package struct NodeBinary: Sendable {
     } else {
       minimum = nil
     }
+  }
+
+  private init(installed: K3sVersion?, minimum: K3sVersion?, isFromJournal: Bool) {
+    self.installed = installed
+    self.minimum = minimum
+    self.isFromJournal = isFromJournal
   }
 
   /// Reads the binary; the caller must have requested `K3sHostState.fact` and `InstalledBinary.fact`.
@@ -90,6 +96,36 @@ extension ClusterState {
       let since = state.earliestContainerStartTime, since < restored
     else { return true }
     return serverVersions.contains { $0 >= reported }
+  }
+}
+
+// MARK: - A restore
+
+extension NodeBinary {
+  /// Reads an agent's binary for a restore after which the servers run `serverVersion`.
+  ///
+  /// A restore that returns the servers to an older version also lets the agent return to it.
+  package static func read(
+    _ agent: K3sNode, restoringTo serverVersion: K3sVersion, _ facts: inout FactReader
+  ) throws(Diagnostic) -> Self {
+    let binary = try facts.read(InstalledBinary.fact, on: agent.host)
+    let unit = try facts.read(K3sHostState.fact, on: agent.host).unit(agent.role)
+    let listed = try ClusterState.read(agent.cluster, &facts).nodes[agent.name]?.version
+    let logged = facts.observation.value(of: lastVersionFact(unit), on: agent.host) ?? nil
+    let reported: K3sVersion? = binary?.isRolledBack == true ? nil : listed ?? logged
+    return NodeBinary(
+      installed: binary?.version, minimum: reported.flatMap { $0 <= serverVersion ? $0 : nil },
+      isFromJournal: listed == nil)
+  }
+
+  /// Returns the query of the journal, if the agent's binary is older than `serverVersion`.
+  package static func followUpFacts(
+    _ agent: K3sNode, restoringTo serverVersion: K3sVersion, _ facts: inout FactReader
+  ) -> [FactQuery] {
+    guard let installed = (try? facts.read(InstalledBinary.fact, on: agent.host))?.version,
+      installed < serverVersion, let state = try? facts.read(K3sHostState.fact, on: agent.host)
+    else { return [] }
+    return [FactQuery(lastVersionFact(state.unit(agent.role)), on: agent.host)]
   }
 }
 

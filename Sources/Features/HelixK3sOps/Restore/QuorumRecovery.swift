@@ -25,10 +25,7 @@ struct QuorumRecovery: Resource {
   var address: ResourceAddress { restore.address }
   var requiredFacts: [FactQuery] {
     cluster.facts.clusterState + cluster.servers.map { FactQuery(Self.revisionFact, on: $0.host) }
-      + cluster.lostServerQueries
-      + cluster.agents.flatMap {
-        [FactQuery(K3sHostState.fact, on: $0.host), FactQuery(InstalledBinary.fact, on: $0.host)]
-      }
+      + cluster.lostServerQueries + restore.agentBinaryQueries
   }
 
   func followUpFacts(_ facts: inout FactReader) -> [FactQuery] {

@@ -53,8 +53,10 @@ package struct SnapshotRestore: Resource {
 
   /// The nodes that join the restored server again.
   struct Peers {
-    /// The reachable agents.
+    /// The agents to restart.
     var agents: [HostName] = []
+    /// The reachable agents that a restart would downgrade.
+    var olderBinaries: [(host: HostName, binary: NodeBinary)] = []
     /// The machine ID of every other reachable node, by the name of the node.
     var machines: [(name: String, id: String)] = []
     /// The servers that have neither k3s nor its data, and so need no steps.
@@ -103,7 +105,7 @@ package struct SnapshotRestore: Resource {
     let settings = sha256 == nil ? [] : cluster.servers.flatMap { node($0).settingsQueries }
     let queries: [[FactQuery]] = [
       cluster.facts.clusterState, lists, machines, cluster.lostServerQueries, markers, settings,
-      part == .whole ? cluster.volumeQueries : [],
+      part == .whole ? cluster.volumeQueries + agentBinaryQueries : [],
     ]
     return queries.flatMap(\.self)
   }
@@ -148,6 +150,7 @@ package struct SnapshotRestore: Resource {
     let source = try source(&facts)
     let mismatch = try settingsMismatchWarning(source, &facts)
     var peers = try peers(of: source.server.host, &facts)
+    try skipAgentsWithOlderBinary(in: &peers, source, &facts)
     peers.serversWithoutK3s = Set(cluster.servers.map(\.host))
       .subtracting(clusterState.versions.keys)
       .filter { host in

@@ -4,16 +4,7 @@
 # rolled out. `ChartRollout` explains why the Job's age and the release's status count.
 
 . api-time.sh
-
-# `helix_undeployed_status NAME NAMESPACE-FLAG` prints the status of a release's newest revision, unless it is deployed.
-#
-# A chart's `driver` selects Secrets or ConfigMaps. Both have these labels (helm pkg/storage/driver).
-helix_undeployed_status() {
-  helix_revisions=$(helix_kubectl get secrets,configmaps "$2" -l "owner=helm,name=$1,status!=superseded" \
-    -o jsonpath='{range .items[*]}{.metadata.labels.version} {.metadata.namespace} {.metadata.labels.status}{"\n"}{end}'
-  ) || return
-  printf '%s\n' "$helix_revisions" | sort -rn | awk 'NF && !seen[$2]++ && $3 != "deployed" { print $3; exit }'
-}
+. helm-releases.sh
 
 # `helix_workloads_behind NAME NAMESPACE-FLAG` prints up to five workloads of a release that are not rolled out.
 # shellcheck disable=SC2154  # The variables are those of workload-rollout.sh.
@@ -47,12 +38,16 @@ helix_chart() {
     [ -z "$helix_unmanaged" ] || complete=True reason='not needed for an unmanaged chart'
   fi
   [ "$complete" = True ] || return 0
-  helix_place=${3:+--namespace=$3}
   # The release of a chart that was handed over has no Job, and belongs to its new manager.
-  [ -z "$helix_object" ] || undeployed=$(helix_undeployed_status "$2" "${helix_place:--A}") || exit 1
+  if [ -n "$helix_object" ]; then
+    helix_releases=$(helix_undeployed_releases "$2") || exit 1
+    undeployed=$(printf '%s\n' "$helix_releases" | awk -F '[/ ]' -v target="$3" '
+      target == "" || $1 == target { print $3; exit }')
+  fi
   if [ -n "$undeployed" ]; then
     complete='' reason="complete, but the Helm release is $undeployed"
   else
+    helix_place=${3:+--namespace=$3}
     behind=$(helix_workloads_behind "$2" "${helix_place:--A}") || exit 1
   fi
 }
