@@ -177,10 +177,12 @@ struct ChartWaitTests {
       ("release shop/web failed\njob blog/helm-install-web\n", false),
     ])
   func plansUndeployedRelease(releases: String, waits: Bool) throws {
-    let steps = try WaitCase.steps(
-      try WaitCase.manifest(Self.type, spec: Self.spec), live: "same", phases: "ready apps\n",
-      releases: releases)
-    #expect(steps.isEmpty != waits)
+    for spec in [Self.spec, #"{"chart":"web","targetNamespace":""}"#] {
+      let steps = try WaitCase.steps(
+        try WaitCase.manifest(Self.type, spec: spec), live: "same", phases: "ready apps\n",
+        releases: releases)
+      #expect(steps.isEmpty != waits, "\(spec)")
+    }
   }
 
   @Test("the next apply waits again for a chart that is not installed")

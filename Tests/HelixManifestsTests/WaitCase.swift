@@ -81,7 +81,7 @@ struct WaitCase {
       case "phases": "\(phases)whole\n"
       case "applied-objects": "whole\n"
       case "object": "\(live)\nwhole\n"
-      case "helm-releases": releases
+      case "helm-releases": "\(releases)whole\n"
       default: nil
       }
     }

@@ -60,7 +60,9 @@ package enum ChartRollout {
 
   /// Returns the namespace of the release; nil for a readiness check, which has no spec and searches all namespaces.
   static func targetNamespace(of chart: ManifestObject) -> String? {
-    chart.body["spec"]?.mapping.map { $0["targetNamespace"]?.text ?? chart.namespace ?? "default" }
+    guard let spec = chart.body["spec"]?.mapping else { return nil }
+    let target: String = spec["targetNamespace"]?.text ?? ""
+    return target.isEmpty ? chart.namespace ?? "default" : target
   }
 }
 

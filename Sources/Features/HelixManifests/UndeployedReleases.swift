@@ -14,7 +14,11 @@ struct UndeployedReleases: Sendable {
     "helm-releases",
     command: renderScript(
       PackageResources.undeployed_releases_fact_sh, using: [.kubectl, .helmReleases]),
-    parse: { UndeployedReleases(lines: FactLines($0.output)) }, summary: { _ in "Helm releases" })
+    parse: { (answer) throws(Diagnostic) in
+      let lines = FactLines(answer.output)
+      guard lines.has("whole") else { throw LiveObject.incompleteResponseError }
+      return UndeployedReleases(lines: lines)
+    }, summary: { _ in "Helm releases" })
 
   /// Returns the status of a HelmChart's release, or nil if it is deployed.
   ///

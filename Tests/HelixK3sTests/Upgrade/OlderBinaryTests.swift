@@ -266,8 +266,39 @@ struct OlderBinaryTests {
     let plan = try scenario.plan()
     #expect(plan.refusals.isEmpty, "\(plan.refusals)")
     #expect(plan.graph.steps.contains { $0.id.name == "reset" })
-    #expect(!plan.graph.steps.contains { $0.host == "worker-1" })
     #expect(plan.warnings.contains { $0.summary.hasPrefix("worker-1 has installed \(old)") })
+    #expect(try agentCommands(of: plan, hasRestoredCA: true) == [])
+    #expect(try agentCommands(of: plan, hasRestoredCA: false) == ["stop k3s-agent.service"])
+  }
+
+  /// Runs the steps of a restore on the agent, and returns the calls of systemctl that change something.
+  private func agentCommands(of plan: Plan, hasRestoredCA: Bool) throws -> [String] {
+    let host = try ShellHost()
+    let ca = "var/lib/rancher/k3s/agent/server-ca.crt"
+    try host.write("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n", to: ca)
+    try host.stub("k3s", "echo 'k3s version \(old) (0)'")
+    try host.program("systemctl", "")
+    let hash: String = try host.output(of: "sha256sum \(ca) | cut -d ' ' -f 1")
+    try host.write(hasRestoredCA ? hash : "other\n", to: "input")
+    let steps: [Step] = plan.graph.steps.filter { $0.host == "worker-1" }
+    try #require(steps.map(\.id.name) == ["detach-worker-1"])
+    for case .feed(let feed) in steps[0].instructions {
+      try host.output(of: "exec <input\n\(feed.script)")
+    }
+    return try host.calls.filter { !$0.hasPrefix("show ") }
+  }
+
+  @Test("does not restart the containers of an agent in the restore of a single server")
+  func restoreSkipsContainers() throws {
+    var scenario = try K3sScenario(
+      "version \(reported)", "server master-1 server", "agent worker-1 agent",
+      "agent worker-2 agent", "restore backups/etcd-snapshot-1 cafe")
+    scenario.answers["worker-1/k3s-binary"] = "sha256 other\nversion \(old)\n"
+    let names: [String] = try scenario.plan().graph.steps.map(\.id.name)
+    #expect(
+      names.filter { $0.hasPrefix("containers-") }.sorted() == [
+        "containers-master-1", "containers-worker-2",
+      ])
   }
 
   @Test("is started on an agent by a restore that returns the servers to that version")
@@ -276,7 +307,15 @@ struct OlderBinaryTests {
     for server in ["master-1", "master-2", "master-3"] {
       scenario.answers["\(server)/k3s-binary"] = scenario.answers["worker-1/k3s-binary"]
     }
-    #expect(try scenario.plan().graph.steps.contains { $0.id.name == "detach-worker-1" })
+    let commands: [String] = try agentCommands(of: scenario.plan(), hasRestoredCA: true)
+    #expect(commands == ["--no-block restart k3s-agent.service"])
+  }
+
+  @Test("is reinstalled on an agent that the restored snapshot lacks", arguments: strategies)
+  func missingNode(strategy: String) throws {
+    var scenario = try scenario(replacedOn: "worker-1", "upgrade \(strategy)", "node worker-1 gone")
+    scenario.answers["worker-1/k3s-last-version"] = "version \(reported)\n"
+    #expect(try installs(scenario.plan(), on: "worker-1") == ["\(reported) k3s"])
   }
 
   @Test("is kept if a restore has returned the servers to an older version")

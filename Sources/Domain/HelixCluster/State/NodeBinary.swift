@@ -12,7 +12,7 @@ package struct NodeBinary: Sendable {
   package let installed: K3sVersion?
   /// The oldest version that k3s may start with; nil if it is unknown.
   package let minimum: K3sVersion?
-  /// Whether `minimum` comes from the host's journal, because no server can list the Nodes.
+  /// Whether `minimum` comes from the host's journal, because no server lists its Node.
   private let isFromJournal: Bool
 
   package init(
@@ -20,7 +20,7 @@ package struct NodeBinary: Sendable {
     _ state: K3sHostState, in clusterState: ClusterState, _ observation: Observation
   ) {
     installed = binary?.version
-    isFromJournal = clusterState.isStopped && clusterState.isMember(role, state)
+    isFromJournal = clusterState.needsJournal(of: member, role, state)
     let reported: K3sVersion? =
       isFromJournal
       ? observation.value(of: Self.lastVersionFact(state.unit(role)), on: member.host) ?? nil
@@ -64,7 +64,7 @@ package struct NodeBinary: Sendable {
   }
 }
 
-// MARK: - A stopped cluster
+// MARK: - A stopped cluster, or a missing Node
 
 extension NodeBinary {
   static func lastVersionFact(_ unit: K3sHostState.Unit) -> Fact<K3sVersion?> {
@@ -76,16 +76,24 @@ extension NodeBinary {
       summary: { $0?.description ?? "unknown" })
   }
 
-  /// Returns the query that replaces the Node while no server responds.
+  /// Returns the query that replaces a Node that no server lists.
   package static func followUpFacts(_ node: K3sNode, _ facts: inout FactReader) -> [FactQuery] {
-    guard (try? ClusterState.read(node.cluster, &facts))?.isStopped == true,
-      let state = try? facts.read(K3sHostState.fact, on: node.host)
+    guard let clusterState = try? ClusterState.read(node.cluster, &facts),
+      let state = try? facts.read(K3sHostState.fact, on: node.host),
+      clusterState.needsJournal(of: node.member, node.role, state)
     else { return [] }
     return [FactQuery(lastVersionFact(state.unit(node.role)), on: node.host)]
   }
 }
 
 extension ClusterState {
+  /// Returns whether no server lists the Node of a member: all are stopped, or a restored snapshot lacks it.
+  fileprivate func needsJournal(
+    of member: K3sCluster.Member, _ role: K3sNodeRole, _ state: K3sHostState
+  ) -> Bool {
+    nodes[member.nodeName] == nil && isMember(role, state)
+  }
+
   /// Returns whether a node's reported version applies to its host, and not to an earlier installation.
   fileprivate func binds(_ reported: K3sVersion, _ state: K3sHostState) -> Bool {
     // A server keeps its Node when it rejoins without its etcd data.

@@ -4,8 +4,8 @@ package import HelixPlan
 
 /// Finds the agents that a restart would downgrade; see `NodeBinary`.
 ///
-/// A restore is urgent, so it is not refused. It skips these agents, and the next apply reinstalls their binary before
-/// it restarts them.
+/// A restore is urgent, so it is not refused. It does not restart these agents; the next apply does, after it has
+/// reinstalled their binary.
 extension SnapshotRestore {
   var agentBinaryQueries: [FactQuery] {
     cluster.agents.flatMap {
@@ -22,21 +22,21 @@ extension SnapshotRestore {
     }
   }
 
-  /// Moves these agents from `peers.agents` to `peers.olderBinaries`.
-  func skipAgentsWithOlderBinary(in peers: inout Peers, _ source: Source, _ facts: inout FactReader)
-    throws(Diagnostic)
+  func olderBinaries(among hosts: [HostName], _ source: Source, _ facts: inout FactReader)
+    throws(Diagnostic) -> [HostName: NodeBinary]
   {
     let version: K3sVersion = try serverVersion(after: source, &facts)
-    for agent in cluster.agents where peers.agents.contains(agent.host) {
+    var binaries: [HostName: NodeBinary] = [:]
+    for agent in cluster.agents where hosts.contains(agent.host) {
       let binary = try NodeBinary.read(node(agent, .agent), restoringTo: version, &facts)
-      guard binary.replacement != nil else { continue }
-      peers.agents.removeAll { $0 == agent.host }
-      peers.olderBinaries.append((agent.host, binary))
+      if binary.replacement != nil { binaries[agent.host] = binary }
     }
+    return binaries
   }
 
-  func olderBinaryWarning(_ host: HostName, _ binary: NodeBinary) -> Diagnostic {
-    Diagnostic(
+  func olderBinaryWarning(_ host: HostName, _ peers: Peers) -> Diagnostic? {
+    guard let binary = peers.olderBinaries[host] else { return nil }
+    return Diagnostic(
       binary.mismatch(on: host),
       reason: "a restart would downgrade the node, so the restore does not restart k3s or the"
         + " containers there",

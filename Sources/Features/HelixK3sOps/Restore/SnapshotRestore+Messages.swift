@@ -87,12 +87,11 @@ extension SnapshotRestore {
       others == 0 ? nil : deferredRejoinWarning(others),
       deferredRestartWarning(peers),
       cluster.rollout.hasHooks ? skippedHooksWarning : nil,
-    ].compactMap(\.self) + peers.olderBinaries.map { olderBinaryWarning($0.host, $0.binary) }
+    ].compactMap(\.self) + peers.agents.compactMap { olderBinaryWarning($0, peers) }
   }
 
   private func deferredRestartWarning(_ peers: Peers) -> Diagnostic? {
-    let reachable: [HostName] = peers.agents + peers.olderBinaries.map(\.host)
-    let hosts = cluster.agents.map(\.host).filter { !reachable.contains($0) }.map(\.rawValue)
+    let hosts = cluster.agents.map(\.host).filter { !peers.agents.contains($0) }.map(\.rawValue)
     guard restartsContainers, !hosts.isEmpty else { return nil }
     return Diagnostic(
       "the containers on unreachable nodes restart only at the next apply: \(shortList(hosts))",

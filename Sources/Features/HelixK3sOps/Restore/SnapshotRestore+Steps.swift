@@ -197,7 +197,8 @@ extension SnapshotRestore {
   func prepareToRejoin(_ restored: HostName, _ peers: Peers) -> [Step] {
     func prepare(_ host: HostName, _ role: K3sNodeRole, title: String) -> Step {
       let script = renderScript(
-        PackageResources.restore_rejoin_sh, ["role": role.rawValue],
+        PackageResources.restore_rejoin_sh,
+        ["role": role.rawValue, "may_restart": peers.olderBinaries[host] == nil],
         using: [.dataDir, .caHash, .caHistory, .verifyBinary])
       return step(
         "detach-\(host)", title, on: host,
@@ -227,7 +228,8 @@ extension SnapshotRestore {
   /// The remaining nodes continue after a failure, because they may run the cluster's DNS. If an agent cannot connect
   /// yet, `K3sContainers` restarts its containers during the next apply.
   func restartContainers(_ server: K3sCluster.Member, _ peers: Peers) -> [Step] {
-    let agents = cluster.agents.filter { peers.agents.contains($0.host) }.map { node($0, .agent) }
+    let hosts: [HostName] = peers.agents.filter { peers.olderBinaries[$0] == nil }
+    let agents = cluster.agents.filter { hosts.contains($0.host) }.map { node($0, .agent) }
     var steps: [Step] = []
     for target in [node(server)] + agents {
       var restart = ContainerRestart(on: target, mayDefer: target.role == .agent)

@@ -53,10 +53,10 @@ package struct SnapshotRestore: Resource {
 
   /// The nodes that join the restored server again.
   struct Peers {
-    /// The agents to restart.
+    /// The reachable agents.
     var agents: [HostName] = []
-    /// The reachable agents that a restart would downgrade.
-    var olderBinaries: [(host: HostName, binary: NodeBinary)] = []
+    /// The binaries of the agents that a restart would downgrade.
+    var olderBinaries: [HostName: NodeBinary] = [:]
     /// The machine ID of every other reachable node, by the name of the node.
     var machines: [(name: String, id: String)] = []
     /// The servers that have neither k3s nor its data, and so need no steps.
@@ -150,7 +150,7 @@ package struct SnapshotRestore: Resource {
     let source = try source(&facts)
     let mismatch = try settingsMismatchWarning(source, &facts)
     var peers = try peers(of: source.server.host, &facts)
-    try skipAgentsWithOlderBinary(in: &peers, source, &facts)
+    peers.olderBinaries = try olderBinaries(among: peers.agents, source, &facts)
     peers.serversWithoutK3s = Set(cluster.servers.map(\.host))
       .subtracting(clusterState.versions.keys)
       .filter { host in

@@ -2,6 +2,8 @@
 
 # `server` or `agent`.
 role=${role?}
+# False for an agent that a restart would downgrade.
+may_restart=${may_restart?}
 
 . data-dir.sh
 . ca-hash.sh
@@ -26,7 +28,7 @@ if [ "$(helix_ca_hash <"$own")" = "$wanted" ]; then
       "$helix_data/server/cred/encryption-state.json" "$helix_data/server/cred/passwd"; do
       [ ! -f "$file" ] || mv "$file" "$file-$aside"
     done
-  else
+  elif $may_restart; then
     # The agent registers again, because the snapshot may not contain its node.
     helix_verify_binary || exit 1
     systemctl --no-block restart "$service"

@@ -1,5 +1,5 @@
-# `helix_undeployed_releases [NAME]` prints `NAMESPACE/NAME STATUS` for each Helm release whose newest revision is not
-# deployed.
+# `helix_undeployed_releases NAME` prints `NAMESPACE/NAME STATUS` for each Helm release whose newest revision is not
+# deployed. An empty NAME selects all releases.
 #
 # A chart's `driver` selects Secrets or ConfigMaps. Both have these labels (helm pkg/storage/driver). For a table,
 # the API sends only the metadata, and not the content of each release.
