@@ -173,6 +173,7 @@ struct ChartWaitTests {
     arguments: [
       ("release shop/web failed\njob shop/helm-install-web\n", true),
       ("release blog/web failed\nrelease shop/api failed\njob shop/helm-install-web\n", false),
+      ("release shop/web deployed\nrelease shop/web failed\njob shop/helm-install-web\n", false),
       // helm-controller has deleted the Job of a chart that was handed over.
       ("release shop/web failed\njob blog/helm-install-web\n", false),
     ])

@@ -199,8 +199,10 @@ struct FluxPhaseTests {
 
   @Test("does not treat Flux's HelmChart as that of k3s")
   func fluxChart() throws {
-    let chart = try object("source.toolkit.fluxcd.io/v1 HelmChart a web")
-    #expect(!PhaseRecord(deployedHelmReleases: ["a/web"]).isInstalled(chart))
+    let chart = try object("source.toolkit.fluxcd.io/v1 HelmChart a web", #"{"spec":{}}"#)
+    let plan = try makePlan([oncePhase([chart])], ["helm-releases": "release a/web deployed"])
+    #expect(
+      plan.changes.first { $0.address == ClusterObject.address(of: chart) }?.action == .create)
     let kubectl = try FakeKubectl()
     _ = try kubectl.perform(try #require(PhaseRecord.markReady("flux", leaving: [chart]).script))
     #expect(!kubectl.calls.isEmpty && !kubectl.calls.contains { $0.contains("helm.cattle.io") })

@@ -21,7 +21,7 @@ struct HandedOverObjectsTests {
   /// Plans the chart with the given fact outputs, and returns each change's reason by address.
   private func reasons(
     object: String, phases: String = "", applied: String = "", phase: [[String]],
-    isListed: Bool = true
+    isListed: Bool = true, releases: String = ""
   ) throws -> [String: String] {
     var cluster = try K3sCaseCluster("server master-1 server")
     let metadata = "\"metadata\":{\"name\":\"cilium\",\"namespace\":\"kube-system\"}"
@@ -41,6 +41,7 @@ struct HandedOverObjectsTests {
       case "phases": "\(phases)whole\n"
       case "applied-objects": "\(applied)whole\n"
       case "object": "\(object)\nwhole\n"
+      case "helm-releases": "\(releases)whole\n"
       default: nil
       }
     }
@@ -59,11 +60,24 @@ struct HandedOverObjectsTests {
         "live\n\(managedByFlux)\nrefused\nApply failed with 1 conflict", "",
         [["network", "1", "once"]]
       ),
-      ("absent", "release kube-system/cilium\n", [["network", "1", "once"]]),
     ])
   func skipsComparison(object: String, phases: String, phase: [[String]]) throws {
     let reasons = try reasons(object: object, phases: phases, phase: phase)
     #expect(reasons[Self.chartAddress] == "object was handed over to another manager")
+  }
+
+  @Test(
+    "does not create a chart whose release another manager has deployed",
+    arguments: [
+      ("release kube-system/cilium deployed\n", true),
+      ("release kube-system/cilium failed\nrelease kube-system/cilium deployed\n", true),
+      ("release kube-system/cilium failed\n", false), ("release other/cilium deployed\n", false),
+    ])
+  func installedRelease(releases: String, isHandedOver: Bool) throws {
+    let reasons = try reasons(
+      object: "absent", phase: [["network", "1", "once"]], releases: releases)
+    let reason = try #require(reasons[Self.chartAddress])
+    #expect((reason == "object was handed over to another manager") == isHandedOver)
   }
 
   @Test("keeps managing a chart after helix-infra failed to install it")
@@ -71,7 +85,7 @@ struct HandedOverObjectsTests {
     let reasons = try reasons(
       object:
         "live\n\(Self.managedByHelix)\nafter\n\(Self.liveChartJSON("helix-infra", version: "1.0.0"))",
-      phases: "release kube-system/cilium\n", phase: [["network", "1", "once"]])
+      phase: [["network", "1", "once"]], releases: "release kube-system/cilium deployed\n")
     #expect(reasons[Self.chartAddress] == "object differs from the manifest")
   }
 

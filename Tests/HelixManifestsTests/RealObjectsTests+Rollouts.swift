@@ -105,9 +105,10 @@ extension RealObjectsTests {
       #expect(try passes(chart.rollout, on: api) == isReady, state)
     }
     func plannedStatus() throws -> String? {
-      let fact = UndeployedReleases.fact
+      let fact = HelmReleases.fact
       let output: String = try api.server.perform(fact.request.command).output
-      return try fact.parse(FactAnswer(status: 0, output: output)).status(of: chart.manifest)
+      return try fact.parse(FactAnswer(status: 0, output: output))
+        .undeployedStatus(of: chart.manifest)
     }
     func addRevision(_ number: Int, _ status: String, as type: String) throws {
       let labels: String =

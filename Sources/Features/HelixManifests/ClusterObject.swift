@@ -106,7 +106,7 @@ package struct ClusterObject: Resource {
     let record = phase == nil ? nil : PhaseRecord.fact.request
     let volumes =
       HelmReleaseTarget(of: manifest) == nil ? nil : HelmReleaseTarget.volumesFact.request
-    let releases = rollout?.check == .chart ? UndeployedReleases.fact.request : nil
+    let releases = HelmChartSpec.isHelmChart(manifest) ? HelmReleases.fact.request : nil
     return api.queries(
       [fact.request, definitionFact?.request, record, volumes, releases].compactMap(\.self), &facts)
   }
@@ -172,8 +172,8 @@ package struct ClusterObject: Resource {
     -> String?
   {
     guard rollout?.check == .chart else { return nil }
-    let status: String? = try facts.read(UndeployedReleases.fact, on: host).status(of: manifest)
-    return status.map { "the Helm release is \($0)" }
+    let releases: HelmReleases = try facts.read(HelmReleases.fact, on: host)
+    return releases.undeployedStatus(of: manifest).map { "the Helm release is \($0)" }
   }
 
   /// Compares a Job that has a TTL; returns nil if the regular comparison applies.
@@ -212,11 +212,12 @@ package struct ClusterObject: Resource {
   /// An object in a `once` phase also counts as handed over if another manager has already installed it.
   func isHandedOver(_ facts: inout FactReader, on host: HostName) throws(Diagnostic) -> Bool {
     guard let phase else { return false }
-    let record = try facts.read(PhaseRecord.fact, on: host)
-    if record.isHandedOver(manifest) { return true }
+    if try facts.read(PhaseRecord.fact, on: host).isHandedOver(manifest) { return true }
     guard phase.isAppliedOnce else { return false }
     switch try facts.read(fact, on: host) {
-    case .absent: return record.isInstalled(manifest)
+    case .absent:
+      guard HelmChartSpec.isHelmChart(manifest) else { return false }
+      return try facts.read(HelmReleases.fact, on: host).isInstalled(manifest)
     case .present(let live, _, _), .refused(let live?, _): return !LiveObject.isManaged(live)
     case .same, .refused(nil, _): return false
     }

@@ -30,10 +30,8 @@ enum ObjectsQuery {
   static let script = renderScript(
     PackageResources.query_objects_sh,
     ["comparison": renderScript(PackageResources.compare_objects_awk)],
-    using: [.kubectl, .serverSideApply, .rolloutState, .rolloutBatch, phases, appliedObjects])
+    using: [.kubectl, .serverSideApply, .rolloutState, .rolloutBatch, appliedObjects])
 
-  private static let phases = ScriptLibrary(
-    "read-phase-record.sh", PackageResources.read_phase_record_sh)
   private static let appliedObjects = ScriptLibrary(
     "read-applied-objects.sh", PackageResources.read_applied_objects_sh,
     using: [.objectOwnership, .volumeList])

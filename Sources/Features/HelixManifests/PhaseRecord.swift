@@ -13,18 +13,9 @@ struct PhaseRecord: Sendable, Hashable {
   var releasedKeys: Set<String> = []
   /// The completion records of Jobs with a TTL; see `ExpiringJob`.
   var completedJobs: Set<String> = []
-  /// The deployed Helm releases, as `namespace/name`; empty unless a HelmChart is read together with the record.
-  var deployedHelmReleases: Set<String> = []
 
   func isHandedOver(_ object: ManifestObject) -> Bool {
     handedOverKeys.contains(AppliedObjects.key(of: object))
-  }
-
-  /// Returns whether the object is a HelmChart whose release is already deployed.
-  func isInstalled(_ object: ManifestObject) -> Bool {
-    guard HelmChartSpec.isHelmChart(object) else { return false }
-    let namespace = object.targetNamespace ?? object.namespace ?? ""
-    return deployedHelmReleases.contains("\(namespace)/\(object.name)")
   }
 
   static let fact = Fact<PhaseRecord>(
@@ -34,8 +25,7 @@ struct PhaseRecord: Sendable, Hashable {
       guard lines.has("whole") else { throw LiveObject.incompleteResponseError }
       return PhaseRecord(
         readyPhases: Set(lines.all("ready")), handedOverKeys: Set(lines.all("left")),
-        releasedKeys: Set(lines.all("released")), completedJobs: Set(lines.all("done")),
-        deployedHelmReleases: Set(lines.all("release")))
+        releasedKeys: Set(lines.all("released")), completedJobs: Set(lines.all("done")))
     },
     summary: { record in
       var entries: [String] = record.readyPhases.map { "ready \($0)" }

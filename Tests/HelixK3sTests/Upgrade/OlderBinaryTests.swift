@@ -1,4 +1,5 @@
 @testable import HelixCluster
+@testable import HelixFailover
 import HelixModel
 import HelixPlan
 @testable import ResourceTestSupport
@@ -271,6 +272,20 @@ struct OlderBinaryTests {
     #expect(try agentCommands(of: plan, hasRestoredCA: false) == ["stop k3s-agent.service"])
   }
 
+  @Test("is not started on an agent by a failback")
+  func failbackSkipsAgent() throws {
+    var scenario = try scenario(replacedOn: "worker-1", servers: "stopped-server")
+    scenario.cluster.operation = StartRestoredServer()
+    for server in ["master-1", "master-2", "master-3"] {
+      scenario.answers["\(server)/k3s-restored"] = server == "master-1" ? "yes\n" : ""
+    }
+    scenario.answers["worker-1/k3s-last-version"] = "version \(reported)\n"
+    #expect(try agentCommands(of: scenario.plan(), hasRestoredCA: true) == [])
+    scenario.answers["worker-1/k3s-binary"] = nil
+    let commands: [String] = try agentCommands(of: scenario.plan(), hasRestoredCA: true)
+    #expect(commands == ["--no-block restart k3s-agent.service"])
+  }
+
   /// Runs the steps of a restore on the agent, and returns the calls of systemctl that change something.
   private func agentCommands(of plan: Plan, hasRestoredCA: Bool) throws -> [String] {
     let host = try ShellHost()
@@ -309,6 +324,41 @@ struct OlderBinaryTests {
     }
     let commands: [String] = try agentCommands(of: scenario.plan(), hasRestoredCA: true)
     #expect(commands == ["--no-block restart k3s-agent.service"])
+  }
+
+  @Test("is not started by a restore if it is also older than the restored servers")
+  func restoreToOlderVersion() throws {
+    var scenario = try scenario(
+      replacedOn: "worker-1", "restore backups/etcd-snapshot-1 cafe", servers: "stopped-server")
+    scenario.answers["worker-1/k3s-last-version"] = "version \(new)\n"
+    let plan = try scenario.plan()
+    #expect(try agentCommands(of: plan, hasRestoredCA: true) == [])
+    #expect(
+      plan.warnings.map(\.summary).contains(
+        "worker-1 has installed \(old), but k3s last ran as \(new), and the restored cluster runs \(reported)"
+      ))
+  }
+
+  @Test(
+    "is replaced by the servers' version after a restore to an older one", arguments: strategies,
+    ["containers-since 100\n", ""])
+  func olderThanRestoredServers(strategy: String, containers: String) throws {
+    var scenario = try scenario(
+      replacedOn: "worker-1", "upgrade \(strategy)", "node worker-1 ready runs=\(new)")
+    scenario.answers["worker-1/k3s-state"] = try state(of: "worker-1") + containers
+    scenario.answers["master-1/k3s-state"] = try state(of: "master-1") + "restored 200\n"
+    try expectReinstallation(scenario.plan(), on: "worker-1", before: "restart")
+  }
+
+  @Test(
+    "a stopped server that is ahead of the others is not downgraded because of an earlier restore")
+  func aheadAfterRestore() throws {
+    var scenario = try scenario(
+      replacedOn: "master-2", "upgrade controller", "version \(new)",
+      "node master-2 voter runs=\(new)")
+    scenario.answers["master-1/k3s-state"] = try state(of: "master-1") + "restored 200\n"
+    scenario.answers["master-2/k3s-state"] = try K3sScenario.profile("stopped-server", "k3s-state")
+    #expect(try installs(scenario.plan(), on: "master-2") == ["\(new) k3s"])
   }
 
   @Test("is reinstalled on an agent that the restored snapshot lacks", arguments: strategies)

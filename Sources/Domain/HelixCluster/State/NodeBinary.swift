@@ -11,40 +11,44 @@ package struct NodeBinary: Sendable {
   /// The version of the file; nil if the file is missing or reports none.
   package let installed: K3sVersion?
   /// The oldest version that k3s may start with; nil if it is unknown.
+  ///
+  /// This is `reported`, unless a restore returns the servers to an older version.
   package let minimum: K3sVersion?
-  /// Whether `minimum` comes from the host's journal, because no server lists its Node.
+  private let reported: K3sVersion?
+  /// Whether `reported` comes from the host's journal, because no server lists its Node.
   private let isFromJournal: Bool
 
+  /// `restoredVersion` is the version of the servers after the restore that this run plans, if any.
   package init(
     _ binary: InstalledBinary?, of member: K3sCluster.Member, _ role: K3sNodeRole,
-    _ state: K3sHostState, in clusterState: ClusterState, _ observation: Observation
+    _ state: K3sHostState, in clusterState: ClusterState, _ observation: Observation,
+    restoringTo restoredVersion: K3sVersion? = nil
   ) {
     installed = binary?.version
     isFromJournal = clusterState.needsJournal(of: member, role, state)
-    let reported: K3sVersion? =
+    reported =
       isFromJournal
       ? observation.value(of: Self.lastVersionFact(state.unit(role)), on: member.host) ?? nil
       : clusterState.nodes[member.nodeName]?.version
-    if let reported, binary?.isRolledBack != true, clusterState.binds(reported, state) {
-      minimum = reported
-    } else {
+    guard let reported, binary?.isRolledBack != true else {
       minimum = nil
+      return
     }
+    minimum =
+      restoredVersion.map { min($0, reported) }
+      ?? clusterState.minimumVersion(reported, role, state)
   }
 
-  private init(installed: K3sVersion?, minimum: K3sVersion?, isFromJournal: Bool) {
-    self.installed = installed
-    self.minimum = minimum
-    self.isFromJournal = isFromJournal
-  }
-
-  /// Reads the binary; the caller must have requested `K3sHostState.fact` and `InstalledBinary.fact`.
-  package static func read(_ node: K3sNode, _ facts: inout FactReader) throws(Diagnostic) -> Self {
+  /// Reads the binary; the caller must have requested `K3sHostState.fact`, `InstalledBinary.fact` and `followUpFacts`.
+  package static func read(
+    _ node: K3sNode, restoringTo restoredVersion: K3sVersion? = nil, _ facts: inout FactReader
+  ) throws(Diagnostic) -> Self {
     let binary = try facts.read(InstalledBinary.fact, on: node.host)
     let state = try facts.read(K3sHostState.fact, on: node.host)
     let clusterState = try ClusterState.read(node.cluster, &facts)
     return NodeBinary(
-      binary, of: node.member, node.role, state, in: clusterState, facts.observation)
+      binary, of: node.member, node.role, state, in: clusterState, facts.observation,
+      restoringTo: restoredVersion)
   }
 
   /// The version to reinstall, if the file is older.
@@ -58,9 +62,12 @@ package struct NodeBinary: Sendable {
 
   /// Describes the difference between the file and `minimum`.
   package func mismatch(on host: HostName) -> String {
-    "\(host) has installed \(installed?.description ?? "no working k3s binary"), but "
+    let text: String =
+      "\(host) has installed \(installed?.description ?? "no working k3s binary"), but "
       + (isFromJournal ? "k3s last ran as " : "its Node reports ")
-      + (minimum?.description ?? "no version")
+      + (reported?.description ?? "no version")
+    guard let minimum, minimum != reported else { return text }
+    return "\(text), and the restored cluster runs \(minimum)"
   }
 }
 
@@ -87,53 +94,31 @@ extension NodeBinary {
 }
 
 extension ClusterState {
-  /// Returns whether no server lists the Node of a member: all are stopped, or a restored snapshot lacks it.
+  /// Returns whether no server lists the Node of a host that has joined: all are stopped or new, or a restored snapshot
+  /// lacks it.
   fileprivate func needsJournal(
     of member: K3sCluster.Member, _ role: K3sNodeRole, _ state: K3sHostState
   ) -> Bool {
-    nodes[member.nodeName] == nil && isMember(role, state)
+    guard nodes[member.nodeName] == nil else { return false }
+    return role == .server ? state.datastore != nil : state.hasNodePassword
   }
 
-  /// Returns whether a node's reported version applies to its host, and not to an earlier installation.
-  fileprivate func binds(_ reported: K3sVersion, _ state: K3sHostState) -> Bool {
+  /// Returns the oldest version that a node may start, or nil if `reported` belongs to an earlier installation.
+  fileprivate func minimumVersion(
+    _ reported: K3sVersion, _ role: K3sNodeRole, _ state: K3sHostState
+  )
+    -> K3sVersion?
+  {
     // A server keeps its Node when it rejoins without its etcd data.
     let keepsNode = state.serverCA.map(isClusterCA) == true || isMember(.agent, state)
-    guard keepsNode, !cluster.startsFromSnapshot else { return false }
-    // A restore may have returned the cluster to an older version, which this node has yet to start.
+    guard keepsNode, !cluster.startsFromSnapshot else { return nil }
+    // A restore may have returned the cluster to an older version, which this node has yet to start. A server without
+    // containers may instead be the first one of a later upgrade.
     guard let restored = states.values.compactMap(\.restoreTime).max(),
-      let since = state.earliestContainerStartTime, since < restored
-    else { return true }
-    return serverVersions.contains { $0 >= reported }
-  }
-}
-
-// MARK: - A restore
-
-extension NodeBinary {
-  /// Reads an agent's binary for a restore after which the servers run `serverVersion`.
-  ///
-  /// A restore that returns the servers to an older version also lets the agent return to it.
-  package static func read(
-    _ agent: K3sNode, restoringTo serverVersion: K3sVersion, _ facts: inout FactReader
-  ) throws(Diagnostic) -> Self {
-    let binary = try facts.read(InstalledBinary.fact, on: agent.host)
-    let unit = try facts.read(K3sHostState.fact, on: agent.host).unit(agent.role)
-    let listed = try ClusterState.read(agent.cluster, &facts).nodes[agent.name]?.version
-    let logged = facts.observation.value(of: lastVersionFact(unit), on: agent.host) ?? nil
-    let reported: K3sVersion? = binary?.isRolledBack == true ? nil : listed ?? logged
-    return NodeBinary(
-      installed: binary?.version, minimum: reported.flatMap { $0 <= serverVersion ? $0 : nil },
-      isFromJournal: listed == nil)
-  }
-
-  /// Returns the query of the journal, if the agent's binary is older than `serverVersion`.
-  package static func followUpFacts(
-    _ agent: K3sNode, restoringTo serverVersion: K3sVersion, _ facts: inout FactReader
-  ) -> [FactQuery] {
-    guard let installed = (try? facts.read(InstalledBinary.fact, on: agent.host))?.version,
-      installed < serverVersion, let state = try? facts.read(K3sHostState.fact, on: agent.host)
-    else { return [] }
-    return [FactQuery(lastVersionFact(state.unit(agent.role)), on: agent.host)]
+      state.earliestContainerStartTime.map({ $0 < restored }) ?? (role == .agent),
+      serverVersions.allSatisfy({ $0 < reported })
+    else { return reported }
+    return serverVersions.min()
   }
 }
 

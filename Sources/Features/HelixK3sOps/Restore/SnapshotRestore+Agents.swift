@@ -5,43 +5,44 @@ package import HelixPlan
 /// Finds the agents that a restart would downgrade; see `NodeBinary`.
 ///
 /// A restore is urgent, so it is not refused. It does not restart these agents; the next apply does, after it has
-/// reinstalled their binary.
+/// reinstalled their binary. A failover or failback runs that apply itself, and so needs no warning.
 extension SnapshotRestore {
+  private var restartedAgents: [K3sNode] {
+    if case .data = part { return [] }
+    return cluster.agents.map { node($0, .agent) }
+  }
+
   var agentBinaryQueries: [FactQuery] {
-    cluster.agents.flatMap {
+    restartedAgents.flatMap {
       [FactQuery(K3sHostState.fact, on: $0.host), FactQuery(InstalledBinary.fact, on: $0.host)]
     }
   }
 
   package func followUpFacts(_ facts: inout FactReader) -> [FactQuery] {
-    guard part == .whole, let source = try? source(&facts),
-      let version = try? serverVersion(after: source, &facts)
-    else { return [] }
-    return cluster.agents.flatMap {
-      NodeBinary.followUpFacts(node($0, .agent), restoringTo: version, &facts)
-    }
+    restartedAgents.flatMap { NodeBinary.followUpFacts($0, &facts) }
   }
 
-  func olderBinaries(among hosts: [HostName], _ source: Source, _ facts: inout FactReader)
-    throws(Diagnostic) -> [HostName: NodeBinary]
+  func olderBinaries(after source: Source, _ facts: inout FactReader) throws(Diagnostic)
+    -> [HostName: NodeBinary]
   {
     let version: K3sVersion = try serverVersion(after: source, &facts)
     var binaries: [HostName: NodeBinary] = [:]
-    for agent in cluster.agents where hosts.contains(agent.host) {
-      let binary = try NodeBinary.read(node(agent, .agent), restoringTo: version, &facts)
+    for agent in restartedAgents where facts.isReachable(agent.host) {
+      let binary = try NodeBinary.read(agent, restoringTo: version, &facts)
       if binary.replacement != nil { binaries[agent.host] = binary }
     }
     return binaries
   }
 
-  func olderBinaryWarning(_ host: HostName, _ peers: Peers) -> Diagnostic? {
-    guard let binary = peers.olderBinaries[host] else { return nil }
-    return Diagnostic(
-      binary.mismatch(on: host),
-      reason: "a restart would downgrade the node, so the restore does not restart k3s or the"
-        + " containers there",
-      remedy: "after the restore, reinstall the binary and restart them: helix-infra apply",
-      severity: .warning)
+  func olderBinaryWarnings(_ peers: Peers) -> [Diagnostic] {
+    peers.olderBinaries.sorted { $0.key < $1.key }.map { host, binary in
+      Diagnostic(
+        binary.mismatch(on: host),
+        reason: "a restart would downgrade the node, so the restore does not restart k3s or the"
+          + " containers there",
+        remedy: "after the restore, reinstall the binary and restart them: helix-infra apply",
+        severity: .warning)
+    }
   }
 
   /// Returns the version with which the restored server starts.

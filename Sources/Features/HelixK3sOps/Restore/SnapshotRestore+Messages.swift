@@ -87,7 +87,7 @@ extension SnapshotRestore {
       others == 0 ? nil : deferredRejoinWarning(others),
       deferredRestartWarning(peers),
       cluster.rollout.hasHooks ? skippedHooksWarning : nil,
-    ].compactMap(\.self) + peers.agents.compactMap { olderBinaryWarning($0, peers) }
+    ].compactMap(\.self) + olderBinaryWarnings(peers)
   }
 
   private func deferredRestartWarning(_ peers: Peers) -> Diagnostic? {

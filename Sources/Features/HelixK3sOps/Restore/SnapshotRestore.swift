@@ -105,7 +105,7 @@ package struct SnapshotRestore: Resource {
     let settings = sha256 == nil ? [] : cluster.servers.flatMap { node($0).settingsQueries }
     let queries: [[FactQuery]] = [
       cluster.facts.clusterState, lists, machines, cluster.lostServerQueries, markers, settings,
-      part == .whole ? cluster.volumeQueries + agentBinaryQueries : [],
+      agentBinaryQueries, part == .whole ? cluster.volumeQueries : [],
     ]
     return queries.flatMap(\.self)
   }
@@ -134,7 +134,7 @@ package struct SnapshotRestore: Resource {
       source = Source(server: server)
     }
     let host = source.server.host
-    var others = try peers(of: host, &facts)
+    var others = try peers(of: source, &facts)
     // The start deletes the marker that keeps those servers from forming a second cluster.
     if let restored = clusterState.states[host] {
       others.staleServers = cluster.servers.map(\.host).filter {
@@ -149,8 +149,7 @@ package struct SnapshotRestore: Resource {
   {
     let source = try source(&facts)
     let mismatch = try settingsMismatchWarning(source, &facts)
-    var peers = try peers(of: source.server.host, &facts)
-    peers.olderBinaries = try olderBinaries(among: peers.agents, source, &facts)
+    var peers = try peers(of: source, &facts)
     peers.serversWithoutK3s = Set(cluster.servers.map(\.host))
       .subtracting(clusterState.versions.keys)
       .filter { host in
@@ -187,12 +186,13 @@ package struct SnapshotRestore: Resource {
     return clusterState
   }
 
-  private func peers(of host: HostName, _ facts: inout FactReader) throws(Diagnostic) -> Peers {
+  private func peers(of source: Source, _ facts: inout FactReader) throws(Diagnostic) -> Peers {
     let agents = cluster.agents.filter { facts.isReachable($0.host) }
-    var peers = Peers(agents: agents.map(\.host))
+    var peers = Peers(
+      agents: agents.map(\.host), olderBinaries: try olderBinaries(after: source, &facts))
     for member in cluster.servers + agents {
       let machine = try facts.read(MachineFacts.fact, on: member.host)
-      if member.host == host {
+      if member.host == source.server.host {
         peers.addressUpdate = NodeAddressUpdate(node(member), machine)
       } else {
         peers.machines.append((member.nodeName, machine.machineID))

@@ -40,9 +40,9 @@ helix_chart() {
   [ "$complete" = True ] || return 0
   # The release of a chart that was handed over has no Job, and belongs to its new manager.
   if [ -n "$helix_object" ]; then
-    helix_releases=$(helix_undeployed_releases "$2") || exit 1
+    helix_releases=$(helix_release_revisions "$2") || exit 1
     undeployed=$(printf '%s\n' "$helix_releases" | awk -F '[/ ]' -v target="$3" '
-      target == "" || $1 == target { print $3; exit }')
+      (target == "" || $1 == target) && !seen[$1]++ && $3 != "deployed" { print $3; exit }')
   fi
   if [ -n "$undeployed" ]; then
     complete='' reason="complete, but the Helm release is $undeployed"

@@ -24,7 +24,6 @@ comparison=${comparison?}
 . server-side-apply.sh
 . rollout-state.sh
 . rollout-batch.sh
-. read-phase-record.sh
 . read-applied-objects.sh
 
 # The observation defines the nonce, `helix_begin` and `helix_end`.
@@ -231,7 +230,7 @@ esac
   while read -r helix_number helix_name helix_keys; do
     helix_begin "$helix_number"
     "$helix_has_records" && case $helix_name in
-    phases) helix_print_phases "$helix_phases" "$(helix_column 3)" ;;
+    phases) printf '%s\n' "$helix_phases" | sed -n 's/^\(ready\|left\|released\|done\)\.[^ ]* /\1 /p' ;;
     applied) helix_print_applied "$(helix_record helix-infra-manifests)" "$helix_keys" ;;
     *) false ;;
     esac </dev/null && echo whole
