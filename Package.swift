@@ -60,10 +60,13 @@ func module(
 /// Tests read their excluded directories from the source tree, so nothing is copied.
 ///
 /// `swift test` also builds the executable. A dependency on it would recompile the tests whenever it is linked.
-func tests(_ name: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [])
-  -> Target
-{
-  .testTarget(name: name, dependencies: dependencies, exclude: exclude, swiftSettings: strict)
+func tests(
+  _ name: String, in directory: String, _ dependencies: [Target.Dependency] = [],
+  exclude: [String] = []
+) -> Target {
+  .testTarget(
+    name: name, dependencies: dependencies, path: "Tests/\(directory)/\(name)", exclude: exclude,
+    swiftSettings: strict)
 }
 
 /// Code that tests share.
@@ -238,39 +241,40 @@ let package = Package(
     .systemLibrary(name: "CHelixSystem", path: "Sources/Engine/CHelixSystem"),
 
     tests(
-      "DocsTests",
+      "DocsTests", in: "Repository",
       [
         "HelixCLI", "HelixInventory", "HelixModel", "HelixSpec", "HelixYAML", "TestSupport",
         argumentParser,
       ]),
     tests(
-      "HelixAdoptionTests",
+      "HelixAdoptionTests", in: "Modules/Features",
       [
         "HelixAdoption", "HelixApp", "HelixCluster", "HelixModel", "HelixSpec",
         "ResourceTestSupport",
         "TestSupport",
       ]),
     tests(
-      "HelixAgeTests",
+      "HelixAgeTests", in: "Modules/Access",
       ["FuzzTargets", "HelixAge", "HelixModel", "HelixSSH", "TestSupport", crypto],
       exclude: ["Fixtures"]),
     tests(
-      "HelixAnsibleTests",
+      "HelixAnsibleTests", in: "Modules/Features",
       [
         "HelixAnsible", "HelixModel", "HelixPlan", "HelixSpec", "ResourceTestSupport",
         "TestSupport",
       ]),
     tests(
-      "HelixAppTests",
+      "HelixAppTests", in: "Modules/Application",
       [
         "HelixApp", "HelixCLI", "HelixCluster", "HelixK3s", "HelixManifests", "HelixModel",
         "HelixPlan", "HelixRollout", "HelixRun", "HelixSecrets", "HelixSpec", "HelixStatus",
         "HelixUpgradeController", "ResourceTestSupport", "TestSupport",
       ], exclude: ["Fixtures"]),
     tests(
-      "HelixArtifactsTests", ["HelixArtifacts", "HelixHTTP", "HelixModel", "TestSupport", crypto]),
+      "HelixArtifactsTests", in: "Modules/Access",
+      ["HelixArtifacts", "HelixHTTP", "HelixModel", "TestSupport", crypto]),
     tests(
-      "HelixCLITests",
+      "HelixCLITests", in: "Modules/CLI",
       [
         "HelixApp", "HelixCLI", "HelixCluster", "HelixFailover", "HelixInventory", "HelixK3s",
         "HelixModel", "HelixPlan", "HelixRun", "HelixSSH", "HelixSecrets", "HelixSpec",
@@ -278,131 +282,138 @@ let package = Package(
         "TestSupport",
       ], exclude: ["Fixtures", "Scripts"]),
     tests(
-      "HelixClusterTests",
+      "HelixClusterTests", in: "Modules/Domain",
       [
         "HelixCluster", "HelixFailover", "HelixInventory", "HelixK3s", "HelixK3sOps", "HelixModel",
         "HelixPlan", "HelixRollout", "HelixRun", "HelixSpec", "HelixStatus", "ResourceTestSupport",
         "TestSupport",
       ], exclude: ["Fixtures"]),
     tests(
-      "HelixFailoverTests",
+      "HelixFailoverTests", in: "Modules/Application",
       [
         "HelixApp", "HelixCluster", "HelixFailover", "HelixK3sOps", "HelixKubernetes",
         "HelixLinodeAPI", "HelixModel", "HelixPlan", "HelixRun", "HelixSecrets", "HelixSpec",
         "HelixStatus", "ResourceTestSupport", "TestSupport",
       ]),
     tests(
-      "HelixHostTests",
+      "HelixHostTests", in: "Modules/Features",
       [
         "HelixApp", "HelixHost", "HelixModel", "HelixPackages", "HelixPlan", "HelixPlaybooks",
         "HelixRun", "HelixSpec", "ResourceTestSupport", "TestSupport",
       ], exclude: ["Fixtures"]),
     tests(
-      "HelixInventoryTests",
+      "HelixInventoryTests", in: "Modules/Input",
       ["HelixInventory", "HelixModel", "HelixSpec", "HelixYAML", "TestSupport"],
       exclude: ["Fixtures"]),
     tests(
-      "HelixK3sOpsTests",
+      "HelixK3sOpsTests", in: "Modules/Features",
       [
         "HelixCluster", "HelixK3s", "HelixK3sOps", "HelixModel", "HelixPlan", "HelixRollout",
         "HelixRun", "HelixSpec", "ResourceTestSupport", "TestSupport",
       ]),
     tests(
-      "HelixK3sTests",
+      "HelixK3sTests", in: "Modules/Features",
       [
         "HelixApp", "HelixCluster", "HelixFailover", "HelixHost", "HelixK3s", "HelixK3sOps",
         "HelixLinode", "HelixModel", "HelixPlan", "HelixRollout", "HelixRun", "HelixSpec",
         "ResourceTestSupport", "TestSupport",
       ], exclude: ["Fixtures"]),
     tests(
-      "HelixKubernetesTests",
+      "HelixKubernetesTests", in: "Modules/Domain",
       ["HelixKubernetes", "HelixModel", "HelixPlan", "ResourceTestSupport", "TestSupport"]),
-    tests("HelixLinodeAPITests", ["HelixHTTP", "HelixLinodeAPI", "HelixModel", "TestSupport"]),
     tests(
-      "HelixLinodeTests",
+      "HelixLinodeAPITests", in: "Modules/Access",
+      ["HelixHTTP", "HelixLinodeAPI", "HelixModel", "TestSupport"]),
+    tests(
+      "HelixLinodeTests", in: "Modules/Features",
       [
         "HelixApp", "HelixCluster", "HelixK3s", "HelixLinode", "HelixModel", "HelixPlan",
         "HelixRun", "HelixSpec", "ResourceTestSupport", "TestSupport",
       ]),
     tests(
-      "HelixManifestsTests",
+      "HelixManifestsTests", in: "Modules/Features",
       [
         "HelixAge", "HelixApp", "HelixCluster", "HelixInventory", "HelixKubernetes",
         "HelixManifests", "HelixModel", "HelixPlan", "HelixRun", "HelixSOPS", "HelixSecrets",
         "HelixSpec", "HelixUpgradeController", "ResourceTestSupport", "TestSupport",
       ]),
-    tests("HelixModelTests", ["HelixModel", "TestSupport"]),
+    tests("HelixModelTests", in: "Modules/Engine", ["HelixModel", "TestSupport"]),
     tests(
-      "HelixOSUpdateTests",
+      "HelixOSUpdateTests", in: "Modules/Features",
       [
         "HelixModel", "HelixOSUpdate", "HelixPlan", "HelixRun", "ResourceTestSupport",
         "TestSupport",
       ]),
     tests(
-      "HelixPackagesTests",
+      "HelixPackagesTests", in: "Modules/Domain",
       [
         "HelixHost", "HelixModel", "HelixOSUpdate", "HelixPackages", "HelixPlan", "HelixSpec",
         "ResourceTestSupport", "TestSupport",
       ]),
-    tests("HelixPlanTests", ["HelixModel", "HelixPlan", "TestSupport"]),
+    tests("HelixPlanTests", in: "Modules/Engine", ["HelixModel", "HelixPlan", "TestSupport"]),
     tests(
-      "HelixPlaybooksTests",
+      "HelixPlaybooksTests", in: "Modules/Input",
       [
         "HelixApp", "HelixInventory", "HelixModel", "HelixPlaybooks", "HelixSpec", "HelixTemplates",
         "HelixYAML", "TestSupport",
       ], exclude: ["Fixtures"]),
     tests(
-      "HelixPreflightTests",
+      "HelixPreflightTests", in: "Modules/Features",
       [
         "HelixCluster", "HelixK3s", "HelixModel", "HelixPlan", "HelixPreflight", "HelixSpec",
         "HelixStatus", "ResourceTestSupport", "TestSupport",
       ], exclude: ["Fixtures"]),
-    tests("HelixRE2Tests", ["HelixRE2"]),
+    tests("HelixRE2Tests", in: "Modules/Syntax", ["HelixRE2"]),
     tests(
-      "HelixRolloutTests",
+      "HelixRolloutTests", in: "Modules/Domain",
       [
         "HelixApp", "HelixCluster", "HelixK3s", "HelixModel", "HelixPlan", "HelixRollout",
         "HelixRun", "HelixSpec", "ResourceTestSupport", "TestSupport",
       ]),
     tests(
-      "HelixRunTests", ["HelixModel", "HelixPlan", "HelixRun", "HelixSystem", "TestSupport"],
+      "HelixRunTests", in: "Modules/Engine",
+      ["HelixModel", "HelixPlan", "HelixRun", "HelixSystem", "TestSupport"],
       exclude: ["Fixtures"]),
     tests(
-      "HelixSOPSTests", ["HelixAge", "HelixModel", "HelixSOPS", "TestSupport"],
+      "HelixSOPSTests", in: "Modules/Access",
+      ["HelixAge", "HelixModel", "HelixSOPS", "TestSupport"],
       exclude: ["Fixtures", "Reference"]),
     tests(
-      "HelixSSHTests", ["HelixModel", "HelixSSH", "HelixSystem", "TestSupport"],
+      "HelixSSHTests", in: "Modules/Access",
+      ["HelixModel", "HelixSSH", "HelixSystem", "TestSupport"],
       exclude: ["Fixtures"]),
     tests(
-      "HelixSecretsTests",
+      "HelixSecretsTests", in: "Modules/Access",
       ["HelixAge", "HelixModel", "HelixSOPS", "HelixSecrets", "HelixSystem", "TestSupport"],
       exclude: ["Reference"]),
     tests(
-      "HelixStatusTests",
+      "HelixStatusTests", in: "Modules/Features",
       [
         "HelixApp", "HelixCLI", "HelixCluster", "HelixK3s", "HelixKubernetes", "HelixModel",
         "HelixPlan", "HelixRun", "HelixSpec", "HelixStatus", "HelixUpgradeController",
         "ResourceTestSupport", "TestSupport",
       ], exclude: ["Fixtures"]),
     tests(
-      "HelixSupportBundleTests",
+      "HelixSupportBundleTests", in: "Modules/Application",
       [
         "HelixApp", "HelixCLI", "HelixCluster", "HelixModel", "HelixPlan", "HelixRun", "HelixSpec",
         "HelixSupportBundle", "TestSupport",
       ]),
     tests(
-      "HelixTemplatesTests", ["HelixModel", "HelixTemplates", "TestSupport"], exclude: ["Fixtures"]),
+      "HelixTemplatesTests", in: "Modules/Syntax", ["HelixModel", "HelixTemplates", "TestSupport"],
+      exclude: ["Fixtures"]),
     tests(
-      "HelixUpgradeControllerTests",
+      "HelixUpgradeControllerTests", in: "Modules/Features",
       [
         "HelixCluster", "HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixRollout",
         "HelixSpec", "HelixUpgradeController", "ResourceTestSupport", "TestSupport",
       ], exclude: ["Fixtures"]),
-    tests("HelixYAMLTests", ["HelixModel", "HelixYAML", "TestSupport", yams]),
-    tests("HouseRulesTests", ["TestSupport"]),
-    tests("LabTests", ["TestSupport"], exclude: ["Layouts", "Twins"]),
     tests(
-      "ResourceTestSupport",
+      "HelixYAMLTests", in: "Modules/Syntax", ["HelixModel", "HelixYAML", "TestSupport", yams]),
+    tests("HouseRulesTests", in: "Repository", ["TestSupport"]),
+    tests("LabTests", in: "EndToEnd", ["TestSupport"], exclude: ["Layouts", "Twins"]),
+    tests(
+      "ResourceTestSupport", in: "Support",
       [
         "HelixAdoption", "HelixApp", "HelixCluster", "HelixHost", "HelixK3s", "HelixK3sOps",
         "HelixKubernetes", "HelixLinode", "HelixLinodeAPI", "HelixManifests", "HelixModel",
@@ -414,7 +425,7 @@ let package = Package(
     testLibrary(
       "RecordedHosts", ["HelixModel", "HelixPlan", "HelixSecrets"], path: "Benchmarks/RecordedHosts"
     ),
-    testLibrary("TestSupport", path: "Tests/TestSupport"),
+    testLibrary("TestSupport", path: "Tests/Support/TestSupport"),
   ],
   swiftLanguageModes: [.v6],
   cxxLanguageStandard: .cxx17

@@ -1,4 +1,4 @@
-# Runs each group of Tests/long-groups.txt, for the nightly and release workflows.
+# Runs each group of Tests/Support/Runner/long-groups.txt, for the nightly and release workflows.
 name: long-tests
 on:
   workflow_call:

@@ -67,7 +67,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
         for part in ("inventory", "playbooks"):
-            shutil.copytree(ROOT / "Tests/ReleasedExample" / part, folder / part)
+            shutil.copytree(ROOT / "Tests/Released/0.1-5d12ef04/example" / part, folder / part)
         (folder / ".lab").symlink_to(options.lab)
         (folder / "secrets").mkdir()
         (folder / "secrets/k3s-token").write_text("token-of-a-benchmark\n")

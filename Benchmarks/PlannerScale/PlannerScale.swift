@@ -9,7 +9,7 @@ import RecordedHosts
 /// Measures the time and memory needed to plan many hosts, using the recorded facts of a few.
 ///
 /// usage: planner-scale ANSWERS PLAYBOOKS HOSTS... | planner-scale pool ANSWERS
-/// ANSWERS is the file that `helix-infra plan --keep-answers` wrote for Tests/ReleasedExample, with bare hosts or with a
+/// ANSWERS is the file that `helix-infra plan --keep-answers` wrote for Tests/Released/0.1-5d12ef04/example, with bare hosts or with a
 /// running cluster. Times are CPU times.
 @main
 enum PlannerScale {

@@ -64,7 +64,8 @@ private struct PoolInventory: SourceReader {
   let machines: Int
 
   func text(of path: String) throws(Diagnostic) -> String? {
-    let text = try? String(contentsOfFile: "Tests/ReleasedExample/\(path)", encoding: .utf8)
+    let text = try? String(
+      contentsOfFile: "Tests/Released/0.1-5d12ef04/example/\(path)", encoding: .utf8)
     switch path {
     case "inventory/hosts.yaml": return hosts
     case "inventory/linode.yaml":

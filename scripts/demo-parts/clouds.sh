@@ -32,7 +32,7 @@ run_scenario() {
 }
 
 create_small_project() {
-  create_project "$repository/Tests/Doubles/AWS:$state/aws/bin:" \
+  create_project "$repository/Tests/Support/Doubles/AWS:$state/aws/bin:" \
     "LAB_FOLDER=$repository/.lab" LAB_NAME=demo 'LAB_SPARE=worker-3 worker-4' \
     "AWS_ENDPOINT_URL=http://$mock_address:$aws_port" AWS_EC2_METADATA_DISABLED=true \
     AWS_ACCESS_KEY_ID=mock AWS_SECRET_ACCESS_KEY=mock AWS_DEFAULT_REGION=eu-central-1 \
@@ -45,8 +45,8 @@ start_mocks() {
   part 'AWS and Linode are MOCKS in this demo: no account is used, and their machines boot on this machine'
   mkdir "$state/aws"
   {
-    setsid --fork "$work/run" "$repository/Tests/Doubles/AWS/moto" "$state/aws" $mock_address $aws_port
-    setsid --fork "$work/run" LAB_SPARE=worker-2 "$repository/Tests/Doubles/LinodeAPI/fake-linode" "$state/linode" \
+    setsid --fork "$work/run" "$repository/Tests/Support/Doubles/AWS/moto" "$state/aws" $mock_address $aws_port
+    setsid --fork "$work/run" LAB_SPARE=worker-2 "$repository/Tests/Support/Doubles/LinodeAPI/fake-linode" "$state/linode" \
       --address $mock_address --port $linode_port --machines "$repository/Tests/Lab/programs/cloud-machine"
   } </dev/null >.build/demo-mocks.log 2>&1
   local deadline=$((SECONDS + 120))

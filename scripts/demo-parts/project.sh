@@ -18,7 +18,7 @@ remove_lab() { rm -rf .lab/cloud && lab down; }
 # install_tools PYTHON-PACKAGE…
 install_tools() {
   [ -x "$tools/bin/pip" ] || /usr/bin/python3 -m venv "$tools"
-  "$tools/bin/pip" -q install --no-compile -c Tests/constraints.txt "$@"
+  "$tools/bin/pip" -q install --no-compile -c Tests/Support/Runner/constraints.txt "$@"
 }
 
 # create_project PATH-PREFIX [VARIABLE=VALUE…]: copies the example, and writes the script `run`.

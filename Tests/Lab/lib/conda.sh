@@ -8,7 +8,7 @@ conda_install() {
       --override-channels --channel conda-forge "${@:2}"
   else
     /usr/bin/python3 -m venv "$1.venv"
-    "$1.venv/bin/pip" --quiet install -c "$LAB_HOME/../constraints.txt" py-rattler
+    "$1.venv/bin/pip" --quiet install -c "$LAB_HOME/../Support/Runner/constraints.txt" py-rattler
     "$1.venv/bin/python" "$LAB_HOME/programs/conda-install" "$@"
   fi
 }

@@ -1,0 +1,95 @@
+import Foundation
+import TestSupport
+import Testing
+
+@testable import HelixApp
+
+/// Tests the example's local Taskfile tasks.
+///
+/// `ExampleTaskTests` covers the tasks that need hosts or cloud APIs.
+@Suite("the example project", .needsProgram("task"))
+struct ExampleProjectTests {
+  private static let secretsFile: String = "secrets/cluster.sops.yaml"
+
+  private let project: ScratchFolder
+
+  init() throws { project = try ScratchFolder() }
+
+  @Test("setup creates a valid project and never replaces the key or token")
+  func setup() throws {
+    try copyExample()
+    try runTask("setup")
+    let files = [".age.key", ".sops.yaml", Self.secretsFile]
+    let created = files.map(project.text)
+    #expect(project.text(of: Self.secretsFile).hasPrefix("k3s-token: ENC["))
+    let recipient = try #require(project.text(of: ".age.key").firstMatch(of: /age1\w+/)).0
+    #expect(project.text(of: ".sops.yaml") == ProjectSOPSRules.text(for: String(recipient)))
+    try runTask("setup")
+    #expect(files.map(project.text) == created)
+
+    try #require(try run("git", ["init", "--quiet", project.path]).status == 0)
+    for result in [try runTask("validate"), try runTask("secrets"), try runTask("inventory")] {
+      #expect(!result.all.contains("warning"), "\(result.all)")
+    }
+
+    try FileManager.default.removeItem(atPath: project.file(".age.key"))
+    #expect(try runTask("setup", succeeds: false).errors.contains(".age.key is missing"))
+    #expect(project.text(of: ".age.key").isEmpty)
+  }
+
+  @Test("setup:linode requires a token and never replaces a stored token")
+  func linode() throws {
+    try copyExample()
+    try runTask("setup:linode", succeeds: false)
+    #expect(project.text(of: "inventory/linode.yaml").isEmpty)
+    let token = #"canary '"$(false) %s {{.HELIX}}"#
+    #expect(try !runTask("setup:linode", linodeToken: token).all.contains("canary"))
+    try runTask("setup:linode", linodeToken: "another")
+    #expect(project.text(of: "inventory/linode.yaml").contains("pools:"))
+    let stored = try run(
+      helixInfra, ["secrets", "decrypt", Self.secretsFile, "--extract", #"["linode-token"]"#],
+      in: URL(filePath: project.path))
+    #expect(stored.output.trimmingCharacters(in: .newlines) == token, "\(stored.all)")
+  }
+
+  @Test("every task in the Taskfile has a test and a description")
+  func coverage() throws {
+    try copyExample()
+    let names = try runTask("--list-all").output.matches(of: /\n\* (\S+):/).map { String($0.1) }
+    let listed = try runTask("default").output
+    let labTests = repository.appending(path: "Tests/EndToEnd/LabTests/ExampleTaskTests.swift")
+    let tests = try [URL(filePath: #filePath), labTests].map {
+      try String(contentsOf: $0, encoding: .utf8)
+    }.joined()
+    #expect(names.contains("failover:back"))
+    for name in names {
+      #expect(tests.contains("runTask(\"\(name)\""), "no test runs \(name)")
+      #expect(listed.contains("* \(name): "), "\(name) has no description")
+    }
+  }
+
+  @Test("the released version of the example is still valid")
+  func releasedExampleIsValid() throws {
+    try #require(try run("cp", ["-r", releasedExample.path + "/.", project.path]).status == 0)
+    try project.write("a-plaintext-token\n", to: "secrets/k3s-token")
+    try runTask("validate")
+    #expect(try runTask("inventory").output.contains("worker-4"))
+  }
+
+  /// Copies the files listed in docs/getting-started/example.md, without adapting them to the test lab.
+  private func copyExample() throws {
+    let parts = ["inventory", "playbooks", "manifests", "Taskfile.yml", ".gitignore"]
+    try #require(try run("cp", ["-r"] + parts + [project.path], in: repository).status == 0)
+  }
+
+  @discardableResult
+  private func runTask(_ name: String, linodeToken: String = "", succeeds: Bool = true) throws
+    -> ProcessResult
+  {
+    let environment = Moto.environment(home: project.path)
+      .merging(["HELIX": helixInfra, "LINODE_TOKEN": linodeToken, "NO_COLOR": "1"]) { $1 }
+    let result = try run("task", [name], in: URL(filePath: project.path), environment: environment)
+    try #require((result.status == 0) == succeeds, "\(result.all)")
+    return result
+  }
+}

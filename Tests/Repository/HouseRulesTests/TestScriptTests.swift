@@ -1,0 +1,17 @@
+import Foundation
+import TestSupport
+import Testing
+
+@Suite("scripts/test")
+struct TestScriptTests {
+  @Test("--package exits with the status of its first failed part", arguments: [(7, 7), (0, 9)])
+  func packageStatus(autoscaler: Int32, expected: Int32) throws {
+    let scratch = try ScratchFolder()
+    let text = try String(contentsOf: repository.appending(path: "scripts/test"), encoding: .utf8)
+    try scratch.write("", to: "scripts/common")
+    try scratch.write("exit \(autoscaler)", to: "Autoscaler/test", mode: 0o700)
+    try scratch.write("exit 9", to: "Tests/EndToEnd/package", mode: 0o700)
+    let result = try run("bash", [scratch.write(text, to: "scripts/test"), "--package"])
+    #expect(result.status == expected, "\(result.all)")
+  }
+}
