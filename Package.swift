@@ -44,7 +44,7 @@ let cryptoExtras: Target.Dependency = .product(name: "CryptoExtras", package: "s
 let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
 let yams: Target.Dependency = .product(name: "Yams", package: "Yams")
 
-/// A library in a layer of docs/architecture.md; the files in its `Scripts` directory are embedded as `PackageResources`.
+/// A library in a layer of docs/architecture.md; the files in its `Scripts` directory are embedded as `Script`s.
 func module(
   _ name: String, in layer: String, _ dependencies: [Target.Dependency] = [],
   hasScripts: Bool = false
@@ -53,8 +53,8 @@ func module(
 {
   .target(
     name: name, dependencies: dependencies, path: "Sources/\(layer)/\(name)",
-    resources: hasScripts ? [.embedInCode("Scripts")] : [],
-    swiftSettings: strict + optimisation(of: name))
+    exclude: hasScripts ? ["Scripts"] : [], swiftSettings: strict + optimisation(of: name),
+    plugins: hasScripts ? ["EmbedScripts"] : [])
 }
 
 /// Tests read their excluded directories from the source tree, so nothing is copied.
@@ -105,6 +105,7 @@ let package = Package(
       "helix-infra", ["HelixCLI", "HelixRun"], path: "Sources/CLI/helix-infra",
       plugins: ["BuildCommit"]),
     .plugin(name: "BuildCommit", capability: .buildTool()),
+    .plugin(name: "EmbedScripts", capability: .buildTool(), exclude: ["embed.awk"]),
     module(
       "HelixCLI", in: "CLI",
       [

@@ -10,8 +10,7 @@ package enum SupportFacts {
   /// They are read only so that they can be redacted from the logs of all nodes.
   package static let credentials = Fact<[SecretValue]>(
     "k3s-credentials",
-    command: renderScript(
-      PackageResources.node_credentials_fact_sh, using: [.dataDir, .redact]),
+    command: renderScript(.nodeCredentialsFact),
     parse: parseCredentials, summary: { _ in "read" })
 
   /// The member list in JSON, as reported by the server's local etcd; nil if the server has no etcd.

@@ -55,7 +55,7 @@ package struct CiliumSettings: Sendable {
 
   /// Defines `helix_list_cilium`.
   package static let library = ScriptLibrary(
-    "cilium-settings.sh", PackageResources.cilium_settings_sh,
+    .ciliumSettings,
     ["helix_cilium_template": ObjectRow<ConfigColumn>.template + ObjectRow<AgentColumn>.template])
 
   /// The settings as a server reads them; nil if Cilium is not installed, or the API does not respond.

@@ -27,6 +27,5 @@ package enum WorkloadRollout {
 extension ScriptLibrary {
   /// Defines `helix_workload_row`, `helix_read_workload` and `helix_is_rolled_out`.
   package static let workloadRollout: ScriptLibrary = ScriptLibrary(
-    "workload-rollout.sh", PackageResources.workload_rollout_sh,
-    ["helix_workload_row": WorkloadRollout.row])
+    .workloadRollout, ["helix_workload_row": WorkloadRollout.row])
 }

@@ -8,13 +8,7 @@ package enum PackageManager {
 
 /// The package manager shell libraries shared by all facts and steps; each file documents its functions.
 extension ScriptLibrary {
-  /// Shell functions that run apt-get.
-  package static let aptGet = ScriptLibrary("apt-get.sh", PackageResources.apt_get_sh)
-  /// Shell functions for read-only package queries.
-  package static let packageQuery = ScriptLibrary(
-    "package-query.sh", PackageResources.package_query_sh, using: [.aptGet])
   /// Shell functions that change a host's packages, plus the functions of `packageQuery`.
   package static let packageChange = ScriptLibrary(
-    "package-change.sh", PackageResources.package_change_sh,
-    ["helix_lock_timeout": PackageManager.lockTimeout], using: [.packageQuery])
+    .packageChange, ["helix_lock_timeout": PackageManager.lockTimeout])
 }

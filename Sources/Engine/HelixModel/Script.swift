@@ -1,4 +1,78 @@
-/// Renders a POSIX shell script from a module's `Scripts` directory; see docs/decisions/0018.
+/// A file of a module's `Scripts` directory, which the plugin EmbedScripts declares; see docs/decisions/0018.
+package struct Script: Sendable {
+  fileprivate enum Part: Sendable {
+    /// One or more lines, without the last newline.
+    case text(String)
+    case input(String)
+    case library(String)
+    case arguments
+  }
+
+  /// The whole file, with its comments.
+  package let source: String
+  /// The file without its comments, split at the lines that `renderScript` replaces.
+  fileprivate let parts: [Part]
+  /// The included libraries, by file name.
+  fileprivate var libraries: [String: ScriptLibrary] = [:]
+
+  package init(_ source: String) {
+    self.source = source
+    var parts: [Part] = []
+    var lines: [String] = []
+    func endText() {
+      if !lines.isEmpty { parts.append(.text(lines.joined(separator: "\n"))) }
+      lines = []
+    }
+    for line in Array(source.utf8).split(separator: UInt8(ascii: "\n")) where !isComment(line) {
+      if let placeholder = placeholder(in: line) {
+        endText()
+        parts.append(placeholder)
+      } else {
+        lines.append(String(decoding: line, as: UTF8.self))
+      }
+    }
+    endText()
+    self.parts = parts
+  }
+
+  package func including(_ libraries: [String: ScriptLibrary]) -> Script {
+    var script = self
+    script.libraries.merge(libraries) { $1 }
+    return script
+  }
+}
+
+private let argumentsLine = #"set -- "$@""#
+
+/// Returns whether the line is a comment.
+///
+/// A `#!` line does not count, because scripts installed as files need it.
+private func isComment(_ line: ArraySlice<UInt8>) -> Bool {
+  let text = line.drop { $0 == UInt8(ascii: " ") }
+  return text.starts(with: "# ".utf8) || text.elementsEqual("#".utf8)
+}
+
+private func placeholder(in line: ArraySlice<UInt8>) -> Script.Part? {
+  if let name = inputName(in: line) { return .input(name) }
+  if let name = libraryName(in: line) { return .library(name) }
+  return line.elementsEqual(argumentsLine.utf8) ? .arguments : nil
+}
+
+private func inputName(in line: ArraySlice<UInt8>) -> String? {
+  guard line.last == UInt8(ascii: "}") else { return nil }
+  let name = String(decoding: line.prefix { $0 != UInt8(ascii: "=") }, as: UTF8.self)
+  return line.elementsEqual("\(name)=${\(name)?}".utf8) ? name : nil
+}
+
+private func libraryName(in line: ArraySlice<UInt8>) -> String? {
+  guard line.starts(with: ". ".utf8) else { return nil }
+  let name = String(decoding: line.dropFirst(2).prefix { $0 != UInt8(ascii: " ") }, as: UTF8.self)
+  return name.hasSuffix(".sh") && isPlain(name, and: "-.") ? name : nil
+}
+
+// MARK: - Rendering
+
+/// Renders a POSIX shell script or an awk program.
 ///
 /// The host receives the file with four kinds of unindented lines replaced:
 ///
@@ -11,28 +85,26 @@
 ///
 /// Comments are removed, so editing a comment does not change saved plans or the files on hosts.
 ///
-/// - Precondition: The script declares exactly the given inputs and libraries.
+/// - Precondition: The script declares exactly the given inputs.
 package func renderScript(
-  _ source: [UInt8], _ inputs: [String: any ScriptInput] = [:], arguments: [String] = [],
-  using libraries: [ScriptLibrary] = []
+  _ script: Script, _ inputs: [String: any ScriptInput] = [:], arguments: [String] = []
 ) -> String {
-  let libraries = Dictionary(uniqueKeysWithValues: libraries.map { ($0.name, $0.description) })
-  var unused = Set(inputs.keys).union(libraries.keys)
-  if !arguments.isEmpty { unused.insert(ParsedScript.argumentsLine) }
+  var unused = Set(inputs.keys)
+  if !arguments.isEmpty { unused.insert(argumentsLine) }
   func take<Value>(_ name: String, from values: [String: Value]) -> Value? {
     precondition(values[name] != nil, "a script needs \(name)")
     unused.remove(name)
     return values[name]
   }
   var lines: [String] = []
-  for part in ParsedScript.of(source).parts {
+  for part in script.parts {
     switch part {
     case .text(let text): lines.append(text)
     case .input(let name):
       lines.append("\(name)=\(shellQuoted(take(name, from: inputs)?.scriptText ?? ""))")
-    case .library(let name): lines.append(take(name, from: libraries) ?? "")
+    case .library(let name): lines.append(take(name, from: script.libraries)?.description ?? "")
     case .arguments:
-      unused.remove(ParsedScript.argumentsLine)
+      unused.remove(argumentsLine)
       lines.append((["set --"] + arguments.map(shellQuoted)).joined(separator: " "))
     }
   }
@@ -40,21 +112,16 @@ package func renderScript(
   return lines.joined(separator: "\n")
 }
 
-/// A library of shell functions shared between scripts.
+/// A rendered library of shell functions.
 ///
 /// Short inline scripts include a library through string interpolation.
 package struct ScriptLibrary: Sendable, CustomStringConvertible {
-  /// The file name by which scripts include the library.
-  let name: String
-  /// The rendered functions.
   package let description: String
 
   package init(
-    _ name: String, _ source: [UInt8], _ inputs: [String: any ScriptInput] = [:],
-    arguments: [String] = [], using libraries: [ScriptLibrary] = []
+    _ script: Script, _ inputs: [String: any ScriptInput] = [:], arguments: [String] = []
   ) {
-    self.name = name
-    description = renderScript(source, inputs, arguments: arguments, using: libraries)
+    description = renderScript(script, inputs, arguments: arguments)
   }
 }
 

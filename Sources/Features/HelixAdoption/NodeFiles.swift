@@ -30,11 +30,11 @@ struct NodeFiles: Sendable {
     Fact<NodeFiles>(
       "k3s-node-files",
       command: renderScript(
-        PackageResources.node_files_fact_sh,
+        .nodeFilesFact,
         [
           "helix_server": role == .server ? directory.server : "",
           "helix_plan_rows": ForeignUpgradePlans.jsonPath,
-        ], using: [.token, .kubectl]),
+        ]),
       parse: parse, summary: { _ in "read" })
   }
 

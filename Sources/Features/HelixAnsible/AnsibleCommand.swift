@@ -50,17 +50,17 @@ struct AnsibleCommand: Sendable {
         + (play.source.includesLaterPlays ? "+" : "")
     }
     return ScriptLibrary(
-      "ansible-setup.sh", PackageResources.ansible_setup_sh,
+      .ansibleSetup,
       [
         "helix_roles": roles.joined(separator: " "),
         "helix_plays": positions.joined(separator: " "),
         "helix_servers": servers.map(\.rawValue).joined(separator: " "),
-        "helix_decryptions_py": String(decoding: PackageResources.decryptions_py, as: UTF8.self),
-        "helix_disclosure_py": String(decoding: PackageResources.disclosure_py, as: UTF8.self),
-        "helix_pause_py": String(decoding: PackageResources.pause_py, as: UTF8.self),
-        "helix_report_py": String(decoding: PackageResources.report_py, as: UTF8.self),
-        "helix_secrets_py": String(decoding: PackageResources.secrets_py, as: UTF8.self),
-        "helix_templates_py": String(decoding: PackageResources.templates_py, as: UTF8.self),
+        "helix_decryptions_py": Script.decryptionsPy.source,
+        "helix_disclosure_py": Script.disclosurePy.source,
+        "helix_pause_py": Script.pausePy.source,
+        "helix_report_py": Script.reportPy.source,
+        "helix_secrets_py": Script.secretsPy.source,
+        "helix_templates_py": Script.templatesPy.source,
       ])
   }
 
@@ -130,8 +130,7 @@ extension AnsibleCommand {
 
 extension AnsibleCommand {
   private static func eventsLibrary(isLast: Bool) -> ScriptLibrary {
-    ScriptLibrary(
-      "ansible-events.sh", PackageResources.ansible_events_sh, ["helix_is_last": isLast])
+    ScriptLibrary(.ansibleEvents, ["helix_is_last": isLast])
   }
 
   /// Starts `ansible-playbook`, and streams its output until it pauses at a gate or exits.
@@ -139,8 +138,9 @@ extension AnsibleCommand {
     .run(
       titled: "run ansible-playbook",
       renderScript(
-        PackageResources.ansible_start_sh, arguments: arguments(without: hosts),
-        using: [setupLibrary, Self.eventsLibrary(isLast: isLast)]))
+        .ansibleStart(
+          ansibleSetup: setupLibrary, ansibleEvents: Self.eventsLibrary(isLast: isLast)),
+        arguments: arguments(without: hosts)))
   }
 
   /// Resumes a paused `ansible-playbook` process, allowing it to stop a server.
@@ -149,8 +149,6 @@ extension AnsibleCommand {
   static func openGate(_ gate: String, isLast: Bool) -> Instruction {
     .run(
       titled: "continue ansible-playbook",
-      renderScript(
-        PackageResources.ansible_open_gate_sh, ["gate": gate],
-        using: [eventsLibrary(isLast: isLast)]))
+      renderScript(.ansibleOpenGate(ansibleEvents: eventsLibrary(isLast: isLast)), ["gate": gate]))
   }
 }

@@ -115,18 +115,16 @@ package struct AnsiblePlays: Resource {
   private static let timeout = 24 * 3600
 
   private static let pendingRestartsPath = "/run/helix-infra-restarts"
-  private static let pendingRestartsLibrary = ScriptLibrary(
-    "pending-restarts.sh", PackageResources.pending_restarts_sh)
   /// Records the restarts that are pending on a server before the play, so that `pendingRebootWait` ignores them.
   private static let recordPendingRestartsScript = """
-    \(pendingRestartsLibrary)
+    \(ScriptLibrary.pendingRestarts)
     helix_restarts >\(pendingRestartsPath)
     """
   /// Waits for any reboot scheduled by a task, for example with `shutdown -r +1` or `poll: 0`.
   private static let pendingRebootWait = Wait(
     "the host is up and no reboot is pending",
     script: """
-      \(pendingRestartsLibrary)
+      \(ScriptLibrary.pendingRestarts)
       : >>\(pendingRestartsPath)
       helix_restarts | grep -vxFf \(pendingRestartsPath) && exit 1
       case $(systemctl is-system-running 2>/dev/null) in

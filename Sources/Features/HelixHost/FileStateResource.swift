@@ -188,7 +188,7 @@ package struct FileStateResource: TaskResource, FileTask {
     }
     guard !fields.isEmpty else { return .unchanged(reason: "already in the desired state") }
     let script = renderScript(
-      PackageResources.directory_state_sh,
+      .directoryState,
       [
         "path": path, "is_new": isNew, "owner": attributes.owner ?? "",
         "group": attributes.group ?? "", "mode": attributes.permissions?.chmodArgument ?? "",

@@ -47,7 +47,7 @@ package struct KernelModuleResource: TaskResource {
     Fact(
       "kernel-module:\(name)",
       command: renderScript(
-        PackageResources.kernel_module_fact_sh,
+        .kernelModuleFact,
         ["helix_name": name.replacing("-", with: "_"), "helix_pattern": moduleNameRegex]),
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)

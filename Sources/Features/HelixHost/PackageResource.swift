@@ -187,11 +187,11 @@ extension PackageResource {
       arguments += names.filter { observed.packages[$0] != nil && !arguments.contains($0) }
     }
     return renderScript(
-      PackageResources.package_install_sh,
+      .packageInstall,
       [
         "max_age": maxListAge.map { String($0) } ?? "",
         "allowed": conflicting.joined(separator: "\n"), "manual": names.joined(separator: " "),
-      ], arguments: arguments, using: [.packageChange])
+      ], arguments: arguments)
   }
 }
 
@@ -231,11 +231,10 @@ extension PackageResource {
     }
     let list = pending.joined(separator: " ")
     let script = renderScript(
-      PackageResources.package_remove_sh,
+      .packageRemove,
       ["verb": state == .purged ? "purge" : "remove", "allowed": names.joined(separator: "\n")],
       arguments: state == .purged
-        ? pending : packages.filter { pending.contains($0.name) }.map(\.specifier),
-      using: [.packageChange])
+        ? pending : packages.filter { pending.contains($0.name) }.map(\.specifier))
     let title = "remove \(list)"
     return .change(
       ResourceChange(

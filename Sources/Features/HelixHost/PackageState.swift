@@ -62,9 +62,7 @@ extension PackageState {
       }
     return Fact(
       "package:\(prefix)\(names)",
-      command: renderScript(
-        PackageResources.package_state_sh, ["names": names, "state": state.rawValue],
-        using: [.aptGet, .shellText]),
+      command: renderScript(.packageState, ["names": names, "state": state.rawValue]),
       parse: { answer throws(Diagnostic) in try PackageState(answer, state) }, summary: \.summary
     )
   }

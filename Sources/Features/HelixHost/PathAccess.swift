@@ -30,8 +30,7 @@ struct PathAccess: Sendable {
     Fact(
       "access\(follows ? "-followed" : "")\(includesContents ? "-below" : ""):\(path)",
       command: renderScript(
-        PackageResources.path_access_sh,
-        ["path": path, "follows": follows, "includes_contents": includesContents]),
+        .pathAccess, ["path": path, "follows": follows, "includes_contents": includesContents]),
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)
         guard let parent = lines["parent"], let parentEntry = parseEntry(lines["parent-state"])

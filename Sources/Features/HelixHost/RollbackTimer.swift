@@ -29,30 +29,29 @@ struct RollbackTimer {
   init(suffix: String = "") {
     directory = "/var/lib/helix-infra/way-back\(suffix)"
     library = ScriptLibrary(
-      "guard-timer.sh", PackageResources.guard_timer_sh,
-      ["timer_directory": directory, "timer_unit": "helix-way-back\(suffix)"])
+      .guardTimer, ["timer_directory": directory, "timer_unit": "helix-way-back\(suffix)"])
   }
 
   /// Returns a script that backs up a file and starts the timer; it does nothing without systemd.
   func startScript(toRestore path: String) -> String {
     let backup = Backup(path: path, directory: "\(directory)/written")
     return renderScript(
-      PackageResources.guard_file_sh,
+      .guardFile(guardTimer: library),
       [
         "path": path, "backup": backup.directory, "seconds": rollbackDelaySeconds,
         "rollback": rollbackScript([backup], nil),
-      ], using: [library])
+      ])
   }
 
   /// Returns a script that starts the timer and then runs another script.
   func startScript(before change: String, _ backups: [Backup], _ rollback: Rollback) -> String {
     renderScript(
-      PackageResources.guard_change_sh,
+      .guardChange(guardTimer: library),
       [
         "change": change, "seconds": rollbackDelaySeconds,
         "rollback": rollbackScript(backups, rollback),
         "rolled_back": BackgroundScript.rolledBackStatus,
-      ], using: [library])
+      ])
   }
 
   /// Logs in over a new connection and stops the timer; fails if the timer has rolled the change back.
@@ -69,9 +68,9 @@ struct RollbackTimer {
         BackgroundScript(
           "confirm the change and cancel the rollback timer on \(host)",
           script: renderScript(
-            PackageResources.guard_confirm_sh,
-            ["is_optional": isOptional, "rolled_back": BackgroundScript.rolledBackStatus],
-            using: [library]), timeout: 120,
+            .guardConfirm(guardTimer: library),
+            ["is_optional": isOptional, "rolled_back": BackgroundScript.rolledBackStatus]),
+          timeout: 120,
           failures: [
             BackgroundScript.rolledBackStatus: Diagnostic(
               "the change blocked SSH access to \(host) and was rolled back",
@@ -95,8 +94,8 @@ struct RollbackTimer {
     case nil: break
     }
     let script = renderScript(
-      PackageResources.guard_rollback_sh, inputs,
-      arguments: backups.flatMap { [$0.directory, $0.path] }, using: [library])
+      .guardRollback(guardTimer: library), inputs,
+      arguments: backups.flatMap { [$0.directory, $0.path] })
     return "#!/bin/sh\n# Takes back what has cut this host off; \(GeneratedFile.marker)\n\(script)"
   }
 }

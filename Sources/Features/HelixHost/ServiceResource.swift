@@ -280,7 +280,7 @@ package struct ServiceResource: TaskResource {
     if refreshes, let refresh { verbs.append(refresh.rawValue) }
     let starts = mustRun == true && (refreshes || unmet.contains { $0.verb == "start" })
     return renderScript(
-      PackageResources.service_state_sh,
+      .serviceState,
       [
         "unit": systemctlUnitName(observed), "verbs": verbs.joined(separator: " "),
         "reloads_systemd": reloadsSystemd, "is_new": observed.isMissing && mustBeMasked != true,

@@ -107,9 +107,7 @@ package struct SwapResource: TaskResource {
   /// The swapped-out pages must fit into memory, and reading them back may take minutes.
   private func script(for swap: Swap) -> String {
     renderScript(
-      PackageResources.swap_off_sh,
-      ["is_active": !swap.activeAreas.isEmpty, "is_listed": !swap.fstabEntries.isEmpty],
-      using: [.rewriteFile, .swapUnits])
+      .swapOff, ["is_active": !swap.activeAreas.isEmpty, "is_listed": !swap.fstabEntries.isEmpty])
   }
 
   private static func description(_ names: [String]) -> String? {

@@ -71,9 +71,8 @@ package struct SysctlResource: TaskResource {
     var isFileReadAtBoot: Bool
   }
 
-  private static let awkProgram = shellQuoted(renderScript(PackageResources.sysctl_parameter_awk))
-  private static let factScript = renderScript(
-    PackageResources.sysctl_facts_sh, using: [.shellText])
+  private static let awkProgram = shellQuoted(renderScript(.sysctlParameterAwk))
+  private static let factScript = renderScript(.sysctlFacts)
 
   private var fact: Fact<Setting> {
     Fact(

@@ -16,8 +16,7 @@ enum UnitRefresh: String {
     return Fact(
       "unit-files:\(rawValue) \(unit) \(files.joined(separator: " "))",
       command: renderScript(
-        PackageResources.service_files_fact_sh,
-        ["helix_name": unit, "helix_property": timestampProperty],
+        .serviceFilesFact, ["helix_name": unit, "helix_property": timestampProperty],
         arguments: [stamp] + files),
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)

@@ -51,8 +51,7 @@ extension UnitState {
     Fact(
       "unit:\(unit)",
       command: renderScript(
-        PackageResources.service_fact_sh,
-        ["helix_name": unit, "helix_stamp": oneshotMarkerPath(of: unit)], using: [.shellText]),
+        .serviceFact, ["helix_name": unit, "helix_stamp": oneshotMarkerPath(of: unit)]),
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)
         guard let load = lines["LoadState"] else {

@@ -21,13 +21,13 @@ package struct JoinScript {
     let receivesSecretFiles: Bool
 
     package init(
-      _ name: Located<String>, labels: [String: String], taints: [String], identity: [UInt8],
+      _ name: Located<String>, labels: [String: String], taints: [String], identity: ScriptLibrary,
       files: [FileWrite] = [], receivesSecretFiles: Bool = false
     ) {
       self.name = name
       self.labels = labels
       self.taints = taints
-      self.identity = ScriptLibrary("identity.sh", identity)
+      self.identity = identity
       self.files = files
       self.receivesSecretFiles = receivesSecretFiles
     }
@@ -146,7 +146,7 @@ package struct JoinScript {
     let writes =
       files.map { writeCommand($0.path, $0.mode, $0.content) }
       + declaredFiles.map(writeCommand(for:))
-    let flannel = flannelPeer.map { [renderScript(PackageResources.join_flannel_sh, ["peer": $0])] }
+    let flannel = flannelPeer.map { [renderScript(.joinFlannel, ["peer": $0])] }
     let start =
       ((flannel ?? []) + setup.scripts).map { "(\n\($0)\n)" }
       + [ServiceSteps.startScript("\(K3sNodeRole.agent.service).service")]
@@ -170,12 +170,11 @@ package struct JoinScript {
   /// The main part of the script, which differs between groups only in its inputs.
   var program: String {
     renderScript(
-      PackageResources.join_machine_sh,
+      .joinMachine(identity: group.identity),
       [
         "cluster": cluster.name, "server": server, "server_host": serverAddress,
         "sets_node_ip": setsNodeIP,
-      ], arguments: installs.flatMap { [url(of: $0.artifact), $0.path, $0.sha256, $0.mode] },
-      using: [group.identity])
+      ], arguments: installs.flatMap { [url(of: $0.artifact), $0.path, $0.sha256, $0.mode] })
   }
 
   /// Whether the script sets `node-ip`.

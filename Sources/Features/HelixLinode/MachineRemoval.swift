@@ -35,8 +35,7 @@ struct MachineRemoval {
     guard let volumes else { return [] }
     let planned = volumes.entries.filter { $0.mayHaveData(on: machine.name) }.map(\.volume.name)
     let script = renderScript(
-      PackageResources.check_new_volumes_sh,
-      ["node": machine.name, "planned": planned.joined(separator: " ")], using: [.kubectl])
+      .checkNewVolumes, ["node": machine.name, "planned": planned.joined(separator: " ")])
     return [.run(titled: "check that \(machine.name) has no new volume", script)]
   }
 

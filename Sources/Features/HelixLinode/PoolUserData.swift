@@ -13,7 +13,7 @@ extension JoinScript {
   ) {
     let group = Group(
       pool.name, labels: pool.labels.merging([PoolSizes.label: pool.name.value]) { _, new in new },
-      taints: pool.taints, identity: PackageResources.linode_identity_sh, files: MetadataRules.files
+      taints: pool.taints, identity: .linodeIdentity, files: MetadataRules.files
     )
     self.init(cluster: cluster, group: group, mirror: mirror, installs: installs, token: token)
   }
@@ -66,5 +66,5 @@ enum MetadataRules {
       content: TemplateText("[Service]\nExecStartPre=\(script)\n")),
   ]
 
-  static let text = String(decoding: PackageResources.block_metadata_sh, as: UTF8.self)
+  static let text = Script.blockMetadata.source
 }

@@ -147,13 +147,13 @@ extension ClusterObject {
     completionPatch: String? = nil
   ) -> Instruction {
     let script = renderScript(
-      PackageResources.apply_object_sh,
+      .applyObject(object: manifest.library),
       [
         "helix_force": options.forcesConflicts ? "--force-conflicts" : "",
         "left_path": skippedIfHandedOver ? PhaseRecord.handedOverPath(of: manifest) : "",
         "preparation": preparation.rawValue, "strategy_patch": strategyPatch ?? "",
         "completion_patch": completionPatch ?? "",
-      ], using: [.kubectl, manifest.library, .phaseRecord, .serverSideApply])
+      ])
     return .feed(StdinScript("apply \(title)", script: script, input: TemplateText(json + "\n")))
   }
 

@@ -169,12 +169,12 @@ extension ClusterSecret {
 
   private var applyAndReadBack: String {
     renderScript(
-      PackageResources.apply_secret_sh,
+      .applySecret(kubectl: .secretKubectl),
       [
         "namespace": manifest.namespace, "name": manifest.name,
         "existing": existingSecretPolicy.rawValue,
         "left_path": handedOverPath,
-      ], using: [.secretKubectl, .phaseRecord])
+      ])
   }
 }
 

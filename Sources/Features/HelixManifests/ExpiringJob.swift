@@ -70,9 +70,8 @@ struct ExpiringJob {
   func skippedIfExpired(_ instruction: Instruction) -> Instruction {
     let check =
       renderScript(
-        PackageResources.skip_expired_job_sh,
-        ["completion_path": completionPath, "completion": completion],
-        using: [.kubectl, manifest.library, .phaseRecord]) + "\n"
+        .skipExpiredJob(object: manifest.library),
+        ["completion_path": completionPath, "completion": completion]) + "\n"
     switch instruction {
     case .run(let script):
       // Insert the check after the title comment, which must remain the first line.

@@ -57,8 +57,7 @@ struct FieldRelease: Resource {
     return .run(
       titled: "remove helix-infra as a field manager of \(object.title)",
       renderScript(
-        PackageResources.release_own_fields_sh,
-        ["namespace": object.namespace ?? "default", "object": "\(type)/\(object.name)"],
-        using: [object.isSecret ? .secretKubectl : .kubectl]))
+        .releaseOwnFields(kubectl: object.isSecret ? .secretKubectl : .kubectl),
+        ["namespace": object.namespace ?? "default", "object": "\(type)/\(object.name)"]))
   }
 }

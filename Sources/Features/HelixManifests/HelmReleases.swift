@@ -10,8 +10,7 @@ struct HelmReleases: Sendable {
   /// The summary is constant, so that the release of another controller does not make a saved plan stale.
   static let fact = Fact<HelmReleases>(
     "helm-releases",
-    command: renderScript(
-      PackageResources.helm_releases_fact_sh, using: [.kubectl, .helmReleases]),
+    command: renderScript(.helmReleasesFact),
     parse: { (answer) throws(Diagnostic) in
       let lines = FactLines(answer.output)
       guard lines.has("whole") else { throw LiveObject.incompleteResponseError }

@@ -52,8 +52,8 @@ struct LiveSecret: Sendable, Hashable {
 
   private static func command(_ manifest: SecretManifest) -> String {
     renderScript(
-      PackageResources.read_secret_sh, ["namespace": manifest.namespace, "name": manifest.name],
-      arguments: manifest.annotations.keys.sorted(), using: [.kubectl])
+      .readSecret, ["namespace": manifest.namespace, "name": manifest.name],
+      arguments: manifest.annotations.keys.sorted())
   }
 
   @Sendable
@@ -122,7 +122,7 @@ package struct ClusterAgeKeys: Sendable, Hashable {
   }
 
   private static func command(_ name: String) -> String {
-    renderScript(PackageResources.read_age_keys_sh, ["name": name], using: [.kubectl])
+    renderScript(.readAgeKeys, ["name": name])
   }
 
   @Sendable

@@ -17,7 +17,7 @@ extension ManifestObject {
 
   /// Defines `helix_on_object` and `helix_object_exists` for this object.
   var library: ScriptLibrary {
-    ScriptLibrary("object.sh", PackageResources.object_sh, ["helix_object_stub": identityJSON])
+    ScriptLibrary(.object, ["helix_object_stub": identityJSON])
   }
 
   /// The fields that identify the object to kubectl, as one line of JSON.

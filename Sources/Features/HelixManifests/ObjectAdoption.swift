@@ -24,9 +24,9 @@ enum ObjectAdoption {
     .run(
       titled: "remove kubectl as a field manager of \(manifest.title)",
       renderScript(
-        PackageResources.release_manual_fields_sh,
-        ["managers": LiveObject.manualManagers.joined(separator: "|")],
-        using: [manifest.isSecret ? .secretKubectl : .kubectl, manifest.library]))
+        .releaseManualFields(
+          kubectl: manifest.isSecret ? .secretKubectl : .kubectl, object: manifest.library),
+        ["managers": LiveObject.manualManagers.joined(separator: "|")]))
   }
 }
 

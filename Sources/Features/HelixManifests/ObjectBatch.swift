@@ -10,12 +10,11 @@ enum ObjectBatch {
     _ object: ClusterObject, isUnknown: Bool, replacing instructions: [Instruction]
   ) -> BatchableWork.Part {
     let script = renderScript(
-      PackageResources.apply_objects_sh,
+      .applyObjects,
       [
         "helix_force": object.options.forcesConflicts ? "--force-conflicts" : "",
         "is_unknown": isUnknown,
-      ],
-      using: [.kubectl, .phaseRecord, .serverSideApply])
+      ])
     return BatchableWork.Part(
       script: script,
       input: "\(AppliedObjects.key(of: object.manifest))\t\(ObjectsQuery.oneLine(object.json))",
@@ -34,6 +33,5 @@ enum ObjectBatch {
     ]
   }
 
-  private static let checkScript = renderScript(
-    PackageResources.check_rollouts_sh, using: [.kubectl, .rolloutState, .rolloutBatch])
+  private static let checkScript = renderScript(.checkRollouts)
 }

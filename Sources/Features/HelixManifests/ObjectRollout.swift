@@ -78,13 +78,12 @@ package struct ObjectRollout {
     let wait = Wait(
       "\(title) \(check.awaitedState)",
       script: renderScript(
-        PackageResources.await_object_rollout_sh, ["ends_on_failure": endsOnFailure],
-        arguments: chartArguments, using: [reading]),
+        .awaitObjectRollout(readRollout: reading), ["ends_on_failure": endsOnFailure],
+        arguments: chartArguments),
       timeout: timeout, interval: 2, diagnosis: diagnosis?.name, of: diagnosis?.subject ?? [])
     guard endsOnFailure else { return [.wait(wait)] }
     let verification = renderScript(
-      PackageResources.verify_object_rollout_sh, arguments: chartArguments,
-      using: [reading, .podDiagnosis, .chartDiagnosis])
+      .verifyObjectRollout(readRollout: reading), arguments: chartArguments)
     return [.wait(wait), .run(titled: wait.condition, verification)]
   }
 
@@ -98,12 +97,12 @@ package struct ObjectRollout {
 
   private var stateLibrary: ScriptLibrary {
     ScriptLibrary(
-      "read-rollout.sh", PackageResources.read_rollout_sh,
+      .readRollout,
       [
         "check": check.rawValue, "stub": subject.identityJSON, "namespace": subject.namespace ?? "",
         "name": subject.name, "resource_type": resourceType ?? "",
         "was_ready_path": phase.map(PhaseRecord.wasReadyPath) ?? "",
-      ], using: [.kubectl, .phaseRecord, .rolloutState, .chartState])
+      ])
   }
 }
 

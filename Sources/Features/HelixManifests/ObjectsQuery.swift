@@ -27,12 +27,6 @@ enum ObjectsQuery {
     json.split(separator: "\n").map { $0.drop { $0 == " " } }.joined()
   }
 
-  static let script = renderScript(
-    PackageResources.query_objects_sh,
-    ["comparison": renderScript(PackageResources.compare_objects_awk)],
-    using: [.kubectl, .serverSideApply, .rolloutState, .rolloutBatch, appliedObjects])
+  static let script = renderScript(.queryObjects, ["comparison": renderScript(.compareObjectsAwk)])
 
-  private static let appliedObjects = ScriptLibrary(
-    "read-applied-objects.sh", PackageResources.read_applied_objects_sh,
-    using: [.objectOwnership, .volumeList])
 }

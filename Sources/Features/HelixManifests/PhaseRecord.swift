@@ -88,9 +88,8 @@ struct PhaseRecord: Sendable, Hashable {
     return .run(
       titled: "mark phase \(phase) as ready",
       renderScript(
-        PackageResources.end_phase_sh, ["patch": patch([("ready.\(phase)", phase)] + left)],
-        arguments: charts.flatMap { [$0.namespace ?? "default", $0.name] },
-        using: [.kubectl, .phaseRecord]))
+        .endPhase, ["patch": patch([("ready.\(phase)", phase)] + left)],
+        arguments: charts.flatMap { [$0.namespace ?? "default", $0.name] }))
   }
 
   /// Records that helix-infra no longer owns any field of the objects.

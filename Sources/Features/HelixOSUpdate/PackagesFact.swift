@@ -58,7 +58,7 @@ extension PendingPackages {
   /// The fact, whose value is nil on a host without apt.
   static let fact = Fact<PendingPackages?>(
     "os-packages",
-    command: renderScript(PackageResources.pending_packages_sh, using: [.packageQuery]),
+    command: renderScript(.pendingPackages),
     parse: parse, summary: { $0.map(\.summary) ?? "no apt" })
 
   @Sendable

@@ -26,7 +26,7 @@ struct K3sProcesses: Sendable, Hashable {
 
   static let fact = Fact<K3sProcesses>(
     "k3s-processes",
-    command: renderScript(PackageResources.find_k3s_processes_sh),
+    command: renderScript(.findK3sProcesses),
     parse: { (answer) throws(Diagnostic) in
       let lines = FactLines(answer.output)
       guard lines.has("searched") else {

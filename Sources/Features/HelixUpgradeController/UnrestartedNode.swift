@@ -51,9 +51,3 @@ struct UnrestartedNode {
     return wait
   }
 }
-
-extension ScriptLibrary {
-  /// Defines `helix_unrestarted_nodes`.
-  static let unrestartedNodes = ScriptLibrary(
-    "unrestarted-nodes.sh", PackageResources.unrestarted_nodes_sh, using: [.apiTime, .kubectl])
-}

@@ -51,8 +51,7 @@ package struct UpgradeBlockers: Sendable, Hashable {
     summary: { "\($0.pods.count) pods, \($0.budgets.count) budgets" })
 
   private static let command = renderScript(
-    PackageResources.read_upgrade_blockers_sh, ["pod_rows": podRow, "budget_rows": budgetRow],
-    using: [.kubectl, .unrestartedNodes])
+    .readUpgradeBlockers, ["pod_rows": podRow, "budget_rows": budgetRow])
 
   private static let podRow =
     #"{range .items[*]}pod {.metadata.name}{"\t"}{.metadata.labels.job-name}{"\t"}"#

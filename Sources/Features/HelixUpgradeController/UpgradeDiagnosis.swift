@@ -19,12 +19,11 @@ package enum UpgradeDiagnosis {
   }
 
   private static let script = renderScript(
-    PackageResources.diagnose_upgrade_sh,
+    .diagnoseUpgrade,
     [
       "lifted": DisruptionBudgets.longhornSelectorText,
       "not_restarted": UnrestartedNode.knownError.pattern,
-    ],
-    using: [.kubectl, .unrestartedNodes])
+    ])
 
   // Sources: k3s-upgrade's scripts/upgrade.sh, kubectl drain, and the controller's pkg/upgrade/controller.go. The
   // "DeadlineExceeded" pattern has the prefix "failed: " so that it matches only failed Jobs. The kubelet reports the

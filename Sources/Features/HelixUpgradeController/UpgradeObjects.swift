@@ -129,11 +129,11 @@ extension UpgradeObjects {
     summary: { $0.map(\.summary) ?? "API unavailable" })
 
   private static let command = renderScript(
-    PackageResources.read_upgrade_objects_sh,
+    .readUpgradeObjects,
     [
       "node_rows": nodeRow, "plan_rows": planRow, "job_rows": jobRow,
       "controller_row": controllerRow,
-    ], using: [.kubectl])
+    ])
 
   private static let nodeRow =
     #"{range .items[*]}node {.metadata.name}{"\t"}{.status.nodeInfo.kubeletVersion}{"\t"}"#

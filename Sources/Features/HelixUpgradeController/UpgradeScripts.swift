@@ -20,22 +20,19 @@ struct UpgradeScripts: Sendable {
       case .channel(let url): ("", url)
       }
     return ScriptLibrary(
-      "upgrade-plan.sh", PackageResources.upgrade_plan_sh,
-      ["plan": name, "pinned_tag": tag, "channel": channel, "uncordons": plan.uncordonsNodes],
-      using: [.kubectl])
+      .upgradePlan,
+      ["plan": name, "pinned_tag": tag, "channel": channel, "uncordons": plan.uncordonsNodes])
   }
 
   private var nodesLibrary: ScriptLibrary {
     ScriptLibrary(
-      "upgrade-nodes.sh", PackageResources.upgrade_nodes_sh,
-      ["role": plan.role.rawValue, "blocked": blockedNodeNames.joined(separator: " ")],
-      using: [planLibrary])
+      .upgradeNodes(upgradePlan: planLibrary),
+      ["role": plan.role.rawValue, "blocked": blockedNodeNames.joined(separator: " ")])
   }
 
   private var labelNodesLibrary: ScriptLibrary {
     ScriptLibrary(
-      "mark-upgrade-nodes.sh", PackageResources.mark_upgrade_nodes_sh,
-      ["target": plan.target.description], using: [nodesLibrary])
+      .markUpgradeNodes(upgradeNodes: nodesLibrary), ["target": plan.target.description])
   }
 
   /// Labels every node as upgraded or on hold (excluded from the upgrade for now), before the UpgradePlan changes.
@@ -47,7 +44,7 @@ struct UpgradeScripts: Sendable {
   var pollChannel: Instruction {
     .run(
       titled: "make the controller poll the channel now",
-      renderScript(PackageResources.poll_channel_sh, using: [planLibrary]))
+      renderScript(.pollChannel(upgradePlan: planLibrary)))
   }
 
   /// Fails if a channel's version is a downgrade, skips a minor version, or is unknown.
@@ -55,15 +52,14 @@ struct UpgradeScripts: Sendable {
     .run(
       titled: "check the channel's k3s version",
       renderScript(
-        PackageResources.check_channel_sh,
-        ["version_skew": renderScript(PackageResources.version_skew_awk)], using: [planLibrary]))
+        .checkChannel(upgradePlan: planLibrary), ["version_skew": renderScript(.versionSkewAwk)]))
   }
 
   /// Deletes a node's failed Job, and lets the controller upgrade the node.
   func allowUpgrade(_ node: String) -> Instruction {
     .run(
       titled: "let the controller upgrade \(node)",
-      renderScript(PackageResources.release_node_sh, ["node": node], using: [nodesLibrary]))
+      renderScript(.releaseNode(upgradeNodes: nodesLibrary), ["node": node]))
   }
 
   /// Cordons upgraded nodes again if a user had cordoned them.
@@ -71,8 +67,7 @@ struct UpgradeScripts: Sendable {
     .run(
       titled: "cordon the nodes that were cordoned before the upgrade",
       renderScript(
-        PackageResources.restore_cordons_sh, ["nodes": nodes.joined(separator: " ")],
-        using: [nodesLibrary]))
+        .restoreCordons(upgradeNodes: nodesLibrary), ["nodes": nodes.joined(separator: " ")]))
   }
 
   /// Deletes the Jobs for another version, and restores the scheduling state of their nodes.
@@ -80,8 +75,8 @@ struct UpgradeScripts: Sendable {
     .run(
       titled: "cancel the upgrade Jobs for a different k3s version",
       renderScript(
-        PackageResources.cancel_upgrade_jobs_sh, ["nodes": nodes.joined(separator: " ")],
-        using: [nodesLibrary, labelNodesLibrary]))
+        .cancelUpgradeJobs(upgradeNodes: nodesLibrary, markUpgradeNodes: labelNodesLibrary),
+        ["nodes": nodes.joined(separator: " ")]))
   }
 
   /// Deletes failed Jobs, and makes the controller process the UpgradePlan again.

@@ -52,8 +52,7 @@ extension UpgradeScripts {
     Wait(
       "the upgrade Job on \(node) has finished"
         + (plan.uncordonsNodes ? " and \(node) is schedulable again" : ""),
-      script: renderScript(
-        PackageResources.await_upgrade_job_sh, ["node": node], using: [planLibrary]),
+      script: renderScript(.awaitUpgradeJob(upgradePlan: planLibrary), ["node": node]),
       timeout: 600, interval: 3, diagnosis: UpgradeDiagnosis.name, of: [name, node])
   }
 
@@ -61,8 +60,7 @@ extension UpgradeScripts {
   func untilAgentIsDone(_ node: String, within timeout: Int) -> Wait {
     Wait(
       "\(node) runs \(targetDescription)",
-      script: renderScript(
-        PackageResources.await_upgraded_agent_sh, ["node": node], using: [planLibrary]),
+      script: renderScript(.awaitUpgradedAgent(upgradePlan: planLibrary), ["node": node]),
       timeout: timeout, interval: 3, diagnosis: UpgradeDiagnosis.name, of: [name, node])
   }
 

@@ -52,10 +52,8 @@ struct HouseRulesTests {
     for file in try sources(of: module) {
       for (number, line) in file.lines.enumerated() {
         guard let imported = importedModule(line) else { continue }
-        // The cache of parsed scripts needs the standard library's mutex.
-        let isCache = imported == "Synchronization" && file.path.hasSuffix("/ParsedScript.swift")
         #expect(
-          imported.hasPrefix("Helix") || imported == "CRE2" || isCache,
+          imported.hasPrefix("Helix") || imported == "CRE2",
           "\(file.path):\(number + 1) imports \(imported), which \(module) may not")
       }
     }

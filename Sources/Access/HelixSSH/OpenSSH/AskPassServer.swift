@@ -15,7 +15,7 @@ final class AskPassServer {
   private var unreadBytes: [UInt8] = []
 
   /// The program that ssh runs for each prompt.
-  static let script = renderScript(PackageResources.ssh_askpass_sh)
+  static let script = renderScript(.sshAskpass)
 
   /// Opens the named pipes in a directory; returns nil on failure.
   init?(_ folder: PrivateFolder, _ prompter: any Prompter) {

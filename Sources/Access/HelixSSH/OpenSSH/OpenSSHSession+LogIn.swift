@@ -81,7 +81,7 @@ extension OpenSSHSession {
     master.onExit { status in self.assumeIsolated { $0.handleMasterExit(status) } }
   }
 
-  private static let watchdogScript = renderScript(PackageResources.ssh_watchdog_sh)
+  private static let watchdogScript = renderScript(.sshWatchdog)
 
   private func findProgram() async throws(SSHError) -> String {
     let found = await blocking { [environment] in environment.sshProgram }

@@ -26,7 +26,7 @@ struct ShellQuery: Sendable {
 /// query runs in a subshell, which isolates `exit`, `cd` and syntax errors. A query must not leave background
 /// processes, because their output would corrupt later results.
 enum PersistentShellScript {
-  static let loop = renderScript(PackageResources.query_loop_sh)
+  static let loop = renderScript(.queryLoop)
 
   /// The size limit for scripts that the shell reads line by line.
   ///

@@ -47,18 +47,16 @@ struct RemoteScript: Sendable {
 
   /// Returns a script that kills a command's process group.
   static func killScript(of process: Int, escalation: PrivilegeEscalation?) -> RemoteScript {
-    RemoteScript("\(killCommand)\nhelix_kill_command \(process)", escalation: escalation)
+    RemoteScript(
+      "\(ScriptLibrary.killCommand)\nhelix_kill_command \(process)", escalation: escalation)
   }
 
   /// Wraps a command so that closing stdin kills the command.
   ///
   /// The caller writes exactly `inputSize` bytes, and then leaves standard input open.
   static func withLifeline(_ command: String, inputSize: Int) -> String {
-    let lifeline = renderScript(
-      PackageResources.command_lifeline_sh, ["size": inputSize], using: [killCommand])
+    let lifeline = renderScript(.commandLifeline, ["size": inputSize])
     return "{\n\(lifeline)\n} | (\n\(command)\n)"
   }
 
-  private static let killCommand = ScriptLibrary(
-    "kill-command.sh", PackageResources.kill_command_sh)
 }

@@ -12,8 +12,7 @@ enum UploadScripts {
 
   /// Returns a script that prints the `UploadState` of a destination, given the file's size.
   static func readState(of path: String, size: Int) -> String {
-    renderScript(
-      PackageResources.upload_state_sh, ["path": path, "total": size, "bs": SharedFile.blockSize])
+    renderScript(.uploadState, ["path": path, "total": size, "bs": SharedFile.blockSize])
   }
 
   /// Returns a script that keeps the given number of already uploaded blocks and appends stdin to them.
@@ -23,7 +22,7 @@ enum UploadScripts {
     _ transfer: FileTransfer, size: Int, keeping blocks: Int, checksummer: String, unpacker: String
   ) -> String {
     renderScript(
-      PackageResources.upload_receive_sh,
+      .uploadReceive,
       [
         "path": transfer.destination, "bs": SharedFile.blockSize, "blocks": blocks, "size": size,
         "expected": transfer.sha256, "checksummer": checksummer, "unpacker": unpacker,

@@ -9,7 +9,7 @@ extension HostName {
 extension ScriptLibrary {
   /// Returns the shell library that scripts use to call the user's aws CLI.
   static func awsCLI(region: String) -> ScriptLibrary {
-    ScriptLibrary("aws-cli.sh", PackageResources.aws_cli_sh, ["AWS_REGION": region])
+    ScriptLibrary(.awsCLI, ["AWS_REGION": region])
   }
 }
 

@@ -182,12 +182,11 @@ struct CloudStack: Resource {
   private var deployScript: String {
     let variant: String = drillVariant?.text ?? ""
     return renderScript(
-      PackageResources.aws_deploy_stack_sh,
+      .awsDeployStack(awsCLI: .awsCLI(region: region)),
       [
         "stack": template.name, "cluster": cluster, "drill_variant": variant,
         "drill_marker": TargetTemplate.drillRuleDescription,
-      ],
-      using: [.awsCLI(region: region)])
+      ])
   }
 }
 

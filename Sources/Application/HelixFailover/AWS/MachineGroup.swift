@@ -160,15 +160,13 @@ struct MachineGroup: Resource {
     .run(
       titled: "start the instances of \(name)",
       renderScript(
-        PackageResources.aws_start_machines_sh, ["group": name, "size": size],
-        using: [.awsCLI(region: region)]))
+        .awsStartMachines(awsCLI: .awsCLI(region: region)), ["group": name, "size": size]))
   }
 
   private var stop: Instruction {
     .run(
       titled: "stop the instances of \(name)",
-      renderScript(
-        PackageResources.aws_stop_machines_sh, ["group": name], using: [.awsCLI(region: region)]))
+      renderScript(.awsStopMachines(awsCLI: .awsCLI(region: region)), ["group": name]))
   }
 
   private var terminate: Instruction {

@@ -45,12 +45,11 @@ enum StackState: Sendable, Hashable {
     return Fact<StackState>(
       "aws-stack:\(template.name)",
       command: renderScript(
-        PackageResources.aws_stack_fact_sh,
+        .awsStackFact(awsCLI: .awsCLI(region: region)),
         [
           "name": template.name, "template": template.text, "drill_variant": variant,
           "drill_marker": TargetTemplate.drillRuleDescription,
-        ],
-        using: [.awsCLI(region: region)]), parse: parse, summary: \.description)
+        ]), parse: parse, summary: \.description)
   }
 
   @Sendable

@@ -20,8 +20,7 @@ struct StackUsage: Sendable, Hashable {
     let prefix = StackTemplate.name(cluster, "")
     return Fact<[StackUsage]>(
       "aws-stacks:\(region)",
-      command: renderScript(
-        PackageResources.aws_stacks_fact_sh, ["prefix": prefix], using: [.awsCLI(region: region)]),
+      command: renderScript(.awsStacksFact(awsCLI: .awsCLI(region: region)), ["prefix": prefix]),
       parse: { (answer) throws(Diagnostic) in
         let answers = try AWSCommand.parseResponses(answer, count: 3).map { $0.list ?? [] }
         return answers[0].compactMap { (stack: YAMLNode) -> StackUsage? in

@@ -73,8 +73,7 @@ package struct TargetMachines: Sendable, Hashable {
   static func fact(_ template: TargetTemplate) -> Fact<TargetMachines> {
     Fact<TargetMachines>(
       "aws-machines:\(template.name)",
-      command: renderScript(
-        PackageResources.aws_machines_fact_sh, using: [scriptLibrary(template)]),
+      command: renderScript(.awsMachinesFact(awsTarget: scriptLibrary(template))),
       parse: { (answer) throws(Diagnostic) in try parse(answer, of: template) },
       summary: { $0.summary })
   }
@@ -87,7 +86,7 @@ package struct TargetMachines: Sendable, Hashable {
 
   /// Returns a script that succeeds when every new machine has printed its host keys.
   static func hostKeyCheckScript(_ template: TargetTemplate) -> String {
-    renderScript(PackageResources.aws_host_keys_printed_sh, using: [scriptLibrary(template)])
+    renderScript(.awsHostKeysPrinted(awsTarget: scriptLibrary(template)))
   }
 
   /// Returns a script that succeeds once EC2 lists the host key tag of every machine.
@@ -106,11 +105,11 @@ package struct TargetMachines: Sendable, Hashable {
 
   private static func scriptLibrary(_ template: TargetTemplate) -> ScriptLibrary {
     ScriptLibrary(
-      "aws-target.sh", PackageResources.aws_target_sh,
+      .awsTarget(awsCLI: .awsCLI(region: template.target.region.value)),
       [
         "server_group": template.groupName("servers"), "agent_group": template.groupName("agents"),
         "key_tag": keyTag,
-      ], using: [.awsCLI(region: template.target.region.value)])
+      ])
   }
 
   @Sendable

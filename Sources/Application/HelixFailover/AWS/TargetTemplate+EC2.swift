@@ -43,8 +43,7 @@ extension TargetTemplate {
         """)
     let read = policy(["Action: secretsmanager:GetSecretValue\nResource: !Ref JoinScript"])
     let join = renderScript(
-      PackageResources.aws_fetch_join_script_sh,
-      ["region": target.region.value, "secret": joinSecret])
+      .awsFetchJoinScript, ["region": target.region.value, "secret": joinSecret])
     // While the group is empty, cluster-autoscaler uses these tags to predict the properties of a new node.
     let node = "k8s.io/cluster-autoscaler/node-template"
     let tags =

@@ -28,8 +28,7 @@ struct ElasticAgents: Resource {
 
   /// The script that the servers run every minute.
   static var timerScript: String {
-    renderScript(
-      PackageResources.delete_elastic_nodes_sh, ["label": ElasticGroup.key], using: [.kubectl])
+    renderScript(.deleteElasticNodes, ["label": ElasticGroup.key])
   }
 
   let group: ElasticGroup
@@ -100,7 +99,7 @@ struct ElasticAgents: Resource {
       group: JoinScript.Group(
         Located(ElasticGroup.name, at: template.target.name.location),
         labels: [ElasticGroup.key: "true"],
-        taints: ["\(ElasticGroup.key)=true:NoSchedule"], identity: PackageResources.aws_identity_sh,
+        taints: ["\(ElasticGroup.key)=true:NoSchedule"], identity: .awsIdentity,
         receivesSecretFiles: true),
       mirror: mirror, installs: installs, token: "\(learned: Self.token)")
   }

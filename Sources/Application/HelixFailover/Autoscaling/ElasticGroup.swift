@@ -61,9 +61,7 @@ struct ElasticGroup: Sendable {
   static func deleteJoinTokensInstruction(_ api: KubernetesAPI) -> Instruction {
     .run(
       titled: "delete earlier join tokens of the elastic group",
-      renderScript(
-        PackageResources.delete_elastic_tokens_sh, ["description": tokenDescription],
-        using: [api.kubectl]))
+      renderScript(.deleteElasticTokens(kubectl: api.kubectl), ["description": tokenDescription]))
   }
 
   /// Returns the phase that deletes the autoscaler and the join token; nil if the cluster has no autoscaler.

@@ -25,7 +25,7 @@ extension TargetTemplate {
     }
     let list: String = "[\(tags.joined(separator: ", "))]"
     return renderScript(
-      PackageResources.aws_label_group_sh, ["group": group, "prefix": prefix, "tags": list],
-      using: [.awsCLI(region: target.region.value)])
+      .awsLabelGroup(awsCLI: .awsCLI(region: target.region.value)),
+      ["group": group, "prefix": prefix, "tags": list])
   }
 }

@@ -42,16 +42,16 @@ struct DiskSnapshotBatch {
       Instruction.run(
         titled: "start a snapshot of \(disk.id)",
         renderScript(
-          PackageResources.aws_snapshot_disk_sh,
-          ["volume": disk.id, "tags": tagSpecifications(of: disk)], using: [awsCLI]))
+          .awsSnapshotDisk(awsCLI: awsCLI),
+          ["volume": disk.id, "tags": tagSpecifications(of: disk)]))
     }
     let filter = "Name=tag:\(DiskSnapshot.batchTag),Values=\(id)"
     let volumes: String = disks.map(\.id).joined(separator: " ")
     var ended = Wait(
       "the disk snapshots of \(targetName) are complete",
       script: renderScript(
-        PackageResources.aws_snapshots_ended_sh, ["filter": filter, "volumes": volumes],
-        using: [awsCLI]), timeout: 86_400, interval: 15)
+        .awsSnapshotsEnded(awsCLI: awsCLI), ["filter": filter, "volumes": volumes]),
+      timeout: 86_400, interval: 15)
     ended.backsOff = true
     return PhaseChange(
       type: "disks", title: "snapshot the disks of \(targetName)", host: .aws,

@@ -79,18 +79,17 @@ struct DrillFirewall: Resource {
 
   static func rulesScript(allowing destinations: [String]) -> String {
     renderScript(
-      PackageResources.drill_firewall_sh,
+      .drillFirewall,
       ["destinations": destinations.joined(separator: " "), "started": startTimeFile])
   }
 
   var exemptionsScript: String {
     let velero: String = veleroNamespace ?? ""
     return renderScript(
-      PackageResources.drill_exemptions_sh,
+      .drillExemptions,
       [
         "node": nodeName, "kubeconfig": kubeconfig, "velero": velero, "started": Self.startTimeFile,
-      ],
-      using: [.kubectl])
+      ])
   }
 
   private var activationInstructions: [Instruction] {

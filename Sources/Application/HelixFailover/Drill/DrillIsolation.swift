@@ -75,6 +75,6 @@ struct DrillIsolation {
   static var routeThroughNetfilter: Instruction {
     .run(
       titled: "make Cilium route through netfilter",
-      renderScript(PackageResources.drill_cilium_sh, using: [.kubectl]))
+      renderScript(.drillCilium))
   }
 }

@@ -13,8 +13,7 @@ enum DrillReport {
     let namespace: String = veleroNamespace ?? ""
     return Fact<String>(
       "failover-drill-report",
-      command: renderScript(
-        PackageResources.drill_report_fact_sh, ["velero": namespace], using: [api.kubectl]),
+      command: renderScript(.drillReportFact(kubectl: api.kubectl), ["velero": namespace]),
       parse: { (answer) throws(Diagnostic) in
         if let failure = answer.failure { throw failure }
         return answer.output

@@ -70,8 +70,7 @@ struct DrillTimer: Resource {
   }
 
   static func script(_ action: String) -> String {
-    renderScript(
-      PackageResources.drill_timer_sh, ["action": action, "directory": DrillFirewall.directory])
+    renderScript(.drillTimer, ["action": action, "directory": DrillFirewall.directory])
   }
 }
 

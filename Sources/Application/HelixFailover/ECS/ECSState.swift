@@ -33,8 +33,8 @@ struct ECSState: Sendable {
     Fact<ECSState>(
       "aws-ecs:\(template.name)",
       command: renderScript(
-        PackageResources.ecs_state_fact_sh, ["cluster": template.name],
-        using: [.awsCLI(region: template.target.region.value)]),
+        .ecsStateFact(awsCLI: .awsCLI(region: template.target.region.value)),
+        ["cluster": template.name]),
       parse: { (answer) throws(Diagnostic) in
         let answers = try AWSCommand.parseResponses(answer, count: 3)
         let tags = (answers[0].mapping?["tags"]?.list ?? []).compactMap(\.mapping)
@@ -56,9 +56,8 @@ extension TargetTemplate {
   /// Returns the script that succeeds once a service has the given number of healthy tasks.
   func serviceStableScript(_ service: String, tasks: Int) -> String {
     renderScript(
-      PackageResources.ecs_service_stable_sh,
-      ["cluster": name, "service": service, "wanted": tasks],
-      using: [.awsCLI(region: target.region.value)])
+      .ecsServiceStable(awsCLI: .awsCLI(region: target.region.value)),
+      ["cluster": name, "service": service, "wanted": tasks])
   }
 }
 

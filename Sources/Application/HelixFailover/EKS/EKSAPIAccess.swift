@@ -79,8 +79,8 @@ struct EKSAPIAccess: Resource {
 
   private func updateStep(_ wanted: [String]) -> Step {
     let script = renderScript(
-      PackageResources.eks_set_api_access_sh,
-      ["cluster": template.name, "networks": flowList(wanted)], using: [.awsCLI(region: region)])
+      .eksSetAPIAccess(awsCLI: .awsCLI(region: region)),
+      ["cluster": template.name, "networks": flowList(wanted)])
     return step(
       "update", "set the networks that reach the API of \(template.name)", on: .aws, run: script,
       timeout: 3600)

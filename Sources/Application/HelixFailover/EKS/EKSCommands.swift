@@ -53,8 +53,8 @@ struct EKSCommands {
     .run(
       titled: "set the size of node group \(group) to \(size)",
       renderScript(
-        PackageResources.eks_scale_nodes_sh,
-        ["cluster": cluster, "group": group, "size": size.description], using: [awsCLI]))
+        .eksScaleNodes(awsCLI: awsCLI),
+        ["cluster": cluster, "group": group, "size": size.description]))
   }
 
   /// Returns the instructions that start the fixed nodes, and wait until `size` nodes are ready.
@@ -108,8 +108,7 @@ struct EKSCommands {
           \(awsCLI)
           [ "$(aws eks describe-addon --cluster-name \(cluster) --addon-name \(addon) --query addon.status)" = '"ACTIVE"' ]
           """, timeout: 900, interval: 5)
-      let script = renderScript(
-        PackageResources.eks_add_addon_sh, ["cluster": cluster, "addon": addon], using: [awsCLI])
+      let script = renderScript(.eksAddAddon(awsCLI: awsCLI), ["cluster": cluster, "addon": addon])
       return [.run(titled: "add \(addon)", script), .wait(active)]
     }
   }
@@ -161,10 +160,10 @@ struct EKSCommands {
     ]
     let balancer: ManifestValue = ["metadata": ["labels": [EKSLoadBalancers.label: "true"]]]
     return renderScript(
-      PackageResources.eks_apply_manifests_sh,
+      .eksApplyManifests(kubectl: api.kubectl),
       [
         "path": path, "program": program, "inventory": inventory,
         "location_patch": location.json, "balancer_patch": balancer.json,
-      ], using: [api.kubectl])
+      ])
   }
 }

@@ -132,9 +132,8 @@ struct EKSPhases {
     let deleted = Wait(
       "the restored namespaces and their volumes are deleted",
       script: renderScript(
-        PackageResources.eks_namespaces_deleted_sh,
-        ["namespaces": namespaces.joined(separator: " ")],
-        using: [api.kubectl]), timeout: 1800, interval: 3)
+        .eksNamespacesDeleted(kubectl: api.kubectl),
+        ["namespaces": namespaces.joined(separator: " ")]), timeout: 1800, interval: 3)
     // The EBS driver needs a node to delete volumes. Delete the namespaces before starting that node, so that their
     // pods do not start.
     let deletion = api.run(

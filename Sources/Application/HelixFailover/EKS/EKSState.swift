@@ -42,8 +42,8 @@ struct EKSState: Sendable {
     Fact<EKSState>(
       "aws-eks:\(template.name)",
       command: renderScript(
-        PackageResources.eks_state_fact_sh, ["cluster": template.name],
-        using: [.awsCLI(region: template.target.region.value)]),
+        .eksStateFact(awsCLI: .awsCLI(region: template.target.region.value)),
+        ["cluster": template.name]),
       parse: { (answer) throws(Diagnostic) in
         let answers = try AWSCommand.parseResponses(answer, count: 2)
         let (cluster, instances) = (answers[0].mapping, answers[1].list ?? [])

@@ -82,8 +82,7 @@ struct NamespaceRestore: ModifierRules {
 
   /// Returns the script that deletes the pods that hang in Velero's init container after a verified restore.
   static func waitingPodDeletionScript(in namespaces: [String], _ api: KubernetesAPI) -> String {
-    renderScript(
-      PackageResources.delete_waiting_pods_sh, arguments: namespaces, using: [api.kubectl])
+    renderScript(.deleteWaitingPods(kubectl: api.kubectl), arguments: namespaces)
   }
 
   /// The rule that keeps Services off the internet.

@@ -75,9 +75,8 @@ struct SiteHealth {
 
   private func script(_ subject: String, _ rows: [String] = []) -> String {
     renderScript(
-      PackageResources.site_health_sh,
-      ["subject": subject, "program": renderScript(PackageResources.site_health_awk)],
-      arguments: rows, using: [api.kubectl])
+      .siteHealth(kubectl: api.kubectl),
+      ["subject": subject, "program": renderScript(.siteHealthAwk)], arguments: rows)
   }
 
   private func wait(_ condition: String, _ script: String, timeout: Int, remedy: String) -> Wait {

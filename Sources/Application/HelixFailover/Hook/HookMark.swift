@@ -8,7 +8,7 @@ import HelixPlan
 /// `ClusterRecord.isHookPending`, it outlasts a record repair and a move to another site.
 enum HookMark {
   private static func script(_ action: String) -> String {
-    renderScript(PackageResources.hook_mark_sh, ["action": action], using: [.dataDir])
+    renderScript(.hookMark, ["action": action])
   }
 
   static let fact = Fact<Bool>(

@@ -29,6 +29,6 @@ extension FailoverSites {
   }
 
   static func serviceLBRemovalScript(_ kubectl: ScriptLibrary) -> String {
-    renderScript(PackageResources.remove_servicelb_sh, using: [kubectl])
+    renderScript(.removeServicelb(kubectl: kubectl))
   }
 }

@@ -7,7 +7,7 @@ cluster=${cluster?}
 drill_variant=${drill_variant?}
 drill_marker=${drill_marker?}
 
-. aws-cli.sh
+. aws-cli.sh # from the caller
 directory=$(mktemp -d)
 trap 'rm -rf "$directory"' EXIT
 # Without the final newline, because the next plan compares the exact text.

@@ -1,6 +1,6 @@
 # Succeeds if every new machine of a target has printed its SSH host keys on its console. Prints only errors.
 
-. aws-target.sh
+. aws-target.sh # from the caller
 new=$(helix_machines_without_key aws) || exit
 for id in $new; do
   # Only Nitro instances support --latest. Any other error occurs again in the second request.

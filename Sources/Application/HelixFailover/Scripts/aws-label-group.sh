@@ -7,7 +7,7 @@ prefix=${prefix?}
 tags=${tags?}
 
 set -ef
-. aws-cli.sh
+. aws-cli.sh # from the caller
 keys=$(aws autoscaling describe-tags --filters "Name=auto-scaling-group,Values=$group" --output text \
   --query "Tags[?starts_with(Key, '$prefix')].Key")
 for key in $keys; do

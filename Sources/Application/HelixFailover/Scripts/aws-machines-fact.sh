@@ -1,7 +1,7 @@
 # Prints JSON values: the target's stage tag or null, its machines, and the console output of each new machine.
 # A denied console is {"id": ID, "denied": ERROR} and no failure, because most commands need no console.
 
-. aws-target.sh
+. aws-target.sh # from the caller
 helix_aws autoscaling describe-tags --query 'Tags[0].Value' \
   --filters "Name=auto-scaling-group,Values=$server_group" Name=key,Values=helix-infra || exit
 # One call lists all states: a machine that changed its state between two calls would be in neither.

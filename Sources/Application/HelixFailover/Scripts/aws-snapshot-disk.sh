@@ -4,7 +4,7 @@ volume=${volume?}
 # The snapshot's tag specifications, in JSON.
 tags=${tags?}
 
-. aws-cli.sh
+. aws-cli.sh # from the caller
 # EC2 needs 15 seconds between two snapshots of a volume (repost.aws/knowledge-center/ebs-snapshot-stuck), and an
 # interrupted run may just have started one.
 for pause in 0 15 30; do

@@ -5,7 +5,7 @@ filter=${filter?}
 # The volume IDs, separated by spaces.
 volumes=${volumes?}
 
-. aws-cli.sh
+. aws-cli.sh # from the caller
 listed=$(aws ec2 describe-snapshots --owner-ids self --filters "$filter" --output text \
   --query "Snapshots[].join(':', [VolumeId, State])" 2>&1) || {
   printf '%s\n' "$listed"

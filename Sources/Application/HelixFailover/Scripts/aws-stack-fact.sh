@@ -7,7 +7,7 @@ template=${template?}
 drill_variant=${drill_variant?}
 drill_marker=${drill_marker?}
 
-. aws-cli.sh
+. aws-cli.sh # from the caller
 # A stack's template is exactly what was sent (GetTemplate, "TemplateStage: Original"), which had no final newline.
 template=$(printf '%s' "$template")
 status=$(helix_aws cloudformation describe-stacks --stack-name "$name" \

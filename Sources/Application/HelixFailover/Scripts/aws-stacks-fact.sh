@@ -3,7 +3,7 @@
 # The prefix of the names of the cluster's stacks.
 prefix=${prefix?}
 
-. aws-cli.sh
+. aws-cli.sh # from the caller
 helix_aws cloudformation describe-stacks --query 'Stacks[].{name: StackName, tags: Tags}' || exit
 helix_aws autoscaling describe-auto-scaling-groups \
   --query 'AutoScalingGroups[].{name: AutoScalingGroupName, size: DesiredCapacity, tags: Tags}' || exit

@@ -4,7 +4,7 @@ group=${group?}
 size=${size?}
 
 set -e
-. aws-cli.sh
+. aws-cli.sh # from the caller
 # A machine that AWS replaced would return without its node, and etcd would lose a voting member.
 aws autoscaling suspend-processes --auto-scaling-group-name "$group" \
   --scaling-processes ReplaceUnhealthy AZRebalance

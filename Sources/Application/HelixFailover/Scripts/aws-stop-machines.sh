@@ -3,7 +3,7 @@
 group=${group?}
 
 set -e
-. aws-cli.sh
+. aws-cli.sh # from the caller
 # The group would otherwise terminate a stopped machine as unhealthy.
 aws autoscaling suspend-processes --auto-scaling-group-name "$group" \
   --scaling-processes ReplaceUnhealthy AZRebalance

@@ -6,7 +6,7 @@ agent_group=${agent_group?}
 # The tag that stores a machine's SSH host key.
 key_tag=${key_tag?}
 
-. aws-cli.sh
+. aws-cli.sh # from the caller
 
 # `helix_machines CLI STATES ARGUMENT…` describes the machines in the comma-separated states. CLI is aws or helix_aws.
 helix_machines() {

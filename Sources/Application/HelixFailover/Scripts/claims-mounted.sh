@@ -3,7 +3,7 @@
 # The claims, as `NAMESPACE/NAME` separated by spaces.
 claims=${claims?}
 
-. kubectl.sh
+. kubectl.sh # from the caller
 row='{.metadata.namespace} {.spec.volumes[*].persistentVolumeClaim.claimName}{"\n"}'
 pods=$(helix_kubectl get pods -A --field-selector status.phase=Running -o jsonpath="{range .items[*]}$row{end}") || exit
 mounted=$(printf '%s\n' "$pods" | awk '{ for (i = 2; i <= NF; i++) printf " %s/%s ", $1, $i }')

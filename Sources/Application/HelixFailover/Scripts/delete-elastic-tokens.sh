@@ -3,7 +3,7 @@
 description=${description?}
 
 set -e
-. kubectl.sh
+. kubectl.sh # from the caller
 encoded=$(printf %s "$description" | base64)
 tokens=$(helix_kubectl -n kube-system get secrets --field-selector type=bootstrap.kubernetes.io/token \
   -o "jsonpath={.items[?(@.data.description==\"$encoded\")].metadata.name}")

@@ -7,7 +7,7 @@
 set -- "$@"
 
 set -e
-. kubectl.sh
+. kubectl.sh # from the caller
 row='{.metadata.name}|{.metadata.ownerReferences[?(@.controller==true)].kind}'
 row=$row'|{.spec.initContainers[?(@.name=="restore-wait")].name}'
 row=$row'|{.status.initContainerStatuses[?(@.name=="restore-wait")].state.terminated.exitCode}'

@@ -5,7 +5,7 @@
 # The namespace of Velero; empty if Velero does not restore the volumes.
 velero=${velero?}
 
-. kubectl.sh
+. kubectl.sh # from the caller
 
 # `section TITLE COMMAND…` prints the last 400 kB of the output. It drops a partial line, whose secret could not be
 # redacted any more.

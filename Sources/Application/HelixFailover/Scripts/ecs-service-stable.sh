@@ -6,7 +6,7 @@ service=${service?}
 wanted=${wanted?}
 
 set -e
-. aws-cli.sh
+. aws-cli.sh # from the caller
 # The condition of botocore's waiter ServicesStable, whose ten minutes are too short to drain a load balancer.
 # shellcheck disable=SC2016  # The backticks are JMESPath's.
 state=$(aws ecs describe-services --cluster "$cluster" --services "$service" --output text --query \

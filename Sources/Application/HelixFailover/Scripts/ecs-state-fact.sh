@@ -3,7 +3,7 @@
 # The name of the cluster and of its stack.
 cluster=${cluster?}
 
-. aws-cli.sh
+. aws-cli.sh # from the caller
 found=$(helix_aws ecs describe-clusters --clusters "$cluster" --include TAGS \
   --query "clusters[?status=='ACTIVE'] | [0].{arn: clusterArn, tags: tags}") || { printf '%s\n' "$found"; exit 1; }
 printf '%s\n' "$found"

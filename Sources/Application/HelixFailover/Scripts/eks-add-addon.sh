@@ -3,7 +3,7 @@
 cluster=${cluster?}
 addon=${addon?}
 
-. aws-cli.sh
+. aws-cli.sh # from the caller
 found=$(helix_aws eks describe-addon --cluster-name "$cluster" --addon-name "$addon") && exit
 case $found in
 *ResourceNotFoundException*) aws eks create-addon --cluster-name "$cluster" --addon-name "$addon" ;;

@@ -8,7 +8,7 @@ inventory=${inventory?}
 location_patch=${location_patch?}
 balancer_patch=${balancer_patch?}
 
-. kubectl.sh
+. kubectl.sh # from the caller
 
 patch_locally() { helix_kubectl patch --local --type merge "$@"; }
 

@@ -4,7 +4,7 @@
 namespaces=${namespaces?}
 
 set -e
-. kubectl.sh
+. kubectl.sh # from the caller
 volumes='{range .items[?(@.spec.persistentVolumeReclaimPolicy=="Delete")]}{.spec.claimRef.namespace} {end}'
 left=$(helix_kubectl get namespaces -o 'jsonpath={.items[*].metadata.name}')
 left="$left $(helix_kubectl get persistentvolumes -o "jsonpath=$volumes")"

@@ -7,7 +7,7 @@ group=${group?}
 size=${size?}
 
 set -e
-. aws-cli.sh
+. aws-cli.sh # from the caller
 name=$(aws eks list-nodegroups --cluster-name "$cluster" --output text --query "nodegroups[?starts_with(@, '$group-')]")
 if [ -z "$name" ]; then
   [ "$size" != off ] || exit 0

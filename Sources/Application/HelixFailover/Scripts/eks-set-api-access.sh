@@ -5,7 +5,7 @@ cluster=${cluster?}
 networks=${networks?}
 
 set -e
-. aws-cli.sh
+. aws-cli.sh # from the caller
 # The update of an interrupted run may still be in progress, and EKS refuses one that changes nothing (aws/aws-cdk#14698).
 aws eks wait cluster-active --name "$cluster"
 update=$(helix_aws eks update-cluster-config --name "$cluster" --query update.id --output text --resources-vpc-config \

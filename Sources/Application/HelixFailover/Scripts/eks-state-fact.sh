@@ -2,7 +2,7 @@
 
 cluster=${cluster?}
 
-. aws-cli.sh
+. aws-cli.sh # from the caller
 found=$(helix_aws eks describe-cluster --name "$cluster" \
   --query 'cluster.{arn: arn, tags: tags, network: resourcesVpcConfig}') ||
   case $found in

@@ -3,7 +3,7 @@
 # Each line of the input is `TYPE NAMESPACE NAME PATCH`.
 
 set -e
-. kubectl.sh
+. kubectl.sh # from the caller
 while read -r type namespace name patch; do
   tries=1
   until output=$(helix_kubectl -n "$namespace" patch "$type" "$name" --type merge -p "$patch" </dev/null 2>&1); do

@@ -1,7 +1,7 @@
 # Removes the DaemonSets and finalizers of ServiceLB at a site that disables it.
 # k3s deletes the DaemonSets only if its cloud controller runs (pkg/cloudprovider/cloudprovider.go, `Initialize`).
 
-. kubectl.sh
+. kubectl.sh # from the caller
 helix_kubectl delete daemonsets -A -l svccontroller.k3s.cattle.io/nodeselector --wait=false || exit
 
 # Without ServiceLB, k3s runs no service controller (pkg/daemons/control/server.go), so that controller's finalizer would

@@ -3,7 +3,7 @@
 # Each line of the input is `NAMESPACE NAME MANIFEST`.
 
 set -e
-. kubectl.sh
+. kubectl.sh # from the caller
 mounts='{range .items[*]}{.metadata.name} {.spec.volumes[*].persistentVolumeClaim.claimName}{"\n"}{end}'
 while read -r namespace name manifest; do
   {

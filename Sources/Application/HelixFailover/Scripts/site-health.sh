@@ -10,7 +10,7 @@ program=${program?}
 # Further rows for the program.
 set -- "$@"
 
-. kubectl.sh
+. kubectl.sh # from the caller
 settings=$(printf '%s\n' "$@")
 ready='.status.conditions[?(@.type=="Ready")]'
 

@@ -5,7 +5,7 @@
 namespace=${namespace?}
 
 set -e
-. kubectl.sh
+. kubectl.sh # from the caller
 agents=$(helix_kubectl -n "$namespace" get daemonset node-agent \
   -o jsonpath='{.status.numberReady} {.status.desiredNumberScheduled}')
 nodes=$(helix_kubectl get nodes -o jsonpath='{range .items[*]}{.status.conditions[?(@.type=="Ready")].status}{"\n"}{end}')

@@ -9,7 +9,7 @@ final_phases=${final_phases?}
 # The number of seconds without progress after which the wait ends.
 limit=${limit?}
 
-. kubectl.sh
+. kubectl.sh # from the caller
 # Contains a checksum of the progress, and is modified only when that changes.
 state=/run/$backup.progress
 

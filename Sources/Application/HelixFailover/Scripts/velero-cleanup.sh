@@ -8,7 +8,7 @@ label=${label?}
 restore=${restore?}
 
 set -e
-. kubectl.sh
+. kubectl.sh # from the caller
 # The init container tries to remove Velero's marker files before it exits (cmd/velero-restore-helper).
 helix_kubectl wait pods -A -l "$label=restoring,velero.io/restore-name=$restore" --for=condition=Initialized \
   --timeout=15s || true

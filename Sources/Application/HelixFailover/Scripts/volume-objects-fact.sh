@@ -3,8 +3,8 @@
 # The JSONPath template that prints the rows.
 template=${template?}
 
-. kubectl.sh
-. cilium-settings.sh
+. kubectl.sh # from the caller
+. cilium-settings.sh # from the caller
 # These rows serve only a check, so a failure must not block a move.
 helix_list_cilium 2>/dev/null || :
 

@@ -69,9 +69,7 @@ struct K3sStop: Resource {
   func stop(activeSite: SiteName) -> Instruction {
     .run(
       titled: "stop k3s and all containers",
-      renderScript(
-        PackageResources.fence_host_sh, ["active_site": activeSite.rawValue],
-        arguments: cleanup.arguments, using: [.killK3s]))
+      renderScript(.fenceHost, ["active_site": activeSite.rawValue], arguments: cleanup.arguments))
   }
 }
 

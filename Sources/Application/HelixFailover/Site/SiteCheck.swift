@@ -105,17 +105,10 @@ struct SiteCheck: Resource {
   }
 }
 
-extension ScriptLibrary {
-  static let siteGeneration = ScriptLibrary(
-    "site-generation.sh", PackageResources.site_generation_sh)
-}
-
 extension SiteCheckFiles {
   /// Returns the text of the check script for a site's servers.
   static func text(at site: SiteName, cleanup: NetworkCleanup = .withoutEndpoint) -> String {
-    let script = renderScript(
-      PackageResources.site_check_sh, ["here": site.rawValue], arguments: cleanup.arguments,
-      using: [.siteGeneration, .cleanNetwork])
+    let script = renderScript(.siteCheck, ["here": site.rawValue], arguments: cleanup.arguments)
     return """
       # Checks whether this server's site is the active one; \(GeneratedFile.marker)
       # usage: place-check [leave]

@@ -31,7 +31,7 @@ extension ClusterObjects {
     let lines = replaced.map { "\($0.claim.namespace) \($0.claim.name) \($0.emptyClaimManifest)\n" }
     let replace = StdinScript(
       "replace the claims",
-      script: renderScript(PackageResources.replace_claims_sh, using: [api.kubectl]),
+      script: renderScript(.replaceClaims(kubectl: api.kubectl)),
       input: TemplateText(lines.joined()))
     var instructions = api.patchInstructions(retained, titled: "retain the old volumes")
     instructions += api.patchInstructions(

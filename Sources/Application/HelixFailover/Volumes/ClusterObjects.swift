@@ -93,8 +93,8 @@ struct ClusterObjects: Sendable {
     return Fact<ClusterObjects>(
       "failover-objects",
       command: renderScript(
-        PackageResources.volume_objects_fact_sh, ["template": template],
-        using: [api.kubectl, CiliumSettings.library]),
+        .volumeObjectsFact(kubectl: api.kubectl, ciliumSettings: CiliumSettings.library),
+        ["template": template]),
       parse: { (answer) throws(Diagnostic) in try ClusterObjects(answer, from: api) },
       summary: { "\($0.volumes.count) node-bound volumes" })
   }

@@ -7,8 +7,7 @@ extension KubernetesAPI {
   init(kubeconfig: String) {
     self.init(
       host: .aws,
-      kubectl: ScriptLibrary(
-        "kubectl.sh", PackageResources.eks_kubectl_sh, ["helix_kubeconfig": kubeconfig]))
+      kubectl: ScriptLibrary(.eksKubectl, ["helix_kubeconfig": kubeconfig]))
   }
 
   var isEKS: Bool { host == .aws }
@@ -17,7 +16,7 @@ extension KubernetesAPI {
   func patchInstructions(_ patches: [ObjectPatch], titled title: String) -> [Instruction] {
     guard !patches.isEmpty else { return [] }
     let lines = patches.map { "\($0.type) \($0.name.namespace) \($0.name.name) \($0.json)\n" }
-    let script = renderScript(PackageResources.patch_objects_sh, using: [kubectl])
+    let script = renderScript(.patchObjects(kubectl: kubectl))
     return [.feed(StdinScript(title, script: script, input: TemplateText(lines.joined())))]
   }
 }

@@ -22,8 +22,7 @@ enum RestoreMark: String, Sendable {
   var isPending: Bool { self != .intended }
 
   private static func script(_ action: String) -> String {
-    renderScript(
-      PackageResources.restore_mark_sh, ["action": action, "mark_path": path], using: [.dataDir])
+    renderScript(.restoreMark, ["action": action, "mark_path": path])
   }
 
   /// The fact that reads the mark; nil if there is none.

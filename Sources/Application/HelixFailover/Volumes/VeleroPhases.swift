@@ -53,11 +53,11 @@ struct VeleroPhases {
   static func waitWhileProgressing(_ backup: ObjectName, _ api: KubernetesAPI) -> Wait {
     let minutes = 10
     let script = renderScript(
-      PackageResources.velero_backup_settled_sh,
+      .veleroBackupSettled(kubectl: api.kubectl),
       [
         "namespace": backup.namespace, "backup": backup.name, "limit": minutes * 60,
         "final_phases": VeleroObjects.finalPhases.joined(separator: " "),
-      ], using: [api.kubectl])
+      ])
     return Wait(
       "Velero has finished Backup \(backup.name), or made no progress for \(minutes) minutes",
       script: script, timeout: 86_400, interval: 5)
@@ -67,9 +67,8 @@ struct VeleroPhases {
   var runningPodsPhase: PhaseChange? {
     guard !volumes.isEmpty else { return nil }
     let script = renderScript(
-      PackageResources.claims_mounted_sh,
-      ["claims": volumes.map { "\($0.claim)" }.joined(separator: " ")], using: [objects.api.kubectl]
-    )
+      .claimsMounted(kubectl: objects.api.kubectl),
+      ["claims": volumes.map { "\($0.claim)" }.joined(separator: " ")])
     return PhaseChange(
       type: "backup", title: "wait for the pods of the volumes", host: objects.api.host,
       reason: "Velero backs up only the volumes of running pods",
@@ -96,8 +95,7 @@ struct VeleroPhases {
       Wait(
         "Velero's node agent runs on every ready node",
         script: renderScript(
-          PackageResources.velero_agents_ready_sh, ["namespace": namespace],
-          using: [objects.api.kubectl]),
+          .veleroAgentsReady(kubectl: objects.api.kubectl), ["namespace": namespace]),
         timeout: 900, interval: 2)
     ]
     // Wait for Velero to sync the location, because the etcd snapshot may predate the newest backup
@@ -187,9 +185,8 @@ struct VeleroPhases {
   /// Returns the phase that deletes the pods and the ConfigMap of every Restore that helix-infra has created.
   var cleanupPhase: PhaseChange {
     let script = renderScript(
-      PackageResources.velero_cleanup_sh,
-      ["namespace": namespace, "label": VeleroRestore.label, "restore": restoreName ?? ""],
-      using: [objects.api.kubectl])
+      .veleroCleanup(kubectl: objects.api.kubectl),
+      ["namespace": namespace, "label": VeleroRestore.label, "restore": restoreName ?? ""])
     return PhaseChange(
       type: "volumes", title: "delete the pods of the restore", host: objects.api.host,
       reason: "the files are restored",

@@ -47,8 +47,7 @@ struct MissedPods: Sendable {
     return Fact<MissedPods>(
       "failover-missed-pods",
       command: renderScript(
-        PackageResources.webhook_pods_fact_sh,
-        ["selectors": lines, "template": ObjectRow<Column>.template], using: [.kubectl]),
+        .webhookPodsFact, ["selectors": lines, "template": ObjectRow<Column>.template]),
       parse: { (answer) throws(Diagnostic) in
         guard answer.status == 0 else { throw Diagnostic("cannot list the pods of the cluster") }
         var pods: [(name: ObjectName, obstacle: Obstacle?)] = []

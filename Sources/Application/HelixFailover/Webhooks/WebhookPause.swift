@@ -20,12 +20,11 @@ struct WebhookPause {
 
   private static func policyScript(_ action: String, _ configurations: [String]) -> String {
     renderScript(
-      PackageResources.webhook_policy_sh,
+      .webhookPolicy,
       [
         "operation": action, "configurations": configurations.joined(separator: " "),
         "marker": marker,
-      ],
-      using: [.kubectl, .webhooks])
+      ])
   }
 
   let objects: ClusterObjects
@@ -83,8 +82,7 @@ struct WebhookPause {
       backends(of: webhook).contains { $0.isActive || $0.resumePatch != nil }
     }.compactMap { $0.service?.description }.uniqued()
     let wait = renderScript(
-      PackageResources.webhooks_serving_sh,
-      ["services": services.joined(separator: " "), "limit": limit], using: [.kubectl])
+      .webhooksServing, ["services": services.joined(separator: " "), "limit": limit])
     let configurations = round.map(\.configuration).uniqued()
     let fields = configurations.map { FieldChange($0, before: "paused") }
     let instructions: [Instruction] = [

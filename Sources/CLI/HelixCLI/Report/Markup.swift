@@ -10,7 +10,7 @@ struct Markup: ExpressibleByStringInterpolation {
   init(stringInterpolation: StringInterpolation) { html = stringInterpolation.html }
 
   /// Creates markup from one of the program's own resources.
-  init(resource: [UInt8]) { html = String(decoding: resource, as: UTF8.self) }
+  init(resource: Script) { html = resource.source }
 
   struct StringInterpolation: StringInterpolationProtocol {
     fileprivate var html = ""

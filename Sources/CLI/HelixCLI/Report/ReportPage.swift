@@ -26,13 +26,13 @@ struct ReportPage {
       <meta http-equiv="Content-Security-Policy" content="\(Self.contentSecurityPolicy)">
       <meta name="viewport" content="width=device-width, initial-scale=1">
       <title>\(title)</title>
-      <style>\(html: Markup(resource: PackageResources.report_css))</style>
+      <style>\(html: Markup(resource: .reportCss))</style>
       </head>
       <body>
       <main>
       <h1>\(title)</h1>
       \(html: body)</main>
-      <script>\(html: Markup(resource: PackageResources.report_js))</script>
+      <script>\(html: Markup(resource: .reportJs))</script>
       </body>
       </html>
 
@@ -42,7 +42,9 @@ struct ReportPage {
 
   /// The Content Security Policy, which blocks all requests and allows only the page's own script.
   private static var contentSecurityPolicy: String {
-    let digits = sha256(of: PackageResources.report_js).map { UInt8(String($0), radix: 16) ?? 0 }
+    let digits = sha256(of: Array(Script.reportJs.source.utf8)).map {
+      UInt8(String($0), radix: 16) ?? 0
+    }
     let digest = stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] }
     return
       "default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-\(Base64.encode(digest))'"

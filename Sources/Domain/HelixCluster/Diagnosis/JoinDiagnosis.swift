@@ -321,9 +321,9 @@ package enum JoinDiagnosis {
 extension ScriptLibrary {
   /// Defines `helix_k3s_evidence` and `helix_keep_waiting`.
   package static let k3sJournal = ScriptLibrary(
-    "k3s-journal.sh", PackageResources.k3s_journal_sh,
+    .k3sJournal,
     [
       "helix_loop_marker": CrashLoop.marker,
       "helix_note_prefix": Command.notePrefix,
-    ], using: [.crashLoop])
+    ])
 }

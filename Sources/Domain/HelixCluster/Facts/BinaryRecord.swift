@@ -15,10 +15,3 @@ package enum BinaryRecord {
     return FactLines(output).has("unrecorded") ? verifyScript : nil
   }
 }
-
-extension ScriptLibrary {
-  static let binaryRecord = ScriptLibrary("binary-record.sh", PackageResources.binary_record_sh)
-  /// Defines `helix_verify_binary`, which scripts call before they restart k3s.
-  package static let verifyBinary = ScriptLibrary(
-    "verify-binary.sh", PackageResources.verify_binary_sh, using: [.binaryRecord])
-}

@@ -47,9 +47,7 @@ package struct CertificateExpiries: Sendable, Hashable {
     summary: { $0.earliest.map { "expire on \($0.expiryDate)" } ?? "none" })
 
   private static func command(_ files: [String]) -> String {
-    renderScript(
-      PackageResources.certificates_fact_sh,
-      ["helix_files": files.joined(separator: " ")], using: [.dataDir])
+    renderScript(.certificatesFact, ["helix_files": files.joined(separator: " ")])
   }
 
   private static let directories = [

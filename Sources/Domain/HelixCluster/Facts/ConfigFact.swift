@@ -72,12 +72,11 @@ extension InstalledConfig {
 
   private static func command(_ redaction: HostRedaction) -> String {
     renderScript(
-      PackageResources.config_fact_sh,
+      .configFact,
       redaction.inputs.merging([
         "helix_adopted_line": InstalledConfigAccess.preservedModeHeader,
         "helix_secret_lines": redaction.secretLines,
-      ]) { $1 },
-      using: [.hostSettings, .redact])
+      ]) { $1 })
   }
 
   @Sendable

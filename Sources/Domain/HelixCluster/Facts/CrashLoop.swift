@@ -34,9 +34,9 @@ extension K3sHostState {
 extension ScriptLibrary {
   /// Defines `helix_crash_loop` and `helix_is_crash_looping`.
   package static let crashLoop = ScriptLibrary(
-    "crash-loop.sh", PackageResources.crash_loop_sh,
+    .crashLoop,
     [
-      "helix_loop_program": renderScript(PackageResources.crash_loop_awk),
-      "helix_fatal_program": renderScript(PackageResources.fatal_line_awk),
-    ], using: [.redact])
+      "helix_loop_program": renderScript(.crashLoopAwk),
+      "helix_fatal_program": renderScript(.fatalLineAwk),
+    ])
 }

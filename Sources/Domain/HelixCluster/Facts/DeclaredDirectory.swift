@@ -15,9 +15,7 @@ package struct DeclaredDirectory: Sendable, Hashable {
     guard data != .standard else { return nil }
     return Fact<DeclaredDirectory>(
       "k3s-data-dir",
-      command: renderScript(
-        PackageResources.declared_directory_fact_sh, ["helix_declared": data.path],
-        using: [.machineResources]),
+      command: renderScript(.declaredDirectoryFact, ["helix_declared": data.path]),
       parse: { (answer) throws(Diagnostic) in
         let lines = FactLines(answer.output)
         guard lines.has("end") else {

@@ -23,7 +23,7 @@ package enum EndpointProbe: Sendable, Hashable {
   }
 
   private static func command(_ targets: [String]) -> String {
-    renderScript(PackageResources.endpoints_fact_sh, arguments: targets, using: [.caHash, .https])
+    renderScript(.endpointsFact, arguments: targets)
   }
 
   @Sendable

@@ -7,9 +7,7 @@ package enum EtcdAPI {
   package static func removalScript(ofMember node: String) -> String {
     "# remove the member \(node) from etcd\n"
       + renderScript(
-        PackageResources.remove_etcd_member_sh,
-        ["node": node, "node_pattern": node.replacing(".", with: #"\."#)],
-        using: [.etcdMembers, .etcdConnections])
+        .removeEtcdMember, ["node": node, "node_pattern": node.replacing(".", with: #"\."#)])
   }
 }
 
@@ -26,8 +24,7 @@ package enum EtcdLeadership {
   /// The server is stopped even if the transfer fails.
   package static let transferScript =
     "# transfer etcd leadership to another server\n"
-    + renderScript(
-      PackageResources.transfer_etcd_leadership_sh, using: [.etcdMembers, .etcdLeadership])
+    + renderScript(.transferEtcdLeadership)
 
   /// The delay after a failed leadership transfer.
   ///

@@ -48,9 +48,9 @@ extension HostRedaction {
 extension ScriptLibrary {
   /// Defines `helix_redact` and `helix_report`.
   package static let redact = ScriptLibrary(
-    "redact.sh", PackageResources.redact_sh,
+    .redact,
     [
-      "helix_redact_program": renderScript(PackageResources.redact_awk),
+      "helix_redact_program": renderScript(.redactAwk),
       "helix_secret_keys": flagKeys(.always), "helix_mixed_keys": flagKeys(.sometimes),
       "helix_public_keys": flagKeys(.never),
       "helix_inspected_arguments": ComponentArgument.inspectedNames.joined(separator: " "),

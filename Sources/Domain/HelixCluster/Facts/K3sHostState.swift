@@ -124,9 +124,7 @@ extension K3sHostState {
     id: fact.request.id, command: command(listingUpgrades: false), setup: unitCache)
 
   private static func command(listingUpgrades: Bool) -> String {
-    renderScript(
-      PackageResources.host_state_fact_sh, ["helix_lists_upgrades": listingUpgrades],
-      using: [.etcdStatus, .etcdPeers, .readiness, .caHash, .tokenKey, .serviceFiles, .crashLoop])
+    renderScript(.hostStateFact, ["helix_lists_upgrades": listingUpgrades])
   }
 
   @Sendable

@@ -124,9 +124,7 @@ package struct MachineFacts: Sendable, Hashable {
 
   private static let binaryDirectory = "/usr/local/bin"
 
-  private static let command = renderScript(
-    PackageResources.machine_fact_sh,
-    using: [.dataDir, .machineResources, .selinuxState, .dropInLink])
+  private static let command = renderScript(.machineFact)
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> MachineFacts {

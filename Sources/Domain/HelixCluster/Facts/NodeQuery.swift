@@ -10,8 +10,7 @@ package enum NodeQuery {
   package static let program: String = program(redacts: true)
 
   static func program(redacts: Bool) -> String {
-    let query = renderScript(
-      PackageResources.nodes_query_sh, ["helix_redacts": redacts], using: [.kubectl])
+    let query = renderScript(.nodesQuery, ["helix_redacts": redacts])
     return redacts ? "\(ScriptLibrary.redact)\n\(query)" : query
   }
 }

@@ -64,7 +64,3 @@ package struct SELinuxPolicyPackage: Sendable, Hashable {
       + " >\(repositoryDirectory)/rancher-k3s-common.repo && \(installCommandPrefix) k3s-selinux"
   }
 }
-
-extension ScriptLibrary {
-  static let selinuxState = ScriptLibrary("selinux-state.sh", PackageResources.selinux_state_sh)
-}

@@ -16,8 +16,7 @@ package struct TokenFile: Sendable, Hashable {
 
   package static let fact = Fact<TokenFile?>(
     "k3s-token",
-    command: renderScript(
-      PackageResources.token_fact_sh, ["helix_blank": "\u{A0}"], using: [.token]),
+    command: renderScript(.tokenFact, ["helix_blank": "\u{A0}"]),
     parse: parse, summary: { $0.map(\.summary) ?? "absent" })
 
   @Sendable

@@ -60,10 +60,9 @@ package struct InstalledUnit: Sendable, Hashable {
 
   private static func command(_ role: K3sNodeRole, _ redaction: HostRedaction) -> String {
     renderScript(
-      PackageResources.unit_fact_sh,
+      .unitFact,
       redaction.inputs.merging(["helix_role": role.rawValue, "helix_default_service": role.service])
-      { $1 },
-      arguments: commands, using: [.k3sUnits, .redact])
+      { $1 }, arguments: commands)
   }
 
   @Sendable
@@ -127,7 +126,7 @@ package struct InstalledBinary: Sendable, Hashable {
 
   package static let fact = Fact<InstalledBinary?>(
     "k3s-binary",
-    command: renderScript(PackageResources.binary_fact_sh, using: [.binaryRecord]),
+    command: renderScript(.binaryFact),
     parse: parse, summary: { $0.map(\.summary) ?? "absent" })
 
   @Sendable
@@ -166,12 +165,11 @@ package struct PortInUse: Sendable, Hashable {
   private static func command(_ ports: [Int]) -> String {
     let pairs = ports.map { "\(String($0, radix: 16, uppercase: true).zeroPadded(to: 4))=\($0)" }
     return renderScript(
-      PackageResources.ports_fact_sh,
+      .portsFact,
       [
         "helix_ports": pairs.joined(separator: " "),
-        "helix_owners_program": renderScript(PackageResources.port_owners_awk),
-      ],
-      using: [.k3sUnits])
+        "helix_owners_program": renderScript(.portOwnersAwk),
+      ])
   }
 
   @Sendable

@@ -76,11 +76,11 @@ package struct SnapshotList: Sendable, Hashable {
 
   private static func command(_ cluster: K3sCluster, _ host: HostName) -> String {
     renderScript(
-      PackageResources.snapshots_fact_sh,
+      .snapshotsFact,
       [
         "helix_directory": directory(of: cluster, on: host),
         "helix_lists_s3": cluster.serverSettings["etcd-s3"]?.texts == ["true"],
-      ], using: [.tokenKey, .s3Snapshots, .etcdSnapshot])
+      ])
   }
 
   /// Returns a script that saves a snapshot and verifies that k3s wrote the file.
@@ -90,11 +90,11 @@ package struct SnapshotList: Sendable, Hashable {
     _ name: String, of cluster: K3sCluster, on host: HostName, requiresUpload: Bool = false
   ) -> String {
     renderScript(
-      PackageResources.save_snapshot_sh,
+      .saveSnapshot,
       [
         "name": name, "directory": directory(of: cluster, on: host),
         "prefix": pathPrefix(name, of: cluster, on: host), "requires_upload": requiresUpload,
-      ], using: [.etcdSnapshot, .newestSnapshot, .withoutDebug])
+      ])
   }
 
   package static func save(

@@ -11,9 +11,7 @@ package enum S3Snapshots {
     .run(
       titled: "verify that k3s uploaded the snapshot to S3",
       renderScript(
-        PackageResources.verify_snapshot_upload_sh,
-        ["prefix": SnapshotList.pathPrefix(name, of: cluster, on: host)],
-        using: [.s3Snapshots, .newestSnapshot]))
+        .verifySnapshotUpload, ["prefix": SnapshotList.pathPrefix(name, of: cluster, on: host)]))
   }
 }
 
@@ -35,8 +33,7 @@ package struct SnapshotUploadStatus: Sendable, Hashable {
 
   package static let fact = Fact<SnapshotUploadStatus>(
     "k3s-copied-snapshot",
-    command: renderScript(
-      PackageResources.copied_snapshot_fact_sh, using: [.dataDir, .s3Snapshots, .tokenKey]),
+    command: renderScript(.copiedSnapshotFact),
     parse: parse, summary: { $0.savedAt.map(String.init) ?? "none" })
 
   @Sendable

@@ -17,19 +17,17 @@ package struct ChangeVerification {
   }
 
   private static let workloadsLibrary = ScriptLibrary(
-    "workloads.sh", PackageResources.workloads_sh,
+    .workloads,
     [
-      "helix_baseline_program": renderScript(PackageResources.workload_baseline_awk),
-      "helix_comparison_program": renderScript(PackageResources.workload_comparison_awk),
+      "helix_baseline_program": renderScript(.workloadBaselineAwk),
+      "helix_comparison_program": renderScript(.workloadComparisonAwk),
     ])
 
   private var checks: RolloutChecks { RolloutChecks(on: node, watch: watch) }
 
   /// Defines `helix_before_change` and `helix_verify_change`.
   package var library: ScriptLibrary {
-    ScriptLibrary(
-      "verify-change.sh", PackageResources.verify_change_sh,
-      using: [Self.workloadsLibrary, checks.library, .nodeLease])
+    ScriptLibrary(.verifyChange(workloads: Self.workloadsLibrary, rolloutChecks: checks.library))
   }
 
   /// The timeout in seconds for the shell functions in `library`.
@@ -41,9 +39,8 @@ package struct ChangeVerification {
   package func osUpdateInstructions(service: String) -> (before: Instruction, after: Instruction) {
     func launch(_ title: String, watch: Int) -> Instruction {
       let script = renderScript(
-        PackageResources.watch_os_update_sh,
-        ["node": node.name, "unit": "\(service).service", "watch": watch],
-        using: [.dataDir, .kubectl, library])
+        .watchOSUpdate(verifyChange: library),
+        ["node": node.name, "unit": "\(service).service", "watch": watch])
       return .launch(BackgroundScript(title, script: script, timeout: timeout))
     }
     return (

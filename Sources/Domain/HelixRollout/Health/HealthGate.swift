@@ -94,12 +94,6 @@ package struct HealthGate: Sendable {
   }
 }
 
-extension ScriptLibrary {
-  /// Defines the health checks of a node.
-  package static let nodeHealth = ScriptLibrary("node-health.sh", PackageResources.node_health_sh)
-  fileprivate static let nodeBoot = ScriptLibrary("node-boot.sh", PackageResources.node_boot_sh)
-}
-
 // MARK: - The other nodes
 
 extension HealthGate {

@@ -32,9 +32,7 @@ package struct PackagedComponents {
 
   private static func script(_ action: String) -> String {
     renderScript(
-      PackageResources.packaged_components_sh,
-      ["action": action, "program": renderScript(PackageResources.packaged_components_awk)],
-      using: [.dataDir, .kubectl, .serviceFiles, .workloadRollout])
+      .packagedComponents, ["action": action, "program": renderScript(.packagedComponentsAwk)])
   }
 
   private var componentsUnavailableError: Diagnostic {

@@ -13,7 +13,7 @@ package struct RolloutChecks: Sendable {
   /// Defines `helix_checks_before` and `helix_checks_poll`.
   var library: ScriptLibrary {
     ScriptLibrary(
-      "rollout-checks.sh", PackageResources.rollout_checks_sh, ["helix_checked_node": nodeName],
+      .rolloutChecks, ["helix_checked_node": nodeName],
       arguments: commands.flatMap { ["\($0.timeout)", $0.script] })
   }
 

@@ -41,11 +41,11 @@ package struct UpgradeVerification {
   package func instruction(_ action: Action) -> Instruction {
     let verification = ChangeVerification(node: node, watch: watch)
     let script = renderScript(
-      PackageResources.verify_upgrade_sh,
+      .verifyUpgrade(verifyChange: verification.library),
       [
         "action": action.rawValue, "node": node.name, "role": node.role.rawValue,
         "version": version?.description ?? "unknown", "watch": watch,
-      ], using: [.dataDir, .kubectl, verification.library])
+      ])
     let records = action == .record || action == .resume
     return .launch(
       BackgroundScript(

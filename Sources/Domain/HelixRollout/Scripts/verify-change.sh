@@ -2,8 +2,8 @@
 #
 # The functions take a BASELINE, the path of the file of workloads.sh. That of rollout-checks.sh is BASELINE.checks.
 
-. workloads.sh
-. rollout-checks.sh
+. workloads.sh # from the caller
+. rollout-checks.sh # from the caller
 . node-lease.sh
 
 # `helix_before_change NODE BASELINE` records the workloads and the user's checks that pass.

@@ -12,7 +12,7 @@ watch=${watch?}
 
 . data-dir.sh
 . kubectl.sh
-. verify-change.sh
+. verify-change.sh # from the caller
 
 # The node's last verified version. The file exists until the node has passed, so that a later run repeats the check.
 pending=/var/lib/helix-infra/k3s-upgrade

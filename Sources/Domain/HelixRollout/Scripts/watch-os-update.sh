@@ -7,7 +7,7 @@ watch=${watch?}
 
 . data-dir.sh
 . kubectl.sh
-. verify-change.sh
+. verify-change.sh # from the caller
 
 baseline=/var/lib/helix-infra/os-update.baseline
 if [ "$watch" = 0 ]; then

@@ -52,12 +52,7 @@ package struct ContainerRestart: Sendable {
       [ "$restored" = 0 ] || helix_write_atomically "$helix_restore_record" "$restored"
       """
     let script = renderScript(
-      PackageResources.restart_containers_sh,
-      ["node": node.name, "role": node.role.rawValue, "may_defer": mayDefer],
-      using: [
-        .dataDir, .kubectl, .nodeHealth, .serviceFiles, .restoreRecord, .containerRestart,
-        .verifyBinary,
-      ])
+      .restartContainers, ["node": node.name, "role": node.role.rawValue, "may_defer": mayDefer])
     let title = "restart the containers on \(node.host)"
     return Step(
       id, title: title, on: node.host,

@@ -56,16 +56,13 @@ package struct NodeDrain: Sendable {
   }
 
   private func uncordonScript(onlyIfNeeded: Bool) -> String {
-    renderScript(
-      PackageResources.uncordon_node_sh, ["node": node.name, "only_if_needed": onlyIfNeeded],
-      using: [.kubectl])
+    renderScript(.uncordonNode, ["node": node.name, "only_if_needed": onlyIfNeeded])
   }
 
   private var cordonInstruction: Instruction {
     .run(
       titled: "cordon \(node.name)",
-      renderScript(
-        PackageResources.cordon_node_sh, ["node": node.name, "purpose": purpose], using: [.kubectl])
+      renderScript(.cordonNode, ["node": node.name, "purpose": purpose])
     )
   }
 
@@ -175,9 +172,8 @@ extension NodeDrain {
     return BackgroundScript(
       "wait until the PodDisruptionBudgets allow the drain of \(node.name)",
       script: renderScript(
-        PackageResources.await_budgets_sh,
-        ["node": node.name, "seconds": drain.budgetTimeout, "deferred": status],
-        arguments: Self.drainFlags(dryRun) + [selector], using: [.drain]),
+        .awaitBudgets, ["node": node.name, "seconds": drain.budgetTimeout, "deferred": status],
+        arguments: Self.drainFlags(dryRun) + [selector]),
       timeout: drain.budgetTimeout + 120,
       failures: [status: deferralWarning(blockers)])
   }

@@ -17,11 +17,11 @@ extension SQLiteServer {
   /// Returns the step that stops k3s, saves a snapshot and starts k3s again.
   package func save(_ id: StepID, as name: String) -> Step {
     let script = renderScript(
-      PackageResources.save_sqlite_sh,
+      .saveSqlite,
       [
         "prefix": SnapshotList.pathPrefix(name, of: node.cluster, on: node.host),
         "was_running": isRunning,
-      ], using: [.dataDir, .sqlite])
+      ])
     let copy = BackgroundScript("save a SQLite snapshot", script: script, timeout: Self.copyTimeout)
     let gate = HealthGate(node: node, usesSQLite: true)
     let waits: [Instruction] = isRunning ? [.wait(gate.serviceRunning), .wait(gate.apiReady)] : []

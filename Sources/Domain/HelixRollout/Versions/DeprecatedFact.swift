@@ -42,12 +42,12 @@ package struct DeprecatedAPIs: Sendable, Hashable {
     return Fact<DeprecatedAPIs>(
       "k3s-deprecated",
       command: renderScript(
-        PackageResources.deprecated_fact_sh,
+        .deprecatedFact,
         [
           "helix_wanted": wanted.description, "helix_reads_gateway": readsGateway,
           "helix_reads_traefik": readsTraefik,
           "helix_plan_rows": upgrade?.strategy == .controller ? "" : ForeignUpgradePlans.jsonPath,
-        ], using: [.kubectl]),
+        ]),
       parse: { answer throws(Diagnostic) in DeprecatedAPIs(answer) },
       summary: { $0.apis.map(\.name).joined(separator: ", ") })
   }

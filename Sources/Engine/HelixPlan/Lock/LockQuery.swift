@@ -27,7 +27,6 @@ package enum LockQuery {
 
   /// Returns the shell functions that read and print the lock.
   package static func library(fence: String = fencePath) -> ScriptLibrary {
-    ScriptLibrary(
-      "lock-state.sh", PackageResources.lock_state_sh, ["fence_file": fence], using: [.bootClock])
+    ScriptLibrary(.lockState, ["fence_file": fence])
   }
 }

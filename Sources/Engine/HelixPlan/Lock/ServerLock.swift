@@ -122,11 +122,6 @@ package enum HostPaths {
   package static let bootID = "/proc/sys/kernel/random/boot_id"
 }
 
-extension ScriptLibrary {
-  /// Reads the uptime and the boot ID.
-  package static let bootClock = ScriptLibrary("boot-clock.sh", PackageResources.boot_clock_sh)
-}
-
 /// The identity of a run, recorded in the run's locks and background steps.
 package struct RunIdentity: Hashable, Sendable, Codable {
   /// A unique ID without whitespace.

@@ -5,10 +5,10 @@ import HelixPlan
 ///
 /// They take positional parameters and read the file content from stdin.
 enum HostScripts {
-  static let write = renderScript(PackageResources.write_file_sh, using: [.selinuxLabel])
-  static let install = renderScript(PackageResources.install_file_sh, using: [.selinuxLabel])
-  static let receiveFile = renderScript(PackageResources.receive_file_sh)
-  static let storeReplica = renderScript(PackageResources.replica_file_sh)
+  static let write = renderScript(.writeFile)
+  static let install = renderScript(.installFile)
+  static let receiveFile = renderScript(.receiveFile)
+  static let storeReplica = renderScript(.replicaFile)
 
   /// The exit status of `receiveFile` when the content differs from what was sent.
   static let checksumMismatchStatus = 66

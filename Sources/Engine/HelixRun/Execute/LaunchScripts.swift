@@ -33,31 +33,28 @@ struct LaunchScripts {
 
   /// A script that prints the step's state, first starting the step unless it is running or has a reusable result.
   var beginScript: String {
-    let runner = renderScript(
-      PackageResources.step_runner_sh, ["step": directory, "timeout": launch.timeout],
-      using: [.shellEnvironment])
+    let runner = renderScript(.stepRunner, ["step": directory, "timeout": launch.timeout])
     let waited = hasWaitedForEarlierLaunch ? "helix_waited_for_earlier_launch=true\n" : ""
     return renderScript(
-      PackageResources.step_begin_sh,
+      .stepBegin(stepRecord: recordLibrary),
       [
         "step_id": step.description, "run_id": run.id, "run_owner": run.userAndHost,
         "keeps_result": launch.keepsResult, "timeout": launch.timeout,
         "script": "\(ShellScript.environmentSetup)\nset -eu\n\(waited)\(launch.script)",
         "runner": runner,
-      ], using: [recordLibrary])
+      ])
   }
 
   /// Returns a read-only script that waits up to `seconds` for the step to finish, then prints its state.
   func attachScript(waiting seconds: Int) -> String {
-    renderScript(PackageResources.step_attach_sh, ["seconds": seconds], using: [recordLibrary])
+    renderScript(.stepAttach(stepRecord: recordLibrary), ["seconds": seconds])
   }
 
   /// A script that marks the step's result as acknowledged, so that later runs do not reuse it.
   var acknowledgeScript: String { ": >\(shellQuoted("\(directory)/acknowledged"))" }
 
   private var recordLibrary: ScriptLibrary {
-    ScriptLibrary(
-      "step-record.sh", PackageResources.step_record_sh, ["key": key], using: [.bootClock])
+    ScriptLibrary(.stepRecord, ["key": key])
   }
 }
 

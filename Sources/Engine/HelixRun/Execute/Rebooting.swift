@@ -46,9 +46,7 @@ extension InstructionRunner {
   /// - Returns: the current boot ID; nil if the host has already rebooted.
   private func requestReboot() async throws -> String? {
     let script = renderScript(
-      PackageResources.reboot_once_sh,
-      ["name": slug(step.id.description), "run_id": context.run.id],
-      using: [.bootClock, .atomicWrite])
+      .rebootOnce, ["name": slug(step.id.description), "run_id": context.run.id])
     let command = Command.script(
       ShellScript(script, .stopsOnFailure, fence: fenceCheckScript), .change, become: become,
       timeout: max(.seconds(1), min(.seconds(30), remainingTime)))

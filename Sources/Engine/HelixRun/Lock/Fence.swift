@@ -38,7 +38,7 @@ package struct Fence: Hashable, Sendable {
     """
   }
 
-  private static let shellFunction = renderScript(PackageResources.fence_sh, using: [.atomicWrite])
+  private static let shellFunction = renderScript(.fence)
 
   /// Returns the diagnostic for a command that the fence rejected; nil for any other failure.
   func rejectionError(_ output: CommandOutput, by host: HostName) -> Diagnostic? {

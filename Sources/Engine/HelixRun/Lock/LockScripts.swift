@@ -3,28 +3,26 @@ import HelixPlan
 
 /// The scripts that take, renew, release and remove the lock on a server.
 enum LockScripts {
-  private static let library = ScriptLibrary(
-    "lock-change.sh", PackageResources.lock_change_sh, using: [LockQuery.library(), .atomicWrite])
+  private static let library = ScriptLibrary(.lockChange(lockState: LockQuery.library()))
 
   /// Returns a script that acquires a server's lock if it is free, expired, or held by a run in `overriding`.
   static func acquire(number: Int, run: RunIdentity, overriding: [String]) -> String {
     renderScript(
-      PackageResources.lock_take_sh,
+      .lockTake(lockChange: library),
       [
         "run_number": number, "holder": holderFileContents(number, run),
         "overridden": overriding.joined(separator: " "),
-      ], using: [library])
+      ])
   }
 
   /// Returns a script that renews a server's lock and fences off older runs.
   static func renew(number: Int, run: RunIdentity) -> String {
     renderScript(
-      PackageResources.lock_renew_sh,
+      .lockRenew(lockChange: library),
       [
         "run_id": run.id, "run_number": number, "run_owner": run.userAndHost,
         "holder": holderFileContents(number, run),
-      ],
-      using: [library])
+      ])
   }
 
   /// Returns a script that releases a server's lock.
@@ -32,10 +30,8 @@ enum LockScripts {
   /// If `wasHeld` is true, the run may have made changes, so the server keeps the run's fencing token.
   static func release(number: Int, run: RunIdentity, wasHeld: Bool) -> String {
     renderScript(
-      PackageResources.lock_release_sh,
-      ["run_id": run.id, "run_number": wasHeld ? number : 0, "run_owner": run.userAndHost],
-      using: [library]
-    )
+      .lockRelease(lockChange: library),
+      ["run_id": run.id, "run_number": wasHeld ? number : 0, "run_owner": run.userAndHost])
   }
 
   /// Returns a script that removes the lock held by `holder` and fences off all runs below `number`.
@@ -43,9 +39,8 @@ enum LockScripts {
   /// `holder` is empty if the lock is expected to be free.
   static func remove(holder: String, number: Int, by run: RunIdentity) -> String {
     renderScript(
-      PackageResources.lock_remove_sh,
-      ["expected_run": holder, "run_number": number, "run_owner": run.userAndHost], using: [library]
-    )
+      .lockRemove(lockChange: library),
+      ["expected_run": holder, "run_number": number, "run_owner": run.userAndHost])
   }
 
   /// Returns the contents of the holder file, except for the lines that depend on the server's clock.

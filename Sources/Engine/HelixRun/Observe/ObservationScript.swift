@@ -45,7 +45,7 @@ package struct ObservationScript: Sendable {
 
   private var framingFunctions: String {
     renderScript(
-      PackageResources.fact_frames_sh,
+      .factFrames,
       ["helix_nonce": nonce, "helix_compares_files": requests.contains(where: \.comparesFiles)])
   }
 }

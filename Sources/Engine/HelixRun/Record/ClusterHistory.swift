@@ -47,7 +47,7 @@ package struct ClusterHistory: Sendable {
     run.redact(with: redacted)
     guard let summary = Self.encodedJSON(run) else { return }
     let script = renderScript(
-      PackageResources.history_store_sh,
+      .historyStore,
       [
         "history": Self.path, "marker": marker, "run_id": slug(id), "summary": summary,
         "most_runs": Self.maxRuns,

@@ -3,7 +3,7 @@
 # The kernel releases the mutex, a flock(2), if the connection is lost. Files are renamed into
 # place, so a holder is never partially written.
 
-. lock-state.sh
+. lock-state.sh # from the caller
 . atomic-write.sh
 
 # helix_write_holder FIELDS TAKEN writes the holder, taken at the uptime TAKEN and renewed now.

@@ -6,7 +6,7 @@ run_number=${run_number?}
 # Such as `alice on laptop`.
 run_owner=${run_owner?}
 
-. lock-change.sh
+. lock-change.sh # from the caller
 
 if [ "$run" = "$run_id" ]; then
   [ "$fence" -ge "$run_number" ] || helix_write_atomically "$fence_file" "$run_number $run_owner"

@@ -7,7 +7,7 @@ run_number=${run_number?}
 # Such as `alice on laptop`.
 run_owner=${run_owner?}
 
-. lock-change.sh
+. lock-change.sh # from the caller
 
 verdict=removed
 if [ "$run" != "$expected_run" ]; then

@@ -8,7 +8,7 @@ run_owner=${run_owner?}
 # The lines that identify this run in the holder file.
 holder=${holder?}
 
-. lock-change.sh
+. lock-change.sh # from the caller
 
 verdict=held
 if [ "$fence" -gt "$run_number" ]; then

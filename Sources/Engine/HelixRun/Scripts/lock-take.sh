@@ -7,7 +7,7 @@ holder=${holder?}
 # Run IDs, separated by spaces.
 overridden=${overridden?}
 
-. lock-change.sh
+. lock-change.sh # from the caller
 
 verdict=granted
 if [ "$state" = live ]; then

@@ -2,7 +2,7 @@
 
 seconds=${seconds?}
 
-. step-record.sh
+. step-record.sh # from the caller
 
 helix_read_step
 polls=0

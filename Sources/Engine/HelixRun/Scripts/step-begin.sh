@@ -15,7 +15,7 @@ timeout=${timeout?}
 script=${script?}
 runner=${runner?}
 
-. step-record.sh
+. step-record.sh # from the caller
 
 # A key is the slug of the step, a dash, and a digest of 16 digits that depends on the script.
 exit_if_another_script_runs() {

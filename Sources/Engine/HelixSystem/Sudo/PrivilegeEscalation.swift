@@ -43,7 +43,7 @@ package struct PrivilegeEscalation: Hashable, Sendable {
       !mayPrompt
       ? Self.plainLauncher
       : renderScript(
-        PackageResources.sudo_guard_sh,
+        .sudoGuard,
         ["helix_prompt": prompt, "helix_answers": promptsToAnswer, "helix_marker": marker])
     // Prefix LANGUAGE with C to disable gettext translations. Unlike LC_ALL=C, this can be undone exactly.
     return """

@@ -2,7 +2,7 @@
 
 gate=${gate?}
 
-. ansible-events.sh
+. ansible-events.sh # from the caller
 
 # Ansible may have exited, or skipped the host.
 if [ "$(cat "$dir/waiting" 2>/dev/null)" != "$gate" ]; then

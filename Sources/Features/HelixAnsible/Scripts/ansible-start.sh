@@ -3,8 +3,8 @@
 # The arguments of ansible-playbook.
 set -- "$@"
 
-. ansible-setup.sh
-. ansible-events.sh
+. ansible-setup.sh # from the caller
+. ansible-events.sh # from the caller
 
 rm -rf "$dir"
 mkdir -m 700 "$dir"

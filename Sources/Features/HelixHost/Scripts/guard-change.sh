@@ -7,7 +7,7 @@ rollback=${rollback?}
 # The exit status that reports a rollback.
 rolled_back=${rolled_back?}
 
-. guard-timer.sh
+. guard-timer.sh # from the caller
 
 umask 077
 mkdir -p "$timer_directory"

@@ -5,7 +5,7 @@ is_optional=${is_optional?}
 # The exit status that reports a rollback.
 rolled_back=${rolled_back?}
 
-. guard-timer.sh
+. guard-timer.sh # from the caller
 
 if "$is_optional" && [ ! -d /run/systemd/system ]; then exit 0; fi
 systemctl stop "$timer_unit.timer" 2>/dev/null || :

@@ -6,7 +6,7 @@ seconds=${seconds?}
 # The text of guard-rollback.sh, to be stored on the host.
 rollback=${rollback?}
 
-. guard-timer.sh
+. guard-timer.sh # from the caller
 
 [ -d /run/systemd/system ] || exit 0
 umask 077

@@ -11,7 +11,7 @@ commands=${commands?}
 parameter=${parameter?}
 value=${value?}
 
-. guard-timer.sh
+. guard-timer.sh # from the caller
 
 # A different fence means that a newer run has logged in, so the host is reachable.
 if [ "$(cat /var/lib/helix-infra/fence* 2>/dev/null)" = "$(cat "$timer_directory/runs")" ]; then

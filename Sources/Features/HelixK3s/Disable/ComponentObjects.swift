@@ -47,16 +47,13 @@ struct ComponentObjects: Sendable {
   static func fact(of component: String) -> Fact<ComponentObjects> {
     Fact<ComponentObjects>(
       "k3s-component:\(component)",
-      command: renderScript(
-        PackageResources.component_objects_fact_sh, using: [manifests(of: component), .kubectl]),
+      command: renderScript(.componentObjectsFact(componentManifests: manifests(of: component))),
       parse: { ComponentObjects($0.output) }, summary: { $0.summary })
   }
 
   /// Returns the library that defines `helix_component_manifests`.
   static func manifests(of component: String) -> ScriptLibrary {
-    ScriptLibrary(
-      "component-manifests.sh", PackageResources.component_manifests_sh,
-      ["helix_component": component], using: [.dataDir])
+    ScriptLibrary(.componentManifests, ["helix_component": component])
   }
 
   private var summary: String {

@@ -177,8 +177,7 @@ struct VirtualIPUse: Sendable, Hashable {
     Fact<VirtualIPUse>(
       "k3s-address-use",
       command: renderScript(
-        PackageResources.vip_use_fact_sh,
-        ["helix_endpoint": endpoint ?? "", "helix_directory": directory.path], using: [.keepalived]),
+        .vipUseFact, ["helix_endpoint": endpoint ?? "", "helix_directory": directory.path]),
       parse: { (answer) throws(Diagnostic) in
         guard answer.status == 0 else {
           throw Diagnostic("cannot read whether the node uses a virtual IP")
@@ -192,9 +191,4 @@ struct VirtualIPUse: Sendable, Hashable {
         "\($0.address ?? "none") \($0.isEnabled) \($0.isEndpoint == true) \($0.balancerURL ?? "")"
       })
   }
-}
-
-extension ScriptLibrary {
-  /// Defines `helix_managed_address` and `helix_remove_keepalived`.
-  static let keepalived = ScriptLibrary("keepalived.sh", PackageResources.keepalived_sh)
 }

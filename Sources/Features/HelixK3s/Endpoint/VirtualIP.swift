@@ -255,7 +255,7 @@ extension VirtualIP {
 
   private func healthCheckScript(_ serverStates: [HostName: VirtualIPState]) -> String {
     renderScript(
-      PackageResources.vip_check_sh,
+      .vipCheck,
       ["port": cluster.apiPort, "tls": cluster.dataDirectory(of: member.host, .server).tls],
       arguments: peerAddresses(serverStates).map(cluster.hostAndPort)) + "\n"
   }
@@ -266,8 +266,7 @@ extension VirtualIP {
   {
     guard cluster.providesNetwork else { return check }
     let flannel = renderScript(
-      PackageResources.vip_flannel_check_sh,
-      ["address": ipAddress, "interface": state.interface, "service": service])
+      .vipFlannelCheck, ["address": ipAddress, "interface": state.interface, "service": service])
     return check.replacing("#!/bin/sh", with: flannel)
   }
 
@@ -300,7 +299,7 @@ extension VirtualIP {
       [
         .run(
           titled: "install keepalived and curl if they are missing",
-          renderScript(PackageResources.install_keepalived_sh, using: [.packageChange])),
+          renderScript(.installKeepalived)),
         .write(FileWrite(path: Self.healthCheckPath, content: TemplateText(check), mode: "0755")),
         .run(titled: "label the health check for SELinux", Self.selinuxLabelScript),
         .write(FileWrite(path: Self.configPath, content: TemplateText(config))),

@@ -55,9 +55,7 @@ struct VirtualIPState: Sendable, Hashable {
   static func fact(_ address: String) -> Fact<VirtualIPState> {
     Fact<VirtualIPState>(
       "shared-address:\(address)",
-      command: renderScript(
-        PackageResources.vip_holder_sh, ["helix_address": address],
-        using: [.packageQuery, .keepalived]),
+      command: renderScript(.vipHolder, ["helix_address": address]),
       parse: { (answer) throws(Diagnostic) in
         let lines = FactLines(answer.output)
         func text(_ word: String) -> String { lines.all(word).map { "\($0)\n" }.joined() }

@@ -37,18 +37,15 @@ struct InstalledFiles: Sendable, Hashable {
     inputs["helix_role"] = role.rawValue
     return Fact(
       "k3s-files",
-      command: renderScript(PackageResources.files_fact_sh, inputs, using: [.k3sUnits, library]),
+      command: renderScript(.filesFact, inputs),
       setup: unitCache, parse: parse, summary: \.summary)
   }
 
   /// Returns a script that records the files as those that the running k3s has read.
   static func recordScript(_ paths: [String], of unit: String) -> String {
     let arguments = ([unit] + paths).map(shellQuoted).joined(separator: " ")
-    return "\(library)\nhelix_record_tracked_files \(arguments)"
+    return "\(ScriptLibrary.trackedFiles)\nhelix_record_tracked_files \(arguments)"
   }
-
-  private static let library = ScriptLibrary(
-    "tracked-files.sh", PackageResources.tracked_files_sh, using: [.serviceFiles])
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> InstalledFiles {

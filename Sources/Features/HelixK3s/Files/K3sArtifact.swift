@@ -174,8 +174,3 @@ extension SELinuxState {
     titled: "set the SELinux label of \(K3sPaths.binary)",
     "\(ScriptLibrary.k3sLabel)\nhelix_label_k3s \(K3sPaths.binary)")
 }
-
-extension ScriptLibrary {
-  /// Defines `helix_label_k3s`.
-  static let k3sLabel = ScriptLibrary("k3s-label.sh", PackageResources.k3s_label_sh)
-}

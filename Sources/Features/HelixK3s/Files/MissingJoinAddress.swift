@@ -43,8 +43,7 @@ struct MissingJoinAddress {
           remedy: "add \(lines) to \(K3sPaths.config) on that host", at: node.place,
           severity: .warning))
     }
-    let script = renderScript(
-      PackageResources.append_config_sh, ["entries": entries.displayText], using: [.selinuxLabel])
+    let script = renderScript(.appendConfig, ["entries": entries.displayText])
     return .change(
       ResourceChange(
         installed.exists ? .update : .create,

@@ -65,8 +65,7 @@ struct KubeconfigContent: Sendable, Hashable {
 
   /// Defines `helix_kubeconfig`.
   private static let summaryLibrary = ScriptLibrary(
-    "kubeconfig-summary.sh", PackageResources.kubeconfig_summary_sh,
-    ["helix_kubeconfig_values": renderScript(PackageResources.kubeconfig_values_awk)])
+    .kubeconfigSummary, ["helix_kubeconfig_values": renderScript(.kubeconfigValuesAwk)])
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> KubeconfigContent? {

@@ -120,7 +120,7 @@ extension LabelsAndTaintsUpdate {
     let recordedLast = changedTaints.filter { !$0.isRestorable }.map(\.name)
     let interim = liveState.recordedNames.union(namesToRecord.subtracting(recordedLast))
     return renderScript(
-      PackageResources.label_node_sh,
+      .labelNode,
       [
         "node": node,
         "labels": (labels + removedLabels.map { "\($0)-" }).joined(separator: ","),
@@ -129,11 +129,8 @@ extension LabelsAndTaintsUpdate {
         "annotation_before": interim == liveState.recordedNames ? "" : annotationValue(interim),
         "annotation_after": interim == namesToRecord ? "" : annotationValue(namesToRecord),
         "wait": wait,
-      ], using: [.kubectl, Self.evictedPodsLibrary])
+      ])
   }
-
-  private static let evictedPodsLibrary = ScriptLibrary(
-    "evicted-pods.sh", PackageResources.evicted_pods_sh)
 
   /// Returns the argument of `kubectl annotate` that records the managed names.
   private func annotationValue(_ names: Set<String>) -> String {

@@ -21,9 +21,3 @@ extension NetworkCleanup {
     self.init(arguments: [endpoint, node.member.address] + declared)
   }
 }
-
-extension ScriptLibrary {
-  /// Defines `helix_kill_pods`, which cleans up after Cilium and kube-vip.
-  package static let cleanNetwork = ScriptLibrary(
-    "clean-network.sh", PackageResources.clean_network_sh)
-}

@@ -58,12 +58,12 @@ package struct NodeAddressUpdate: Sendable {
   private func update(restarts: Bool) -> [Instruction] {
     guard !machine.addresses.isEmpty else { return [] }
     let script = renderScript(
-      PackageResources.set_node_addresses_sh,
+      .setNodeAddresses,
       [
         "node": node.name, "host_addresses": machine.addresses.joined(separator: " "),
         "ipv4": replacement(in: .ipv4) ?? "", "ipv6": replacement(in: .ipv6) ?? "",
         "restarts": restarts,
-      ], using: [.kubectl, .webhooks])
+      ])
     let title = "update the addresses of node \(node.name)"
     return [.launch(BackgroundScript(title, script: script, timeout: 600))]
   }

@@ -60,7 +60,7 @@ package enum NodeScripts {
   static func kill(in data: K3sDataDirectory, stopDockerPods: String = "") -> String {
     let shims = [data, .standard].map { "\($0.path)/data/*/bin/containerd-shim*" }.uniqued()
     return renderStoredScript(
-      PackageResources.k3s_killall_sh,
+      .k3sKillall,
       [
         "data": data.path, "shims": shims.joined(separator: " | "),
         "custom_binaries": data == .standard ? "" : "\(data.path)/data/*/bin",
@@ -79,8 +79,7 @@ package enum NodeScripts {
       \(killDockerPods)fi
       """)
 
-  private static let killDockerPods: String = renderStoredScript(
-    PackageResources.kill_docker_pods_sh, [:])
+  private static let killDockerPods: String = renderStoredScript(.killDockerPods, [:])
 
   /// Returns the script that removes k3s from a host, including its data.
   static func uninstall(_ role: K3sNodeRole, in data: K3sDataDirectory = .standard) -> String {
@@ -100,7 +99,7 @@ package enum NodeScripts {
     let isCustom = data != .standard
     let both = "\(data.path) \(K3sDataDirectory.standard.path)"
     return renderStoredScript(
-      PackageResources.k3s_uninstall_sh,
+      .k3sUninstall,
       [
         "service": role.service, "other": other.service,
         "whole_data_directory": isCustom ? "" : data.path,
@@ -114,17 +113,15 @@ package enum NodeScripts {
   package static func uninstallInstruction(
     _ role: K3sNodeRole, cleanup: NetworkCleanup = .withoutEndpoint
   ) -> Instruction {
+    let uninstaller: Script = .uninstallNode(
+      k3sUninstallCustom: ScriptLibrary(Script(uninstall(role, in: .shellVariable))),
+      k3sUninstall: ScriptLibrary(Script(uninstall(role))))
     let script = renderScript(
-      PackageResources.uninstall_node_sh,
+      uninstaller,
       [
         "installed_script": K3sPaths.uninstallScript(role), "role": role.rawValue,
         "default_service": role.service,
-      ], arguments: cleanup.arguments,
-      using: [
-        .killK3s, .deletedMounts, .keepalived,
-        ScriptLibrary("k3s-uninstall.sh", Array(uninstall(role).utf8)),
-        ScriptLibrary("k3s-uninstall-custom.sh", Array(uninstall(role, in: .shellVariable).utf8)),
-      ])
+      ], arguments: cleanup.arguments)
     let stillMounted = Diagnostic(
       "k3s was stopped but not uninstalled",
       reason: "uninstalling would delete the contents of a mount under the k3s directories",
@@ -136,15 +133,7 @@ package enum NodeScripts {
 }
 
 extension ScriptLibrary {
-  fileprivate static let ownData = ScriptLibrary("own-data.sh", PackageResources.own_data_sh)
-  /// Defines `helix_deleted_mounts`.
-  package static let deletedMounts = ScriptLibrary(
-    "deleted-mounts.sh", PackageResources.deleted_mounts_sh, using: [.ownData])
   /// Defines `helix_kill_k3s`, which stops k3s and its containers.
   package static let killK3s = ScriptLibrary(
-    "kill-k3s.sh", PackageResources.kill_k3s_sh,
-    using: [
-      .dataDir, .cleanNetwork,
-      ScriptLibrary("k3s-killall.sh", Array(NodeScripts.genericKillScript.utf8)),
-    ])
+    .killK3s(k3sKillall: ScriptLibrary(Script(NodeScripts.genericKillScript))))
 }

@@ -6,8 +6,8 @@ import HelixModel
 /// break is removed too. As in `renderScript`, a missing or unused input is a programming error.
 ///
 /// Plans compare installed scripts by digest, so even a comment change rewrites the script on every node.
-func renderStoredScript(_ source: [UInt8], _ inputs: [String: String]) -> String {
-  let text = String(decoding: source, as: UTF8.self)
+func renderStoredScript(_ file: Script, _ inputs: [String: String]) -> String {
+  let text = file.source
     .split(separator: "\n", omittingEmptySubsequences: false)
     .filter { !$0.drop { $0 == " " }.hasPrefix("# shellcheck ") }.joined(separator: "\n")
   var parts = text.split(separator: "@", omittingEmptySubsequences: false).map(String.init)[...]

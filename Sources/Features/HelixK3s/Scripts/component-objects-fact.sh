@@ -7,7 +7,7 @@
 #   no-addon                  the API has no Addon for such a manifest, so its objects are unknown
 #   complete                  the API has answered every request
 
-. component-manifests.sh
+. component-manifests.sh # from the caller
 . kubectl.sh
 
 # `helix_list FIELDS ARGUMENT…` prints the fields of each object, separated by `|`. It fails unless it gets a list.

@@ -37,7 +37,7 @@ fetch() {
 
 # Sets `name` and `id` to the node's name and provider ID.
 # shellcheck source=aws-identity.sh
-. identity.sh
+. identity.sh # from the caller
 hostname "$name" && echo "$name" >/etc/hostname
 put_config
 

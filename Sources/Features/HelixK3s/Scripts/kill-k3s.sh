@@ -5,7 +5,7 @@
 # delete the contents of a volume that is mounted twice at one path.
 helix_kill_script() {
   helix_data=$helix_data sh -s <<'HELIX_KILL'
-. k3s-killall.sh
+. k3s-killall.sh # from the caller
 HELIX_KILL
 }
 

@@ -61,7 +61,7 @@ rollback_heading=${rollback_heading?}
 . etcd-members.sh
 . etcd-quorum.sh
 . kubectl.sh
-. verify-change.sh
+. verify-change.sh # from the caller
 . staged-files.sh
 . restart-service.sh
 . sqlite-upgrade.sh

@@ -52,13 +52,13 @@ run_uninstall() {
 # directory, or deletes all that is in it (k3s install.sh, `create_uninstall`).
 if [ -n "$helix_data_flag" ]; then
   run_uninstall env helix_data="$helix_data" sh -s <<'HELIX_UNINSTALL'
-. k3s-uninstall-custom.sh
+. k3s-uninstall-custom.sh # from the caller
 HELIX_UNINSTALL
 elif [ -x "$installed_script" ]; then
   run_uninstall "$installed_script"
 else
   run_uninstall sh -s <<'HELIX_UNINSTALL'
-. k3s-uninstall.sh
+. k3s-uninstall.sh # from the caller
 HELIX_UNINSTALL
 fi
 

@@ -79,7 +79,7 @@ struct K3sRestart {
 
   private var script: String {
     renderScript(
-      PackageResources.restart_k3s_sh,
+      .restartK3s(verifyChange: verification.library),
       [
         "host": node.host, "node": node.name, "role": node.role.rawValue,
         "service": service, "version": expectedVersion?.description ?? "",
@@ -96,10 +96,6 @@ struct K3sRestart {
         "etcd_snapshot_prefix": pathPrefix(ofSnapshot: etcdSnapshot),
         "rollback_heading": BackgroundScript.failedRollbackHeading,
         "restores_data": snapshot?.changesMinorVersion == true ? "always" : "if-needed",
-      ],
-      using: [
-        .etcdMembers, .etcdQuorum, .kubectl, verification.library, .stagedFiles, .restartService,
-        .sqliteUpgrade, .restartOutcome, .imagePulls,
       ])
   }
 
@@ -121,21 +117,6 @@ struct K3sRestart {
   {
     JoinDiagnosis.afterRestart.knownErrors.filter(isIncluded).map(\.pattern).joined(separator: "\n")
   }
-}
-
-extension ScriptLibrary {
-  fileprivate static let stagedFiles = ScriptLibrary(
-    "staged-files.sh", PackageResources.staged_files_sh,
-    using: [.selinuxLabel, .k3sLabel, .dropInLink])
-  fileprivate static let restartService = ScriptLibrary(
-    "restart-service.sh", PackageResources.restart_service_sh,
-    using: [.nodeHealth, .k3sJournal, .recordServiceFiles, .verifyBinary])
-  fileprivate static let restartOutcome = ScriptLibrary(
-    "restart-outcome.sh", PackageResources.restart_outcome_sh, using: [.newestSnapshot])
-  fileprivate static let imagePulls = ScriptLibrary(
-    "image-pulls.sh", PackageResources.image_pulls_sh)
-  static let etcdQuorum = ScriptLibrary(
-    "etcd-quorum.sh", PackageResources.etcd_quorum_sh, using: [.etcdLeadership, .etcdConnections])
 }
 
 // MARK: - Failures
@@ -234,10 +215,4 @@ extension RolledBackChange {
         + "to retry the same change, run apply without --auto-approve, or apply a saved plan",
       at: node.place, severity: .warning)
   }
-}
-
-extension ScriptLibrary {
-  /// The functions that protect the SQLite database during an upgrade.
-  static let sqliteUpgrade = ScriptLibrary(
-    "sqlite-upgrade.sh", PackageResources.sqlite_upgrade_sh, using: [.sqlite, .containerRestart])
 }

@@ -88,8 +88,3 @@ package enum ServiceFiles {
     return path.hasPrefix(parts[0]) && path.hasSuffix(parts[1])
   }
 }
-
-extension ScriptLibrary {
-  static let recordServiceFiles = ScriptLibrary(
-    "record-service-files.sh", PackageResources.record_service_files_sh, using: [.serviceFiles])
-}

@@ -20,7 +20,7 @@ struct EtcdDataDiscard: NodeResource {
     let former = try node.formerAddress(&facts)
     let discard = Instruction.run(
       titled: "stop k3s and move the etcd data aside",
-      renderScript(PackageResources.rejoin_discard_sh, using: [.dataDir]))
+      renderScript(.rejoinDiscard))
     return .change(
       ResourceChange(
         .replace,

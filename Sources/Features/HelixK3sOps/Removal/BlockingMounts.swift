@@ -11,8 +11,7 @@ struct BlockingMounts {
 
   static let fact = Fact<[String]>(
     "k3s-blocking-mounts",
-    command: renderScript(
-      PackageResources.blocking_mounts_fact_sh, using: [.dataDir, .deletedMounts]),
+    command: renderScript(.blockingMountsFact),
     parse: { (answer) throws(Diagnostic) in
       let lines = FactLines(answer.output)
       guard lines.has("whole") else {

@@ -41,9 +41,7 @@ struct CloudAgents: Sendable {
   private func stopInstructions(awaitsAPI: Bool) -> [Instruction] {
     guard let autoscaler else { return [] }
     let script = renderScript(
-      PackageResources.restore_stop_autoscaler_sh,
-      ["deployment": autoscaler, "awaits_api": awaitsAPI],
-      using: [.kubectl, .webhooks])
+      .restoreStopAutoscaler, ["deployment": autoscaler, "awaits_api": awaitsAPI])
     let title = awaitsAPI ? "stop \(autoscaler) while k3s starts" : "stop \(autoscaler)"
     return [.launch(BackgroundScript(title, script: script, timeout: 600))]
   }

@@ -46,14 +46,14 @@ struct SnapshotCheckScript {
 
   func instruction(titled title: String) -> Instruction {
     let script = renderScript(
-      PackageResources.snapshot_check_sh,
+      .snapshotCheck,
       [
         "snapshot": path, "url": download?.url ?? "", "keeps_download": keepsDownload,
         "download_fails": (download?.fails ?? .always).rawValue,
         "newer_version": newerVersion.rawValue, "secret_name": token.rawValue,
         "checks_encryption": checksEncryption,
         "is_sqlite": path.hasSuffix(SQLiteServer.snapshotSuffix), "note_prefix": Command.notePrefix,
-      ], using: [.tokenKey, .hostSettings, .k3sEnvironment])
+      ])
     let curlConfig: TemplateText = download?.curlConfig ?? ""
     return .feed(
       StdinScript(title, script: script, input: "\(secret: token.coded(.trimmed))\n\(curlConfig)"))

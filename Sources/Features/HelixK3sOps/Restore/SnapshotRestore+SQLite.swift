@@ -12,11 +12,11 @@ extension SnapshotRestore {
   func replaceSQLite(with source: Source) -> [Step] {
     let host = source.server.host
     let script = renderScript(
-      PackageResources.restore_sqlite_sh,
+      .restoreSqlite,
       [
         "snapshot": source.path ?? "",
         "prefix": SnapshotList.pathPrefix("before-restore", of: cluster, on: host),
-      ], using: [.dataDir, .sqlite])
+      ])
     let restore = BackgroundScript(
       "restore the SQLite datastore", script: script, timeout: 2 * SQLiteServer.copyTimeout)
     return [

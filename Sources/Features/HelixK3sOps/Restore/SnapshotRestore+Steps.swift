@@ -119,13 +119,13 @@ extension SnapshotRestore {
     let host = source.server.host
     let origin = source.path == nil ? "the surviving member's data" : "snapshot \(name)"
     let script = renderScript(
-      PackageResources.restore_reset_sh,
+      .restoreReset,
       [
         "marker": markerLine, "snapshot": source.path ?? "",
         "is_remote": source.isRemote, "prefers_download": source.download != nil,
         "deletes_download": source.isRemote && part == .whole, "uses_own_data": source.path == nil,
         "directory": SnapshotList.directory(of: cluster, on: host), "s3_flag": s3Flag(source),
-      ], using: [.dataDir, .k3sEnvironment, .redact, .restoreRecord, .withoutDebug])
+      ])
     return [
       step(
         Self.resetStepName, "restore etcd from \(origin) on \(host)", on: host,
@@ -180,12 +180,12 @@ extension SnapshotRestore {
   func deleteStaleNodes(on host: HostName, _ peers: Peers) -> [Step] {
     let keptLabel: String = keepsPoolNodes ? CloudAgents.poolLabel : cloudAgents?.label ?? ""
     let script = renderScript(
-      PackageResources.restore_delete_nodes_sh,
+      .restoreDeleteNodes,
       [
         "machines": peers.machines.map { "\($0.name) \($0.id)" }.joined(separator: "\n"),
         "declared": cluster.members.map(\.nodeName).joined(separator: " "),
         "kept_label": keptLabel,
-      ], using: [.dataDir, .kubectl, .webhooks])
+      ])
     return [
       step(
         "forget", "delete stale Node objects using the API on \(host)", on: host,
@@ -197,9 +197,7 @@ extension SnapshotRestore {
   func prepareToRejoin(_ restored: HostName, _ peers: Peers) -> [Step] {
     func prepare(_ host: HostName, _ role: K3sNodeRole, title: String) -> Step {
       let script = renderScript(
-        PackageResources.restore_rejoin_sh,
-        ["role": role.rawValue, "may_restart": peers.olderBinaries[host] == nil],
-        using: [.dataDir, .caHash, .caHistory, .verifyBinary])
+        .restoreRejoin, ["role": role.rawValue, "may_restart": peers.olderBinaries[host] == nil])
       return step(
         "detach-\(host)", title, on: host,
         [

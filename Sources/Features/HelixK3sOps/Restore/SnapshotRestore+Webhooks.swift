@@ -20,9 +20,7 @@ extension SnapshotRestore {
 
   /// Ends the pause of an interrupted restore, and pauses the webhooks that keep k3s from updating its Node.
   static func admitServer(_ node: String) -> Instruction {
-    let script = renderScript(
-      PackageResources.restore_admit_server_sh, ["node": node, "marker": webhookPauseMarker],
-      using: [.kubectl, .webhooks])
+    let script = renderScript(.restoreAdmitServer, ["node": node, "marker": webhookPauseMarker])
     return .launch(BackgroundScript("let k3s update Node \(node)", script: script, timeout: 900))
   }
 

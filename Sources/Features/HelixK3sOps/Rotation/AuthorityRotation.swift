@@ -106,8 +106,7 @@ extension ClusterState {
 // MARK: - Steps
 
 extension AuthorityRotation {
-  static let createScript = renderScript(
-    PackageResources.rotate_ca_create_sh, using: [.dataDir, .caHash])
+  static let createScript = renderScript(.rotateCACreate)
 
   func saveSnapshot(on server: HostName) -> [Step] {
     [
@@ -138,8 +137,7 @@ extension AuthorityRotation {
   func recordOldAndNewCAHashes() -> [Step] {
     let record = StdinScript(
       "record the CA",
-      script: renderScript(
-        PackageResources.rotate_ca_record_sh, using: [.dataDir, .caHash, .caHistory]),
+      script: renderScript(.rotateCARecord),
       input: "\(learned: JoinPoint.Identity.name)\n")
     return cluster.servers.map { member in
       step(

@@ -186,9 +186,7 @@ extension SecretsKeyRotation {
     }
 
     var script: String {
-      renderScript(
-        PackageResources.rotate_secrets_key_sh, ["subcommand": rawValue, "result": resultingStage],
-        using: [.dataDir, .supervisorURL])
+      renderScript(.rotateSecretsKey, ["subcommand": rawValue, "result": resultingStage])
     }
   }
 }

@@ -102,7 +102,7 @@ struct NewTokenSnapshot: Resource {
 
 extension TokenRotation {
   func saveBothTokens(_ token: TemplateText) -> [Step] {
-    let script = renderScript(PackageResources.rotate_token_keep_sh, using: [.dataDir, .token])
+    let script = renderScript(.rotateTokenKeep)
     return cluster.servers.map { member in
       step(
         "keep-\(member.nodeName)",
@@ -112,8 +112,7 @@ extension TokenRotation {
   }
 
   func changeTokenInEtcd(to token: TemplateText, on server: HostName) -> [Step] {
-    let script = renderScript(
-      PackageResources.rotate_token_sh, using: [.atomicWrite, .etcdAPI, .localServer, .tokenKey])
+    let script = renderScript(.rotateToken)
     return [
       step(
         Self.rotateStep.name, "rotate the cluster token on \(server)", on: server,

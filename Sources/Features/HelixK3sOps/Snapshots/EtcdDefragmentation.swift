@@ -61,8 +61,7 @@ struct EtcdDefragmentation: Resource {
   private func defragmentStep(_ server: K3sCluster.Member, isLast: Bool) -> Step {
     let node = cluster.node(server, .server, at: location ?? cluster.version.location)
     let healthy = HealthGate(node: node).etcdIsHealthy
-    let script = renderScript(
-      PackageResources.etcd_defragment_sh, ["is_last": isLast], using: [.etcdMembers, .etcdAlarms])
+    let script = renderScript(.etcdDefragment, ["is_last": isLast])
     return step(
       server.nodeName, "defragment etcd on \(server.host)", on: server.host,
       [

@@ -12,7 +12,7 @@ strategy_patch=${strategy_patch?}
 completion_patch=${completion_patch?}
 
 . kubectl.sh
-. object.sh
+. object.sh # from the caller
 . phase-record.sh
 . server-side-apply.sh
 

@@ -5,7 +5,7 @@ ends_on_failure=${ends_on_failure?}
 # For a chart, the arguments of `helix_chart`.
 set -- "$@"
 
-. read-rollout.sh
+. read-rollout.sh # from the caller
 
 helix_progress "$check" "$name"
 { "$ends_on_failure" && helix_has_failed "$check"; } || helix_is_ready "$check"

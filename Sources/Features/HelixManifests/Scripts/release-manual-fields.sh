@@ -5,8 +5,8 @@
 # The field managers of those commands, separated by `|`.
 managers=${managers?}
 
-. kubectl.sh
-. object.sh
+. kubectl.sh # from the caller
+. object.sh # from the caller
 
 for _ in 1 2 3 4 5; do
   helix_entries=$(helix_on_object get --show-managed-fields \

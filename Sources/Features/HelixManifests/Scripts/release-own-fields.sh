@@ -7,7 +7,7 @@ namespace=${namespace?}
 # TYPE/NAME. It has no API version, because the new manager may have removed the one that helix-infra applied.
 object=${object?}
 
-. kubectl.sh
+. kubectl.sh # from the caller
 
 # The only entry is replaced by one that owns an unused annotation. If an object has no entry, the next apply assigns
 # all its fields to `before-first-apply` (kubernetes/apimachinery pkg/util/managedfields/internal/skipnonapplied.go).

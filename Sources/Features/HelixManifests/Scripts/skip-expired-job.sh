@@ -5,7 +5,7 @@ completion_path=${completion_path?}
 completion=${completion?}
 
 . kubectl.sh
-. object.sh
+. object.sh # from the caller
 . phase-record.sh
 
 helix_recorded=$(helix_read_record "$completion_path") || exit 1

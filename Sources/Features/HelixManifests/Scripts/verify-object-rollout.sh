@@ -3,7 +3,7 @@
 # For a chart, the arguments of `helix_chart`.
 set -- "$@"
 
-. read-rollout.sh
+. read-rollout.sh # from the caller
 . pod-diagnosis.sh
 . chart-diagnosis.sh
 

@@ -32,9 +32,8 @@ struct ClusterAPIFacts: Sendable, Hashable {
     summary: { $0.conditions == nil ? "no answer" : "answers" })
 
   private static let command = renderScript(
-    PackageResources.cluster_messages_sh,
-    ["helix_template": template, "helix_backup_template": BackupSchedule.template],
-    using: [.kubectl])
+    .clusterMessages,
+    ["helix_template": template, "helix_backup_template": BackupSchedule.template])
 
   private static let template =
     NodeSummary.template + UpgradePlanState.template + ComponentState.template

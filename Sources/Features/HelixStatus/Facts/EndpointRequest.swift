@@ -27,9 +27,7 @@ enum EndpointRequest: Sendable, Hashable {
   static func fact(url: String, tls: String) -> Fact<EndpointRequest> {
     Fact<EndpointRequest>(
       "k3s-endpoint-request",
-      command: renderScript(
-        PackageResources.endpoint_request_sh, ["helix_url": url, "helix_tls": tls],
-        using: [.kubectl]),
+      command: renderScript(.endpointRequest, ["helix_url": url, "helix_tls": tls]),
       parse: { (answer) throws(Diagnostic) in
         let lines = FactLines(answer.output)
         if lines.has("served") { return .served }

@@ -19,7 +19,7 @@ struct SnapshotSchedule: Sendable, Hashable {
 
   static let fact = Fact<SnapshotSchedule>(
     "k3s-snapshot-schedule",
-    command: renderScript(PackageResources.snapshot_schedule_sh, using: [.dataDir]),
+    command: renderScript(.snapshotSchedule),
     setup: unitCache, parse: parse, summary: { $0.savedAt.map(String.init) ?? "none" })
 
   @Sendable

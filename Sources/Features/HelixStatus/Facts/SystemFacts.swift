@@ -43,7 +43,7 @@ package struct SystemFacts: Sendable, Hashable {
 
 extension SystemFacts {
   static let fact = Fact<SystemFacts>(
-    "system", command: renderScript(PackageResources.system_facts_sh), parse: parse,
+    "system", command: renderScript(.systemFacts), parse: parse,
     summary: \.summary)
 
   @Sendable

@@ -34,11 +34,11 @@ package struct JournalQuery: Hashable, Sendable {
   /// The read-only script that prints a `JournalPage`; it needs root.
   package var script: String {
     renderScript(
-      PackageResources.journal_page_sh,
+      .journalPage,
       [
         "cursor": cursor ?? "", "since": since ?? "", "lines": lines.map { "\($0)" } ?? "",
         "search": searchLines,
-      ], using: [.k3sUnits])
+      ])
   }
 
   /// The command that runs `script`.

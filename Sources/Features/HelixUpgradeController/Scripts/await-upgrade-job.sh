@@ -3,7 +3,7 @@
 
 node=${node?}
 
-. upgrade-plan.sh
+. upgrade-plan.sh # from the caller
 
 # One call reads both objects; each path exists in only one of them.
 helix_row='{.items[*].status.latestHash}|{.items[*].metadata.labels.plan\.upgrade\.cattle\.io/'$plan'}'

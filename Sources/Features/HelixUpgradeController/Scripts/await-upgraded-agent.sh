@@ -2,7 +2,7 @@
 
 node=${node?}
 
-. upgrade-plan.sh
+. upgrade-plan.sh # from the caller
 
 helix_read_tag
 helix_row='{.status.nodeInfo.kubeletVersion}|{.status.conditions[?(@.type=="Ready")].status}'

@@ -5,11 +5,11 @@
 nodes=${nodes?}
 
 set -e
-. upgrade-nodes.sh
+. upgrade-nodes.sh # from the caller
 
 helix_rows=$(helix_obsolete_jobs '{.metadata.name}|{.metadata.labels.upgrade\.cattle\.io/node}')
 printf '%s\n' "$helix_rows" | while IFS='|' read -r job job_node; do
   if helix_lists "$nodes" "$job_node"; then helix_own delete job --ignore-not-found "$job"; fi
 done
 
-. mark-upgrade-nodes.sh
+. mark-upgrade-nodes.sh # from the caller

@@ -4,7 +4,7 @@
 version_skew=${version_skew?}
 
 set -e
-. upgrade-plan.sh
+. upgrade-plan.sh # from the caller
 
 helix_read_tag
 [ -n "$helix_tag" ] || { echo "the controller has not resolved the channel to a k3s version" >&2; exit 1; }

@@ -5,7 +5,7 @@
 target=${target?}
 
 set -e
-. upgrade-nodes.sh
+. upgrade-nodes.sh # from the caller
 
 helix_read_tag
 helix_hash=$(helix_done_mark)

@@ -4,7 +4,7 @@
 # that of another channel. Without conditions, it does nothing until it has polled.
 
 set -e
-. upgrade-plan.sh
+. upgrade-plan.sh # from the caller
 
 helix_unasked=$(helix_own get plans.upgrade.cattle.io "$plan" \
   -o jsonpath='{.metadata.annotations.helix\.infra/channel-unasked}')

@@ -5,7 +5,7 @@
 node=${node?}
 
 set -e
-. upgrade-nodes.sh
+. upgrade-nodes.sh # from the caller
 
 helix_delete_jobs "$node" Failed
 # HOLD|BEFORE|CORDONED; the last is `true` if a user has cordoned the node, and longer if helix-infra has.

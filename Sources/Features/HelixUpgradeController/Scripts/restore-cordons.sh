@@ -4,7 +4,7 @@
 nodes=${nodes?}
 
 set -e
-. upgrade-nodes.sh
+. upgrade-nodes.sh # from the caller
 
 helix_nodes=$(helix_kubectl get nodes \
   -o jsonpath='{range .items[*]}{.metadata.name}|{.metadata.annotations.helix\.infra/before-upgrade}{"\n"}{end}')

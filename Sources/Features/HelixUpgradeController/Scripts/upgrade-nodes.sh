@@ -8,7 +8,7 @@ role=${role?}
 # The nodes that cannot be drained now, separated by spaces.
 blocked=${blocked?}
 
-. upgrade-plan.sh
+. upgrade-plan.sh # from the caller
 
 # `helix_plan_nodes MORE` prints NAME|VERSION|MARK|HOLD|READY and the jsonpath MORE for each node of the role.
 helix_plan_nodes() {

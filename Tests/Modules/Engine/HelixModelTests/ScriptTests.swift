@@ -6,7 +6,8 @@ import Testing
 struct ScriptTests {
   @Test("substitutes inputs, arguments and libraries, and removes comments")
   func rendering() {
-    let library = ScriptLibrary("greet.sh", Array("# Greets.\ngreet() { echo hello; }\n".utf8))
+    let library = ScriptLibrary(Script("# Greets.\ngreet() { echo hello; }\n"))
+    let chosen = ScriptLibrary(Script("b=${b?}"), ["b": 2])
     let source = """
       #!/bin/sh
       # The node.
@@ -16,13 +17,14 @@ struct ScriptTests {
       set -- "$@"
 
       . greet.sh
+      . chosen.sh # from the caller
         # Only unindented lines are replaced.
         node=${node?}
       echo "${#node}" # stays
       """
     let script = renderScript(
-      Array(source.utf8), ["node": "a b", "count": 3, "is_new": false], arguments: ["x", ""],
-      using: [library])
+      Script(source).including(["greet.sh": library]).including(["chosen.sh": chosen]),
+      ["node": "a b", "count": 3, "is_new": false], arguments: ["x", ""])
     #expect(
       script == """
         #!/bin/sh
@@ -31,18 +33,17 @@ struct ScriptTests {
         is_new=false
         set -- x ''
         greet() { echo hello; }
+        b=2
           node=${node?}
         echo "${#node}" # stays
         """)
   }
 
-  @Test("a cached script takes new inputs, and is not confused with a changed copy")
-  func caching() {
-    var source = Array("a=${a?}\necho 1".utf8)
-    #expect(renderScript(source, ["a": 1]) == "a=1\necho 1")
-    #expect(renderScript(source, ["a": 2]) == "a=2\necho 1")
-    source[source.count - 1] = UInt8(ascii: "2")
-    #expect(renderScript(source, ["a": 2]) == "a=2\necho 2")
+  @Test("a parsed script takes new inputs")
+  func reuse() {
+    let script = Script("a=${a?}\necho 1")
+    #expect(renderScript(script, ["a": 1]) == "a=1\necho 1")
+    #expect(renderScript(script, ["a": 2]) == "a=2\necho 1")
   }
 
   @Test(
@@ -52,7 +53,7 @@ struct ScriptTests {
     ])
   func quoting(text: String) throws {
     let source = "value=${value?}\nset -- \"$@\"\nprintf '%s|%s' \"$value\" \"$1\""
-    let script = renderScript(Array(source.utf8), ["value": text], arguments: [text])
+    let script = renderScript(Script(source), ["value": text], arguments: [text])
     #expect(try run("sh", ["-c", script]).output == "\(text)|\(text)")
   }
 }

@@ -28,8 +28,8 @@ struct ApplyScriptTests {
       "completion_patch": "",
     ]
     let script = renderScript(
-      PackageResources.apply_object_sh, defaults.merging(inputs) { $1 },
-      using: [.kubectl, try WaitCase.manifest("v1 Pod").library, .phaseRecord, .serverSideApply])
+      .applyObject(object: try WaitCase.manifest("v1 Pod").library), defaults.merging(inputs) { $1 }
+    )
     try kubectl.answer("get", isFound ? "found" : "")
     #expect(try kubectl.perform("exec </dev/null\n\(script)").status == 0)
     let calls = kubectl.calls.map { words(of: $0.replacing("-n kube-system ", with: ""))[0] }
@@ -39,11 +39,11 @@ struct ApplyScriptTests {
   @Test("applies nothing if the record of handed-over objects cannot be read")
   func unreadableRecord() throws {
     let script = renderScript(
-      PackageResources.apply_object_sh,
+      .applyObject(object: try WaitCase.manifest("v1 Pod").library),
       [
         "helix_force": "", "left_path": "{.data.left}", "preparation": "nothing",
         "strategy_patch": "", "completion_patch": "",
-      ], using: [.kubectl, try WaitCase.manifest("v1 Pod").library, .phaseRecord, .serverSideApply])
+      ])
     try kubectl.answer("get", "", failing: "etcdserver: leader changed")
     #expect(try kubectl.perform("exec </dev/null\n\(script)").status != 0)
     #expect(kubectl.calls.count == 1)
@@ -52,9 +52,8 @@ struct ApplyScriptTests {
   @Test("skips a Secret at apply time if it was handed over to another manager")
   func handedOverSecret() throws {
     let script = renderScript(
-      PackageResources.apply_secret_sh,
-      ["namespace": "a", "name": "b", "existing": "replace", "left_path": "{.data.left}"],
-      using: [.kubectl, .phaseRecord])
+      .applySecret(kubectl: .kubectl),
+      ["namespace": "a", "name": "b", "existing": "replace", "left_path": "{.data.left}"])
     try kubectl.answer("get", "found")
     #expect(try kubectl.perform("exec </dev/null\n\(script)").status == 0)
     #expect(kubectl.calls.count == 1)

@@ -150,9 +150,8 @@ struct ManifestSecretTests {
       """
     }
     let script = renderScript(
-      HelixManifests.PackageResources.apply_secret_sh,
-      ["namespace": "shop", "name": "db", "existing": "keep", "left_path": "{.data.left}"],
-      using: [.secretKubectl, .phaseRecord])
+      .applySecret(kubectl: .secretKubectl),
+      ["namespace": "shop", "name": "db", "existing": "keep", "left_path": "{.data.left}"])
     #expect(try kubectl.perform("{\n\(script)\n} </dev/null").status == 0)
   }
 

@@ -148,7 +148,7 @@ struct TargetReadinessTests {
         spec: { selector: { matchLabels: { a: b } },
           template: { metadata: { labels: { a: b } }, spec: { containers: [{ name: a, image: a }] } } } }
       """)
-    let kubectl = ScriptLibrary("kubectl.sh", Array(#"helix_kubectl() { kubectl "$@"; }"#.utf8))
+    let kubectl = ScriptLibrary(Script(#"helix_kubectl() { kubectl "$@"; }"#))
     try site.shell(FailoverSites.serviceLBRemovalScript(kubectl))
     #expect(try site.shell("kubectl get daemonsets -o name") == "")
     let finalizers = try site.shell(

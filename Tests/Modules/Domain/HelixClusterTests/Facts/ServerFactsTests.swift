@@ -19,7 +19,7 @@ struct ServerFactsTests {
       "k3s", "case $* in *jobs*) echo 'job m2 ' ;; *) echo '[-]etcd failed'; exit 1 ;; esac")
     let script = """
       helix_data=$ROOT
-      \(ScriptLibrary.readiness)
+      \(ScriptLibrary.apiReadiness)
       helix_api_readiness true
       """
     let list = #"{"kind":"JobList","apiVersion":"batch/v1","metadata":{},"items":"#
