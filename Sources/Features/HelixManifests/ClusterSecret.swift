@@ -169,7 +169,7 @@ extension ClusterSecret {
 
   private var applyAndReadBack: String {
     renderScript(
-      .applySecret(kubectl: .secretKubectl),
+      .applySecret,
       [
         "namespace": manifest.namespace, "name": manifest.name,
         "existing": existingSecretPolicy.rawValue,

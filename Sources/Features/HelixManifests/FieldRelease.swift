@@ -57,7 +57,7 @@ struct FieldRelease: Resource {
     return .run(
       titled: "remove helix-infra as a field manager of \(object.title)",
       renderScript(
-        .releaseOwnFields(kubectl: object.isSecret ? .secretKubectl : .kubectl),
+        .releaseOwnFields(kubectl: object.kubectl),
         ["namespace": object.namespace ?? "default", "object": "\(type)/\(object.name)"]))
   }
 }

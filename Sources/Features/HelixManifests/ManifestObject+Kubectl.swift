@@ -15,6 +15,9 @@ extension ManifestObject {
   /// The `spec.targetNamespace` of a HelmChart or Flux object, where its workloads are installed.
   var targetNamespace: String? { body["spec"]?.mapping?["targetNamespace"]?.text }
 
+  /// The kubectl library for a step that changes the object.
+  var kubectl: ScriptLibrary { isSecret ? .secretKubectl : .kubectl }
+
   /// Defines `helix_on_object` and `helix_object_exists` for this object.
   var library: ScriptLibrary {
     ScriptLibrary(.object, ["helix_object_stub": identityJSON])

@@ -24,8 +24,7 @@ enum ObjectAdoption {
     .run(
       titled: "remove kubectl as a field manager of \(manifest.title)",
       renderScript(
-        .releaseManualFields(
-          kubectl: manifest.isSecret ? .secretKubectl : .kubectl, object: manifest.library),
+        .releaseManualFields(kubectl: manifest.kubectl, object: manifest.library),
         ["managers": LiveObject.manualManagers.joined(separator: "|")]))
   }
 }

@@ -184,7 +184,7 @@ struct ObjectRemoval: Resource {
       shellQuoted(String($0))
     }
     return """
-      \(object.isSecret ? ScriptLibrary.secretKubectl : ScriptLibrary.kubectl)
+      \(object.kubectl)
       \(ScriptLibrary.objectOwnership)
       set -- \(words.joined(separator: " "))
       """

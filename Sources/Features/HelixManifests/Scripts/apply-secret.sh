@@ -9,7 +9,7 @@ existing=${existing?}
 # The jsonpath of the phase record's entry that marks the Secret as handed over, or empty.
 left_path=${left_path?}
 
-. kubectl.sh # from the caller
+. secret-kubectl.sh
 . phase-record.sh
 
 umask 077

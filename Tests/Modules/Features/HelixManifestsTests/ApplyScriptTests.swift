@@ -52,7 +52,7 @@ struct ApplyScriptTests {
   @Test("skips a Secret at apply time if it was handed over to another manager")
   func handedOverSecret() throws {
     let script = renderScript(
-      .applySecret(kubectl: .kubectl),
+      .applySecret,
       ["namespace": "a", "name": "b", "existing": "replace", "left_path": "{.data.left}"])
     try kubectl.answer("get", "found")
     #expect(try kubectl.perform("exec </dev/null\n\(script)").status == 0)

@@ -141,6 +141,30 @@ struct ManifestSecretTests {
     #expect(!result.all.contains("hunter2"))
   }
 
+  @Test("every script that changes a Secret includes secret-kubectl.sh")
+  func secretLibrary() throws {
+    let secret = try object("v1 Secret shop db")
+    var empty = try cluster()
+    empty.objects = []
+    let plans = [
+      try makePlan(cluster()),
+      try makePlan(empty, applied: "\(Self.entry)\nstale secret__shop__db ours"),
+    ]
+    let steps = plans.flatMap(\.graph.steps).filter { $0.title.hasSuffix("Secret shop/db") }
+    try #require(steps.count == 2)
+    let instructions =
+      steps.map { $0.instructions[0] } + [
+        ObjectAdoption.releaseManualFields(of: secret), FieldRelease.instructions(for: [secret])[0],
+      ]
+    for instruction in instructions {
+      var script: String = instruction.script ?? ""
+      if case .feed(let feed) = instruction { script = feed.script }
+      let kubectl = ScriptFiles.abridge(script).filter { $0.hasSuffix("kubectl.sh") }
+      #expect(script.contains(ScriptLibrary.secretKubectl.description), "\(kubectl)")
+      #expect(!kubectl.contains { $0.hasSuffix(" kubectl.sh") })
+    }
+  }
+
   @Test("keeps an existing Secret in an apply-once phase if the plan could not read it")
   func existingSecretInOncePhase() throws {
     let kubectl = try FakeKubectl { _ in
@@ -150,7 +174,7 @@ struct ManifestSecretTests {
       """
     }
     let script = renderScript(
-      .applySecret(kubectl: .secretKubectl),
+      .applySecret,
       ["namespace": "shop", "name": "db", "existing": "keep", "left_path": "{.data.left}"])
     #expect(try kubectl.perform("{\n\(script)\n} </dev/null").status == 0)
   }
