@@ -55,9 +55,6 @@ package struct DesiredState: Sendable {
     return Set(resources.flatMap { $0.optionalArtifacts(&facts) })
   }
 
-  /// Whether any resource requires verification of the local age identities.
-  package var needsIdentityCheck: Bool { resources.contains { $0.needsIdentityCheck } }
-
   /// All resources in order.
   package var resources: some Sequence<any Resource> {
     stages.lazy.flatMap(\.items).flatMap(\.resources)

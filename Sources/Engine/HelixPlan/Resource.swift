@@ -28,8 +28,6 @@ package protocol Resource: Sendable {
   func artifacts(_ facts: inout FactReader) -> [ArtifactReference]
   /// Returns release files whose checksums are looked up; the comparison also runs without them.
   func optionalArtifacts(_ facts: inout FactReader) -> [OptionalArtifact]
-  /// Whether the local age identities must be verified before the comparison.
-  var needsIdentityCheck: Bool { get }
   /// Returns the etcd quorum that the resource's steps may affect; nil if they do not affect it.
   ///
   /// - Throws: a `Diagnostic` when a fact cannot be read; the change is then refused.
@@ -66,7 +64,6 @@ extension Resource {
   package func followUpFacts(_ facts: inout FactReader) -> [FactQuery] { [] }
   package func artifacts(_ facts: inout FactReader) -> [ArtifactReference] { [] }
   package func optionalArtifacts(_ facts: inout FactReader) -> [OptionalArtifact] { [] }
-  package var needsIdentityCheck: Bool { false }
   package func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? { nil }
   package func discoveredResources(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
     []

@@ -12,7 +12,7 @@ package enum K3sRole: BuiltInRole {
   package static func resources(
     for call: RoleCall, inventory: Inventory
   ) throws(Diagnostics) -> [any Resource] {
-    try K3sPhases(call, inventory: inventory, rotation: nil).resources
+    try K3sPhases(call, inventory: inventory, operation: .apply).resources
   }
 }
 
@@ -65,22 +65,18 @@ struct K3sPhases {
   /// The nodes of this play, servers first.
   let nodes: [K3sNode]
 
-  init(
-    _ call: RoleCall, inventory: Inventory, rotation: (any KeyRotation)?,
-    restart: RestartRequest? = nil
-  ) throws(Diagnostics) {
+  init(_ call: RoleCall, inventory: Inventory, operation: K3sOperation) throws(Diagnostics) {
     let spec = try call.clusterSpec(in: inventory, for: K3sRole.role)
     var cluster = try K3sCluster(
       spec, inventory: inventory,
       managed: Set(call.hosts).union(call.earlierHostsByRole[K3sRole.role.name] ?? []),
       given: call.given)
-    cluster.rotation = rotation
-    cluster.restartRequest = restart
-    if rotation == nil { try cluster.refuseNonMembers(call) }
+    cluster.operation = operation
+    if operation.rotation == nil { try cluster.refuseNonMembers(call) }
     (self.call, self.spec, self.cluster) = (call, spec, cluster)
     // Skip agents when rotating the Secrets encryption key, because only servers have that key.
     nodes = cluster.nodes(of: call).filter {
-      $0.role == .server || rotation?.subject != .secretsKey
+      $0.role == .server || !operation.rotates(.secretsKey)
     }
   }
 }
@@ -109,7 +105,7 @@ extension K3sPhases {
   ///
   /// The list is empty if the run excludes any node, because that node might still use the address.
   private var undeclaredVirtualIPs: [UndeclaredVirtualIP] {
-    guard !cluster.usesVirtualIP, cluster.rotation == nil,
+    guard !cluster.usesVirtualIP, cluster.operation.rotation == nil,
       cluster.members.allSatisfy({ cluster.managedHosts.contains($0.host) })
     else { return [] }
     return cluster.servers.map { UndeclaredVirtualIP(cluster: cluster, host: $0.host) }
@@ -135,7 +131,7 @@ extension K3sPhases {
   /// The rolling restart, with the phases that a rotation adds around it.
   private var rollout: [any Resource] {
     let restart = nodes.flatMap(rollout(on:))
-    return cluster.rotation?.phases(of: cluster, restart: restart) ?? restart
+    return cluster.operation.rotation?.phases(of: cluster, restart: restart) ?? restart
   }
 
   private var labelsAndTaints: [any Resource] {
@@ -181,6 +177,6 @@ extension KeyRotation {
     let call = RoleCall(
       role: K3sRole.role.name, hosts: inventory.hosts.map(\.name), given: [K3sRole.role.name],
       location: spec.name.location)
-    return try K3sPhases(call, inventory: inventory, rotation: self).resources
+    return try K3sPhases(call, inventory: inventory, operation: .rotate(self)).resources
   }
 }

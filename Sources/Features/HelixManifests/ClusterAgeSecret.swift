@@ -1,6 +1,6 @@
 import HelixCluster
 import HelixModel
-import HelixPlan
+package import HelixPlan
 import HelixSpec
 
 /// The Secret that contains Flux's age identities.
@@ -31,7 +31,6 @@ struct ClusterAgeSecret: Resource {
   var location: SourceLocation? { secret.location }
   var dependencies: [Dependency] { secret.dependencies }
   var requiredFacts: [FactQuery] { secret.requiredFacts }
-  var needsIdentityCheck: Bool { true }
 
   func followUpFacts(_ facts: inout FactReader) -> [FactQuery] { secret.followUpFacts(&facts) }
 
@@ -111,4 +110,9 @@ struct ClusterAgeSecret: Resource {
     }
     return first
   }
+}
+
+extension DesiredState {
+  /// Whether the local age identities must be verified before the comparison.
+  package var needsIdentityCheck: Bool { resources.contains { $0 is ClusterAgeSecret } }
 }

@@ -53,7 +53,7 @@ extension RestartRequest {
     -> [any Resource]
   {
     var cluster = try K3sCluster(spec, inventory: inventory, managed: hosts)
-    cluster.restartRequest = self
+    cluster.operation = .restart(self)
     let call = RoleCall(
       role: RolloutUpdateRole.role.name, hosts: hosts.sorted(), location: spec.name.location)
     let nodes = cluster.nodes(of: call)

@@ -5,6 +5,7 @@ import HelixHost
 import HelixK3s
 import HelixLinode
 import HelixLinodeAPI
+import HelixManifests
 import HelixModel
 package import HelixPlan
 package import HelixRun
@@ -267,11 +268,12 @@ package struct CommandContext {
     stop: StopRequest, events: any EventSink, permit: (@Sendable () async throws -> Void)? = nil,
     ask: @escaping @Sendable (Question) async -> SecretValue?
   ) async -> RunSummary {
-    let context = RunContext(
+    var context = RunContext(
       shells: connections.shells, secrets: secrets, artifacts: artifacts,
-      providers: [.linode(linode)], kubeconfigs: KubeconfigMerger(),
+      providers: [.linode(linode)], merge: KubeconfigMerger().merge,
       diagnoses: project.catalogue.diagnosesByName, home: HomeDirectory.path,
       run: run, fence: fence, permit: permit, ask: ask)
+    context.correctRemedy = { $1.correctingRemedy(of: $0, in: run.command) }
     // Redact all declared secrets. Even a step that writes no secret, such as a restart, may print one in an error.
     let confidential = project.declaredSecrets
     return await Executor(

@@ -13,7 +13,7 @@ struct CheckNewMachines: ClusterOperation {
     -> [any Resource]
   {
     var cluster = try K3sCluster(spec, inventory: inventory, managed: [])
-    cluster.startsFromSnapshot = true
+    cluster.operation = .installFromSnapshot
     var checks: [any Resource] = []
     for node in cluster.nodes(at: spec.name.location) where hosts.contains(node.host) {
       checks.append(node.preflightCheck)

@@ -103,6 +103,6 @@ private func clusterForRestore(
   _ spec: ClusterSpec, _ inventory: Inventory
 ) throws(Diagnostics) -> (cluster: K3sCluster, installation: [any Resource]) {
   var cluster = try K3sCluster(spec, inventory: inventory, managed: [])
-  cluster.startsFromSnapshot = true
+  cluster.operation = .installFromSnapshot
   return (cluster, cluster.firstServerInstallation(at: spec.name.location))
 }

@@ -62,16 +62,7 @@ package struct K3sCluster: Sendable {
   var declaredFiles: [K3sFile] = []
   /// The names of all roles applied in this run.
   package var rolesInRun: Set<String> = []
-  /// The rotation that this run performs, if any.
-  package var rotation: (any KeyRotation)?
-  /// The restart or reboot that this run performs on request, if any.
-  @Indirect package var restartRequest: RestartRequest?
-  /// Whether the cluster is being installed to restore a snapshot.
-  ///
-  /// If true, existing data on the servers is ignored.
-  package var startsFromSnapshot = false
-  /// The server that this run rejoins, if any; it needs the version of the other servers.
-  package var rejoiningServer: HostName?
+  package var operation = K3sOperation.apply
   /// Nodes that are marked as permanently lost.
   @Indirect package var lostNodes = LostNodes()
   @Indirect package var facts = Facts(

@@ -36,7 +36,8 @@ package struct RestartRequest: Sendable {
 
 extension K3sNode {
   private var restartRequest: RestartRequest? {
-    cluster.restartRequest.flatMap { $0.hosts.contains(host) ? $0 : nil }
+    guard case .restart(let request) = cluster.operation else { return nil }
+    return request.hosts.contains(host) ? request : nil
   }
 
   /// The facts that `isRestartRequested` reads.

@@ -47,7 +47,8 @@ package struct ClusterState: Sendable {
     _ cluster: K3sCluster, _ facts: inout FactReader
   ) throws(Diagnostic) -> ClusterState {
     // Use separate cache keys. A restore needs the actual state, but installs k3s as if no data existed.
-    let key = cluster.startsFromSnapshot ? ResourceAddress(.cluster, kind: "restore") : nil
+    let key =
+      cluster.operation.startsFromSnapshot ? ResourceAddress(.cluster, kind: "restore") : nil
     var clusterState = try facts.sharedView(ClusterState.self, for: key) {
       (facts) throws(Diagnostic) in
       try ClusterStateReader(cluster, &facts).clusterState
@@ -222,7 +223,7 @@ extension ClusterState {
     }
     guard node.host != first.host else { return .initialise }
     guard cluster.managedHosts.contains(first.host) else {
-      guard cluster.restartRequest == nil else {
+      if case .restart = cluster.operation {
         throw MembershipError(outcome: .refused(restartRefusal(ofUnjoined: node)))
       }
       throw MembershipError(outcome: noRunningServerOutcome)

@@ -48,9 +48,9 @@ struct ClusterStateReader {
 
   var clusterState: ClusterState {
     let serversWithData =
-      cluster.startsFromSnapshot
+      cluster.operation.startsFromSnapshot
       ? [] : cluster.servers.filter { states[$0.host]?.datastore != nil }
-    let status = cluster.startsFromSnapshot ? .new : status(serversWithData)
+    let status = cluster.operation.startsFromSnapshot ? .new : status(serversWithData)
     var runningServers: [K3sCluster.Member] = []
     var endpointServes = false
     if case .running(let ca) = status {

@@ -111,7 +111,7 @@ extension ClusterState {
   {
     // A server keeps its Node when it rejoins without its etcd data.
     let keepsNode = state.serverCA.map(isClusterCA) == true || isMember(.agent, state)
-    guard keepsNode, !cluster.startsFromSnapshot else { return nil }
+    guard keepsNode, !cluster.operation.startsFromSnapshot else { return nil }
     // A restore may have returned the cluster to an older version, which this node has yet to start. A server without
     // containers may instead be the first one of a later upgrade.
     guard let restored = states.values.compactMap(\.restoreTime).max(),

@@ -80,7 +80,7 @@ private struct Members {
 
   /// The lowest version among the running servers; a joining node must not be newer.
   var lowestServerVersion: K3sVersion? {
-    clusterState.runningServers.filter { $0.host != cluster.rejoiningServer }.compactMap {
+    clusterState.runningServers.filter { !cluster.operation.rejoins($0.host) }.compactMap {
       clusterState.nodes[$0.nodeName]?.version ?? installedVersion($0)
     }.min()
   }

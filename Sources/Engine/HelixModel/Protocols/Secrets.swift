@@ -101,14 +101,6 @@ extension SecretName {
   package static let ageIdentities = SecretName("age identities")
 }
 
-/// Merges one cluster's kubeconfig into a file that may also contain other clusters.
-package protocol KubeconfigMerging: Sendable {
-  /// Returns the merged kubeconfig; the entries of other clusters are preserved.
-  ///
-  /// - Throws: a `Diagnostic` if either input is not a valid kubeconfig.
-  func merge(_ incoming: String, into existing: String?) throws(Diagnostic) -> String
-}
-
 extension SecretName {
   /// Creates the name of a value in a SOPS file, in the path syntax of SOPS:
   /// `secrets/flux.sops.yaml["stringData"]["token"]`.

@@ -344,8 +344,8 @@ package struct Fetch: Hashable, Sendable, Codable {
   /// The way in which the local file is updated.
   package enum WriteMode: String, Hashable, Sendable, Codable {
     case replace
-    /// Merges the output into an existing kubeconfig, preserving other clusters.
-    case mergeKubeconfig
+    /// Merges the output into the existing file; the raw value is part of the saved plan format.
+    case merge = "mergeKubeconfig"
   }
 
   package var script: String

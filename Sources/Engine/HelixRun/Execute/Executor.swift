@@ -269,7 +269,7 @@ extension Executor {
     guard case .failed(let failure) = outcome else { return outcome }
     let results = walk.outcomes.map { RunSummary.StepResult($0.step, $0.outcome) }
     let progress = RunOutcome(plan: plan, summary: RunSummary(stepResults: results, seconds: 0))
-    return .failed(progress.correctingRemedy(of: failure, in: context.run.command))
+    return .failed(context.correctRemedy?(failure, progress) ?? failure)
   }
 
   private func summary(of walk: GraphWalk, _ plan: Plan, seconds: Double) -> RunSummary {

@@ -186,8 +186,7 @@ extension InstructionRunner {
     let text =
       switch fetch.disposal {
       case .replace: output.output
-      case .mergeKubeconfig:
-        try context.kubeconfigs.merge(output.output, into: try file.readText())
+      case .merge: try context.merge(output.output, try file.readText())
       }
     try file.write(text, mode: fetch.mode)
   }

@@ -10,7 +10,8 @@ package struct RunContext: Sendable {
   let secrets: any SecretStore
   let artifacts: any ArtifactStore
   let providers: [ProviderHandler]
-  let kubeconfigs: any KubeconfigMerging
+  /// Merges fetched text into the text of a local file, which is nil if the file is missing.
+  let merge: @Sendable (String, String?) throws -> String
   let diagnoses: [String: TimeoutDiagnosis]
   let home: String
   let clock: any RunClock
@@ -27,6 +28,8 @@ package struct RunContext: Sendable {
   let beforeStepCheck: (@Sendable () async throws -> Void)?
   /// Prompts the user; returns nil if there is no answer.
   let ask: @Sendable (Question) async -> SecretValue?
+  /// Returns a step's failure with the remedy that suits the progress of the run.
+  package var correctRemedy: (@Sendable (Diagnostic, RunOutcome) -> Diagnostic)?
 
   /// Creates the context of a run.
   ///
@@ -35,7 +38,8 @@ package struct RunContext: Sendable {
   package init(
     shells: HostShells, secrets: any SecretStore, artifacts: any ArtifactStore,
     providers: [ProviderHandler] = [],
-    kubeconfigs: any KubeconfigMerging, diagnoses: [String: TimeoutDiagnosis], home: String,
+    merge: @escaping @Sendable (String, String?) throws -> String,
+    diagnoses: [String: TimeoutDiagnosis], home: String,
     clock: any RunClock = SystemClock(), nonce: @escaping @Sendable () -> String = randomNonce,
     run: RunIdentity = .current("apply"), fence: Fence? = nil,
     permit: (@Sendable () async throws -> Void)? = nil,
@@ -45,7 +49,7 @@ package struct RunContext: Sendable {
     self.secrets = secrets
     self.artifacts = artifacts
     self.providers = providers
-    self.kubeconfigs = kubeconfigs
+    self.merge = merge
     self.diagnoses = diagnoses
     self.home = home
     self.clock = clock

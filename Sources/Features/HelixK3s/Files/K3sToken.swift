@@ -16,12 +16,11 @@ package struct K3sToken: CorrectableResource {
   }
 
   package var dependencies: [Dependency] {
-    dependencies(
-      on: isRotatingToken ? [node.cluster.rotation?.address].compactMap(\.self) : node.prerequisites
-    )
+    let rotation = isRotatingToken ? node.cluster.operation.rotation : nil
+    return dependencies(on: rotation.map { [$0.address] } ?? node.prerequisites)
   }
   package var ownFacts: [FactQuery] { [FactQuery(TokenFile.fact, on: node.host)] }
-  private var isRotatingToken: Bool { node.cluster.rotation?.subject == .token }
+  private var isRotatingToken: Bool { node.cluster.operation.rotates(.token) }
 
   /// The secret for `agent-token`, or nil if it is not set or this node is a server.
   ///
@@ -43,7 +42,8 @@ package struct K3sToken: CorrectableResource {
     var nodeCredentials = server
     if let agentToken { nodeCredentials = try credentials("node", agentToken, &facts) }
     let installed = try facts.read(TokenFile.fact, on: node.host)
-    let isNewCA = try node.cluster.rotation?.createsAuthorities(of: node.cluster, &facts) ?? false
+    let isNewCA =
+      try node.cluster.operation.rotation?.createsAuthorities(of: node.cluster, &facts) ?? false
     // An agent that joined with the server token may keep it while corrections are postponed, because the agent
     // authenticates with its client certificate.
     let keepsPassword =
@@ -105,7 +105,8 @@ package struct K3sToken: CorrectableResource {
     } catch {
       guard facts.fingerprints.isMissing(name) else { throw error }
       let clusterState = try ClusterState.read(node.cluster, &facts)
-      guard clusterState.isNew, node.cluster.rotation == nil, !node.cluster.startsFromSnapshot
+      guard clusterState.isNew, node.cluster.operation.rotation == nil,
+        !node.cluster.operation.startsFromSnapshot
       else {
         throw missingSecretError(error, user: user, clusterState.serversWithData.first)
       }

@@ -28,7 +28,7 @@ struct Reinstallation {
     let round = try UpgradeRound.read(in: clusterState, &facts)
     let state = try facts.read(K3sHostState.fact, on: node.host)
     let joins =
-      node.cluster.rejoiningServer == node.host || !clusterState.isMember(node.role, state)
+      node.cluster.operation.rejoins(node.host) || !clusterState.isMember(node.role, state)
     // During an upgrade by another tool, the target is the version of the oldest server.
     let wouldInstallOlder = (joins || binary.installed == nil) && round.target < version
     guard binary.replacement != nil || wouldInstallOlder else { return nil }

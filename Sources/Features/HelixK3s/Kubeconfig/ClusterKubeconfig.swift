@@ -55,7 +55,7 @@ package struct ClusterKubeconfig: Resource {
       )
     }
     if let local, wouldOverwriteOthers(in: local) { return .refused(otherClustersError) }
-    let renews = [.certificates, .authorities].contains(cluster.rotation?.subject)
+    let renews = [.certificates, .authorities].contains(cluster.operation.rotation?.subject)
     let isRenewed = renews && facts.changing(ClusterState.service(source)) != nil
     if !isRequested, !isRenewed, let local, try isCurrent(local, rewrite, clusterState, &facts) {
       return .unchanged(reason: "\(spec.path.value) already points to cluster \(cluster.name)")
@@ -216,7 +216,7 @@ package struct ClusterKubeconfig: Resource {
   ) -> ResourceChange {
     let fetch = Fetch(
       script: rewrite.script, localPath: spec.path.value,
-      disposal: shouldMerge(into: local) ? .mergeKubeconfig : .replace)
+      disposal: shouldMerge(into: local) ? .merge : .replace)
     let waits = cluster.managedHosts.contains(source) ? [ClusterState.service(source)] : []
     return ResourceChange(
       local == nil ? .create : .update,

@@ -3,7 +3,7 @@ package import HelixModel
 import HelixYAML
 
 /// Merges one kubeconfig into another, as `kubectl config view --flatten` would.
-package struct KubeconfigMerger: KubeconfigMerging {
+package struct KubeconfigMerger: Sendable {
   package init() {}
 
   /// Merges `incoming` into `existing`, replacing entries that have the same name.

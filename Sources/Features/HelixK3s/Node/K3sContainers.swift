@@ -27,7 +27,7 @@ struct K3sContainers: Resource {
 
   /// Returns the resource for a node, or nil if its containers need no restart.
   static func find(on node: K3sNode, _ facts: inout FactReader) throws(Diagnostic) -> Self? {
-    guard node.cluster.rotation == nil, facts.isReachable(node.host) else { return nil }
+    guard node.cluster.operation.rotation == nil, facts.isReachable(node.host) else { return nil }
     let clusterState = try ClusterState.read(node.cluster, &facts)
     let restored = clusterState.states.values.compactMap(\.restoreTime).max()
     guard clusterState.ca != nil, restored != nil || clusterState.usesSQLite else { return nil }

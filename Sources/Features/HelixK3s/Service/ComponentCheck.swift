@@ -70,7 +70,7 @@ struct ComponentCheck: K3sResource {
       clusterState.runningServers.contains(node.member)
       || facts.changing(ClusterState.service(node.host)) != nil
     guard clusterState.states[node.host]?.hasPendingComponentCheck == true, willRun,
-      node.cluster.rotation == nil
+      node.cluster.operation.rotation == nil
     else { return .unchanged(reason: "no upgrade to check") }
     return .change(try repeatedCheck(clusterState, &facts))
   }

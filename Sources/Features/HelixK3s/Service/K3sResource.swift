@@ -93,7 +93,7 @@ extension K3sNode {
     let outcome = try difference(&facts, context)
     guard case .change = outcome.comparison else { return outcome }
     // Refuse changes during an unfinished CA rotation. Stopped servers may still start, as the rotation may need them.
-    if cluster.rotation?.subject != .authorities, !clusterState.isStopped(host),
+    if !cluster.operation.rotates(.authorities), !clusterState.isStopped(host),
       let unfinished = clusterState.unfinishedCARotation
     {
       return Outcome(.refused(unfinished))
@@ -111,10 +111,10 @@ extension K3sNode {
   /// The resources that must be applied before any file of k3s is changed.
   var prerequisites: [ResourceAddress] {
     // A cluster that starts from a snapshot has no members yet, so only the preflight checks apply.
-    guard !cluster.startsFromSnapshot else { return [address(K3sPreflight.kind)] }
+    guard !cluster.operation.startsFromSnapshot else { return [address(K3sPreflight.kind)] }
     var prerequisites = [address(K3sPreflight.kind)]
     // Only the token file waits for a token rotation.
-    if let rotation = cluster.rotation, rotation.subject != .token {
+    if let rotation = cluster.operation.rotation, rotation.subject != .token {
       prerequisites.append(rotation.address)
     }
     if role == .server, cluster.upgradesOverSSH { prerequisites.append(ClusterSnapshot.address) }

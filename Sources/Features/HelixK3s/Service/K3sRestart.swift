@@ -104,7 +104,7 @@ struct K3sRestart {
   }
 
   private var rotationSubject: String {
-    switch node.cluster.rotation?.subject {
+    switch node.cluster.operation.rotation?.subject {
     case .certificates: "certificates"
     case .authorities: "authorities"
     case .token, .secretsKey: "secret"

@@ -29,7 +29,7 @@ package struct K3sService: K3sResource {
 
   package var dependencies: [Dependency] {
     // During a token rotation, write the new token on every server before restarting any node.
-    let servers = node.cluster.rotation?.subject == .token ? node.cluster.managedServers : []
+    let servers = node.cluster.operation.rotates(.token) ? node.cluster.managedServers : []
     let tokens = servers.filter { $0.host != node.host }.map {
       ResourceAddress(host: $0.host, kind: K3sToken.kind)
     }
@@ -42,7 +42,7 @@ package struct K3sService: K3sResource {
     parts.flatMap(\.ownFacts) + [FactQuery(CertificateExpiries.sampleFact, on: node.host)]
       + [FactQuery(MachineFacts.fact, on: node.host)]
       + (firstServer.map(NodeSettings.facts) ?? [])
-      + (node.cluster.rotation?.requiredFacts(of: node) ?? []) + node.restartQueries
+      + (node.cluster.operation.rotation?.requiredFacts(of: node) ?? []) + node.restartQueries
   }
 
   /// The server that initializes the cluster if this node is the second server; otherwise nil.
@@ -180,7 +180,7 @@ package struct K3sService: K3sResource {
   }
 
   private func restartReason(for part: any ServicePart, _ outcome: PartOutcome) -> String {
-    if part is K3sToken, node.cluster.rotation?.subject != .token,
+    if part is K3sToken, !node.cluster.operation.rotates(.token),
       case .change(let change) = outcome.comparison, change.action == .create
     {
       return "the token file is created"
@@ -305,6 +305,6 @@ extension K3sNode {
     if clusterState.isFormerCA(role == .server ? state.serverCA : state.agentCA) {
       return "the node still uses the previous certificate authorities"
     }
-    return try cluster.rotation?.restartReason(of: self, &facts)
+    return try cluster.operation.rotation?.restartReason(of: self, &facts)
   }
 }

@@ -12,7 +12,7 @@ extension RestartRequest {
     let call = RoleCall(
       role: K3sRole.role.name, hosts: hosts.sorted(), given: [K3sRole.role.name],
       location: spec.name.location)
-    let phases = try K3sPhases(call, inventory: inventory, rotation: nil, restart: self)
+    let phases = try K3sPhases(call, inventory: inventory, operation: .restart(self))
     return completing(phases.resources, on: phases.nodes)
   }
 

@@ -26,7 +26,7 @@ package struct RejoinServer: ClusterOperation {
     }
     let server = try server(named: spec.k3s.nodeName(forArgument: name), in: cluster)
     cluster.managedHosts = [server.host]
-    cluster.rejoiningServer = server.host
+    cluster.operation = .rejoin(server.host)
     let node = cluster.node(server, .server, at: spec.name.location)
 
     let checkHost = K3sPreflight(node: node)

@@ -16,7 +16,7 @@ struct RestoreInstallation: Resource {
     -> [any Resource]
   {
     var cluster = restore.cluster
-    cluster.startsFromSnapshot = true
+    cluster.operation = .installFromSnapshot
     if restore.isSQLite { cluster.useSQLite() }
     return cluster.firstServerInstallation(at: location).map {
       RestoreInstallation(resource: $0, restore: restore)

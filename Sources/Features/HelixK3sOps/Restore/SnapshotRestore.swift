@@ -112,7 +112,7 @@ package struct SnapshotRestore: Resource {
 
   /// The resources that install k3s, if this run creates the cluster from a snapshot.
   package var dependencies: [Dependency] {
-    guard cluster.startsFromSnapshot, let first = cluster.servers.first else { return [] }
+    guard cluster.operation.startsFromSnapshot, let first = cluster.servers.first else { return [] }
     return Dependency.on(K3sService(node: node(first)).parts.map(\.address))
   }
 

@@ -35,7 +35,7 @@ struct RotationChecks {
   /// This is the only check for rotations that an unreachable server can complete later.
   func conflictError(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     let clusterState = try ClusterState.read(cluster, &facts)
-    if cluster.rotation?.subject != .secretsKey,
+    if !cluster.operation.rotates(.secretsKey),
       let diagnostic = clusterState.unfinishedSecretsKeyRotation
     {
       return diagnostic
@@ -69,7 +69,7 @@ struct RotationChecks {
     let old = clusterState.versions(of: cluster.servers, before: [29: 15, 30: 11, 31: 7, 32: 3])
       .min()
     // A single server copies no keys, so only a CA rotation can prevent it from starting (k3s issue 11014).
-    guard cluster.servers.count > 1 || cluster.rotation?.subject == .authorities, let old else {
+    guard cluster.servers.count > 1 || cluster.operation.rotates(.authorities), let old else {
       return nil
     }
     return Diagnostic(

@@ -19,7 +19,7 @@ struct CodingTests {
         path: "/k3s", keepingPreviousAt: "/k3s.prev")),
     .wait(Wait("it is there", script: "true", timeout: 3, diagnosis: "why", of: ["a", "b"])),
     .learn(LearnedName("l"), script: "echo"),
-    .fetch(Fetch(script: "cat", localPath: "~/x", disposal: .mergeKubeconfig)),
+    .fetch(Fetch(script: "cat", localPath: "~/x", disposal: .merge)),
   ]
 
   private let allDiagnosticPlaces: [Diagnostic.Place] = [

@@ -67,7 +67,8 @@ struct LocalTaskRunner {
   func execute(_ plan: Plan, parallelism: Int) async -> RunSummary {
     let context = RunContext(
       shells: shells, secrets: Secrets(values: secrets), artifacts: NoArtifacts(),
-      kubeconfigs: NoKubeconfigs(), diagnoses: [:], home: "/nonexistent")
+      merge: { _, _ in throw Diagnostic("unexpected kubeconfig merge") },
+      diagnoses: [:], home: "/nonexistent")
     return await Executor(context: context, parallelism: parallelism, events: recorder).run(plan)
   }
 
@@ -144,11 +145,5 @@ private struct NoArtifacts: ArtifactStore {
   }
   func file(of artifact: ArtifactReference) async throws -> String {
     throw Diagnostic("unexpected artifact request")
-  }
-}
-
-private struct NoKubeconfigs: KubeconfigMerging {
-  func merge(_ incoming: String, into existing: String?) throws(Diagnostic) -> String {
-    throw Diagnostic("unexpected kubeconfig merge")
   }
 }

@@ -22,19 +22,21 @@ struct FailureRemedyTests {
 
   @Test(
     "events and the summary advise the same command",
-    arguments: [
-      ("apply", "reset", "apply"), ("etcd restore", "reset", "the same command"),
-      ("etcd restore", "after", "apply"), ("node rejoin", "after", "the same command"),
-    ])
-  func failedStep(command: String, failing: String, advised: String) async throws {
+    arguments: [("reset", "Not restored."), ("after", "Run apply.")])
+  func failedStep(failing: String, progress: String) async throws {
     let shell = ScriptedShell(
       "web-1",
       [
         ("do-\(failing);", respondInOrder([CommandOutput(status: 1, output: "", errors: "no")])),
         ("do-", respondInOrder([CommandOutput(status: 0, output: "", errors: "")])),
       ])
-    let run = TestRun(shells: [shell], identity: .current(command))
-    let executor = Executor(context: run.context, parallelism: 1, events: run.log)
+    let run = TestRun(shells: [shell])
+    var context = run.context
+    context.correctRemedy = { failure, outcome in
+      let messages = outcome.plan.notes.goals.compactMap { outcome.resultMessage(for: $0) }
+      return Diagnostic(failure.summary, remedy: "\(failure.remedy ?? ""): \(messages.joined())")
+    }
+    let executor = Executor(context: context, parallelism: 1, events: run.log)
     let summary = await executor.run(try restorePlan())
     let recorded = run.log.events.compactMap { (event) -> String? in
       guard case .stepEnded(let end) = event, case .failed(let why) = end.outcome else {
@@ -42,7 +44,7 @@ struct FailureRemedyTests {
       }
       return why.remedy
     }
-    let expected = "fix the reported error, then run \(advised) again"
+    let expected = "fix the reported error, then run apply again: \(progress)"
     #expect(recorded == [expected])
     #expect(failure(summary, failing)?.remedy == expected)
   }
@@ -61,27 +63,5 @@ struct FailureRemedyTests {
     let executor = Executor(context: run.context, parallelism: 1, events: run.log)
     let summary = await executor.run(try restorePlan())
     #expect(failure(summary, "reset")?.evidence?.lastLines == ["no"])
-  }
-
-  @Test("a known k3s error does not advise apply before the cluster is restored")
-  func knownError() throws {
-    let outcome = RunOutcome(plan: try restorePlan(), summary: nil)
-    func remedy(_ text: String, in command: String) -> String? {
-      outcome.correctingRemedy(of: Diagnostic("failed", remedy: text), in: command).remedy
-    }
-    for text in ["then run: helix-infra apply", "then run helix-infra apply"] {
-      #expect(remedy(text, in: "etcd restore") == "then run the same command again")
-      #expect(remedy(text, in: "token rotate") == text)
-      #expect(remedy("\(text) --lost a", in: "etcd restore") == "\(text) --lost a")
-    }
-  }
-
-  @Test("advises only apply after the cluster is restored")
-  func restored() throws {
-    let result = RunSummary.StepResult(step: id("after"), title: "", host: nil, outcome: .done)
-    let outcome = RunOutcome(
-      plan: try restorePlan(), summary: RunSummary(stepResults: [result], seconds: 0))
-    let error = Diagnostic("failed", remedy: "run the same command again")
-    #expect(outcome.correctingRemedy(of: error, in: "etcd restore").remedy == "run apply again")
   }
 }

@@ -151,7 +151,7 @@ struct InstructionTests {
     #expect(try scratch.mode(of: ".kube/config") == 0o600)
     #expect(try scratch.mode(of: ".kube") == 0o700)
     try await run.perform(
-      .fetch(Fetch(script: "echo more", localPath: "~/.kube/config", disposal: .mergeKubeconfig)))
+      .fetch(Fetch(script: "echo more", localPath: "~/.kube/config", disposal: .merge)))
     #expect(try scratch.textIfPresent(of: ".kube/config") == "config\nmore\n")
   }
 

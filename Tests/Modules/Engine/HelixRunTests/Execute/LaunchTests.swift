@@ -319,7 +319,7 @@ struct LaunchTests {
     let log = EventLog()
     let context = RunContext(
       shells: HostShells(hosts: [], remote: ScriptedProvider([]), local: shell),
-      secrets: FixedSecrets(), artifacts: FixedArtifacts(), kubeconfigs: AppendingKubeconfigs(),
+      secrets: FixedSecrets(), artifacts: FixedArtifacts(), merge: { incoming, _ in incoming },
       diagnoses: [:], home: scratch.path)
     func perform(_ instruction: Instruction) async throws {
       try await InstructionRunner(

@@ -55,13 +55,6 @@ struct FixedArtifacts: ArtifactStore {
   func file(of artifact: ArtifactReference) async throws -> String { path }
 }
 
-/// Merges kubeconfigs by appending the incoming text to the existing text.
-struct AppendingKubeconfigs: KubeconfigMerging {
-  func merge(_ incoming: String, into existing: String?) throws(Diagnostic) -> String {
-    (existing ?? "") + incoming
-  }
-}
-
 /// Records every event in order.
 final class EventLog: EventSink {
   private let receivedEvents = Mutex<[Event]>([])

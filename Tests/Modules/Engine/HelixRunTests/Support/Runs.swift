@@ -24,7 +24,7 @@ struct TestRun {
         hosts: shells.map { host($0.host) }, remote: ScriptedProvider(shells),
         local: ScriptedShell(.controller), isPermanent: { $0.summary == "another host key" }),
       secrets: secrets, artifacts: artifacts, providers: providers,
-      kubeconfigs: AppendingKubeconfigs(),
+      merge: { incoming, existing in (existing ?? "") + incoming },
       diagnoses: diagnoses, home: home, clock: clock, nonce: { "n0nce" },
       run: identity, fence: fence)
   }

@@ -27,7 +27,7 @@ struct AdminKubeconfigTests {
       throw Diagnostic("unexpected instructions: \(steps[0].instructions)")
     }
     #expect(fetch.script.contains("https://\(address):6443"))
-    #expect(fetch.disposal == .mergeKubeconfig)
+    #expect(fetch.disposal == .merge)
   }
 
   @Test("fetches the kubeconfig from the first server, even if the local file is current")

@@ -50,7 +50,7 @@ struct K3sRestartTests {
     let cluster = try K3sCaseCluster("server master-1 server\nagent worker-1 agent")
     var k3s = try K3sCluster(
       try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
-    k3s.rotation = rotation
+    if let rotation { k3s.operation = .rotate(rotation) }
     return k3s.node(k3s.members(role)[0], role, at: cluster.placeholderLocation)
   }
 

@@ -1,5 +1,6 @@
 package import HelixModel
 import HelixPlan
+package import HelixRun
 
 extension RunOutcome {
   private static let restoreCommand = "etcd restore"
