@@ -3,166 +3,346 @@
 # k3s reads the first YAML document as a list of entries: a repeated key replaces the earlier one, and `key+` appends to
 # it (pkg/configfilearg/parser.go, `readConfigFile`). `keys` has the words `SHORT-NAME=KEY`.
 #
-# `s` is the text that is not parsed yet, and `column` its indentation, or -1 in the middle of a line. A scalar is kept
-# in `text` as the body of a double-quoted YAML string.
-function cut(found) {
-  if (found) { got = substr(s, 1, RLENGTH); s = substr(s, RLENGTH + 1); column = -1 }
-  return found
+# Values are printed only in `item` records, so that redact.awk decides on each of them.
+#
+# State:
+#   rest    the text that is not parsed yet
+#   column  its indentation, or -1 in the middle of a line
+#   got     the text that was last removed from it
+#   text    the last scalar, as the body of a double-quoted YAML string
+#   style   the STYLE of that scalar
+#   items   the `item` records of the current entry
+#   shape   the SHAPE of that entry
+#   bad     set if that entry is invalid
+#
+# The parameter `indent` is the indentation of the enclosing collection, and `flow` is set between brackets or braces.
+# Parameters after two spaces are local variables.
+#
+# Indentation is sent to the host, so it uses tabs. Comments are removed only if no tab precedes them.
+
+# --- Input ---
+
+# Moves `size` bytes from `rest` to `got`, and returns them.
+function cut(size) {
+	got = substr(rest, 1, size)
+	rest = substr(rest, size + 1)
+	column = -1
+	return got
 }
+
+# Returns whether `rest` starts with the pattern.
+function sees(pattern) { return match(rest, "^" pattern) }
+
+# Moves the match at the start of `rest` to `got` and returns it, or returns an empty string, which is false.
+function take(pattern) { return sees(pattern) ? cut(RLENGTH) : "" }
+
+# Removes blanks, comments and line breaks, and sets `column` if a new line starts.
 function skip() {
-  if (cut(match(s, /^([ \t]*(#[^\n]*)?\n)+/))) column = cut(match(s, /^[ \t]+/)) ? length(got) : 0
-  else cut(match(s, /^[ \t]+/))
+	if (take("([ \t]*(#[^\n]*)?\n)+")) column = length(take("[ \t]+"))
+	else take("[ \t]+")
 }
-function replaced(t, old, new,  at, done) {
-  while ((at = index(t, old))) { done = done substr(t, 1, at - 1) new; t = substr(t, at + length(old)) }
-  return done t
+
+# Returns whether only blanks follow on this line, and the next line with text is indented by more than `indent`.
+function continues(indent) {
+	return sees("([ \t]*\n)+") && match(substr(rest, RLENGTH + 1), /[^ \t]/) > indent + 1
 }
-function escaped(t) { return replaced(replaced(t, "\\", "\\x5c"), "\"", "\\\"") }
-function folded(t,  done) {
-  gsub(/[ \t]*\n[ \t]*/, "\n", t)
-  while (match(t, /\n+/)) {
-    done = done substr(t, 1, RSTART - 1) (RLENGTH > 1 ? substr(t, RSTART, RLENGTH - 1) : " ")
-    t = substr(t, RSTART + RLENGTH)
-  }
-  return done t
-}
-function utf8(code,  limit, bytes) {
-  if (code < 32 || code == 92) return sprintf("\\0%03o", code)
-  if (code < 128) return sprintf("%c", code)
-  for (limit = 64; code >= limit; limit /= 2) { bytes = sprintf("%c", 128 + code % 64) bytes; code = int(code / 64) }
-  return sprintf("%c", 256 - 2 * limit + code) bytes
-}
-# Converts the escape sequences of YAML to those of `printf %b`.
-function decoded(t,  at, c, digits, code, done) {
-  while ((at = index(t, "\\"))) {
-    done = done substr(t, 1, at - 1); c = substr(t, at + 1, 1); t = substr(t, at + 2); code = 0
-    for (digits = c == "x" ? 2 : c == "u" ? 4 : c == "U" ? 8 : 0; digits-- > 0; t = substr(t, 2))
-      code = code * 16 + index("123456789abcdef", tolower(substr(t, 1, 1)))
-    done = done ((at = index("abtnvfreN_LP", c)) ? utf8(named[at] + 0) : c ~ /[0xuU]/ ? utf8(code) : c)
-  }
-  return done t
-}
+
 # Removes and returns the rest of the line, and the following lines that are indented by more than `indent`.
 function block(indent,  lines) {
-  do { cut(match(s, /^[ \t\n]*[^\n]*/)); lines = lines got } while (continues(indent))
-  return lines
+	do lines = lines take("[ \t\n]*[^\n]*")
+	while (continues(indent))
+	return lines
 }
-# Whether only blanks follow on this line, and the next line with text is indented by more than `indent`.
-function continues(indent) {
-  return match(s, /^([ \t]*\n)+/) && match(substr(s, RLENGTH + 1), /[^ \t]/) > indent + 1
+
+# --- Text ---
+
+# Replaces every `old` by `new`. Unlike in `gsub`, no character is special.
+function replaced(t, old, new,  at, done) {
+	while ((at = index(t, old))) {
+		done = done substr(t, 1, at - 1) new
+		t = substr(t, at + length(old))
+	}
+	return done t
 }
+
+# Escapes literal text for a double-quoted YAML string.
+function escaped(t) { return replaced(replaced(t, "\\", "\\x5c"), "\"", "\\\"") }
+
+# Applies YAML's line folding: a single line break becomes a space, and a run of them loses one.
+# The steps remove the blanks around breaks, put a space after each run, drop the run's last break, and drop that space
+# if a break remains.
+function folded(t) {
+	gsub(/[ \t]*\n[ \t]*/, "\n", t)
+	gsub(/\n+/, "& ", t)
+	gsub(/\n /, " ", t)
+	gsub(/\n /, "\n", t)
+	return t
+}
+
+# Encodes a code point for `printf %b`. The result has no tab or line break, which would split the record.
+function utf8(code,  limit, bytes) {
+	if (code < 32 || code == 92) return sprintf("\\0%03o", code)
+	if (code < 128) return sprintf("%c", code)
+	for (limit = 64; code >= limit; limit /= 2) {
+		bytes = sprintf("%c", 128 + code % 64) bytes
+		code = int(code / 64)
+	}
+	return sprintf("%c", 256 - 2 * limit + code) bytes
+}
+
+# Converts the escape sequences of YAML to those of `printf %b`.
+function decoded(t,  at, c, digits, code, done) {
+	while ((at = index(t, "\\"))) {
+		done = done substr(t, 1, at - 1)
+		c = substr(t, at + 1, 1)
+		t = substr(t, at + 2)
+		code = 0
+		for (digits = c == "x" ? 2 : c == "u" ? 4 : c == "U" ? 8 : 0; digits--; t = substr(t, 2))
+			code = code * 16 + index("123456789abcdef", tolower(substr(t, 1, 1)))
+		at = index("abtnvfreN_LP", c)
+		done = done (at ? utf8(named[at] + 0) : c ~ /[0xuU]/ ? utf8(code) : c)
+	}
+	return done t
+}
+
+# --- Scalars ---
+
+# Returns the quoted scalar in `got` without its quotes.
+function unquoted() { return substr(got, 2, length(got) - 2) }
+
+# Sets `text` to the double-quoted scalar in `got`. Afterwards every backslash starts an escape sequence.
+function double_quoted() {
+	text = replaced(replaced(unquoted(), "\\\\", "\\x5c"), "\\/", "/")
+	gsub(/\\\n[ \t]*/, "", text)
+	text = folded(text)
+}
+
+# Sets `text` to the lines after a `|` or `>` header, without their indentation. k3s trims every value (`ToString`).
+function block_scalar(indent, folds) {
+	if (continues(indent)) text = escaped(block(indent))
+	sub(/^[ \t\n]*\n/, "", text)
+	match(text, /^ */)
+	text = replaced(text, "\n" substr(text, 1, RLENGTH), "\n")
+	gsub(/^ +|[ \t]+$/, "", text)
+	if (folds) text = folded(text)
+}
+
+# Sets `text` to an unquoted scalar, which ends before `: `, a comment or, with `flow`, a bracket, brace or comma.
+# It is invalid if it starts with a reserved character or with a quote that is never closed.
+function plain(indent, flow) {
+	style = "plain"
+	if (sees("[\"\047@`%]")) bad = 1
+	do {
+		text = text take("[ \t\n]+")
+		text = text cut(match(rest, (flow ? "[][{},]|" : "") "\n|:[ \t\n]|[ \t]#") - 1)
+	} while (continues(flow ? -1 : indent) && !sees("[ \t\n]*" (flow ? "[]},#]" : "#")))
+	sub(/[ \t]+$/, "", text)
+	text = folded(escaped(text))
+}
+
+# Parses a scalar of any style into `text` and `style`. `text` has no tab or line break, which would split the record.
 function scalar(indent, flow) {
-  if (cut(match(s, /^"([^"\\]|\\.)*"/))) {
-    style = "double"; text = replaced(replaced(substr(got, 2, length(got) - 2), "\\\\", "\\x5c"), "\\/", "/")
-    gsub(/\\\n[ \t]*/, "", text); text = folded(text)
-  } else if (cut(match(s, /^\047([^\047]|\047\047)*\047/))) {
-    style = "single"; text = folded(escaped(replaced(substr(got, 2, length(got) - 2), "\047\047", "\047")))
-  } else if (cut(match(s, /^[|>][^\n]*/))) {
-    style = got; text = continues(indent) ? escaped(block(indent)) : ""
-    sub(/^[ \t\n]*\n/, "", text); match(text, /^ */); text = replaced(text, "\n" substr(text, 1, RLENGTH), "\n")
-    # k3s trims every value (`ToString`).
-    gsub(/^ +|[ \t]+$/, "", text)
-    if (style ~ /^>/) text = folded(text)
-    style = "double"
-  } else {
-    style = "plain"; text = ""
-    if (s ~ /^["\047@`%]/) bad = 1
-    do {
-      if (cut(match(s, /^[ \t\n]+/))) text = text got
-      RLENGTH = (flow ? match(s, /[][{},\n]|:[ \t\n]|[ \t]#/) : match(s, /\n|:[ \t\n]|[ \t]#/)) - 1
-      cut(1); text = text got
-    } while (continues(flow ? -1 : indent) && s !~ /^[ \t\n]*#/ && !(flow && s ~ /^[ \t\n]*[]},]/))
-    sub(/[ \t]+$/, "", text); text = folded(escaped(text))
-  }
-  text = replaced(replaced(text, "\n", "\\n"), "\t", "\\t")
+	text = ""
+	style = "double"
+	if (take("\"([^\"\\\\]|\\\\.)*\"")) double_quoted()
+	else if (take("\047([^\047]|\047\047)*\047")) {
+		style = "single"
+		text = folded(escaped(replaced(unquoted(), "\047\047", "\047")))
+	} else if (take("[|>][^\n]*")) block_scalar(indent, got ~ /^>/)
+	else plain(indent, flow)
+	text = replaced(replaced(text, "\n", "\\n"), "\t", "\\t")
 }
-function add(form) { items = items "item\t\t" style "\t" decoded(text) "\t" form "\n" }
-function add_nested() { style = "nested"; text = ""; add("{}") }
-function skip_nested(indent) { do { block(indent); skip() } while (s != "" && column > indent); add_nested() }
+
+# --- Values ---
+
+# Adds an item for a value that k3s cannot use as a flag. The item has none of the value's text.
+function add_nested() { items = items "item\t\tnested\t\t{}\n" }
+
+# Replaces a nested block collection by one such item.
+function skip_block(indent) {
+	do {
+		block(indent)
+		skip()
+	} while (rest && column > indent)
+	add_nested()
+}
+
+# Replaces a nested flow collection, or a scalar in one, by one such item.
 function skip_flow(  depth) {
-  do {
-    if (cut(match(s, /^[[{]/))) depth++
-    else if (cut(match(s, /^[]}]/))) depth--
-    else if (!cut(match(s, /^[,:]/))) scalar(0, 1)
-    if (depth) skip()
-  } while (depth && s != "")
+	do {
+		if (take("[[{]")) depth++
+		else if (take("[]}]")) depth--
+		else if (!take("[,:]")) scalar(0, 1)
+		if (depth) skip()
+	} while (depth && rest)
+	add_nested()
 }
-function add_scalar(indent, flow, is_text,  before) {
-  before = s; scalar(indent, flow)
-  if (s ~ /^[ \t]*:[ \t\n]/) {
-    if (!flow) return skip_nested(indent)
-    cut(match(s, /^[ \t]*:/)); skip(); skip_flow()
-    return add_nested()
-  }
-  # Earlier versions of helix-infra did not escape the quotes in a secret. Such a value differs from every secret.
-  if (before ~ /^\047[^\n]*\047\n/ && !flow && (bad || s !~ /^([ \t]+#|[ \t]*\n)/)) {
-    s = before; bad = 0; text = ""; style = "secret"; block(indent)
-  }
-  if (s ~ /^ # secret\n/) style = "secret"
-  add(style == "plain" && !is_text && text !~ /\\/ ? text : "\"" text "\"")
+
+# Adds the item of a scalar, with the style `secret` if `# secret` follows. A scalar before `: ` starts a nested mapping.
+#
+# Earlier versions of helix-infra did not escape the quotes in a secret. Such a value becomes an empty secret, which
+# differs from every declared one.
+function add_scalar(indent, flow,  before) {
+	before = rest
+	scalar(indent, flow)
+	if (sees("[ \t]*:[ \t\n]")) {
+		if (!flow) return skip_block(indent)
+		take("[ \t]*:")
+		skip()
+		return skip_flow()
+	}
+	if (before ~ /^\047[^\n]*\047\n/ && !flow && (bad || !sees("([ \t]+#|[ \t]*\n)"))) {
+		rest = before
+		block(indent)
+		bad = text = ""
+		style = "secret"
+	}
+	if (sees(" # secret\n")) style = "secret"
+	items = items "item\t\t" style "\t" decoded(text) "\t"
+	items = items (style == "plain" && !is_text && text !~ /\\/ ? text : "\"" text "\"") "\n"
 }
-# Parses the value of a key, or with `inner` an item of its list.
-function value(indent, flow, inner,  start, anchor, is_text, at) {
-  start = length(items)
-  for (skip(); cut(match(s, /^[&!][^ \t\n]*/)); skip()) if (got ~ /^&/) anchor = substr(got, 2); else is_text = got == "!!str"
-  if (!flow && !inner && column >= indent && s ~ /^-[ \t\n]/) {
-    shape = "list"
-    for (at = column; column == at && s ~ /^-[ \t\n]/; skip()) { cut(match(s, /^-/)); value(at, 0, 1) }
-  } else if (s == "" || (flow ? s ~ /^[]},]/ : column >= 0 && column <= indent)) shape = "list"
-  else if (!inner && cut(match(s, /^\[/))) {
-    shape = "list"
-    for (skip(); !bad && !cut(match(s, /^\]/)); skip()) {
-      value(indent, 1, 1); skip()
-      if (!cut(match(s, /^,/)) && s !~ /^\]/) bad = 1
-    }
-  } else if (s ~ /^[[{]/) { skip_flow(); add_nested() }
-  else if (s ~ /^-[ \t\n]/) skip_nested(indent)
-  else if (cut(match(s, /^[*][A-Za-z0-9_-]+/))) {
-    at = substr(got, 2)
-    if (at in anchored) { items = items anchored[at]; if (!inner) shape = anchored_shape[at] } else add_nested()
-  } else add_scalar(indent, flow, is_text)
-  if (anchor != "") { anchored[anchor] = substr(items, start + 1); anchored_shape[anchor] = inner ? "scalar" : shape }
+
+# Adds the items of an anchor. The alias of an unknown anchor counts as nested.
+function add_alias(name, inner) {
+	if (!(name in anchored)) return add_nested()
+	items = items anchored[name]
+	if (!inner) shape = anchored_shape[name]
 }
-function entry(indent, flow,  key, appends) {
-  scalar(length(s), flow); key = text; items = ""; shape = "scalar"
-  if (cut(match(s, /^[ \t]*:/))) value(indent, flow); else bad = 1
-  appends = sub(/[+]$/, "", key)
-  # Any other key is no flag, and may be part of a secret.
-  if (bad || key !~ /^[A-Za-z][A-Za-z0-9_.-]*$/) return
-  if (!(key in entries)) { order[++count] = key; suffix[key] = "+"; entries[key] = "" }
-  if (!appends) suffix[key] = entries[key] = ""
-  shapes[key] = entries[key] == "" ? shape : "list"; entries[key] = entries[key] items
+
+# Removes the anchor and the tag in front of a value. Returns the anchor's name, and sets `is_text` for the tag `!!str`.
+function properties(  anchor) {
+	is_text = 0
+	for (skip(); take("[&!][^ \t\n]*"); skip())
+		if (got ~ /^&/) anchor = substr(got, 2)
+		else is_text = got == "!!str"
+	return anchor
 }
-function parse(path, lines,  i, key, flow, indent, rest) {
-  split("", entries); count = 0; skip()
-  while (cut(match(s, /^%[^\n]*/))) skip()
-  if (cut(match(s, /^---/))) skip()
-  if (s ~ /^(null|~)[ \t\n]*$/) s = ""
-  indent = column; flow = cut(match(s, /^[{]/))
-  print "file\t\t" path
-  for (skip(); s != "" && s !~ /^(---|\.\.\.)[ \t\n]/ && !(flow && s ~ /^[}]/); skip()) {
-    rest = s; bad = !flow && column != indent
-    if (!bad) entry(indent, flow)
-    if (flow) { skip(); if (!cut(match(s, /^,/)) && s !~ /^[}]/) bad = 1 }
-    # The other entries still count, so that a typing mistake does not hide the data directory.
-    if (bad) { s = rest; block(indent); print "invalid\t\t" (lines + 1 - gsub(/\n/, "", rest)) }
-  }
-  if (!flow && !indent && s == "") print "appendable"
-  for (i = 1; i <= count; i++) {
-    key = order[i]
-    printf "key\t%s\t%s\t%s\n%s", (key in long ? long[key] : key), shapes[key], key suffix[key], entries[key]
-  }
+
+# Adds the items whose dashes are in the column `indent`.
+function block_list(indent) {
+	shape = "list"
+	for (; column == indent && sees(DASH); skip()) {
+		cut(1)
+		value(indent, 0, 1)
+	}
 }
+
+# Removes the comma after a member of a flow collection. Only the last member may lack it.
+function comma(closing) {
+	skip()
+	if (!take(",") && !sees(closing)) bad = 1
+}
+
+# Adds the items up to the closing bracket, or up to the first error.
+function flow_list(indent) {
+	shape = "list"
+	for (skip(); !bad && !take("]"); skip()) {
+		value(indent, 1, 1)
+		comma("]")
+	}
+}
+
+# Parses the value of a key, or with `inner` an item of its list, and remembers it under its anchor.
+# An absent value is an empty list.
+function value(indent, flow, inner,  start, anchor) {
+	start = length(items)
+	anchor = properties()
+	if (!flow && !inner && column >= indent && sees(DASH)) block_list(column)
+	else if (!rest || (flow ? sees("[]},]") : column >= 0 && column <= indent)) shape = "list"
+	else if (!inner && take("[[]")) flow_list(indent)
+	else if (sees("[[{]")) skip_flow()
+	else if (sees(DASH)) skip_block(indent)
+	else if (take("[*][A-Za-z0-9_-]+")) add_alias(substr(got, 2), inner)
+	else add_scalar(indent, flow)
+	if (anchor == "") return
+	anchored[anchor] = substr(items, start + 1)
+	anchored_shape[anchor] = inner ? "scalar" : shape
+}
+
+# --- Files ---
+
+# Stores `items` under a key, in the order of first use. The key keeps its `+` only if every use has one.
+# A key that is not the name of a flag is dropped, because it may be part of a secret.
+function store(key,  appends) {
+	appends = sub(/[+]$/, "", key)
+	if (key !~ /^[A-Za-z][A-Za-z0-9_.-]*$/) return
+	if (!(key in entries)) {
+		order[++count] = key
+		suffix[key] = "+"
+	}
+	if (!appends) suffix[key] = entries[key] = ""
+	shapes[key] = entries[key] == "" ? shape : "list"
+	entries[key] = entries[key] items
+}
+
+# Parses `KEY: VALUE`, and stores it only if it is valid.
+function entry(indent, flow,  key) {
+	scalar(length(rest), flow)
+	key = text
+	items = ""
+	shape = "scalar"
+	if (take("[ \t]*:")) value(indent, flow)
+	else bad = 1
+	if (!bad) store(key)
+}
+
+# Parses the entries of the first document. An invalid one is reported by its line number, never by its text.
+# The other entries still count, so that a typing mistake does not hide the data directory.
+function mapping(indent,  flow, before) {
+	flow = take("[{]")
+	for (skip(); rest && !sees("(---|[.][.][.])[ \t\n]") && !(flow && sees("[}]")); skip()) {
+		before = rest
+		bad = !flow && column != indent
+		if (!bad) entry(indent, flow)
+		if (flow) comma("[}]")
+		if (!bad) continue
+		rest = before
+		block(indent)
+		print "invalid\t\t" (total + 1 - gsub(/\n/, "", before))
+	}
+	if (!flow && !indent && !rest) print "appendable"
+}
+
+# Removes the directives and the marker in front of the first document, and a document that is only a null.
+function skip_header() {
+	do skip()
+	while (take("%[^\n]*"))
+	if (take("---")) skip()
+	if (sees("(null|~)[ \t\n]*$")) rest = ""
+}
+
+# Prints the stored entries under the long names of their keys, and forgets them.
+function print_entries(  i, key) {
+	for (i = 1; i <= count; i++) {
+		key = order[i]
+		printf "key\t%s\t%s\t%s\n%s", (key in long ? long[key] : key), shapes[key], key suffix[key], entries[key]
+	}
+	count = split("", entries)
+}
+
+# Reads a file into `rest`, without a byte order mark and carriage returns, and sets `total` to its number of lines.
+# Exits if the file is unreadable.
+function load(path) {
+	rest = "\n"
+	total = 0
+	while ((status = (getline line < path)) > 0) {
+		if (!total++) sub(/^\357\273\277/, "", line)
+		sub(/\r$/, "", line)
+		rest = rest line "\n"
+	}
+	if (status < 0) exit 1
+}
+
+# `DASH` starts an item of a block list. `named` has the code points of the escape sequences that `decoded` lists.
 BEGIN {
-  split("7 8 9 10 11 12 13 27 133 160 8232 8233", named, " ")
-  for (n = split(keys, pair, /[ =]/); n > 1; n -= 2) long[pair[n - 1]] = pair[n]
-  for (n = 1; n < ARGC; n++) {
-    s = "\n"; total = 0
-    while ((status = (getline line < ARGV[n])) > 0) {
-      if (!total++) sub(/^\357\273\277/, "", line)
-      sub(/\r$/, "", line); s = s line "\n"
-    }
-    if (status < 0) exit 1
-    parse(ARGV[n], total)
-  }
+	DASH = "-[ \t\n]"
+	split("7 8 9 10 11 12 13 27 133 160 8232 8233", named, " ")
+	for (n = split(keys, pair, /[ =]/); n > 1; n -= 2) long[pair[n - 1]] = pair[n]
+	for (n = 1; n < ARGC; n++) {
+		load(ARGV[n])
+		print "file\t\t" ARGV[n]
+		skip_header()
+		mapping(column)
+		print_entries()
+	}
 }

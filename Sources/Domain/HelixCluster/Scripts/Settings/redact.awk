@@ -12,163 +12,340 @@
 # `secret`, `mixed` and `public` list the keys whose values are always, sometimes and never secret. `declared` lists the
 # keys that have a secret in the inventory, and `KEY=NAME` for each argument that it has in plain text; `=plain` means
 # that config.yaml has no secret argument. `inspected` lists the arguments whose values a plan compares.
-function is_in(list, name) { return index(" " list " ", " " name " ") }
-function is_quantity(text) { return text ~ /^(-*[a-z][a-z0-9-]*=)?(true|false|[0-9][0-9]?[0-9]?[0-9]?(%|[smh]|[KMG]i)?)$/ }
-# A password in a URL may contain any character, so it ends at the last `@`. Go also accepts a proxy without a scheme.
-function has_login(text) { gsub(/@sha256:/, "", text); return text ~ /:.*@/ }
-function is_credential(text) {
-  gsub(/=(true|false)(,|$)/, "", text)
-  return has_login(text) || tolower(text) ~ /(password|passwd|secret|token|(access|api|secret).?key)=/
-}
-function is_simple(text) { return text ~ /^[a-z-]+[+]?=[A-Za-z0-9_.,=<%*\/:-]*$/ }
-# The arguments of Kubernetes and etcd that select a limit or a feature, and accept no free text.
-function is_tuning(name) {
-  return name ~ /^(eviction-.*|feature-gates|controllers|cloud-provider)$/ ||
-    name ~ /(^|-)(bytes|mode|plugins|policy|port|reserved|suites|sysctls|version)$/
-}
-function is_location(name) {
-  return name ~ /^(service-account-issuer|listen-metrics-urls)$/ || name ~ /(^|-)(address|conf|config|dir|file|path)$/
-}
-function argument_name(text) { sub(/^-+/, "", text); sub(/[+]?=.*/, "", text); return text }
-# Returns PUBLIC, POSSIBLE or CERTAIN. `is_own` is set for a file that helix-infra wrote.
-function secrecy(key, text, style, is_own,  name) {
-  if (style == "secret" || is_in(secret, key)) return CERTAIN
-  if (is_in(public, key)) return has_login(text) ? CERTAIN : PUBLIC
-  if (is_credential(text)) return CERTAIN
-  name = argument_name(text)
-  # Earlier versions put every secret in single quotes, but other values only if they had special characters.
-  if (is_own && style == "single" && !is_in(declared, "=plain")) return is_simple(text) && text ~ /^-|[,<*]|:$/ ? POSSIBLE : CERTAIN
-  if (is_quantity(text)) return PUBLIC
-  # The name of a repeated argument does not show which of its values is declared in plain text.
-  if (is_in(declared, key) && uses[key, name] > 1) is_own = 0
-  if (form == "nodes" || !is_in(mixed, key) || is_in(declared, key) && !is_in(declared, key "=" name)) return POSSIBLE
-  return is_own || (is_tuning(name) || is_location(name)) && is_simple(text) ? PUBLIC : POSSIBLE
-}
-function keep(text) {
-  if (length(text) >= 6) found[text]
-}
-# Remembers a credential, and the parts of it that a program may print on their own.
-function keep_parts(text,  part, n) {
-  gsub(/\\0134/, "\\", text); keep(text); sub(/^K10[0-9a-f]*::([^:]*:)?/, "", text); sub(/^-*[a-z-]+[+]?=/, "", text); keep(text)
-  if (match(text, /joinKey=[^,]*/)) keep(substr(text, RSTART + 8, RLENGTH - 8))
-  for (n = split(text, part, /["\\]/); n; n--) keep(part[n])
-}
-function show(prefix, level,  name) {
-  name = argument_name($4)
-  if (form == "settings" && level && name !~ / / && is_in(inspected, name)) print "named\t" name
-  if (level == CERTAIN || level == POSSIBLE && form == "log") keep_parts($4)
-  if (form == "secrets" && level == CERTAIN) print "credential\t-\t" $4
-  else if (form == "settings" && level) print (level == CERTAIN ? "secret" : "hidden") "\t" prefix "\t" $4
-  else say(prefix $5)
-}
-function say(line) { if (form == "settings" || form == "everything") print line }
-function show_record() {
-  if ($1 == "file") {
-    is_main = $3 ~ /\/k3s\/config\.yaml$/; lead = is_main ? "|" : ":|"; name = $3; sub(/.*\//, "", name)
-    if (!is_main) say("drop-in " name)
-    path = $3
-  } else if ($1 == "invalid") { say(lead "helix-unreadable"); say("invalid " path ":" $3) }
-  else if ($1 == "appendable") { if (is_main) say($1) }
-  else if ($1 == "key") {
-    key = $2; prefix = lead ($3 == "list" ? "  - " : $4 ": ")
-    if ($3 == "list") say(lead $4 ":")
-  } else if ($1 == "item") show(prefix, $3 == "nested" || $5 ~ /^(~|null|Null|NULL)$/ ? PUBLIC : secrecy(key, $4, $3, is_main && has_token_file))
-  else if ($1 == "variable") {
-    if ($2 != "" && $4 != "") show("export " $3, secrecy($2, $4))
-    else if ($4 !~ /^\//) keep_parts($4)
-  } else if ($1 == "flag") {
-    if ($3 !~ /=$/) { name = $3; sub(/ $/, "", name); say("argument " name) }
-    if ($3 ~ /[= ]$/) show("argument " ($3 ~ /=$/ ? $3 : ""), secrecy($2, $4))
-  } else if ($1 == "role" || $1 == "word") {
-    # A wrapper may take anything as an argument.
-    show("argument ", $1 == "role" || $4 ~ /^(-+[a-z-]+|(-+[a-z-]+=)?\/[a-z]+\/[A-Za-z0-9_.+\/-]*)?$/ || is_quantity($4) ? PUBLIC : POSSIBLE)
-  } else if ($1 == "token") keep_parts($2)
-  else if ($1 == "log") print scrubbed(substr($0, 5))
-}
-# The longest first, so that no part of a secret remains when it contains another one.
-function scrubbed(line,  text, longest, at) {
-  do {
-    longest = ""
-    for (text in found) if (length(text) > length(longest) && index(line, text)) longest = text
-    if (longest != "") { at = index(line, longest); line = substr(line, 1, at - 1) "\n" substr(line, at + length(longest)) }
-  } while (longest != "")
-  gsub(/::(server|node):[^ "\\]+/, "::\n", line); gsub(/[^ "\/:]+:[^ "\/]+@/, "\n@", line); gsub(/\n/, "<redacted>", line)
-  return line
-}
-# Only a directive with one or two plain words is printed; the flags of k3s are in the records.
-function show_unit_line() {
-  $0 = held $0; held = ""
-  if (sub(/\\[ \t]*$/, " ")) { held = $0; return }
-  gsub(/[ \t]+/, " "); gsub(/^ | $/, "")
-  if (index($0, "# " generated) != 1 && ($0 ~ /^SetCredential/ || $0 !~ /^(\[[A-Za-z]+\]|[A-Za-z]+=[^ =@]*( [a-z_]+)?)?$/))
-    $0 = (match($0, /^[A-Za-z]+=/) ? substr($0, 1, RLENGTH) : "# ") "‹redacted›"
-  print "|" $0
-}
-# A value is printed only after a key that holds an address or a path. helix-infra puts secrets in double quotes.
-function registry_value(key, text) {
-  if (key !~ /^(endpoint|insecure_skip_verify|override_path|(ca|cert|key)_file)$/ || is_in(declared, key) ||
-    is_generated && text ~ /^"/) { keep_parts(unquoted(text)); return "‹redacted›" }
-  if (has_login(text) && !sub(/:\/\/.*@/, "://…@", text)) sub(/.*@/, "…@", text)
-  sub(/[ \t]+#.*/, "", text)
-  return text
-}
-function unquoted(text) { gsub(/^["\047]|["\047]$/, "", text); return text }
-# Lines that continue a value are omitted.
-function registry_line(line,  lead, rest, indent) {
-  sub(/[ \t\r]+$/, "", line)
-  if (index(line, "# " generated) == 1) is_generated = 1
-  if (line ~ /^[ \t]*(#|$)/) return ""
-  indent = match(line, /[^ \t]/)
-  if (value_indent && indent > value_indent) return ""
-  match(line, /^[ \t]*(- +)?/); lead = substr(line, 1, RLENGTH); rest = substr(line, RLENGTH + 1); value_indent = indent
-  if (lead ~ /-/) return lead registry_value(list_key, rest)
-  if (!match(rest, /^("[^"@]*"|\047[^\047@]*\047|[^ \t"\047@{]+)[ \t]*:([ \t]+|$)/) || list_key ~ /^(password|identity_?token)$/) {
-    list_key = ""; return "…"
-  }
-  key = substr(rest, 1, RLENGTH); rest = substr(rest, RLENGTH + 1); sub(/[ \t]*:[ \t]*$/, "", key); list_key = ""
-  if (rest !~ /^(#|$)/) return lead key ": " registry_value(unquoted(key), rest)
-  list_key = unquoted(key); value_indent = 0
-  return lead key ":"
-}
-# k3s hides only some secret flags there (pkg/nodeconfig/nodeconfig.go, `isSecret`). It splits every word that starts
-# with a dash at its `=`, also the value of a flag.
 #
-# Arguments get fingerprints only until helix-infra has migrated their node, after which nothing compares them.
-function show_node(rest,  done, word, key, is_due, is_compared) {
-  if (!match(rest, /(^|\t)\["/)) { print rest; return }
-  done = substr(rest, 1, RSTART - 1); rest = substr(rest, RSTART); is_compared = rest !~ /\/rancher\/k3s\/token"/
-  while (match(rest, /"([^"\\]|\\.)*"/)) {
-    done = done substr(rest, 1, RSTART); word = substr(rest, RSTART + 1, RLENGTH - 2); rest = substr(rest, RSTART + RLENGTH)
-    if (is_due && word ~ /^-[^=]*$/ && match(rest, /^, *"[^-"]/)) { rest = "\"" word "=" substr(rest, RLENGTH); sub(/"$/, "", done); continue }
-    if (word ~ /^--?[a-z][a-z0-9-]*$/ && !is_due) { key = word; sub(/^-+/, "", key); is_due = is_in(secret " " mixed, key) }
-    else {
-      is_due = 0
-      if (key != "" && word !~ /^(server|agent)$/ && secrecy(key, word)) {
-        if (is_compared && is_in(mixed, key)) { print "part\t" numbered(word) "\t" done; done = word = "" }
-        else word = "********"
-      }
-    }
-    done = done word "\""
-  }
-  print done rest
-}
-# Returns a number for each distinct JSON string, and its value for `printf %b`. Go escapes the characters of HTML.
-function numbered(word) {
-  if (!(word in numbers)) numbers[word] = ++distinct
-  word = numbers[word] "\t" word
-  gsub(/\\\\/, "\\0134", word); gsub(/\\"/, "\"", word)
-  gsub(/\\u003c/, "<", word); gsub(/\\u003e/, ">", word); gsub(/\\u0026/, "\\0046", word)
-  return word
+# In a record, `$4` is the value and `$5` its printable form. Parameters after two spaces are local variables.
+#
+# Indentation is sent to the host, so it uses tabs. Comments are removed only if no tab precedes them.
+
+# --- Classification ---
+
+# Returns whether a space-separated list has the name.
+function is_in(list, name) { return index(" " list " ", " " name " ") }
+
+# Returns whether a value or argument is a Boolean, or a number of up to four digits with an optional unit.
+function is_quantity(text) { return text ~ /^(-*[a-z][a-z0-9-]*=)?(true|false|[0-9][0-9]?[0-9]?[0-9]?(%|[smh]|[KMG]i)?)$/ }
+
+# Returns whether the text may have `USER:PASSWORD@`. The digest of an image does not count.
+# A password in a URL may contain any character, so it ends at the last `@`. Go also accepts a proxy without a scheme.
+function has_login(text) {
+	gsub(/@sha256:/, "", text)
+	return text ~ /:.*@/
 }
 
-BEGIN { FS = "\t"; PUBLIC = 0; POSSIBLE = 1; CERTAIN = 2 }
-form == "unit" { show_unit_line(); next }
-form == "nodes" { show_node($0); next }
-form == "registries" { line = registry_line($0); if (line != "") print "line " line; next }
-$1 == "registry" { registry_line(substr($0, 10)); next }
-# helix-infra writes this entry into every config.yaml, after most others.
-$1 == "item" && previous == "token-file" && $4 ~ /\/rancher\/k3s\/token$/ { has_token_file = 1 }
-$1 == "key" { counted = $2 }
-$1 == "item" { uses[counted, argument_name($4)]++ }
-{ previous = $2; records[NR] = $0 }
-END { for (number = 1; number <= NR; number++) if (number in records) { $0 = records[number]; show_record() } }
+# Returns whether the text has a login, or assigns anything but a Boolean to a name like that of a password.
+function is_credential(text) {
+	gsub(/=(true|false)(,|$)/, "", text)
+	return has_login(text) || tolower(text) ~ /(password|passwd|secret|token|(access|api|secret).?key)=/
+}
+
+# Returns whether the text is `NAME=VALUE` without blanks, quotes or other unusual characters.
+function is_simple(text) { return text ~ /^[a-z-]+[+]?=[A-Za-z0-9_.,=<%*\/:-]*$/ }
+
+# Returns whether an argument of Kubernetes or etcd selects a limit, a feature or a location, and accepts no free text.
+function is_tuning(name) {
+	return name ~ /^(eviction-.*|feature-gates|controllers|cloud-provider|service-account-issuer|listen-metrics-urls)$/ ||
+		name ~ /(^|-)(address|bytes|conf|config|dir|file|mode|path|plugins|policy|port|reserved|suites|sysctls|version)$/
+}
+
+# Returns the NAME of `--NAME=VALUE` or `NAME+=VALUE`.
+function argument_name(text) {
+	sub(/^-+/, "", text)
+	sub(/[+]?=.*/, "", text)
+	return text
+}
+
+# Returns PUBLIC (false), POSSIBLE or CERTAIN for a value, by the table in the decision record. The first matching rule
+# applies. `is_own` is set for a file that helix-infra wrote.
+#
+# Earlier versions put every secret in single quotes, but other values only if they had special characters.
+function secrecy(key, text, style, is_own) {
+	if (style == "secret" || is_in(secret, key)) return CERTAIN
+	if (is_in(public, key)) return has_login(text) ? CERTAIN : PUBLIC
+	if (is_credential(text)) return CERTAIN
+	if (is_own && style == "single" && !is_in(declared, "=plain"))
+		return is_simple(text) && text ~ /^-|[,<*]|:$/ ? POSSIBLE : CERTAIN
+	if (is_quantity(text)) return PUBLIC
+	return form != "nodes" && is_in(mixed, key) && is_plain(key, text, is_own) ? PUBLIC : POSSIBLE
+}
+
+# Returns whether an argument of a mixed key is known not to be a secret.
+#
+# If the key has a declared secret, the argument must be declared in plain text. The name of a repeated argument does
+# not show which of its values that is, so it is treated as in another tool's file.
+function is_plain(key, text, is_own,  name) {
+	name = argument_name(text)
+	if (is_in(declared, key)) {
+		if (!is_in(declared, key "=" name)) return 0
+		if (uses[key, name] > 1) is_own = 0
+	}
+	return is_own || is_tuning(name) && is_simple(text)
+}
+
+# --- Logs ---
+
+# Remembers text that `scrubbed` removes, unless it is so short that it would match ordinary words.
+function keep(text) { if (length(text) >= 6) found[text] }
+
+# Remembers a credential, and the parts of it that a program may print on their own: the password of a k3s token, the
+# value of an argument, a VPN's join key, and the text between characters that a log escapes.
+function keep_parts(text,  part, n) {
+	gsub(/\\0134/, "\\", text)
+	keep(text)
+	sub(/^K10[0-9a-f]*::([^:]*:)?/, "", text)
+	sub(/^-*[a-z-]+[+]?=/, "", text)
+	keep(text)
+	if (match(text, /joinKey=[^,]*/)) keep(substr(text, RSTART + 8, RLENGTH - 8))
+	for (n = split(text, part, /["\\]/); n; n--) keep(part[n])
+}
+
+# Returns the longest remembered text in the line, or an empty string.
+function longest_in(line,  text, longest) {
+	for (text in found) if (length(text) > length(longest) && index(line, text)) longest = text
+	return longest
+}
+
+# Returns the line without remembered text, the passwords of k3s tokens, and logins.
+#
+# The longest text goes first, so that no part of a secret remains when it contains another one. Until the end, a line
+# break marks each removal, because no secret can match it.
+function scrubbed(line,  text, at) {
+	while ((text = longest_in(line)) != "") {
+		at = index(line, text)
+		line = substr(line, 1, at - 1) "\n" substr(line, at + length(text))
+	}
+	gsub(/::(server|node):[^ "\\]+/, "::\n", line)
+	gsub(/[^ "\/:]+:[^ "\/]+@/, "\n@", line)
+	gsub(/\n/, "<redacted>", line)
+	return line
+}
+
+# --- Records ---
+
+# Prints a line in the forms that report settings.
+function say(line) { if (form == "settings" || form == "everything") print line }
+
+# Handles the value of the current record, whose secrecy is `level`. No other function prints such a value.
+# A value that is not public is printed only for `everything`, for `secrets`, or for redact.sh to fingerprint.
+function show(prefix, level,  name) {
+	if (!level || form == "everything") say(prefix $5)
+	else if (form == "log") keep_parts($4)
+	else if (form == "secrets" && level == CERTAIN) print "credential\t-\t" $4
+	else if (form == "settings") {
+		name = argument_name($4)
+		if (name !~ / / && is_in(inspected, name)) print "named\t" name
+		print (level == CERTAIN ? "secret" : "hidden") "\t" prefix "\t" $4
+	}
+}
+
+# Starts a config file, whose lines get the prefix `lead`.
+function show_file() {
+	path = $3
+	is_main = $3 ~ /\/k3s\/config\.yaml$/
+	lead = is_main ? "|" : ":|"
+	sub(/.*\//, "", $3)
+	if (!is_main) say("drop-in " $3)
+}
+
+# Starts an entry, whose items get the prefix `prefix`.
+function show_key() {
+	key = $2
+	prefix = lead ($3 == "list" ? "  - " : $4 ": ")
+	if ($3 == "list") say(lead $4 ":")
+}
+
+# Shows an item. A nested value or a null has no text to hide.
+function show_item() {
+	show(prefix, $3 == "nested" || $5 ~ /^(~|null|Null|NULL)$/ ? PUBLIC : secrecy(key, $4, $3, is_main && has_token_file))
+}
+
+# Shows a variable that is a setting. Any other is never printed, and is removed from logs unless it is a path.
+function show_variable() {
+	if ($2 && $4 != "") show("export " $3, secrecy($2, $4))
+	else if ($4 !~ /^\//) keep_parts($4)
+}
+
+# Shows `--name=VALUE` as one argument, `--name VALUE` as two, and `--name` as it is.
+function show_flag(  has_value) {
+	if ($3 ~ /=$/) return show("argument " $3, secrecy($2, $4))
+	has_value = sub(/ $/, "", $3)
+	say("argument " $3)
+	if (has_value) show("argument ", secrecy($2, $4))
+}
+
+# Shows a word outside the flags of k3s. A wrapper may take anything, so only options, paths and quantities are public.
+function show_word() {
+	show("argument ", $4 ~ /^(-+[a-z-]+|(-+[a-z-]+=)?\/[a-z]+\/[A-Za-z0-9_.+\/-]*)?$/ || is_quantity($4) ? PUBLIC : POSSIBLE)
+}
+
+# Handles the current record. A record of an unknown type is dropped.
+function show_record() {
+	if ($1 == "file") show_file()
+	if ($1 == "invalid") say(lead "helix-unreadable\ninvalid " path ":" $3)
+	if ($1 == "appendable" && is_main) say($1)
+	if ($1 == "key") show_key()
+	if ($1 == "item") show_item()
+	if ($1 == "variable") show_variable()
+	if ($1 == "flag") show_flag()
+	if ($1 == "role") say("argument " $5)
+	if ($1 == "word") show_word()
+	if ($1 == "token") keep_parts($2)
+	if ($1 == "log") print scrubbed(substr($0, 5))
+}
+
+# --- Units ---
+
+# Joins continued lines, and prints only section names, helix-infra's marker and directives with one or two plain words.
+# Of any other directive it prints the name; the flags of k3s are in the records.
+function show_unit_line() {
+	$0 = held $0
+	held = sub(/\\[ \t]*$/, " ") ? $0 : ""
+	if (held != "") return
+	gsub(/[ \t]+/, " ")
+	gsub(/^ | $/, "")
+	if (index($0, "# " generated) != 1 && (/^SetCredential/ || !/^(\[[A-Za-z]+\]|[A-Za-z]+=[^ =@]*( [a-z_]+)?)?$/))
+		$0 = (match($0, /^[A-Za-z]+=/) ? substr($0, 1, RLENGTH) : "# ") "‹redacted›"
+	print "|" $0
+}
+
+# --- registries.yaml ---
+
+# Removes and returns the first `size` bytes of `rest`, the part of the line that is not parsed yet.
+function cut(size,  head) {
+	head = substr(rest, 1, size)
+	rest = substr(rest, size + 1)
+	return head
+}
+
+# Returns the text without the quotes around it.
+function unquoted(text) {
+	gsub(/^["\047]|["\047]$/, "", text)
+	return text
+}
+
+# Returns `rest` as the value of a key. It is shown only if the key holds an address or a path, and then without its
+# login and comment. helix-infra puts secrets in double quotes.
+function registry_value(key) {
+	if (key !~ /^(endpoint|insecure_skip_verify|override_path|(ca|cert|key)_file)$/ || is_in(declared, key) ||
+		is_generated && rest ~ /^"/) {
+		keep_parts(unquoted(rest))
+		return "‹redacted›"
+	}
+	if (has_login(rest) && !sub(/:\/\/.*@/, "://…@", rest)) sub(/.*@/, "…@", rest)
+	sub(/[ \t]+#.*/, "", rest)
+	return rest
+}
+
+# Returns the entry in `rest` with a redacted value. A key without a value becomes the `parent` of the next lines.
+function registry_entry(key) {
+	sub(/[ \t]*:[ \t]*$/, "", key)
+	if (rest !~ /^(#|$)/) return key ": " registry_value(unquoted(key))
+	parent = unquoted(key)
+	value_indent = 0
+	return key ":"
+}
+
+# Returns the line in `rest` without secrets, or an empty string for a comment or a line that continues a value.
+# A line that is neither an item nor an entry, or that follows the key of a password, becomes `…`.
+function registry_line(  lead, indent, is_password) {
+	sub(/[ \t\r]+$/, "", rest)
+	if (index(rest, "# " generated) == 1) is_generated = 1
+	indent = match(rest, /[^ \t]/)
+	if (rest ~ /^[ \t]*(#|$)/ || value_indent && indent > value_indent) return ""
+	value_indent = indent
+	match(rest, /^[ \t]*(- +)?/)
+	lead = cut(RLENGTH)
+	if (lead ~ /-/) return lead registry_value(parent)
+	is_password = parent ~ /^(password|identity_?token)$/
+	parent = ""
+	if (is_password || !match(rest, /^("[^"@]*"|\047[^\047@]*\047|[^ \t"\047@{]+)[ \t]*:([ \t]+|$)/)) return "…"
+	return lead registry_entry(cut(RLENGTH))
+}
+
+# --- Nodes ---
+
+# Returns a number for each distinct JSON string, and its value for `printf %b`. Go escapes the characters of HTML.
+function numbered(word) {
+	if (!(word in numbers)) numbers[word] = ++distinct
+	word = numbers[word] "\t" word
+	gsub(/\\\\/, "\\0134", word)
+	gsub(/\\"/, "\"", word)
+	gsub(/\\u003c/, "<", word)
+	gsub(/\\u003e/, ">", word)
+	gsub(/\\u0026/, "\\0046", word)
+	return word
+}
+
+# Appends asterisks to `done` in place of a value, or passes both to redact.sh, which appends the value's fingerprint.
+# Arguments get fingerprints only until helix-infra has migrated their node, after which nothing compares them.
+function hide(word) {
+	if (is_compared && is_in(mixed, key)) {
+		print "part\t" numbered(word) "\t" done
+		done = ""
+	} else done = done "********"
+}
+
+# Appends a word to `done`, unless it is a value that is not public. `key` is the last flag. `is_due` is set if that
+# flag may have a secret, and the next word is then its value even if it looks like a flag.
+function add_word(word,  is_flag) {
+	is_flag = !is_due && word ~ /^--?[a-z][a-z0-9-]*$/
+	if (is_flag) key = argument_name(word)
+	is_due = is_flag && is_in(secret " " mixed, key)
+	done = done "\""
+	if (!is_flag && key != "" && word !~ /^(server|agent)$/ && secrecy(key, word)) hide(word)
+	else done = done word
+	done = done "\""
+}
+
+# Prints the line in `rest` with the secrets in its JSON list of arguments hidden.
+#
+# k3s hides only some secret flags there (pkg/nodeconfig/nodeconfig.go, `isSecret`). It splits every word that starts
+# with a dash at its `=`, also the value of a flag. Such a value is joined and parsed again.
+function show_node(  word) {
+	key = is_due = ""
+	done = cut(match(rest, /(^|\t)\["/) ? RSTART - 1 : length(rest))
+	is_compared = rest !~ /\/rancher\/k3s\/token"/
+	while (match(rest, /"([^"\\]|\\.)*"/)) {
+		done = done cut(RSTART - 1)
+		word = substr(cut(RLENGTH), 2, RLENGTH - 2)
+		if (is_due && word ~ /^-[^=]*$/ && match(rest, /^, *"[^-"]/)) rest = "\"" word "=" substr(rest, RLENGTH)
+		else add_word(word)
+	}
+	print done rest
+}
+
+# --- Input ---
+
+# Stores a record for the end of the input, because later records affect its secrecy: `uses` counts the arguments of
+# each name, and helix-infra writes `token-file` into every config.yaml, after most other entries.
+function store() {
+	if ($1 == "key") key = $2
+	if ($1 == "item") uses[key, argument_name($4)]++
+	if ($1 == "item" && previous == "token-file" && $4 ~ /\/rancher\/k3s\/token$/) has_token_file = 1
+	previous = $2
+	records[++count] = $0
+}
+
+BEGIN {
+	FS = "\t"
+	PUBLIC = 0
+	POSSIBLE = 1
+	CERTAIN = 2
+}
+
+{
+	rest = $0
+	if (form == "unit") show_unit_line()
+	else if (form == "nodes") show_node()
+	else if (form == "registries") {
+		line = registry_line()
+		if (line) print "line " line
+	} else if (sub(/^registry\t/, "", rest)) registry_line()
+	else store()
+}
+
+END {
+	for (i = 1; i <= count; i++) {
+		$0 = records[i]
+		show_record()
+	}
+}
