@@ -310,7 +310,7 @@ let package = Package(
       [
         "HelixCluster", "HelixK3s", "HelixK3sOps", "HelixModel", "HelixPlan", "HelixRollout",
         "HelixRun", "HelixSpec", "ResourceTestSupport", "TestSupport",
-      ]),
+      ], exclude: ["Fixtures"]),
     tests(
       "HelixK3sTests", in: "Modules/Features",
       [
@@ -329,21 +329,21 @@ let package = Package(
       [
         "HelixApp", "HelixCluster", "HelixK3s", "HelixLinode", "HelixModel", "HelixPlan",
         "HelixRun", "HelixSpec", "ResourceTestSupport", "TestSupport",
-      ]),
+      ], exclude: ["Fixtures"]),
     tests(
       "HelixManifestsTests", in: "Modules/Features",
       [
         "HelixAge", "HelixApp", "HelixCluster", "HelixInventory", "HelixKubernetes",
         "HelixManifests", "HelixModel", "HelixPlan", "HelixRun", "HelixSOPS", "HelixSecrets",
         "HelixSpec", "HelixUpgradeController", "ResourceTestSupport", "TestSupport",
-      ]),
+      ], exclude: ["Fixtures"]),
     tests("HelixModelTests", in: "Modules/Engine", ["HelixModel", "TestSupport"]),
     tests(
       "HelixOSUpdateTests", in: "Modules/Features",
       [
         "HelixModel", "HelixOSUpdate", "HelixPlan", "HelixRun", "ResourceTestSupport",
         "TestSupport",
-      ]),
+      ], exclude: ["Fixtures"]),
     tests(
       "HelixPackagesTests", in: "Modules/Domain",
       [
@@ -369,7 +369,7 @@ let package = Package(
       [
         "HelixApp", "HelixCluster", "HelixK3s", "HelixModel", "HelixPlan", "HelixRollout",
         "HelixRun", "HelixSpec", "ResourceTestSupport", "TestSupport",
-      ]),
+      ], exclude: ["Fixtures"]),
     tests(
       "HelixRunTests", in: "Modules/Engine",
       ["HelixModel", "HelixPlan", "HelixRun", "HelixSystem", "TestSupport"],

@@ -12,9 +12,7 @@ struct DriftOriginTests {
   private static let host: HostName = "master-1"
 
   private func fixturePlan(_ name: String) throws -> Plan {
-    let fixture = try K3sCase(
-      folder: fixtureDirectory(of: "HelixK3sTests").appending(path: "k3s/\(name)"))
-    return try planCluster(fixture.cluster, fixture.observation())
+    try K3sCase.named(name).plan()
   }
 
   private func driftLines(_ plan: Plan) -> [String] {
@@ -26,18 +24,20 @@ struct DriftOriginTests {
   @Test("does not count follow-up changes, such as hooks and restarts, as drift")
   func consequences() throws {
     #expect(
-      driftLines(try fixturePlan("turns-around-agents"))
+      driftLines(try fixturePlan("hooks-around-agents"))
         == (1...3).map { "worker-\($0)/k3s-config" })
-    let upgrade = driftLines(try fixturePlan("turns-around-an-upgrade"))
+    let upgrade = driftLines(try fixturePlan("hooks-around-an-upgrade"))
     #expect(!upgrade.isEmpty && upgrade.allSatisfy { $0.hasSuffix("/k3s-artifact") }, "\(upgrade)")
   }
 
   @Test("counts pending hooks and restarts as drift if they are the only changes")
   func pendingHooksAndRestarts() throws {
     #expect(
-      driftLines(try fixturePlan("turns-owed")) == ["worker-1/after:restart", "cluster/after-all"])
+      driftLines(try fixturePlan("hooks-pending")) == [
+        "worker-1/after:restart", "cluster/after-all",
+      ])
     #expect(
-      driftLines(try fixturePlan("restart-forgotten")).contains { $0.hasSuffix("/k3s-service") })
+      driftLines(try fixturePlan("restart-pending")).contains { $0.hasSuffix("/k3s-service") })
   }
 
   @Test("a plan lists the unreachable hosts in its notes")
@@ -95,7 +95,7 @@ struct DriftOriginTests {
 
   @Test("a staged file counts as applied only after its restart", arguments: [true, false])
   func stagedFile(isRestarted: Bool) throws {
-    let plan = try fixturePlan("turns-around-agents")
+    let plan = try fixturePlan("hooks-around-agents")
     let write = try plan.requireStep("worker-1/k3s-config#write").id
     let restart = try plan.requireStep("worker-1/k3s-service#restart").id
     let done: Set<StepID> = isRestarted ? [write, restart] : [write]

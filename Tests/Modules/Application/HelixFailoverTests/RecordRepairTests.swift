@@ -33,7 +33,7 @@ struct RecordRepairTests {
 
   @Test("a cluster record repair stops the inactive site even if that site has lost etcd quorum")
   func twoSites() throws {
-    for home in ["healthy", "no-majority"] {
+    for home in ["healthy", "no-quorum"] {
       let repair = try repair("aws", survey(home: home, target: "healthy"))
       #expect(repair.sitesToStop == ["home"] && repair.confirmationReason == nil)
       #expect(repair.replacement.record.snapshot?.name == "s")
@@ -49,7 +49,7 @@ struct RecordRepairTests {
 
   @Test(
     "--place refuses a site without cluster data, even if a failover has fenced its hosts",
-    arguments: ["no-cluster-yet", "moved-without-data"])
+    arguments: ["no-cluster-yet", "failed-over-without-data"])
   func emptyHome(status: String) throws {
     let survey = try survey(home: status, target: "healthy")
     #expect(try survey.state(of: "home") == .gone)

@@ -123,7 +123,7 @@ struct RolloutChecksTests {
     var other = HookCommand("not-for-the-canary")
     other.hosts = ["worker-2"]
     let checks = [HookCommand("curl -f localhost"), other, HookCommand("one\ntwo\n")]
-    let shown = try makePlan("turns-around-agents", checks: checks).pendingChanges.flatMap {
+    let shown = try makePlan("hooks-around-agents", checks: checks).pendingChanges.flatMap {
       change in
       change.fields.filter { $0.name == "canary check" }.map {
         "\(change.address): \($0.diff ?? $0.after ?? "")"
@@ -138,7 +138,7 @@ struct RolloutChecksTests {
 
   @Test("adding a check does not cause any planned changes")
   func noChange() throws {
-    let plan = try makePlan("turns-with-nothing-to-do", checks: [HookCommand("true")])
+    let plan = try makePlan("hooks-with-nothing-to-do", checks: [HookCommand("true")])
     #expect(plan.pendingChanges.isEmpty)
   }
 }

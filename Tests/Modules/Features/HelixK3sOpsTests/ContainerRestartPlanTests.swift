@@ -97,8 +97,7 @@ struct ContainerRestartPlanTests {
 
   @Test("agents check whether their containers need a restart even after a failed SQLite upgrade")
   func rollback() throws {
-    let fixture = try K3sCase(
-      folder: fixtureDirectory(of: "HelixK3sTests").appending(path: "k3s/sqlite-upgrade"))
+    let fixture = try K3sCase.named("sqlite-upgrade")
     let plan = try planCluster(fixture.cluster, fixture.observation())
     let read = try #require(plan.graph.steps.first { $0.id.name == "read-restore" })
     #expect(read.host == "master-1" && read.after.isEmpty)

@@ -16,7 +16,7 @@ struct RunGoalTests {
   private func planFixture(
     _ name: String, adding line: String = "", answers: [String: String] = [:]
   ) throws -> Plan {
-    let folder = fixtureDirectory(of: "HelixK3sTests").appending(path: "k3s/\(name)")
+    let folder = try K3sCase.named(name).folder
     let text = try String(contentsOf: folder.appending(path: "cluster.txt"), encoding: .utf8)
     let cluster = try K3sCaseCluster(text + "\n" + line)
     let observation = try cluster.observation { host, fact in
@@ -71,7 +71,7 @@ struct RunGoalTests {
   @Test(
     "a resumed rotation is never reported as not started",
     arguments: [
-      "rotate-ca-cut-short", "rotate-certificates-cut-short", "rotate-secrets-key-cut-short",
+      "rotate-ca-interrupted", "rotate-certificates-interrupted", "rotate-secrets-key-interrupted",
     ])
   func resumedRotation(name: String) throws {
     let stopped = goalMessages(try planFixture(name)) { _ in true }
@@ -81,7 +81,7 @@ struct RunGoalTests {
   @Test("a resumed CA rotation is not reported as a new rotation")
   func resumedCARotation() throws {
     #expect(
-      goalMessages(try planFixture("rotate-ca-cut-short"))
+      goalMessages(try planFixture("rotate-ca-interrupted"))
         == "The CA rotation that an earlier run started is complete.")
   }
 
@@ -135,17 +135,19 @@ struct RunGoalTests {
 
   @Test("an upgrade over SSH reports its progress through intermediate versions")
   func sshUpgradeProgress() throws {
-    let first = try planFixture("ladder")
+    let first = try planFixture("multi-hop-upgrade")
     #expect(
       goalMessages(first)
         == "Upgraded to v1.30.8+k3s1 (hop 1 of 2). Run apply again to upgrade to v1.31.4+k3s1.")
     #expect(
       goalMessages(first) { "\($0.address)" == "worker-1/k3s-service" }
         == "The upgrade to v1.30.8+k3s1 (hop 1 of 2) is incomplete.")
-    #expect(goalMessages(try planFixture("ladder-last-hop")) == "Upgraded to v1.31.4+k3s1.")
-    #expect(goalMessages(try planFixture("ladder-agent-behind")).hasSuffix(" is incomplete."))
     #expect(
-      goalMessages(try planFixture("ladder", adding: "limit master-1 master-2 master-3"))
+      goalMessages(try planFixture("multi-hop-upgrade-last-hop")) == "Upgraded to v1.31.4+k3s1.")
+    #expect(
+      goalMessages(try planFixture("multi-hop-upgrade-agent-behind")).hasSuffix(" is incomplete."))
+    #expect(
+      goalMessages(try planFixture("multi-hop-upgrade", adding: "limit master-1 master-2 master-3"))
         .hasSuffix(" is incomplete."))
   }
 
@@ -153,10 +155,10 @@ struct RunGoalTests {
     "a controller upgrade reports its progress through intermediate versions",
     arguments: [
       (
-        "ladder-first-hop",
+        "multi-hop-first-hop",
         "Upgraded to v1.29.15+k3s1 (hop 1 of 2). Run apply again to upgrade to v1.30.14+k3s2."
       ),
-      ("ladder-an-agent-is-off", "The upgrade to v1.29.15+k3s1 (hop 1 of 2) is incomplete."),
+      ("multi-hop-agent-offline", "The upgrade to v1.29.15+k3s1 (hop 1 of 2) is incomplete."),
     ])
   func controllerUpgradeProgress(name: String, expected: String) throws {
     let fixture = try UpgradeCase(
@@ -188,6 +190,6 @@ struct RunGoalTests {
 
   @Test("an ordinary apply has no final status message")
   func applyWithoutGoal() throws {
-    #expect(try planFixture("config-change-one-by-one").notes.goals.isEmpty)
+    #expect(try planFixture("config-change-rolling-restart").notes.goals.isEmpty)
   }
 }

@@ -57,8 +57,7 @@ struct SQLitePlanTests {
 
   @Test("upgrading a stopped agent keeps the previous binary as k3s.prev")
   func stoppedAgent() throws {
-    let fixture = try K3sCase(
-      folder: fixtureDirectory(of: "HelixK3sTests").appending(path: "k3s/sqlite-upgrade"))
+    let fixture = try K3sCase.named("sqlite-upgrade")
     var observation = try fixture.observation()
     guard case .answered(var answers)? = observation.hosts["worker-1"] else {
       throw Diagnostic("worker-1 has no answers")
@@ -77,8 +76,7 @@ struct SQLitePlanTests {
 
   @Test("a SQLite upgrade has no etcd steps and can be rolled back")
   func upgrade() throws {
-    let fixture = try K3sCase(
-      folder: fixtureDirectory(of: "HelixK3sTests").appending(path: "k3s/sqlite-upgrade"))
+    let fixture = try K3sCase.named("sqlite-upgrade")
     let plan = try planCluster(fixture.cluster, fixture.observation())
     #expect(plan.refusals.isEmpty && plan.restartedHosts == ["master-1", "worker-1"])
     #expect(linesMentioningEtcd(in: plan) == [])

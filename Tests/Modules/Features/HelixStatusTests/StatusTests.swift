@@ -37,7 +37,8 @@ struct StatusTests {
 
   @Test("does not report a lost quorum if servers are unreachable only over SSH")
   func unreachableMajority() throws {
-    let fixture = try #require(StatusCase.all.first { $0.testDescription == "two-servers-silent" })
+    let fixture = try #require(
+      StatusCase.all.first { $0.testDescription == "two-servers-unreachable" })
     let report = try fixture.report()
     #expect(!report.isHealthy && report.etcd?.spare == 1)
     #expect(!StatusText().render(report).contains("lost"))
@@ -138,7 +139,8 @@ struct StatusTests {
   @Test("reports the lock as free only if a majority of servers confirms it")
   func unknownLock() throws {
     #expect(try healthyReport().lock == .init(state: .free, copies: 3))
-    let down = try #require(StatusCase.all.first { $0.testDescription == "two-servers-silent" })
+    let down = try #require(
+      StatusCase.all.first { $0.testDescription == "two-servers-unreachable" })
     #expect(try down.report().lock == nil)
   }
 

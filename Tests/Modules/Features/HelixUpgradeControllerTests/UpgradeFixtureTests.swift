@@ -35,19 +35,8 @@ struct UpgradeFixtureTests {
     let filtered = Plan(
       changes: plan.changes.filter { $0.address.kind != "object" || $0.action != .none },
       graph: plan.graph, warnings: plan.warnings)
-    try expectRecorded(
-      fixtureText(of: filtered) + (isUnchanged ? "no changes\n" : ""),
-      at: fixture.folder.appending(path: "plan.txt"))
-    let refused = fixture.folder.appending(path: "refused.txt")
-    if plan.refusals.isEmpty {
-      #expect(!FileManager.default.fileExists(atPath: refused.path), "nothing was refused")
-    } else {
-      try expectRecorded(fixtureText(of: plan.refusals), at: refused)
-    }
-    let steps = fixture.folder.appending(path: "steps.json")
-    if FileManager.default.fileExists(atPath: steps.path) {
-      try expectRecorded(json(plan.graph), at: steps)
-    }
+    let text = fixtureText(of: filtered) + (isUnchanged ? "no changes\n" : "")
+    try expectGoldenFiles(of: plan, text: text, in: fixture.folder)
   }
 
   @Test("each fixture produces its recorded status", arguments: UpgradeCase.all)
@@ -79,7 +68,7 @@ struct UpgradeFixtureTests {
 
   @Test("the same facts produce a byte-identical plan", arguments: sampled(UpgradeCase.all))
   func deterministicPlan(_ fixture: UpgradeCase) throws {
-    #expect(try json(plan(fixture)) == json(plan(fixture)))
+    #expect(try sortedJSON(plan(fixture)) == sortedJSON(plan(fixture)))
   }
 
   @Test("finds the fixtures")
@@ -89,11 +78,5 @@ struct UpgradeFixtureTests {
       atPath: fixtureDirectory(of: "HelixUpgradeControllerTests").appending(path: "system-upgrade")
         .path)
     #expect(UpgradeCase.all.map(\.name) == names.sorted(), "every fixture loads")
-  }
-
-  private func json(_ value: some Encodable) throws -> String {
-    let encoder = JSONEncoder()
-    encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-    return String(decoding: try encoder.encode(value), as: UTF8.self) + "\n"
   }
 }

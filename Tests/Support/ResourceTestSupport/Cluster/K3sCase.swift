@@ -35,11 +35,31 @@ struct K3sCase: CustomTestStringConvertible, Sendable {
 
   var testDescription: String { name }
 
-  static let all: [K3sCase] = {
-    let root = fixtureDirectory(of: "HelixK3sTests").appending(path: "k3s")
-    let names = (try? FileManager.default.contentsOfDirectory(atPath: root.path)) ?? []
-    return names.sorted().compactMap { try? K3sCase(folder: root.appending(path: $0)) }
-  }()
+  /// The scenarios of all modules.
+  static let all = directories.compactMap { try? K3sCase(folder: $0) }
+
+  /// The directories in `Fixtures/scenarios` of all test targets, sorted by name.
+  static let directories = fixtureDirectories.flatMap {
+    directoryEntries(of: $0.appending(path: "scenarios"))
+  }
+  .sorted { $0.lastPathComponent < $1.lastPathComponent }
+
+  /// Returns the scenarios of one test target.
+  static func all(in target: String) -> [K3sCase] {
+    all.filter { $0.folder.path.hasPrefix(fixtureDirectory(of: target).path) }
+  }
+
+  static func named(_ name: String) throws -> K3sCase {
+    try #require(all.first { $0.name == name }, "no scenario is named \(name)")
+  }
+
+  func plan() throws -> Plan { try planCluster(cluster, observation()) }
+
+  /// Compares the scenario's plan with its golden files.
+  func expectRecordedPlan() throws {
+    let plan = try plan()
+    try expectGoldenFiles(of: plan, text: fixtureText(of: plan), in: folder)
+  }
 
   /// Returns the facts of all hosts; `facts/HOST/FACT.txt` overrides a host's profile.
   func observation() throws -> Observation {

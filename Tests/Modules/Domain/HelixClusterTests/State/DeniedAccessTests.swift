@@ -8,8 +8,8 @@ struct DeniedAccessTests {
   @Test(
     "suggests the fix of the failure instead of marking the server as lost",
     arguments: [
-      "ssh-upgrade-while-a-server-is-silent", "server-unreachable-before-the-first-start",
-      "quorum-lost-servers-unreachable", "restore-while-a-server-is-silent",
+      "ssh-upgrade-while-a-server-is-unreachable", "server-unreachable-before-the-first-start",
+      "quorum-lost-servers-unreachable", "restore-while-a-server-is-unreachable",
     ], [false, true])
   func suggestsOwnFix(_ name: String, isSlow: Bool) throws {
     let fixture = try #require(K3sCase.all.first { $0.name == name })
@@ -30,7 +30,7 @@ struct DeniedAccessTests {
 
   @Test("suggests --lost for an unreachable server")
   func suggestsLostFlag() throws {
-    let name = "ssh-upgrade-while-a-server-is-silent"
+    let name = "ssh-upgrade-while-a-server-is-unreachable"
     let fixture = try #require(K3sCase.all.first { $0.name == name })
     let refusals = try planCluster(fixture.cluster, fixture.observation()).refusals
     #expect(refusals.map { $0.remedy?.hasSuffix("apply --lost master-3") } == [true])

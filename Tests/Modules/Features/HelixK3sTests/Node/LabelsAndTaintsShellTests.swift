@@ -27,7 +27,7 @@ struct LabelsAndTaintsShellTests {
   func annotationUpdateOrder(shell: String) throws {
     let kubectl = try #require(kubectl)
     try kubectl.answer("get", "node.kubernetes.io/unreachable:NoExecute\ngone:NoSchedule\n")
-    let script = try #require(try fixtureScripts("node-marks-differ").first)
+    let script = try #require(try fixtureScripts("labels-and-taints-differ").first)
     let result = try kubectl.perform(script, in: shell)
     #expect(result.status == 0, "\(result.errors)")
     #expect(
@@ -46,7 +46,8 @@ struct LabelsAndTaintsShellTests {
   func skipsAlreadyRemovedTaint() throws {
     let kubectl = try #require(kubectl)
     try kubectl.answer("get", "node.kubernetes.io/unreachable:NoExecute\n")
-    let result = try kubectl.perform(try #require(try fixtureScripts("node-marks-differ").first))
+    let result = try kubectl.perform(
+      try #require(try fixtureScripts("labels-and-taints-differ").first))
     #expect(result.status == 0)
     #expect(!kubectl.calls.contains { $0.hasSuffix("gone:NoSchedule-") })
   }
@@ -54,7 +55,8 @@ struct LabelsAndTaintsShellTests {
   @Test("removing the last label also removes the tracking annotation")
   func removesLastLabel() throws {
     let kubectl = try #require(kubectl)
-    _ = try kubectl.perform(try #require(try fixtureScripts("node-marks-no-longer-said").first))
+    _ = try kubectl.perform(
+      try #require(try fixtureScripts("labels-and-taints-no-longer-declared").first))
     #expect(
       kubectl.calls == [
         "label node worker-1 --overwrite zone-",

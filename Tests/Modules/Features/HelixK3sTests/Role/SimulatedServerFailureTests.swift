@@ -14,7 +14,7 @@ struct SimulatedServerFailureTests {
   }
 
   static let failures = [
-    "config-change-one-by-one", "upgrade", "ssh-upgrade-drained",
+    "config-change-rolling-restart", "upgrade", "ssh-upgrade-drained",
   ].flatMap { plan in
     [SimulatedFault.Kind.voterDies, .reboot, .lost].map { FailureCase(plan: plan, kind: $0) }
   }

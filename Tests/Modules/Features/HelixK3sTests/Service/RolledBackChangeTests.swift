@@ -8,7 +8,7 @@ import Testing
 struct RolledBackChangeTests {
   @Test(
     "deferring a restart also defers its hooks and drain",
-    arguments: ["turns-around-agents", "turns-around-an-upgrade", "ssh-upgrade-drained"])
+    arguments: ["hooks-around-agents", "hooks-around-an-upgrade", "ssh-upgrade-drained"])
   func defersHooks(_ name: String) throws {
     let fixture = try #require(K3sCase.all.first { $0.name == name })
     let desired = try fixture.cluster.desired(hosts: fixture.cluster.hosts.map(\.name))
