@@ -35,7 +35,7 @@ struct UpgradeFixtureTests {
     let filtered = Plan(
       changes: plan.changes.filter { $0.address.kind != "object" || $0.action != .none },
       graph: plan.graph, warnings: plan.warnings)
-    let text = fixtureText(of: filtered) + (isUnchanged ? "no changes\n" : "")
+    let text = goldenText(of: filtered) + (isUnchanged ? "no changes\n" : "")
     try expectGoldenFiles(of: plan, text: text, in: fixture.folder)
   }
 

@@ -58,7 +58,8 @@ struct K3sCase: CustomTestStringConvertible, Sendable {
   /// Compares the scenario's plan with its golden files.
   func expectRecordedPlan() throws {
     let plan = try plan()
-    try expectGoldenFiles(of: plan, text: fixtureText(of: plan), in: folder)
+    let text = goldenText(of: plan, subjects: cluster.subjects)
+    try expectGoldenFiles(of: plan, text: text, in: folder)
   }
 
   /// Returns the facts of all hosts; `facts/HOST/FACT.txt` overrides a host's profile.

@@ -53,6 +53,7 @@ import HelixSpec
 ///     start-pool-machines
 ///     place pilot-light
 ///     node burst-1 ready pool=burst provider=linode://101
+///     subject k3s-config k3s-service
 ///
 /// - `server`, `agent`: the host name and profile. A profile is a directory in k3s-hosts, or `silent` (unreachable).
 ///   `at=ADDRESS` overrides the inventory address, `also=ADDRESS` adds an address, and `as=NAME` sets the node name.
@@ -61,6 +62,7 @@ import HelixSpec
 /// - `machine`: the ID, name and age in seconds, then `old` for an earlier template or `other` for another cluster.
 /// - `marks`: the node, its `helix.infra/marks` annotation (`-` for none), its labels and its taints.
 /// - `phase`: the name, the number of consecutive objects from the case's `manifests.json`, and optionally `once`.
+/// - `subject`: the resource types that plan.txt prints even if they are unchanged for a routine reason.
 struct K3sCaseCluster: Sendable {
   struct CaseHost: Sendable {
     var name: HostName
@@ -117,6 +119,7 @@ struct K3sCaseCluster: Sendable {
   var firewallIsDisabled = false
   /// The variable `helix_place` of all hosts: a failover target, or `home` in a drill.
   var site: String?
+  var subjects: Set<String> = []
 
   let placeholderLocation = SourceLocation(file: "playbooks/k3s.yaml", line: 3, column: 5)
 
@@ -194,6 +197,7 @@ struct K3sCaseCluster: Sendable {
       operation = SwitchPoolMachines.off(deleting: [], recordedCAHash: rest.first ?? Self.ca)
     case "start-pool-machines": operation = SwitchPoolMachines.on
     case "place": site = rest[0]
+    case "subject": subjects.formUnion(rest)
     case "linode": isLinodeUnreachable = rest == ["silent"]
     default: throw Diagnostic("unknown keyword \"\(word)\" in cluster.txt")
     }

@@ -2,9 +2,11 @@ import Foundation
 import HelixModel
 import HelixPlan
 
-/// Formats a plan as in plan.txt: the changes with their reasons, then the steps with their dependencies.
-func fixtureText(of plan: Plan) -> String {
-  let changes = plan.changes.map(fixtureText)
+/// Formats a plan: the changes with their reasons, then the steps with their dependencies.
+func fixtureText(of plan: Plan, omitting isOmitted: (Change) -> Bool = { _ in false }) -> String {
+  var changes = plan.changes.filter { !isOmitted($0) }.map(fixtureText)
+  let omitted = plan.changes.count - changes.count
+  if omitted > 0 { changes.append("  (\(omitted) unchanged)") }
   let steps = plan.graph.steps.map(fixtureText)
   let warnings =
     plan.warnings.isEmpty ? [] : ["warnings:"] + plan.warnings.map { "  \($0.summary)" }
