@@ -423,8 +423,8 @@ let package = Package(
     testLibrary(
       "FuzzTargets", ["HelixAge", "HelixSOPS", "TestSupport"], path: "Tests/Fuzz/Targets"),
     testLibrary(
-      "RecordedHosts", ["HelixModel", "HelixPlan", "HelixSecrets"], path: "Benchmarks/RecordedHosts"
-    ),
+      "RecordedHosts", ["HelixModel", "HelixPlan", "HelixSecrets"],
+      path: "Benchmarks/Shared/RecordedHosts"),
     testLibrary("TestSupport", path: "Tests/Support/TestSupport"),
   ],
   swiftLanguageModes: [.v6],
@@ -436,14 +436,15 @@ if isDevelopment {
     program(
       "planner-scale",
       ["HelixApp", "HelixCLI", "HelixModel", "HelixPlan", "HelixSecrets", "RecordedHosts"],
-      path: "Benchmarks/PlannerScale"),
+      path: "Benchmarks/planner-scale", exclude: ["run"]),
     program(
       "recorded-plan",
       ["HelixApp", "HelixCLI", "HelixModel", "HelixPlan", "HelixSecrets", "RecordedHosts"],
-      path: "Benchmarks/RecordedPlan"),
+      path: "Benchmarks/Shared/RecordedPlan"),
     program(
-      "age-speed", ["HelixAge", "HelixModel"], path: "Benchmarks/AgeSpeed", exclude: ["measure.py"]),
-    program("send-file", ["HelixModel", "HelixSSH"], path: "Benchmarks/SendFile"),
+      "age-speed", ["HelixAge", "HelixModel"], path: "Benchmarks/age-speed",
+      exclude: ["measure.py", "run"]),
+    program("send-file", ["HelixModel", "HelixSSH"], path: "Benchmarks/ssh-speed/SendFile"),
     program("fuzz-secrets", ["FuzzTargets"], path: "Tests/Fuzz/FuzzSecrets"),
   ]
 }

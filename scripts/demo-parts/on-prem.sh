@@ -30,7 +30,7 @@ create_cluster() {
   [ "${LAB_K3S:-}" = official ] || echo "The hosts run real etcd, Kubernetes and containers under a stand-in for k3s's supervisor."
   task setup
   show grep k3s-token secrets/cluster.sops.yaml
-  # For Benchmarks/Recorded/example.json.
+  # For Benchmarks/Shared/Recorded/example.json.
   "$work/run" task --silent plan -- --keep-answers "$state/facts.json" >/dev/null
   task apply --auto-approve --summary
 }

@@ -15,7 +15,7 @@ struct PlanTextTests {
 
   /// Plans a new cluster on fresh hosts, from recorded facts and the released playbooks.
   private func plan(hosts: Int, playbook: String = "site") throws -> Plan {
-    let answers = repository.appending(path: "Benchmarks/Recorded/four-bare-hosts.json")
+    let answers = repository.appending(path: "Benchmarks/Shared/Recorded/four-bare-hosts.json")
     let inventory = RecordedInventory(
       hosts: hosts,
       recorded: try JSONDecoder().decode(Observation.self, from: Data(contentsOf: answers)),

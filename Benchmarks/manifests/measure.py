@@ -1,4 +1,4 @@
-"""Measures plans and applies of Kubernetes objects in a lab that runs; see ../manifests."""
+"""Measures plans and applies of Kubernetes objects in a lab that runs; see ./run."""
 
 import argparse
 import os

@@ -1,4 +1,4 @@
-"""Measures how time and memory grow with what is read; see ../growth."""
+"""Measures how time and memory grow with what is read; see ./run."""
 
 import argparse
 import os

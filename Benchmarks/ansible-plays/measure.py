@@ -1,4 +1,4 @@
-"""Measures plays that Ansible runs, with helix-infra and without; see ../ansible-plays."""
+"""Measures plays that Ansible runs, with helix-infra and without; see ./run."""
 
 import argparse
 import os

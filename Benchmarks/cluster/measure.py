@@ -1,4 +1,4 @@
-"""Runs both tools alternately, each time on new hosts; see ../cluster."""
+"""Runs both tools alternately, each time on new hosts; see ./run."""
 
 import argparse
 import re

@@ -1,4 +1,4 @@
-"""Measures `secrets check` over a repository of encrypted files; see ../secrets-check."""
+"""Measures `secrets check` over a repository of encrypted files; see ./run."""
 
 import argparse
 import os

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 BUILD = os.environ.get("HELIX_BUILD", "release")
-BINARY = pathlib.Path(__file__).resolve().parents[1] / f".build/{BUILD}/helix-infra"
+BINARY = pathlib.Path(__file__).resolve().parents[2] / f".build/{BUILD}/helix-infra"
 
 
 class Took(NamedTuple):
