@@ -4,7 +4,7 @@ import HelixPlan
 import TestSupport
 import Testing
 
-/// Compares `text` with a scenario's plan.txt, and the plan with its refused.txt and steps.json.
+/// Compares `text` with a scenario's plan.txt, and the plan with its refused.txt and steps.txt.
 func expectGoldenFiles(of plan: Plan, text: String, in folder: URL) throws {
   try expectRecorded(text, at: folder.appending(path: "plan.txt"))
   let refused = folder.appending(path: "refused.txt")
@@ -13,9 +13,9 @@ func expectGoldenFiles(of plan: Plan, text: String, in folder: URL) throws {
   } else {
     try expectRecorded(fixtureText(of: plan.refusals), at: refused)
   }
-  let steps = folder.appending(path: "steps.json")
+  let steps = folder.appending(path: "steps.txt")
   if FileManager.default.fileExists(atPath: steps.path) {
-    try expectRecorded(sortedJSON(plan.graph), at: steps)
+    try expectRecorded(fixtureText(ofSteps: plan.graph), at: steps)
   }
 }
 
