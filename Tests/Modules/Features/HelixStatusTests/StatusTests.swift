@@ -10,14 +10,38 @@ import Testing
 
 @Suite("cluster status as text and JSON")
 struct StatusTests {
+  /// The scenarios with a status.json; the others record how their JSON differs from that of `healthy`.
+  private static let wholeDocuments = [
+    "healthy", "limited", "one-server", "release-retries", "sqlite",
+  ]
+
+  private struct Problems: Decodable {
+    var problems: [Diagnostic]
+  }
+
   @Test(
     "the text, JSON and exit status match the golden files", arguments: StatusCase.all)
   func matchesGoldenFiles(_ fixture: StatusCase) throws {
     let report = try fixture.report()
     let screen = "exit \(report.isHealthy ? 0 : 1)\n" + StatusText().render(report)
     try expectRecorded(screen, at: fixture.folder.appending(path: "screen.txt"))
-    let document = String(decoding: try report.jsonDocument(), as: UTF8.self)
-    try expectRecorded(document, at: fixture.folder.appending(path: "status.json"))
+    if Self.wholeDocuments.contains(fixture.testDescription) {
+      let document = String(decoding: try report.jsonDocument(), as: UTF8.self)
+      try expectRecorded(document, at: fixture.folder.appending(path: "status.json"))
+    } else {
+      let lines = try document(of: report).differences(from: document(of: healthyReport()))
+      try expectRecorded(
+        lines.map { $0 + "\n" }.joined(), at: fixture.folder.appending(path: "json-diff.txt"))
+    }
+  }
+
+  /// Returns a report's JSON document without its problems, which screen.txt shows.
+  private func document(of report: StatusReport) throws -> StatusDocument {
+    let json = try report.jsonDocument()
+    #expect(try JSONDecoder().decode(Problems.self, from: json).problems == report.problems)
+    var members = try JSONDecoder().decode([String: StatusDocument].self, from: json)
+    members["problems"] = nil
+    return .object(members)
   }
 
   @Test(
@@ -68,7 +92,13 @@ struct StatusTests {
     "every JSON status document matches its schema",
     .enabled(if: JSONSchemaOracle.isInstalled, "Python's jsonschema is not installed"))
   func schema() throws {
-    let documents = StatusCase.all.map { $0.folder.appending(path: "status.json") }
+    let scratch = try ScratchFolder()
+    defer { withExtendedLifetime(scratch) {} }
+    let documents = try StatusCase.all.map { fixture in
+      let file = URL(filePath: scratch.file("\(fixture.testDescription).json"))
+      try fixture.report().jsonDocument().write(to: file)
+      return file
+    }
     let checked = try JSONSchemaOracle.check(documents, against: OutputSchemas.status)
     #expect(checked.status == 0, "\(checked.all)")
   }

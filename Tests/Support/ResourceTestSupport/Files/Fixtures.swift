@@ -19,5 +19,8 @@ let fixtureDirectories = targetDirectories.keys.map(fixtureDirectory)
 
 /// Returns the fixture directory of a test target.
 func fixtureDirectory(of target: String) -> URL {
-  targetDirectories[target]!.appending(path: "Fixtures")
+  guard let directory = targetDirectories[target] else {
+    preconditionFailure("no test target is named \(target)")
+  }
+  return directory.appending(path: "Fixtures")
 }
