@@ -4,6 +4,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 @testable import ResourceTestSupport
+import TestSupport
 import Testing
 
 /// Plans against the host files in Tests/Released/0.1-4621a412/nodes.
