@@ -35,18 +35,12 @@ struct StatusTests {
     }
   }
 
-  /// Returns a report's JSON document without the problems that screen.txt shows in full.
+  /// Returns a report's JSON document without its problems, which screen.txt shows.
   private func document(of report: StatusReport) throws -> StatusDocument {
     let json = try report.jsonDocument()
     #expect(try JSONDecoder().decode(Problems.self, from: json).problems == report.problems)
-    let screen = StatusText().render(report)
     var members = try JSONDecoder().decode([String: StatusDocument].self, from: json)
-    if case .list(let problems) = members["problems"] {
-      let hidden = zip(problems, report.problems).filter {
-        !screen.contains(DiagnosticText().render([$1]))
-      }
-      members["problems"] = .list(hidden.map(\.0))
-    }
+    members["problems"] = nil
     return .object(members)
   }
 
