@@ -77,18 +77,12 @@ struct K3sFilesTests {
     try plan.requireStep("master-1/k3s-service#restart").instructions.compactMap(\.script).joined()
   }
 
-  /// Records the service files with the functions in a plan of version 5d12ef04.
-  private func recordAsReleasedVersion() throws {
-    let plan = repository.appending(
-      path: "Tests/Released/0.1-5d12ef04/saved.plan")
-    let program = """
-      import json, re, sys
-      found = re.search(r'helix_files_record=.*?(?=helix_service_files\\()', open(sys.argv[1]).read())
-      print(json.loads(f'"{found[0]}"'))
-      """
-    let functions = try run("python3", ["-c", program, plan.path]).output
+  /// Installs a drop-in, and the record of service files that version 5d12ef04 wrote for it.
+  private func installReleasedRecord() throws {
+    let record = repository.appending(path: "Tests/Released/0.1-5d12ef04/nodes/k3s-service-files")
     try host.write("[Service]\n", to: "etc/systemd/system/k3s.service.d/own.conf")
-    try host.output(of: "\(functions)\nhelix_record_service_files k3s.service")
+    try host.install(
+      String(contentsOf: record, encoding: .utf8), at: "/var/lib/helix-infra/k3s-service-files")
   }
 
   // MARK: - k3s.files
@@ -117,7 +111,7 @@ struct K3sFilesTests {
 
   @Test("adopts identical content on a node of 5d12ef04 without a restart")
   func adoptsIdenticalContent() throws {
-    try recordAsReleasedVersion()
+    try installReleasedRecord()
     let entry = "file \(Self.path) server old"
     let plan = try scenario(entry).plan()
     #expect(plan.changedAddresses == ["master-1/k3s-files"])
@@ -185,7 +179,7 @@ struct K3sFilesTests {
 
   @Test("records a newly tracked file on a node of 5d12ef04, and restarts k3s for a later edit")
   func tracksNamedFile() throws {
-    try recordAsReleasedVersion()
+    try installReleasedRecord()
     let first = try scenario()
     #expect(try first.plan().changedAddresses == [])
     try record(first)
