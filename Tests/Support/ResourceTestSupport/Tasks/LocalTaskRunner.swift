@@ -15,6 +15,7 @@ struct LocalTaskRunner {
 
   /// Secret values by name.
   var secrets: [String: String] = [:]
+  var kubeconfigs: any KubeconfigMerging = NoKubeconfigs()
   let recorder = EventRecorder()
 
   init(name: HostName = TaskCall.testHost, remote: (any ShellProvider)? = nil) {
@@ -67,7 +68,7 @@ struct LocalTaskRunner {
   func execute(_ plan: Plan, parallelism: Int) async -> RunSummary {
     let context = RunContext(
       shells: shells, secrets: Secrets(values: secrets), artifacts: NoArtifacts(),
-      kubeconfigs: NoKubeconfigs(), diagnoses: [:], home: "/nonexistent")
+      kubeconfigs: kubeconfigs, diagnoses: [:], home: "/nonexistent")
     return await Executor(context: context, parallelism: parallelism, events: recorder).run(plan)
   }
 

@@ -47,7 +47,7 @@ struct KubeconfigTests {
     """
   }
 
-  private func planKubeconfig(merge: Bool = true) throws -> (Change, [Instruction], Plan) {
+  private func planKubeconfig(merge: Bool = true) throws -> (Change, Plan) {
     let cluster = try K3sCaseCluster(
       """
       endpoint 192.0.2.10
@@ -66,26 +66,22 @@ struct KubeconfigTests {
       cluster, cluster.observation { _, fact in answers[fact.rawValue] })
     let change = try #require(plan.changes.first { $0.address.kind == "kubeconfig" })
     try #require(change.status == .planned, "\(plan.refusals)")
-    let steps = plan.graph.steps.filter { $0.id.address == change.address }
-    return (change, steps.flatMap(\.instructions), plan)
+    return (change, plan)
   }
 
-  /// Applies the plan and returns its warnings.
+  /// Applies the plan with the real executor, and returns its warnings.
   ///
   /// Also asserts that planning again finds no change.
   @discardableResult
-  private func apply(merge: Bool = true) throws -> [String] {
-    let (change, instructions, plan) = try planKubeconfig(merge: merge)
+  private func apply(merge: Bool = true) async throws -> [String] {
+    let (change, plan) = try planKubeconfig(merge: merge)
     #expect(change.action != .none)
-    for instruction in instructions {
-      guard case .fetch(let fetch) = instruction else {
-        #expect(try host.run(instruction).status == 0)
-        continue
-      }
-      let text = try host.run(.run(script: fetch.script)).output
-      let merged = try KubeconfigMerger().merge(text, into: folder.text(of: "config"))
-      try folder.write(fetch.disposal == .replace ? text : merged, to: "config")
-    }
+    // Steps of other resources must not run, because only /etc is relocated.
+    try #require(plan.graph.steps.allSatisfy { $0.id.address == change.address })
+    let shell = ServerShell(root: host.root.path, directory: "/etc/")
+    var runner = LocalTaskRunner(name: shell.host, remote: shell)
+    runner.kubeconfigs = KubeconfigMerger()
+    await runner.apply(plan)
     #expect(try planKubeconfig(merge: merge).0.action == .none)
     return plan.warnings.map(\.summary).filter { $0.contains(path) }
   }
@@ -124,20 +120,20 @@ struct KubeconfigTests {
             server: https://192.0.2.8:6443
       """,
     ])
-  func backsUpConflictingCluster(existing: String) throws {
+  func backsUpConflictingCluster(existing: String) async throws {
     try folder.write(existing, to: "config")
-    #expect(try apply().count == 1)
+    #expect(try await apply().count == 1)
     let backup = try #require(backups.first)
     #expect(folder.text(of: backup) == existing)
     #expect(try folder.mode(of: backup) == 0o600)
   }
 
   @Test("with merge off, backs up a kubeconfig that contains another cluster of the same name")
-  func backsUpWithoutMerge() throws {
+  func backsUpWithoutMerge() async throws {
     try folder.write(
       Self.kubeconfigText(named: "helix", server: "https://192.0.2.8:6443", ca: "b3RoZXI="),
       to: "config")
-    #expect(try apply(merge: false).count == 1)
+    #expect(try await apply(merge: false).count == 1)
     #expect(backups.count == 1)
   }
 
@@ -148,28 +144,28 @@ struct KubeconfigTests {
       kubeconfigText(named: "helix", server: address, ca: "b3RoZXI="),
       kubeconfigText(named: "other", server: "https://192.0.2.8:6443", ca: "b3RoZXI="),
     ])
-  func sameCluster(existing: String) throws {
+  func sameCluster(existing: String) async throws {
     try folder.write(existing, to: "config")
-    #expect(try apply() == [])
+    #expect(try await apply() == [])
     #expect(backups == [])
   }
 
   @Test(
     "ignores the context's namespace when comparing, and preserves it on update", .needsKubectl,
     arguments: [true, false])
-  func keepsNamespace(merge: Bool) throws {
-    try apply(merge: merge)
+  func keepsNamespace(merge: Bool) async throws {
+    try await apply(merge: merge)
     try kubectl("set-context", "helix", "--namespace", "media")
     #expect(try planKubeconfig(merge: merge).0.action == .none)
     try host.write(
       Self.kubeconfigText(named: "default", key: "bmV3"), to: "etc/rancher/k3s/k3s.yaml")
-    #expect(try apply(merge: merge) == [])
+    #expect(try await apply(merge: merge) == [])
     #expect(try currentNamespace() == "media")
   }
 
   @Test("plans no change for a symbolic link to a current kubeconfig")
-  func symbolicLink() throws {
-    try apply()
+  func symbolicLink() async throws {
+    try await apply()
     try FileManager.default.moveItem(atPath: path, toPath: folder.file("target"))
     try FileManager.default.createSymbolicLink(atPath: path, withDestinationPath: "target")
     #expect(try planKubeconfig().0.action == .none)
@@ -178,27 +174,27 @@ struct KubeconfigTests {
   @Test(
     "writes the cluster's entries even if the file has a copy under another name",
     arguments: ["helix", "other"])
-  func copyUnderAnotherName(otherCluster: String) throws {
+  func copyUnderAnotherName(otherCluster: String) async throws {
     let existing = try KubeconfigMerger().merge(
       Self.kubeconfigText(named: "default", server: Self.address),
       into: Self.kubeconfigText(
         named: otherCluster, server: "https://192.0.2.8:6443", ca: "b3RoZXI="))
     try folder.write(existing, to: "config")
-    try apply()
+    try await apply()
     #expect(backups.count == (otherCluster == "helix" ? 1 : 0))
   }
 
   @Test("plans no change for an equivalent kubeconfig in JSON", .needsKubectl)
-  func json() throws {
-    try apply()
+  func json() async throws {
+    try await apply()
     try folder.write(try kubectl("view", "--raw", "-o", "json"), to: "config")
     #expect(try planKubeconfig().0.action == .none)
   }
 
   @Test("names the kubeconfig entries after the cluster even if write-kubeconfig-name is set")
-  func replacesCustomEntryName() throws {
+  func replacesCustomEntryName() async throws {
     try host.write(Self.kubeconfigText(named: "site-a"), to: "etc/rancher/k3s/k3s.yaml")
-    try apply(merge: false)
+    try await apply(merge: false)
     #expect(folder.text(of: "config") == Self.kubeconfigText(named: "helix", server: Self.address))
   }
 }
