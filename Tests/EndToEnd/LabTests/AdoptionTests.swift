@@ -24,7 +24,7 @@ extension EndToEndTests {
       try adoption.changeSetting()
       try adoption.upgrade(to: Lab.patchRelease)
 
-      try adoption.helix("reset", "--auto-approve")
+      try adoption.helix.require("reset", "--auto-approve")
       for node in adoption.cluster.nodes {
         #expect(try adoption.cluster.shell(on: node, "ls -A /srv/k3s") == "notes.txt")
         try adoption.expectUninstalled(node)
@@ -70,7 +70,7 @@ extension EndToEndTests {
 
       let cluster = adoption.cluster
       try cluster.kubectl("delete pods --all")
-      try adoption.helix("node", "remove", "--auto-approve", cluster.agent.name)
+      try adoption.helix.require("node", "remove", "--auto-approve", cluster.agent.name)
       try adoption.expectUninstalled(cluster.agent)
       #expect(try adoption.nodeVersions().keys.sorted() == cluster.servers.map(\.name))
     }
@@ -143,12 +143,12 @@ private struct Adoption {
   func adopt() throws {
     let invocations = try cluster.nodes.map(cluster.invocationID(of:))
     let launches = try cluster.nodes.map(cluster.launchConfiguration(of:))
-    try helix("init")
+    try helix.require("init")
     try addLabSettings()
     try expectNoCredentialStaged()
     try workingCopy.requireNoInterruption(
-      in: helix("plan", "--json").output, text: helix("plan").all)
-    try helix("apply", "--auto-approve")
+      in: helix.require("plan", "--json").output, text: helix.require("plan").all)
+    try helix.require("apply", "--auto-approve")
     #expect(try cluster.nodes.map(cluster.invocationID(of:)) == invocations)
     #expect(try cluster.nodes.map(cluster.launchConfiguration(of:)) == launches)
     try expectConverged(on: Lab.release)
@@ -162,7 +162,7 @@ private struct Adoption {
     let settings = try cluster.settings(of: cluster.agent)
     try workingCopy.set(
       "kube-proxy-arg: [conntrack-tcp-timeout-established=long]", of: "agent", in: text)
-    let applied = try runUnchecked(["apply", "--auto-approve"])
+    let applied = try helix("apply", "--auto-approve")
     let isRolledBack = applied.all.contains(/was rolled back|rolled back on/)
     try #require(applied.status != 0 && isRolledBack, "\(applied.all)")
     try cluster.waitUntilRegistered(cluster.agent)
@@ -183,7 +183,7 @@ private struct Adoption {
       try workingCopy.set(
         "kube-proxy-arg: [conntrack-max-per-core=0]", of: role, in: workingCopy.clusterText())
     }
-    try helix("apply", "--auto-approve")
+    try helix.require("apply", "--auto-approve")
     for (node, old) in zip(cluster.nodes, before) {
       try cluster.waitUntilRegistered(node)
       let new = try cluster.settings(of: node)
@@ -196,11 +196,11 @@ private struct Adoption {
   /// Restores a snapshot on nodes that still have the installer's command lines.
   func restoreSnapshot() throws {
     try cluster.kubectl("create configmap before")
-    try helix("etcd", "save", "--name", "kept")
+    try helix.require("etcd", "save", "--name", "kept")
     try cluster.kubectl("create configmap after")
-    let name = try #require(try helix("etcd", "list").output.firstMatch(of: /kept-\S+/))
-    try helix("etcd", "restore", "--auto-approve", String(name.output))
-    try helix("apply", "--auto-approve")
+    let name = try #require(try helix.require("etcd", "list").output.firstMatch(of: /kept-\S+/))
+    try helix.require("etcd", "restore", "--auto-approve", String(name.output))
+    try helix.require("apply", "--auto-approve")
     for server in cluster.servers {
       let remaining = try cluster.shell(
         on: server, "k3s kubectl get configmap before after --ignore-not-found -o name")
@@ -210,7 +210,7 @@ private struct Adoption {
   }
 
   func rotateCertificates() throws {
-    try helix("certificate", "rotate", "--auto-approve")
+    try helix.require("certificate", "rotate", "--auto-approve")
     for node in cluster.nodes {
       #expect(
         try cluster.launchConfiguration(of: node).contains("zz-helix-infra.conf"), "\(node.name)")
@@ -220,7 +220,7 @@ private struct Adoption {
 
   func upgrade(to version: String) throws {
     try workingCopy.setRelease(version)
-    try helix("apply", "--auto-approve")
+    try helix.require("apply", "--auto-approve")
     try expectConverged(on: version)
   }
 
@@ -237,18 +237,11 @@ private struct Adoption {
   /// Returns the k3s version of each Node.
   func nodeVersions() throws -> [String: String] { try workingCopy.releases(from: "master-1") }
 
-  /// Runs a command that must succeed.
-  @discardableResult
-  func helix(_ arguments: String...) throws -> ProcessResult {
-    let result = try runUnchecked(arguments)
-    try #require(result.status == 0, "\(arguments): \(result.all)")
-    return result
-  }
-
-  private func runUnchecked(_ arguments: [String]) throws -> ProcessResult {
-    let result = try workingCopy.start(arguments).finish()
-    #expect(!credentials.contains { result.all.contains($0) }, "\(arguments): \(result.all)")
-    return result
+  /// Runs helix-infra, and expects that it prints no credentials.
+  var helix: HelixCommand {
+    workingCopy.helixCommand { [credentials] arguments, result in
+      #expect(!credentials.contains { result.all.contains($0) }, "\(arguments): \(result.all)")
+    }
   }
 
   /// Configures the lab's mirror and shortens the one-minute canary watch.
@@ -263,7 +256,7 @@ private struct Adoption {
   }
 
   private func expectConverged(on version: String) throws {
-    let plan = try helix("plan", "--detailed-exitcode")
+    let plan = try helix.require("plan", "--detailed-exitcode")
     #expect(plan.output.contains("No changes."), "\(plan.all)")
     try workingCopy.expectAllNodesReady()
     let expected = Dictionary(uniqueKeysWithValues: cluster.nodes.map { ($0.name, version) })

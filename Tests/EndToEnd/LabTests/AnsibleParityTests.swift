@@ -127,16 +127,19 @@ extension EndToEndTests {
     }
 
     func ansible(_ playbook: String, on host: String) throws -> ProcessResult {
-      try runInLab(
-        try #require(ansiblePlaybook),
-        ["-i", "inventory/hosts.yaml", "--limit", host, playbook])
+      let arguments = ["-i", "inventory/hosts.yaml", "--limit", host, playbook]
+      return try run(
+        Lab.script, lab.runArguments(try #require(ansiblePlaybook), arguments),
+        in: URL(filePath: folder.path), environment: environment)
     }
 
-    func helix(_ arguments: String...) throws -> ProcessResult {
-      try runInLab(helixInfra, arguments)
+    var helix: HelixCommand {
+      HelixCommand(
+        [Lab.script] + lab.runArguments(helixInfra, []), in: URL(filePath: folder.path),
+        environment: environment)
     }
 
-    private func runInLab(_ program: String, _ arguments: [String]) throws -> ProcessResult {
+    private var environment: [String: String] {
       var environment = ProcessInfo.processInfo.environment
       environment["ANSIBLE_NOCOLOR"] = "1"
       // Use a separate SSH control directory. Ansible reuses connections by address, and all labs have the same
@@ -146,9 +149,7 @@ extension EndToEndTests {
       environment["ANSIBLE_SSH_ARGS"] = "-o ControlMaster=auto -o ControlPersist=5s"
       environment["NO_COLOR"] = "1"
       environment["ANSIBLE_VAULT_PASSWORD_FILE"] = Self.playbooks.appending(path: "vault-key").path
-      return try run(
-        Lab.script, lab.runArguments(program, arguments), in: URL(filePath: folder.path),
-        environment: environment)
+      return environment
     }
 
     /// Returns the host state that a playbook can change, with one line per item.

@@ -25,11 +25,11 @@ extension EndToEndTests {
       #expect(rejoined.all.contains("master-3 has rejoined etcd."), "\(rejoined.all)")
 
       let lost: [String] = ["--lost", "master-3", "--auto-approve"]
-      let refused = try workingCopy.start(["node", "remove", "master-3"] + lost).finish()
+      let refused = try workingCopy.helix(["node", "remove", "master-3"] + lost)
       #expect(refused.status == 4, "\(refused.all)")
       #expect(refused.all.contains("k3s is still running on master-3"), "\(refused.all)")
       // `apply` plans the removal, because a machine that has just failed is still Ready. The step checks it.
-      let removal = try workingCopy.start(["apply"] + lost).finish()
+      let removal = try workingCopy.helix(["apply"] + lost)
       #expect(removal.status != 0, "\(removal.all)")
       for text in ["waiting until node master-3 is no longer Ready", "master-3 Ready=True"] {
         #expect(removal.errors.contains(text), "\(removal.all)")

@@ -16,7 +16,7 @@ extension EndToEndTests {
     }
 
     private func succeed(_ command: String...) throws {
-      let result = try workingCopy.start(command + ["--auto-approve"]).finish()
+      let result = try workingCopy.helix(command + ["--auto-approve"])
       try #require(result.status == 0, "\(result.all)")
     }
 

@@ -121,7 +121,7 @@ extension EndToEndTests {
 
     @Test("Ctrl-C terminates the remote command")
     func ctrlCStopsRemoteCommand() throws {
-      let running = try workingCopy.start("exec", "worker-1", "--", "echo begun; sleep 977")
+      let running = try workingCopy.helix.start("exec", "worker-1", "--", "echo begun; sleep 977")
       defer { _ = try? lab.shell("worker-1", "pkill -f 'sleep 977'") }
       let isRunning = { try lab.shell("worker-1", "pgrep -fx 'sleep 977'").status == 0 }
       #expect(try pollBlocking(until: isRunning), "the command never started")

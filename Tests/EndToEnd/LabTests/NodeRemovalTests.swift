@@ -137,7 +137,7 @@ extension EndToEndTests {
 
     private func apply(losing nodes: [String], status: Int32 = 0, outcome: String) throws {
       let arguments = ["apply", "--auto-approve"] + nodes.flatMap { ["--lost", $0] }
-      let result = try workingCopy.start(arguments).finish()
+      let result = try workingCopy.helix(arguments)
       try #require(result.status == status, "\(result.all)")
       let last = result.errors.split(separator: "\n").last ?? ""
       #expect(last.hasPrefix(outcome), "\(result.all)")

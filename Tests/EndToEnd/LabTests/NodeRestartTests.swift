@@ -57,7 +57,7 @@ extension EndToEndTests {
       _ arguments: [String], status: Int32 = 0, changes query: String, on hosts: [String]
     ) throws -> String {
       let before = try workingCopy.runOnAllHosts(query)
-      let result = try workingCopy.start(["node", "restart", "--auto-approve"] + arguments).finish()
+      let result = try workingCopy.helix(["node", "restart", "--auto-approve"] + arguments)
       try #require(result.status == status, "\(result.all)")
       let changed = try workingCopy.runOnAllHosts(query).filter { before[$0.key] != $0.value }
       try #require(changed.keys.sorted() == hosts, "\(result.all)")

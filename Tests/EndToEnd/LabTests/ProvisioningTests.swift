@@ -57,7 +57,7 @@ extension EndToEndTests {
       #expect(headings.first == "worker-2", "\(plan.all)")
       #expect(
         !headings.contains { $0.hasPrefix("master") || $0.hasPrefix("worker-1") }, "\(plan.all)")
-      let both = try (1...2).map { _ in try workingCopy.start("apply", "--auto-approve") }
+      let both = try (1...2).map { _ in try workingCopy.helix.start("apply", "--auto-approve") }
         .map { $0.finish() }
       let refused = try #require(both.first { $0.status == 5 }, "\(both.map(\.all))")
       #expect(refused.errors.contains("another run holds the lock"), "\(refused.all)")

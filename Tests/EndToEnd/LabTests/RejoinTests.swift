@@ -92,7 +92,7 @@ extension EndToEndTests {
       try #require(recovered.status == 3, "\(recovered.all)")
       try #require(recovered.all.contains("Quorum is restored"), "\(recovered.all)")
       for command in [["node", "rejoin", "master-2"], ["apply"]] {
-        let result = try workingCopy.start(command + ["--auto-approve"]).finish()
+        let result = try workingCopy.helix(command + ["--auto-approve"])
         try #require(result.status == 0, "\(result.all)")
       }
       try workingCopy.expectAllNodesReady()

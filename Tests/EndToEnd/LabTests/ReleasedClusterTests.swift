@@ -49,10 +49,10 @@ extension EndToEndTests {
     @Test("plans no restart, then changes a setting, upgrades, and restores a snapshot of 0.1")
     func lifecycle() throws {
       workingCopy.binary = try #require(releasedBinary)
-      try #require(try helix("--version") == "0.1.0\n")
+      try #require(try workingCopy.helix.require("--version").output == "0.1.0\n")
       let applications = try Applications(formingClusterOf: workingCopy)
       try workingCopy.kubectl("create secret generic before --from-literal=a=b")
-      try helix("etcd", "save", "--auto-approve", "--name", "released")
+      try workingCopy.helix.require("etcd", "save", "--auto-approve", "--name", "released")
       try workingCopy.kubectl("create secret generic after --from-literal=a=c")
       try workingCopy.waitForActiveServers()
 
@@ -84,20 +84,12 @@ extension EndToEndTests {
     }
 
     private func restoreSnapshot() throws {
-      let list = try helix("etcd", "list")
+      let list = try workingCopy.helix.require("etcd", "list").output
       let name = try #require(list.firstMatch(of: /released-\S+/), "\(list)")
-      try helix("etcd", "restore", "--auto-approve", String(name.output))
+      try workingCopy.helix.require("etcd", "restore", "--auto-approve", String(name.output))
       try workingCopy.apply()
       try workingCopy.expectAllNodesReady()
       #expect(try workingCopy.kubectl("get secrets -o jsonpath='{.items[*].data.a}'") == "Yg==")
-    }
-
-    /// Runs a command that must succeed, and returns its output.
-    @discardableResult
-    private func helix(_ arguments: String...) throws -> String {
-      let result = try workingCopy.start(arguments).finish()
-      try #require(result.status == 0, "\(arguments): \(result.all)")
-      return result.output
     }
   }
 }

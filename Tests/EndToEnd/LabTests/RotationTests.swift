@@ -65,7 +65,7 @@ extension EndToEndTests {
         try workingCopy.kill(
           "certificate", "rotate-ca", at: "cluster/certificate-authorities#\(step)")
       }
-      let running = try workingCopy.start("certificate", "rotate-ca", "--auto-approve")
+      let running = try workingCopy.helix.start("certificate", "rotate-ca", "--auto-approve")
       let hasNewCA = try pollBlocking {
         try workingCopy.caChecksum(on: "master-1") != first || !running.isRunning
       }

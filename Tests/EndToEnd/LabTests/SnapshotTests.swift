@@ -123,7 +123,7 @@ extension EndToEndTests {
 
     /// Kills a restore midway, runs it again, and rejoins the other servers.
     private func restore(_ snapshot: String) throws {
-      let killed = try workingCopy.start("etcd", "restore", "--auto-approve", snapshot)
+      let killed = try workingCopy.helix.start("etcd", "restore", "--auto-approve", snapshot)
       _ = try pollBlocking {
         try !killed.isRunning
           || lab.shell("master-1", "systemctl is-active k3s").output.contains("inactive")

@@ -20,7 +20,7 @@ extension EndToEndTests {
       #expect(refused.all.contains("helix-infra token rotate"), "\(refused.all)")
 
       let watch = ProcessWatch(for: ["another-token-of-the-lab"])
-      let running = try workingCopy.start("token", "rotate", "--auto-approve")
+      let running = try workingCopy.helix.start("token", "rotate", "--auto-approve")
       let isChanged = try pollBlocking {
         let token = try lab.shell("master-3", "cat /etc/rancher/k3s/token")
         return token.output.contains("another-token") || !running.isRunning

@@ -244,7 +244,7 @@ extension WorkingCopy {
     onStep: (_ step: String, _ host: String, RunningProcess) throws -> Void
   ) throws -> ProcessResult {
     let earlier = latestRunLog
-    let running = try start(command + ["--auto-approve"])
+    let running = try helix.start(command + ["--auto-approve"])
     var offset = 0
     while running.isRunning {
       for (step, host) in startedSteps(after: earlier, offset: &offset) {

@@ -44,19 +44,17 @@ final class WorkingCopy {
 
   deinit { try? FileManager.default.removeItem(at: folder) }
 
-  /// Starts a helix-infra command.
-  func start(_ arguments: String...) throws -> RunningProcess { try start(arguments) }
-
   /// Runs a program in the lab's network, and waits for it to exit.
   func runInLab(_ program: String, _ arguments: [String]) throws -> ProcessResult {
     try start(program, arguments).finish()
   }
 
-  func start(_ arguments: [String]) throws -> RunningProcess {
-    try start(binary, arguments)
+  func start(_ program: String, _ arguments: [String]) throws -> RunningProcess {
+    try RunningProcess(Lab.script, labArguments(program) + arguments, in: folder)
   }
 
-  func start(_ program: String, _ arguments: [String]) throws -> RunningProcess {
+  /// Returns the arguments with which the lab's script runs a program.
+  private func labArguments(_ program: String) -> [String] {
     let environment = [
       // Use a separate cache, because the k3s stand-in has the same name as the official binary.
       "XDG_CACHE_HOME=\(lab.folder.path)/cache",
@@ -66,13 +64,14 @@ final class WorkingCopy {
       // addresses.
       "ANSIBLE_SSH_CONTROL_PATH_DIR=\(folder.path)",
     ]
-    return try RunningProcess(
-      Lab.script, lab.runArguments("/usr/bin/env", environment + [program] + arguments), in: folder)
+    return lab.runArguments("/usr/bin/env", environment + [program])
   }
 
-  /// Runs a helix-infra command, and waits for it to exit.
-  func helix(_ arguments: String...) throws -> ProcessResult {
-    try start(arguments).finish()
+  var helix: HelixCommand { helixCommand { _, _ in } }
+
+  /// Returns a command that runs `binary` in the lab's network, and passes each result to `check`.
+  func helixCommand(check: @escaping @Sendable ([String], ProcessResult) -> Void) -> HelixCommand {
+    HelixCommand([Lab.script] + labArguments(binary), in: folder, check: check)
   }
 
   /// Forms the cluster of this inventory from bare machines.
@@ -201,8 +200,7 @@ final class WorkingCopy {
 
   /// Runs `apply`, and requires it to succeed.
   func apply() throws {
-    let applied = try helix("apply", "--auto-approve")
-    try #require(applied.status == 0, "\(applied.all)")
+    try helix.require("apply", "--auto-approve")
   }
 
   /// Writes a file at a path relative to `folder`.

@@ -67,7 +67,7 @@ extension EndToEndTests {
       let cluster = try workingCopy.clusterText()
         .replacing("watch: 5s", with: "watch: 5s, checks: [exit 7]")
       try workingCopy.set("kubelet-arg: [max-pods=80]", of: "agent", in: cluster)
-      let running = try workingCopy.start("apply", "--auto-approve")
+      let running = try workingCopy.helix.start("apply", "--auto-approve")
       let isActivated = try pollBlocking {
         try lab.shell("worker-1", "grep -q max-pods /etc/rancher/k3s/config.yaml").status == 0
       }

@@ -42,9 +42,8 @@ struct AWSStacksTests {
       """, "inventory/aws.yaml")
   }
 
-  private func helix(_ arguments: String..., with moto: Moto? = nil) throws -> ProcessResult {
-    try run(
-      helixInfra, arguments, in: folder, environment: Moto.environment(home: folder.path, moto))
+  private var helix: HelixCommand {
+    HelixCommand(in: folder, environment: Moto.environment(home: folder.path))
   }
 
   @Test("rejects an API port that the target's firewall does not open")
@@ -72,6 +71,7 @@ struct AWSStacksTests {
   func lifecycle() throws {
     let moto = try Moto()
     let environment = Moto.environment(home: folder.path, moto)
+    let helix = HelixCommand(in: folder, environment: environment)
     let subnet = try run(
       "/usr/bin/env",
       [
@@ -84,8 +84,7 @@ struct AWSStacksTests {
       of: " }", with: ", network: { vpc: \(subnet[0]), subnets: [\(subnet[1])] } }")
     try writeTargets(target)
 
-    let running = try RunningProcess(
-      helixInfra, ["apply", "--auto-approve"], in: folder, environment: environment)
+    let running = try helix.start("apply", "--auto-approve")
     let stacks = { () throws in
       try run(
         "/usr/bin/env",
@@ -99,22 +98,22 @@ struct AWSStacksTests {
     running.signal(SIGKILL)
     _ = running.finish()
     // Retry the apply, which is refused until CloudFormation finishes the killed run's operation.
-    var applied = try helix("apply", "--auto-approve", with: moto)
+    var applied = try helix("apply", "--auto-approve")
     for _ in 1...10 where applied.status != 0 && applied.all.contains("_IN_PROGRESS") {
-      applied = try helix("apply", "--auto-approve", with: moto)
+      applied = try helix("apply", "--auto-approve")
     }
     #expect(applied.status == 0, "\(applied.all)")
     #expect(try stacks() == ["helix-home-buckets", "helix-home-pilot-light"])
-    #expect(try helix("plan", with: moto).output == "No changes. 1 host matches.\n")
+    #expect(try helix("plan").output == "No changes. 1 host matches.\n")
 
     try writeTargets(target.replacingOccurrences(of: "agents: 2", with: "agents: 3"))
-    let changed = try helix("plan", with: moto)
+    let changed = try helix("plan")
     #expect(changed.output.contains("template has changed"), "\(changed.all)")
-    #expect(try helix("apply", "--auto-approve", with: moto).status == 0)
-    #expect(try helix("plan", with: moto).output == "No changes. 1 host matches.\n")
+    #expect(try helix("apply", "--auto-approve").status == 0)
+    #expect(try helix("plan").output == "No changes. 1 host matches.\n")
 
     try writeTargets("")
-    let emptied = try helix("apply", "--auto-approve", with: moto)
+    let emptied = try helix("apply", "--auto-approve")
     #expect(emptied.status == 0, "\(emptied.all)")
     #expect(try stacks() == ["helix-home-buckets"])
   }
@@ -128,9 +127,7 @@ struct AWSStacksTests {
     try write("#!/bin/sh\ncase \"$*\" in\n\(cases)\nesac", "bin/aws")
     try FileManager.default.setAttributes(
       [.posixPermissions: 0o755], ofItemAtPath: folder.appending(path: "bin/aws").path)
-    var environment = Moto.environment(home: folder.path)
-    environment["PATH"] = "\(folder.path)/bin:/usr/bin:/bin"
-    return try run(helixInfra, ["plan"], in: folder, environment: environment)
+    return try helix.with(["PATH": "\(folder.path)/bin:/usr/bin:/bin"])("plan")
   }
 
   @Test(

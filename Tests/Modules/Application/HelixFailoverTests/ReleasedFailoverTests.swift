@@ -28,10 +28,8 @@ struct ReleasedFailoverTests {
       encoding: .utf8)
   }
 
-  private func helix(_ arguments: String...) throws -> ProcessResult {
-    try run(
-      helixInfra, arguments, in: URL(filePath: folder.path),
-      environment: Moto.environment(home: folder.path))
+  private var helix: HelixCommand {
+    HelixCommand(in: URL(filePath: folder.path), environment: Moto.environment(home: folder.path))
   }
 
   @Test(

@@ -40,12 +40,19 @@ struct InitAdoptionTests {
         'ExecStart={ path=/usr/local/bin/k3s ; argv[]=/usr/local/bin/k3s server ; ignore_errors=no }' ;;
       esac
       """#, "bin/systemctl")
+    try writeK3sConfig()
   }
 
-  private func helix(_ arguments: String..., config: String = "") throws -> ProcessResult {
-    try scratch.write("node-name: cp-1\n\(config)\n", to: "etc/rancher/k3s/config.yaml")
-    return try unshare(
-      ["--mount", "--net", "sh", "-c", Self.setup, scratch.path, helixInfra] + arguments)
+  private func writeK3sConfig(_ settings: String = "") throws {
+    try scratch.write("node-name: cp-1\n\(settings)\n", to: "etc/rancher/k3s/config.yaml")
+  }
+
+  private var helix: HelixCommand {
+    get throws {
+      let prefix: [String] = try #require(rootPrefix)
+      let namespaces = ["/usr/bin/unshare", "--mount", "--net"]
+      return HelixCommand(prefix + namespaces + ["sh", "-c", Self.setup, scratch.path, helixInfra])
+    }
   }
 
   /// Runs the commands in a remedy with a shell, and expects a valid cluster in `directory`.
@@ -98,7 +105,6 @@ struct InitAdoptionTests {
     let path = try scratch.write(
       Self.hosts + "b\n[prod]\nlocalhost\n[stag]\nb\n",
       to: "project/inventory/hosts")
-    try scratch.write("node-name: cp-1\n", to: "etc/rancher/k3s/config.yaml")
     let separation = try #require(
       ClusterSeparation(source: path, InitInvocation(name: "k3s", limit: nil, options: [])))
     let notes = separation.diagnostics(
@@ -134,7 +140,8 @@ struct InitAdoptionTests {
   func invalidProjectWritesNothing() throws {
     try scratch.write("a: 1", to: "project/inventory/host_vars/localhost.yml")
     let before = scratch.files(below: "project")
-    let result = try helix("init", "home", config: "cluster-cidr: none")
+    try writeK3sConfig("cluster-cidr: none")
+    let result = try helix("init", "home")
     #expect(result.status == 64 && result.errors.contains("init wrote nothing"), "\(result.all)")
     #expect(scratch.files(below: "project") == before)
     #expect(scratch.text(of: "project/inventory/host_vars/localhost.yml") == "a: 1")
@@ -183,10 +190,10 @@ struct InitAdoptionTests {
       "x-url=https://me:\(password)@example.org", "x-url=https://example.org/?token=canary",
     ]
     let quoted = { (text: String) in "'\(text.replacing("'", with: "''"))'" }
-    let result = try helix(
-      "init", "home",
-      config: "etcd-s3-proxy: \(quoted("me:\(password)@proxy:3128"))\nunknown: canary\n"
+    try writeK3sConfig(
+      "etcd-s3-proxy: \(quoted("me:\(password)@proxy:3128"))\nunknown: canary\n"
         + "kube-apiserver-arg:\n" + values.map { "- \(quoted($0))\n" }.joined())
+    let result = try helix("init", "home")
     #expect(result.status == 0 && !result.all.contains("canary"), "\(result.all)")
     for path in scratch.files(below: "project") {
       #expect(!scratch.text(of: "project/\(path)").contains("canary"), "\(path)")

@@ -48,11 +48,9 @@ struct DelegatedPlaysTests {
     sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
     """
 
-  private func helix(
-    _ arguments: String..., path: String = "\(oracleDirectory ?? "")/bin:/usr/bin:/bin"
-  ) throws -> ProcessResult {
-    try run(
-      helixInfra, arguments,
+  private var helix: HelixCommand {
+    let path = "\(oracleDirectory ?? "")/bin:/usr/bin:/bin"
+    return HelixCommand(
       in: URL(filePath: folder.path),
       environment: ["PATH": path, "HOME": folder.path, "NO_COLOR": "1", "COLUMNS": "200"])
   }
@@ -138,7 +136,8 @@ struct DelegatedPlaysTests {
     // A shell exits with 127 if a command is not found.
     try folder.write("#!/bin/sh\nexit 127\n", to: "bin/ansible-playbook", mode: 0o755)
     for command in ["validate", "plan"] {
-      let result = try helix(command, "sound.yaml", path: "\(folder.path)/bin:/usr/bin:/bin")
+      let result = try helix.with(["PATH": "\(folder.path)/bin:/usr/bin:/bin"])(
+        command, "sound.yaml")
       #expect(result.status != 0, "\(result.all)")
       #expect(
         result.all.contains("ansible-playbook is not installed on this machine"), "\(result.all)")

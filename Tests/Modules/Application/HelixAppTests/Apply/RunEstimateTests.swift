@@ -83,15 +83,13 @@ struct RunEstimateTests {
         "- { hosts: localhost, gather_facts: false, tasks: [copy: { dest: \(folder.file(name)), content: x }] }",
         to: "\(name).yaml")
     }
-    func helix(_ arguments: String...) throws -> String {
-      let ran = try run(helixInfra, arguments, in: .init(filePath: folder.path))
-      try #require(ran.status == 0, "\(ran.all)")
-      return ran.output
-    }
-    #expect(try helix("plan", "one.yaml", "--out", "before").contains("(default step times)"))
-    _ = try helix("apply", "two.yaml", "--auto-approve")
-    #expect(try helix("plan", "one.yaml", "--out", "after").contains("(from earlier runs)"))
+    let helix = HelixCommand(in: .init(filePath: folder.path))
+    let before = try helix.require("plan", "one.yaml", "--out", "before")
+    #expect(before.output.contains("(default step times)"))
+    try helix.require("apply", "two.yaml", "--auto-approve")
+    let after = try helix.require("plan", "one.yaml", "--out", "after")
+    #expect(after.output.contains("(from earlier runs)"))
     #expect(folder.text(of: "before") == folder.text(of: "after"))
-    _ = try helix("apply", "before", "--auto-approve")
+    try helix.require("apply", "before", "--auto-approve")
   }
 }

@@ -13,25 +13,20 @@ struct DynamicInventoryTests {
 
   init() throws { folder = try ScratchFolder() }
 
-  /// The paths of the Terraform binary (from conda-forge) and the cloud.terraform Ansible collection.
-  ///
-  /// Install the collection manually:
-  /// `ansible-galaxy collection install cloud.terraform -p $HELIX_ORACLES/collections`.
+  /// The path of the Terraform binary, which scripts/test installs from conda-forge.
   private static let terraform = "\(oracles ?? "")/conda/bin/terraform"
-  private static let collections = "\(oracles ?? "")/collections"
 
   private var environment: [String: String] {
     [
       "PATH": "\(oracles ?? "")/bin:\(oracles ?? "")/conda/bin:/usr/bin:/bin",
-      "ANSIBLE_COLLECTIONS_PATH": Self.collections, "HOME": folder.path, "LC_ALL": "C.UTF-8",
+      "ANSIBLE_COLLECTIONS_PATH": folder.file("installed"), "HOME": folder.path,
+      "LC_ALL": "C.UTF-8",
       "NO_COLOR": "1", "ANSIBLE_NOCOLOR": "1", "ANSIBLE_LOCALHOST_WARNING": "0",
     ]
   }
 
-  private func helix(_ arguments: String...) throws -> ProcessResult {
-    try run(
-      helixInfra, arguments,
-      in: URL(filePath: folder.path), environment: environment)
+  private var helix: HelixCommand {
+    HelixCommand(in: URL(filePath: folder.path), environment: environment)
   }
 
   /// Writes an inventory script that logs its calls and prints `hostsJSON`.
@@ -248,27 +243,26 @@ struct DynamicInventoryTests {
     #expect(listed.output.contains("\"ansible_host\": \"10.0.0.11\""))
   }
 
-  @Test(
-    "reads hosts from Terraform state through the inventory plugin",
-    .enabled(
-      if: hasTerraform && FileManager.default.fileExists(atPath: collections),
-      "terraform or its collection is not installed"))
-  func terraformState() throws {
-    try applyTerraform()
+  @Test("reads hosts through the inventory plugin of a collection in ANSIBLE_COLLECTIONS_PATH")
+  func collectionPlugin() throws {
     try folder.write(
       """
-      plugin: cloud.terraform.terraform_state
-      backend_type: local
-      backend_config: { path: \(folder.path)/terraform/terraform.tfstate }
-      provider_mapping:
-        - { provider_name: terraform.io/builtin/terraform, types: [terraform_data] }
-      hostnames: [id]
-      groups: { server: "'.11' in output.value" }
-      compose: { ansible_host: output.value }
+      from ansible.plugins.inventory import BaseInventoryPlugin
 
-      """, to: "inventory/terraform_state.yml")
+      class InventoryModule(BaseInventoryPlugin):
+          def parse(self, inventory, loader, path, cache=True):
+              machines = loader.load_from_file(loader.load_from_file(path)["state"])
+              inventory.add_group("server")
+              for name, address in machines.items():
+                  inventory.add_host(name, "server" if name.startswith("server") else None)
+                  inventory.set_variable(name, "ansible_host", address)
+
+      """, to: "installed/ansible_collections/example/cloud/plugins/inventory/state.py")
+    let state = try folder.write(
+      #"{ "server-1": "10.0.0.11", "agent-1": "10.0.0.21" }"#, to: "state.json")
+    try folder.write("plugin: example.cloud.state\nstate: \(state)\n", to: "inventory/state.yml")
     let listed = try helix("inventory", "--list")
-    #expect(lines(listed.output) == (try ansibleListing("terraform_state.yml")), "\(listed.all)")
+    #expect(lines(listed.output) == (try ansibleListing("state.yml")), "\(listed.all)")
     #expect(listed.output.contains("\"ansible_host\": \"10.0.0.11\""))
   }
 

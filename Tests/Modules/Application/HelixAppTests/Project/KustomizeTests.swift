@@ -30,10 +30,9 @@ struct KustomizeTests {
     "apiVersion: v1\nkind: ConfigMap\nmetadata: { name: \(name)\(more) }\ndata: { a: \"${B}\" }\n"
   }
 
-  private func helix(_ arguments: String...) throws -> ProcessResult {
+  private var helix: HelixCommand {
     let path: String = ProcessInfo.processInfo.environment["PATH"] ?? ""
-    return try run(
-      helixInfra, arguments,
+    return HelixCommand(
       in: URL(filePath: folder.path),
       environment: ["PATH": path, "HOME": folder.path, "NO_COLOR": "1"])
   }

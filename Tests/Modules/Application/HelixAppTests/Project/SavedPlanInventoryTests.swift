@@ -14,20 +14,17 @@ struct SavedPlanInventoryTests {
       try FileManager.default.createSymbolicLink(
         atPath: root.file(link), withDestinationPath: target)
     }
-    func helix(_ arguments: [String]) throws -> ProcessResult {
-      try run(
-        helixInfra, arguments, in: URL(filePath: root.path),
-        environment: ["PATH": "/usr/bin:/bin", "HOME": root.path])
-    }
-    let planned = try helix(["plan", "site.yaml", "-i", "a", "--out", "next.plan"])
+    let helix = HelixCommand(
+      in: URL(filePath: root.path), environment: ["PATH": "/usr/bin:/bin", "HOME": root.path])
+    let planned = try helix("plan", "site.yaml", "-i", "a", "--out", "next.plan")
     try #require(planned.status == 0, "\(planned.all)")
     try root.write("localhost ansible_connection=local x=1\n", to: "a/hosts")
     for path in ["./a/", root.file("a/hosts"), "current"] {
-      let result = try helix(["apply", "next.plan", "-i", path])
+      let result = try helix("apply", "next.plan", "-i", path)
       #expect(result.errors.contains("saved plan is stale"), "\(result.all)")
     }
-    let stale = try helix(["apply", "next.plan"])
+    let stale = try helix("apply", "next.plan")
     #expect(stale.errors.contains("helix-infra plan --inventory a"), "\(stale.all)")
-    #expect(try helix(["apply", "next.plan", "-i", "b"]).status == 64)
+    #expect(try helix("apply", "next.plan", "-i", "b").status == 64)
   }
 }

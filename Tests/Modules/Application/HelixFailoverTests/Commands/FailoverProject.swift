@@ -59,8 +59,7 @@ struct FailoverProject {
 
   /// Regenerates the IAM policy from the current inventory.
   func writePolicy() throws {
-    let printed = try helix("failover", "policy")
-    try #require(printed.status == 0, "\(printed.all)")
+    let printed = try helix.require("failover", "policy")
     try folder.write(printed.output, to: "policy.json")
   }
 
@@ -75,18 +74,15 @@ struct FailoverProject {
     return result.output
   }
 
-  func helix(_ words: String..., path: String? = nil) throws -> ProcessResult {
-    try helix(words, path: path)
-  }
+  var helix: HelixCommand { helixCommand([helixInfra]) }
 
-  func helix(_ words: [String], path: String? = nil) throws -> ProcessResult {
-    var environment = self.environment
-    environment["PATH"] = path ?? environment["PATH"]
-    let result = try run(
-      helixInfra, words, in: URL(filePath: folder.path), environment: environment)
-    let denied = folder.text(of: "policy.json.denied")
-    #expect(denied.isEmpty, "the policy does not allow: \(denied)")
-    return result
+  /// Returns a command whose runs fail the test if the IAM policy denies a request.
+  func helixCommand(_ command: [String]) -> HelixCommand {
+    HelixCommand(command, in: URL(filePath: folder.path), environment: environment) {
+      [folder] _, _ in
+      let denied = folder.text(of: "policy.json.denied")
+      #expect(denied.isEmpty, "the policy does not allow: \(denied)")
+    }
   }
 
   /// Uploads a snapshot with a k3s-style name and the given age; the default hash matches the project's token.

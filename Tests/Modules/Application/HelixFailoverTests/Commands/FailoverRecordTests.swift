@@ -195,8 +195,8 @@ struct FailoverRecordTests {
     #expect(old.status == 64 && old.errors.contains("add \"version: 2\" to aws.yaml"), "\(old.all)")
     try project.writeInventory()
     _ = try project.folder.program("#!/bin/sh\necho '{\"IfNoneMatch\": \"\"}'\n", "bin/aws")
-    let status = try project.helix(
-      "failover", "status", path: "\(project.folder.path)/bin:/usr/bin:/bin")
+    let path = "\(project.folder.path)/bin:/usr/bin:/bin"
+    let status = try project.helix.with(["PATH": path])("failover", "status")
     #expect(status.status == 1 && status.errors.contains("too old for failovers"), "\(status.all)")
   }
 

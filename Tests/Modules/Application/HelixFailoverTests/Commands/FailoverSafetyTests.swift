@@ -57,7 +57,7 @@ struct FailoverSafetyTests {
     expect(try repairClusterRecord(), 1, "has unsupported format version 3")
     // Without the CLI, the cluster record is unreachable.
     expect(
-      try project.helix("plan", path: project.folder.file("empty")), 4,
+      try project.helix.with(["PATH": project.folder.file("empty")])("plan"), 4,
       "warning: cannot access the cluster record of home")
   }
 
@@ -100,7 +100,7 @@ struct FailoverSafetyTests {
     try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
     let back = ["failover", "back", "dublin", "--auto-approve"]
     expect(
-      try project.helix(back, path: try pathWithoutConditionalWrites("")), 4,
+      try project.helix.with(["PATH": pathWithoutConditionalWrites("")])(back), 4,
       "does not enforce conditional writes")
 
     // Simulate another operator completing the failover after this run has read the cluster record.

@@ -58,26 +58,21 @@ struct FailoverServicesTests {
     )
   }
 
-  @discardableResult
-  private func helix(_ arguments: String..., status: Int32 = 0) throws -> ProcessResult {
-    let result = try project.helix(arguments + ["--auto-approve"])
-    try #require(result.status == status, "\(result.all)")
-    return result
-  }
+  private var helix: HelixCommand { project.helix }
 
   @Test(
     "keeps ECS tasks running until failback, even if a drill or a stack update is attempted", .long)
   func failover() throws {
     if isLongRun {
-      let drill = try helix("failover", "drill", "front")
+      let drill = try helix.require("failover", "drill", "front", "--auto-approve")
       let times: String = drill.output.components(separatedBy: "run health checks").last ?? ""
       #expect(times.contains("total") && !times.contains("stop the services"), "\(drill.all)")
       #expect(try tasksAndDNSRecord() == (["0"], []))
-      let status = try helix("failover", "status")
+      let status = try helix.require("failover", "status", "--auto-approve")
       #expect(status.output.contains("drill     last passed"))
       #expect(!status.errors.contains("was interrupted"), "\(status.all)")
     }
-    try helix("failover", "apply", "front")
+    try helix.require("failover", "apply", "front", "--auto-approve")
     let addresses = words(project.folder.text(of: "checked"))
     #expect(try addresses.count == 2 && tasksAndDNSRecord() == (["2"], addresses))
     let group = try project.aws(
@@ -87,16 +82,16 @@ struct FailoverServicesTests {
       "elbv2", "describe-target-health", "--target-group-arn", words(group).joined())
     #expect(health.contains("healthy"), "DNS was switched before the tasks received traffic")
 
-    #expect(
-      try helix("failover", "drill", "front", status: 4).errors.contains("may be receiving traffic")
-    )
+    let refused = try helix("failover", "drill", "front", "--auto-approve")
+    try #require(refused.status == 4, "\(refused.all)")
+    #expect(refused.errors.contains("may be receiving traffic"))
     try writeTarget(image: "nginx:1.28")
-    let applied = try project.helix("apply", "--auto-approve")
+    let applied = try helix("apply", "--auto-approve")
     #expect(applied.all.contains("would scale PageService to 0"), "\(applied.all)")
     #expect(try tasksAndDNSRecord() == (["2"], addresses))
     if isLongRun {
-      #expect(
-        try helix("failover", "apply", "front").errors.contains("keep their earlier settings"))
+      let repeated = try helix.require("failover", "apply", "front", "--auto-approve")
+      #expect(repeated.errors.contains("keep their earlier settings"))
     }
 
     try project.aws(
@@ -105,7 +100,7 @@ struct FailoverServicesTests {
       {"Changes": [{"Action": "UPSERT", "ResourceRecordSet": {"Name": "app.example.org", "Type": "A", "TTL": 2,
         "ResourceRecords": [{"Value": "\(addresses.first ?? "")"}]}}]}
       """)
-    let back = try helix("failover", "back", "front")
+    let back = try helix.require("failover", "back", "front", "--auto-approve")
     let phases: [String] = back.errors.components(separatedBy: "\n").filter { $0.hasPrefix("== ") }
     #expect(
       Array(phases.dropFirst()) == [
@@ -121,8 +116,8 @@ struct FailoverServicesTests {
     let settings = project.folder.text(of: "inventory/aws.yaml")
     try project.folder.write(
       settings.replacing("checks:", with: "# checks:"), to: "inventory/aws.yaml")
-    try helix("failover", "apply", "front")
-    let back = try project.helix("failover", "back", "front", "--auto-approve")
+    try helix.require("failover", "apply", "front", "--auto-approve")
+    let back = try helix("failover", "back", "front", "--auto-approve")
     #expect(back.status != 0 && back.errors.contains("add --skip-checks"), "\(back.all)")
     let state = try tasksAndDNSRecord()
     #expect(state.tasks == ["2"] && state.record.count == 2)
@@ -130,9 +125,9 @@ struct FailoverServicesTests {
 
   @Test("--skip-checks switches traffic in both directions without running the checks", .long)
   func skipsChecks() throws {
-    try helix("failover", "apply", "front", "--skip-checks")
+    try helix.require("failover", "apply", "front", "--skip-checks", "--auto-approve")
     #expect(try tasksAndDNSRecord().record.count == 2)
-    try helix("failover", "back", "front", "--skip-checks")
+    try helix.require("failover", "back", "front", "--skip-checks", "--auto-approve")
     #expect(try tasksAndDNSRecord() == (["0"], ["203.0.113.7"]))
     #expect(project.folder.text(of: "checked").isEmpty)
   }

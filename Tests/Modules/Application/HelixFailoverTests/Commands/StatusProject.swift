@@ -136,15 +136,12 @@ final class StatusProject {
       """)
   }
 
-  func helix(_ words: String...) throws -> ProcessResult {
-    let prefix: [String] = try #require(rootPrefix)
-    let command = prefix + ["/usr/bin/unshare", "--mount", Self.server, "run", helixInfra] + words
-    let result = try run(
-      command[0], Array(command.dropFirst()), in: URL(filePath: project.folder.path),
-      environment: project.environment)
-    let denied = project.folder.text(of: "policy.json.denied")
-    #expect(denied.isEmpty, "the policy does not allow: \(denied)")
-    return result
+  var helix: HelixCommand {
+    get throws {
+      let prefix: [String] = try #require(rootPrefix)
+      return project.helixCommand(
+        prefix + ["/usr/bin/unshare", "--mount", Self.server, "run", helixInfra])
+    }
   }
 
   /// Expects `failover status` to report an obstacle whose summary contains `text`, and returns the printed fix.

@@ -68,7 +68,7 @@ struct UnusableTargetTests {
     func status(kubectl script: String) throws -> ProcessResult {
       _ = try project.folder.program("#!/bin/sh\n\(script)\n", "bin/kubectl")
       let path = "\(project.folder.file("bin")):\(project.environment["PATH"] ?? "")"
-      return try project.helix("failover", "status", path: path)
+      return try project.helix.with(["PATH": path])("failover", "status")
     }
     let blocked = try status(
       kubectl: "echo 'Unable to connect to the server: i/o timeout' >&2; exit 1")

@@ -75,24 +75,15 @@ final class PersistentConnectionsFixture {
     try #require(pollBlocking { FileManager.default.fileExists(atPath: "\(folder.path)/sshd.pid") })
   }
 
-  /// Starts helix-infra in the project with an extra open file descriptor, as if it ran under `flock`.
-  func start(_ arguments: [String], keepConnectionsVariable time: String = "") throws
-    -> RunningProcess
-  {
-    try RunningProcess(
-      "/bin/sh", ["-c", #"exec "$@" 9>inherited.lock"#, "sh", helixInfra] + arguments, in: folder,
+  /// Runs helix-infra in the project with an extra open file descriptor, as if it ran under `flock`.
+  var helix: HelixCommand {
+    HelixCommand(
+      ["/bin/sh", "-c", #"exec "$@" 9>inherited.lock"#, "sh", helixInfra], in: folder,
       environment: [
         "PATH": "/usr/bin:/bin", "HOME": folder.path, "USER": NSUserName(),
         "XDG_RUNTIME_DIR": folder.appendingPathComponent("run").path, "HELIX_CANARY": "tweet",
-        "HELIX_KEEP_CONNECTIONS": time,
+        "HELIX_KEEP_CONNECTIONS": "",
       ])
-  }
-
-  /// Runs helix-infra in the project and waits for it to exit.
-  func helix(_ arguments: String..., keepConnectionsVariable time: String = "") throws
-    -> ProcessResult
-  {
-    try start(arguments, keepConnectionsVariable: time).finish()
   }
 
   /// Runs plan with a persistent connection, and retries while sshd is starting.
@@ -174,8 +165,8 @@ struct PersistentConnectionsTests {
     #expect(second.output == first.output)
     #expect(!second.errors.contains("connected"), "\(second.all)")
     #expect(second.errors.contains("command sent"), "\(second.all)")
-    let byDefault = try fixture.helix(
-      "plan", "--log-level", "debug", keepConnectionsVariable: "60s")
+    let byDefault = try fixture.helix.with(["HELIX_KEEP_CONNECTIONS": "60s"])(
+      "plan", "--log-level", "debug")
     #expect(!byDefault.errors.contains("connected"), "\(byDefault.all)")
     let plain = try fixture.helix("plan", "--log-level", "debug")
     #expect(plain.errors.contains("connected"), "\(plain.all)")
@@ -209,7 +200,7 @@ struct PersistentConnectionsTests {
     _ = try fixture.connect()
     let masters = fixture.controlMasterPIDs
     let sleep = "sleep 600.\(UInt32.random(in: 1_000_000...9_999_999))"
-    let run = try fixture.start(["exec", "all", "--keep-connections", "60s", "--", sleep])
+    let run = try fixture.helix.start(["exec", "all", "--keep-connections", "60s", "--", sleep])
     #expect(pollBlocking { !fixture.processes(startingWith: sleep).isEmpty || !run.isRunning })
     kill(run.pid, SIGKILL)
     let result = run.finish()

@@ -41,9 +41,7 @@ struct ReportTests {
 
   init() throws { folder = try ScratchFolder() }
 
-  private func helix(_ arguments: String...) throws -> ProcessResult {
-    try run(helixInfra, arguments, in: URL(filePath: folder.path))
-  }
+  private var helix: HelixCommand { HelixCommand(in: URL(filePath: folder.path)) }
 
   /// Runs browser actions on a report and returns their results.
   ///

@@ -30,7 +30,7 @@ struct NothingEncryptedTests {
       secrets: { files: [private/token.yaml] }
       """, to: "inventory/cluster.yaml")
     try fixture.write("- { hosts: all, roles: [helix.infra.k3s] }\n", to: "playbooks/site.yaml")
-    try fixture.write("home\ntmp\nstdin\nage.key\n", to: ".gitignore")
+    try fixture.write("home\ntmp\nage.key\n", to: ".gitignore")
     try fixture.git("init", "-q")
   }
 

@@ -9,7 +9,7 @@ struct PlainSecretsTests {
   init() throws {
     fixture = try SecretsFixture()
     try fixture.git("init", "-q")
-    try fixture.write("home\ntmp\nstdin\n", to: ".gitignore")
+    try fixture.write("home\ntmp\n", to: ".gitignore")
   }
 
   private func expectFound(_ path: String, _ arguments: [String] = []) throws {
@@ -26,7 +26,7 @@ struct PlainSecretsTests {
     try fixture.write("c4n4ry\n", to: path)
     try expectFound(path)
     try fixture.git("add", path)
-    try fixture.write("home\ntmp\nstdin\n\(path)\n", to: ".gitignore")
+    try fixture.write("home\ntmp\n\(path)\n", to: ".gitignore")
     try expectFound(path)
     try fixture.git("-c", "user.name=a", "-c", "user.email=a@example.org", "commit", "-qm", "a")
     try expectFound(path)

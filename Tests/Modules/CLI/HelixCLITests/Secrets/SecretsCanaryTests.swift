@@ -11,7 +11,7 @@ struct SecretsCanaryTests {
     let fixture = try SecretsFixture()
     let first = try fixture.prepare()
     try fixture.git("init", "-q")
-    try fixture.write("home\ntmp\nstdin\nage.key\nother.key\n", to: ".gitignore")
+    try fixture.write("home\ntmp\nage.key\nother.key\n", to: ".gitignore")
     let key = try #require(try fixture.text("age.key").split(separator: "\n").last)
     let watch = ProcessWatch(for: [Self.canary, String(key)])
     let results = try runAll(fixture, first)
@@ -20,7 +20,7 @@ struct SecretsCanaryTests {
     for secret in [Self.canary, String(key)] {
       #expect(results.allSatisfy { !$0.all.contains(secret) })
       let found = try files(
-        containing: secret, in: fixture.folder, excluding: ["stdin", "age.key"])
+        containing: secret, in: fixture.folder, excluding: ["age.key"])
       #expect(found.isEmpty, "\(found)")
       #expect(
         try files(containing: secret, in: URL(fileURLWithPath: "/dev/shm"), excluding: []).isEmpty)

@@ -9,7 +9,7 @@ extension SecretsCommandTests {
     let fixture = try SecretsFixture()
     try fixture.prepare()
     try fixture.git("init", "-q")
-    try fixture.write("home\ntmp\nstdin\nage.key\n", to: ".gitignore")
+    try fixture.write("home\ntmp\nage.key\n", to: ".gitignore")
     let template = "{{ include \"common.ingress\" (dict\n  \"name\" \"web\"\n) }}\n"
     try fixture.write(template, to: "secrets/chart/templates/ingress.yaml")
     let outsideChart = try fixture.secrets("check")
@@ -29,14 +29,14 @@ extension SecretsCommandTests {
     try fixture.prepare()
     try fixture.writeEncrypted(Self.plaintext, at: "secrets/a.yaml")
     try fixture.git("init", "-q")
-    try fixture.write("home\ntmp\nstdin\nage.key\n", to: ".gitignore")
+    try fixture.write("home\ntmp\nage.key\n", to: ".gitignore")
     // Jinja templates do not count as plaintext secrets.
     try fixture.write(
       "# {{ a |\n#   b }}\npassword: \"{{ vault.password }}\"\n", to: "secrets/filled.yaml")
     try fixture.write("{% if a %}\nuser: app\n{% endif %}\n", to: "secrets/db.yaml.j2")
     let clean = try fixture.secrets("check")
     #expect(clean.status == 0, "\(clean.all)")
-    try fixture.write("home\ntmp\nstdin\n", to: ".gitignore")
+    try fixture.write("home\ntmp\n", to: ".gitignore")
     try fixture.write("password: oops-in-plain\n", to: "secrets/b.yaml")
     let sealed = try fixture.text("secrets/a.yaml")
     try fixture.write("added: oops-in-plain\n" + sealed, to: "secrets/a.yaml")
@@ -86,7 +86,7 @@ extension SecretsCommandTests {
     let fixture = try SecretsFixture()
     try fixture.prepare()
     try fixture.git("init", "-q")
-    try fixture.write("home\ntmp\nstdin\nage.key\n", to: ".gitignore")
+    try fixture.write("home\ntmp\nage.key\n", to: ".gitignore")
     #expect(try fixture.secrets("check", "secrets/none.yaml").status == 100)
     try fixture.write("a: [unclosed\n", to: "secrets/broken.yaml")
     #expect(try fixture.secrets("check").status == 1)
@@ -115,7 +115,7 @@ extension SecretsCommandTests {
       try fixture.write(large, to: name)
     }
     try fixture.git("init", "-q")
-    try fixture.write("home\ntmp\nstdin\nage.key\n", to: ".gitignore")
+    try fixture.write("home\ntmp\nage.key\n", to: ".gitignore")
     let found = try fixture.secrets("check")
     #expect(found.errors.contains("secrets/dump.yaml:1:13: error: this file is not encrypted"))
     #expect(found.errors.contains("secrets/dump.sql:1:1: error: this file is not encrypted"))

@@ -8,7 +8,7 @@ final class SecretsFixture {
     .appendingPathComponent("helix-secrets-\(UUID().uuidString)")
 
   init() throws {
-    for name in ["home", "tmp", "secrets", "stdin"] {
+    for name in ["home", "tmp", "secrets"] {
       try FileManager.default.createDirectory(
         at: folder.appendingPathComponent(name), withIntermediateDirectories: true)
     }
@@ -16,33 +16,21 @@ final class SecretsFixture {
 
   deinit { try? FileManager.default.removeItem(at: folder) }
 
-  /// Runs helix-infra in the project, with `input` on stdin.
-  func helix(
-    _ arguments: [String], input: String = "", _ variables: [String: String] = [:]
-  ) throws -> ProcessResult {
-    try start(arguments, input: input, variables).finish()
+  var helix: HelixCommand {
+    HelixCommand(
+      in: folder,
+      environment: [
+        "PATH": ProcessInfo.processInfo.environment["PATH"] ?? "/usr/bin:/bin",
+        "HOME": folder.appendingPathComponent("home").path,
+        "TMPDIR": folder.appendingPathComponent("tmp").path,
+        "SOPS_AGE_KEY_FILE": folder.appendingPathComponent("age.key").path,
+      ])
   }
 
   func secrets(
     _ arguments: String..., input: String = "", with variables: [String: String] = [:]
   ) throws -> ProcessResult {
-    try helix(["secrets"] + arguments, input: input, variables)
-  }
-
-  func start(
-    _ arguments: [String], input: String = "", _ variables: [String: String] = [:]
-  ) throws -> RunningProcess {
-    let stdin = folder.appendingPathComponent("stdin/\(UUID().uuidString)")
-    try Data(input.utf8).write(to: stdin)
-    let environment = [
-      "PATH": ProcessInfo.processInfo.environment["PATH"] ?? "/usr/bin:/bin",
-      "HOME": folder.appendingPathComponent("home").path,
-      "TMPDIR": folder.appendingPathComponent("tmp").path,
-      "SOPS_AGE_KEY_FILE": folder.appendingPathComponent("age.key").path,
-    ].merging(variables) { $1 }
-    return try RunningProcess(
-      "/bin/sh", ["-c", #"exec "$0" "$@" <"$STDIN""#, helixInfra] + arguments, in: folder,
-      environment: environment.merging(["STDIN": stdin.path]) { $1 })
+    try helix.with(variables)(["secrets"] + arguments, input: input)
   }
 
   /// Creates an identity and a creation rule for `secrets/`, and returns the public key.
