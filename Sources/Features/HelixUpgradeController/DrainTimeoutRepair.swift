@@ -36,11 +36,6 @@ struct DrainTimeoutRepair {
   var instruction: Instruction {
     let patch =
       #"{"spec":{"drain":{"timeout":\#(desiredTimeout.map { JSONText.write($0) } ?? "null")}}}"#
-    return .run(
-      script: """
-        \(ScriptLibrary.kubectl)
-        helix_kubectl -n \(ControllerObjects.namespace) patch \(UpgradePlanCRD.name) \(UpgradePlanObject.agentPlanName) \\
-          --type=merge -p \(shellQuoted(patch)) >/dev/null
-        """)
+    return UpgradePlanSteps.mergePatch(patch, plan: UpgradePlanObject.agentPlanName)
   }
 }

@@ -306,14 +306,17 @@ extension UpgradePlanSteps {
     // still use them.
     let patch = JSONText.write(
       ManifestValue.fields([("spec", .node(surplus))]).node(at: wanted.spec.location))
-    instructions.append(
-      .run(
-        script: """
-          \(ScriptLibrary.kubectl)
-          helix_kubectl -n \(ControllerObjects.namespace) patch \(UpgradePlanCRD.name) \(wanted.name) \\
-            --type=merge -p \(shellQuoted(patch)) >/dev/null
-          """))
+    instructions.append(mergePatch(patch, plan: wanted.name))
     return instructions
+  }
+
+  static func mergePatch(_ patch: String, plan name: String) -> Instruction {
+    .run(
+      script: """
+        \(ScriptLibrary.kubectl)
+        helix_kubectl -n \(ControllerObjects.namespace) patch \(UpgradePlanCRD.name) \(name) \\
+          --type=merge -p \(shellQuoted(patch)) >/dev/null
+        """)
   }
 
   /// Returns a merge patch that removes the live fields missing from `wanted`, or nil if there are none.

@@ -14,4 +14,18 @@ struct TestScriptTests {
     let result = try run("bash", [scratch.write(text, to: "scripts/test"), "--package"])
     #expect(result.status == expected, "\(result.all)")
   }
+
+  @Test("a failed installation of the reference programs is not recorded as complete")
+  func failedInstallation() throws {
+    let scratch = try ScratchFolder()
+    // Python cannot create its environment while `bin` is a file.
+    try scratch.write("", to: "oracles/bin")
+    let script =
+      ". scripts/common && . Tests/Support/Runner/parts.sh && oracles=$0 && install_oracles"
+    let result = try run(
+      "bash", ["-c", script, scratch.file("oracles")], in: repository,
+      environment: ["PATH": "/usr/bin:/bin"])
+    #expect(result.status != 0, "\(result.all)")
+    #expect(!FileManager.default.fileExists(atPath: scratch.file("oracles/complete")))
+  }
 }

@@ -31,10 +31,10 @@ install_oracles() {
   [ "$(cat "$oracles/complete" 2>/dev/null)" != "$stamp" ] || return 0
   say 'installing the reference programs for comparison tests'
   # The system's Python is faster than a locally built one. Its packages are excluded, because they are not pinned.
-  /usr/bin/python3 -m venv "$oracles"
+  /usr/bin/python3 -m venv "$oracles" || return
   # The ansible package brings the collections that the playbooks' modules come from.
   # shellcheck disable=SC2086
-  "$oracles/bin/pip" -q install --no-compile -c Tests/Support/Runner/constraints.txt $packages >&2
+  "$oracles/bin/pip" -q install --no-compile -c Tests/Support/Runner/constraints.txt $packages >&2 || return
   # These programs run briefly and import much, so frequent garbage collections find little to free.
   echo 'import gc; gc.set_threshold(100000)' \
     >"$("$oracles/bin/python" -c 'import sysconfig; print(sysconfig.get_path("purelib"))')/gc-threshold.pth"

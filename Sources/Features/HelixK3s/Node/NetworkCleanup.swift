@@ -1,5 +1,5 @@
 package import HelixCluster
-package import HelixModel
+import HelixModel
 import HelixSpec
 
 /// The addresses that decide whether a host releases the endpoint's address when its pods are killed.

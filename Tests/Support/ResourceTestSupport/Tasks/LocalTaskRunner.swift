@@ -1,3 +1,4 @@
+import HelixK3s
 import HelixModel
 import HelixPlan
 import HelixRun
@@ -67,8 +68,7 @@ struct LocalTaskRunner {
   func execute(_ plan: Plan, parallelism: Int) async -> RunSummary {
     let context = RunContext(
       shells: shells, secrets: Secrets(values: secrets), artifacts: NoArtifacts(),
-      merge: { _, _ in throw Diagnostic("unexpected kubeconfig merge") },
-      diagnoses: [:], home: "/nonexistent")
+      merge: KubeconfigMerger().merge, diagnoses: [:], home: "/nonexistent")
     return await Executor(context: context, parallelism: parallelism, events: recorder).run(plan)
   }
 
