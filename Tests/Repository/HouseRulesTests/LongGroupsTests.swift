@@ -12,7 +12,7 @@ struct LongGroupsTests {
   private let rows: [[String]]
 
   init() throws {
-    rows = try Self.grep("^[^#]", "Support/Runner/long-groups.txt").map {
+    rows = try TestSources.grep("^[^#]", "Support/Runner/long-groups.txt").map {
       $0.split(separator: " ").map(String.init)
     }
   }
@@ -25,12 +25,12 @@ struct LongGroupsTests {
   @Test("every lab test, and every test that does more with --long, is in a group")
   func everyLongTestHasGroup() throws {
     let files =
-      try Self.grep("-rl", "--include=*.swift", "--exclude-dir=LabTests", Self.longMarker)
-      + Self.grep("-rl", "--include=*.swift", "@Test", "EndToEnd/LabTests")
-    let suitesByFile = try Self.suitesByFile()
+      try TestSources.grep("-rl", "--include=*.swift", "--exclude-dir=LabTests", Self.longMarker)
+      + TestSources.grep("-rl", "--include=*.swift", "@Test", "EndToEnd/LabTests")
+    let suitesByFile = try TestSources.suitesByFile()
     let selections = Set(selections)
     for file in files where !#filePath.hasSuffix(file) {
-      let module = Self.module(of: file)
+      let module = TestSources.module(of: file)
       guard !module.isEmpty, !selections.contains(module) else { continue }
       // Any suite of the module may use a file that has no suite of its own.
       for name in suitesByFile[file] ?? [module] where !selections.contains(name) {
@@ -41,7 +41,9 @@ struct LongGroupsTests {
 
   @Test("the groups name only existing modules and suites, each once")
   func selectionsExist() throws {
-    let known = try Self.suitesByFile().flatMap { $0.value + [Self.module(of: $0.key)] }
+    let known = try TestSources.suitesByFile().flatMap {
+      $0.value + [TestSources.module(of: $0.key)]
+    }
     let unknown = Set(selections).subtracting(known)
     #expect(unknown.isEmpty)
     let repeated = Dictionary(grouping: selections) { $0 }.filter { $0.value.count > 1 }
@@ -50,7 +52,7 @@ struct LongGroupsTests {
 
   @Test("the workflow's matrix has exactly the groups")
   func matrix() throws {
-    let matrix = try Self.grep("^ +- ", "../.github/workflows/long-tests.yaml")
+    let matrix = try TestSources.grep("^ +- ", "../.github/workflows/long-tests.yaml")
       .map { String($0.drop { !$0.isLetter }) }
     #expect(matrix.sorted() == Set(rows.map { $0[0] }).sorted())
   }
@@ -66,30 +68,5 @@ struct LongGroupsTests {
       in: repository,
       input: "M.S\nM.NewU\nM.U\nN.U\nLabTests.EndToEndTests/U/t\nLabTests.EndToEndTests/S/t\n")
     #expect(selected.output == expected, "\(selected.all)")
-  }
-
-  /// Returns the suites that each file declares or extends, as `MODULE.SUITE`.
-  private static func suitesByFile() throws -> [String: [String]] {
-    let pattern = #"\b(struct|class|enum|extension) (EndToEndTests\.)?\w+Tests\b"#
-    var suites: [String: [String]] = [:]
-    for line in try grep("-ro", "--include=*.swift", pattern) {
-      let words = line.split { $0 == ":" || $0 == " " }.map(String.init)
-      let suite = words[2].replacing("EndToEndTests.", with: "")
-      guard suite != "EndToEndTests" else { continue }
-      suites[words[0], default: []].append("\(module(of: words[0])).\(suite)")
-    }
-    return suites
-  }
-
-  /// Returns the test target that contains a file, or an empty string for supporting code.
-  private static func module(of file: String) -> String {
-    file.split(separator: "/").first { $0.hasSuffix("Tests") }.map(String.init) ?? ""
-  }
-
-  /// Searches in `Tests`, and requires a match.
-  private static func grep(_ arguments: String...) throws -> [String] {
-    let found = try run("grep", ["-E"] + arguments, in: repository.appending(path: "Tests"))
-    try #require(found.status == 0, "\(found.all)")
-    return found.output.split(separator: "\n").map(String.init)
   }
 }

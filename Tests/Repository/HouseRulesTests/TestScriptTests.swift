@@ -9,6 +9,8 @@ struct TestScriptTests {
     let scratch = try ScratchFolder()
     let text = try String(contentsOf: repository.appending(path: "scripts/test"), encoding: .utf8)
     try scratch.write("", to: "scripts/common")
+    try scratch.write("", to: "Tests/Support/Runner/parts.sh")
+    try scratch.write("", to: "Tests/Support/Runner/schedule.sh")
     try scratch.write("exit \(autoscaler)", to: "Autoscaler/test", mode: 0o700)
     try scratch.write("exit 9", to: "Tests/EndToEnd/package", mode: 0o700)
     let result = try run("bash", [scratch.write(text, to: "scripts/test"), "--package"])
