@@ -224,13 +224,15 @@ function unquoted(text) {
 
 # Returns `rest` as the value of a key. It is shown only if the key holds an address or a path, and then without its
 # login and comment. helix-infra puts secrets in double quotes.
+#
+# The text in front of `://` is kept only if no login can start in it.
 function registry_value(key) {
 	if (key !~ /^(endpoint|insecure_skip_verify|override_path|(ca|cert|key)_file)$/ || is_in(declared, key) ||
 		is_generated && rest ~ /^"/) {
 		keep_parts(unquoted(rest))
 		return "‹redacted›"
 	}
-	if (has_login(rest) && !sub(/:\/\/.*@/, "://…@", rest)) sub(/.*@/, "…@", rest)
+	if (has_login(rest) && (rest !~ /^[^:@]*:\/\// || !sub(/:\/\/.*@/, "://…@", rest))) sub(/.*@/, "…@", rest)
 	sub(/[ \t]+#.*/, "", rest)
 	return rest
 }

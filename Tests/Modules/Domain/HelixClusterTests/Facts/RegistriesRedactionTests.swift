@@ -52,4 +52,17 @@ struct RegistriesRedactionTests {
     try host.write("mirrors:\n", to: "etc/rancher/k3s/registries.yaml")
     #expect(try host.askRaw(InstalledRegistries.fact).0?.fingerprint != installed?.fingerprint)
   }
+
+  @Test(
+    "hides a login without a scheme when :// follows on the same line",
+    arguments: [
+      "ops:canary://x@host", #"["ops:canary@host", "https://ops:x@host"]"#,
+      "ops:canary@host # was https://ops:x@host",
+    ])
+  func redactsLoginBeforeScheme(endpoint: String) throws {
+    try host.write(
+      "mirrors:\n  a:\n    endpoint: \(endpoint)\n", to: "etc/rancher/k3s/registries.yaml")
+    let (_, raw) = try host.askRaw(InstalledRegistries.fact)
+    #expect(!raw.contains("canary") && raw.contains("endpoint: …@host"), "\(raw)")
+  }
 }
