@@ -5,7 +5,6 @@
 # on which this one does not depend.
 
 BEGIN {
-  print "package import HelixModel"
   count = split(imports, module)
   for (n = 1; n <= count; n++) print "import " module[n]
 }
@@ -26,6 +25,8 @@ $1 == "." && $2 ~ /^[A-Za-z0-9_.-]+[.]sh$/ { include($2) }
 
 END {
   declare()
+  # The compiler warns about an access level that no declaration needs.
+  print (has_libraries ? "package " : "") "import HelixModel"
   exit has_errors
 }
 
@@ -60,6 +61,7 @@ function declare(   name, value) {
   }
   print "}"
   if (file ~ /[.]sh$/ && parameters == "" && !has_inputs) {
+    has_libraries = 1
     print "extension ScriptLibrary { package static let `" name "` = ScriptLibrary(Script." name ") }"
   }
 }
