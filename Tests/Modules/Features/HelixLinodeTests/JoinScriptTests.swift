@@ -94,7 +94,8 @@ struct JoinScriptTests {
     #expect(try host.files(below: ["etc/own"]) == ["etc/own/a": "it's$HOME"], "\(booted.all)")
     #expect(join.script.secrets == [])
     let group = JoinScript.Group(
-      join.group.name, labels: [:], taints: [], identity: [], receivesSecretFiles: true)
+      join.group.name, labels: [:], taints: [], identity: ScriptLibrary(Script("")),
+      receivesSecretFiles: true)
     let stored = JoinScript(
       cluster: join.cluster, group: group, mirror: "", installs: [], token: "")
     #expect(stored.script.secrets == [SecretName("key")])
