@@ -15,7 +15,7 @@ package struct NodeBinary: Sendable {
   /// This is `reported`, unless a restore returns the servers to an older version.
   package let minimum: K3sVersion?
   private let reported: K3sVersion?
-  /// Whether `reported` comes from the host's journal, because no server lists its Node.
+  /// Whether `reported` comes from the host's journal instead of its Node.
   private let isFromJournal: Bool
 
   /// `restoredVersion` is the version of the servers after the restore that this run plans, if any.
@@ -25,18 +25,19 @@ package struct NodeBinary: Sendable {
     restoringTo restoredVersion: K3sVersion? = nil
   ) {
     installed = binary?.version
-    isFromJournal = clusterState.needsJournal(of: member, role, state)
-    reported =
-      isFromJournal
-      ? observation.value(of: Self.lastVersionFact(state.unit(role)), on: member.host) ?? nil
-      : clusterState.nodes[member.nodeName]?.version
+    let listed: K3sVersion? = clusterState.nodes[member.nodeName]?.version
+    let logged: K3sVersion? =
+      clusterState.needsJournal(of: member, role, state)
+      ? observation.value(of: Self.lastVersionFact(state.unit(role)), on: member.host) ?? nil : nil
+    reported = [listed, logged].compactMap(\.self).max()
+    isFromJournal = reported != listed
     guard let reported, binary?.isRolledBack != true else {
       minimum = nil
       return
     }
     minimum =
       restoredVersion.map { min($0, reported) }
-      ?? clusterState.minimumVersion(reported, role, state)
+      ?? clusterState.minimumVersion(reported, of: member, role, state)
   }
 
   /// Reads the binary; the caller must have requested `K3sHostState.fact`, `InstalledBinary.fact` and `followUpFacts`.
@@ -71,7 +72,7 @@ package struct NodeBinary: Sendable {
   }
 }
 
-// MARK: - A stopped cluster, or a missing Node
+// MARK: - A stopped or restored cluster
 
 extension NodeBinary {
   static func lastVersionFact(_ unit: K3sHostState.Unit) -> Fact<K3sVersion?> {
@@ -82,7 +83,7 @@ extension NodeBinary {
       summary: { $0?.description ?? "unknown" })
   }
 
-  /// Returns the query that replaces a Node that no server lists.
+  /// Returns the query of the journal, if the Node is missing or may be outdated.
   package static func followUpFacts(_ node: K3sNode, _ facts: inout FactReader) -> [FactQuery] {
     guard let clusterState = try? ClusterState.read(node.cluster, &facts),
       let state = try? facts.read(K3sHostState.fact, on: node.host),
@@ -93,28 +94,35 @@ extension NodeBinary {
 }
 
 extension ClusterState {
-  /// Returns whether no server lists the Node of a host that has joined: all are stopped or new, or a restored snapshot
-  /// lacks it.
+  private var restoreTime: Int? { states.values.compactMap(\.restoreTime).max() }
+
+  private func predatesRestore(_ state: K3sHostState) -> Bool {
+    guard let restoreTime, let since = state.earliestContainerStartTime else { return false }
+    return since < restoreTime
+  }
+
+  /// Returns whether a host has joined, but no server lists its Node, or an agent's Node may be that of a snapshot.
   fileprivate func needsJournal(
     of member: K3sCluster.Member, _ role: K3sNodeRole, _ state: K3sHostState
   ) -> Bool {
-    guard nodes[member.nodeName] == nil else { return false }
-    return role == .server ? state.datastore != nil : state.hasNodePassword
+    let isListed: Bool = nodes[member.nodeName] != nil
+    return switch role {
+    case .server: state.datastore != nil && !isListed
+    case .agent: state.hasNodePassword && (!isListed || predatesRestore(state))
+    }
   }
 
   /// Returns the oldest version that a node may start, or nil if `reported` belongs to an earlier installation.
   fileprivate func minimumVersion(
-    _ reported: K3sVersion, _ role: K3sNodeRole, _ state: K3sHostState
-  )
-    -> K3sVersion?
-  {
+    _ reported: K3sVersion, of member: K3sCluster.Member, _ role: K3sNodeRole, _ state: K3sHostState
+  ) -> K3sVersion? {
     // A server keeps its Node when it rejoins without its etcd data.
     let keepsNode = state.serverCA.map(isClusterCA) == true || isMember(.agent, state)
     guard keepsNode, !cluster.operation.startsFromSnapshot else { return nil }
-    // A restore may have returned the cluster to an older version, which this node has yet to start. A server without
-    // containers may instead be the first one of a later upgrade.
-    guard let restored = states.values.compactMap(\.restoreTime).max(),
-      state.earliestContainerStartTime.map({ $0 < restored }) ?? (role == .agent),
+    // A restore may have returned the cluster to an older version, which this node has yet to start. An agent that has
+    // booted since the restore has not started it either, as long as its Node is missing.
+    let isMissingAgent: Bool = role == .agent && !isStopped && nodes[member.nodeName] == nil
+    guard predatesRestore(state) || isMissingAgent && restoreTime != nil,
       serverVersions.allSatisfy({ $0 < reported })
     else { return reported }
     return serverVersions.min()

@@ -340,14 +340,19 @@ struct OlderBinaryTests {
   }
 
   @Test(
-    "is replaced by the servers' version after a restore to an older one", arguments: strategies,
-    ["containers-since 100\n", ""])
-  func olderThanRestoredServers(strategy: String, containers: String) throws {
+    "is replaced by the servers' version after a restore", arguments: strategies,
+    [
+      // The Node is newer than the servers, is that of an old snapshot, or is missing after a boot.
+      ("ready runs=v1.29.15+k3s1", 100), ("waiting runs=v1.28.5+k3s1", 100), ("gone", 300),
+    ])
+  func olderThanRestoredServers(strategy: String, agent: (node: String, since: Int)) throws {
     var scenario = try scenario(
-      replacedOn: "worker-1", "upgrade \(strategy)", "node worker-1 ready runs=\(new)")
-    scenario.answers["worker-1/k3s-state"] = try state(of: "worker-1") + containers
+      replacedOn: "worker-1", "upgrade \(strategy)", "node worker-1 \(agent.node)")
+    scenario.answers["worker-1/k3s-last-version"] = "version \(new)\n"
+    scenario.answers["worker-1/k3s-state"] =
+      try state(of: "worker-1") + "containers-since \(agent.since)\n"
     scenario.answers["master-1/k3s-state"] = try state(of: "master-1") + "restored 200\n"
-    try expectReinstallation(scenario.plan(), on: "worker-1", before: "restart")
+    #expect(try installs(scenario.plan(), on: "worker-1") == ["\(reported) k3s"])
   }
 
   @Test(
