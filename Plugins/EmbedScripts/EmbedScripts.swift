@@ -29,5 +29,7 @@ struct EmbedScripts: BuildToolPlugin {
     return try FileManager.default.subpathsOfDirectory(atPath: directory.path).sorted()
       .map { directory.appending(path: $0) }
       .filter { ["sh", "awk", "py", "js", "css"].contains($0.pathExtension) }
+      // Editors keep lock and backup files next to the file.
+      .filter { !$0.lastPathComponent.hasPrefix(".") }
   }
 }

@@ -1,7 +1,7 @@
 import HelixKubernetes
 import HelixModel
 
-/// The shell libraries with constant inputs; a script that includes one must also include kubectl.sh.
+/// The shell libraries with constant inputs.
 extension ScriptLibrary {
   static let serverSideApply = ScriptLibrary(
     .serverSideApply, ["helix_manual_managers": LiveObject.manualManagers.joined(separator: "|")])
