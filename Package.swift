@@ -136,7 +136,7 @@ let package = Package(
         "HelixInventory", "HelixK3s", "HelixK3sOps", "HelixLinode", "HelixLinodeAPI",
         "HelixManifests", "HelixModel", "HelixOSUpdate", "HelixPlan", "HelixPlaybooks",
         "HelixRollout", "HelixRun", "HelixSOPS", "HelixSSH", "HelixSecrets", "HelixSpec",
-        "HelixSystem", "HelixUpgradeController", "HelixYAML", logging,
+        "HelixSystem", "HelixTemplates", "HelixUpgradeController", "HelixYAML", logging,
       ]),
 
     module(
@@ -146,8 +146,8 @@ let package = Package(
       "HelixAnsible", in: "Features", ["HelixCluster", "HelixModel", "HelixPlan", "HelixSpec"],
       hasScripts: true),
     module(
-      "HelixHost", in: "Features", ["HelixModel", "HelixPackages", "HelixPlan", "HelixSpec"],
-      hasScripts: true),
+      "HelixHost", in: "Features",
+      ["HelixModel", "HelixPackages", "HelixPlan", "HelixSpec", "HelixTemplates"], hasScripts: true),
     module(
       "HelixK3s", in: "Features",
       [
@@ -300,7 +300,7 @@ let package = Package(
       "HelixHostTests", in: "Modules/Features",
       [
         "HelixApp", "HelixHost", "HelixModel", "HelixPackages", "HelixPlan", "HelixPlaybooks",
-        "HelixRun", "HelixSpec", "ResourceTestSupport", "TestSupport",
+        "HelixRun", "HelixSpec", "HelixTemplates", "ResourceTestSupport", "TestSupport",
       ], exclude: ["Fixtures"]),
     tests(
       "HelixInventoryTests", in: "Modules/Input",
@@ -349,7 +349,7 @@ let package = Package(
       "HelixPackagesTests", in: "Modules/Domain",
       [
         "HelixHost", "HelixModel", "HelixOSUpdate", "HelixPackages", "HelixPlan", "HelixSpec",
-        "ResourceTestSupport", "TestSupport",
+        "HelixTemplates", "ResourceTestSupport", "TestSupport",
       ]),
     tests("HelixPlanTests", in: "Modules/Engine", ["HelixModel", "HelixPlan", "TestSupport"]),
     tests(

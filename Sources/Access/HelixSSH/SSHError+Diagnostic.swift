@@ -9,31 +9,23 @@ extension SSHError {
       message.summary, reason: message.reason, remedy: message.remedy,
       at: .host(settings.host, address: settings.target),
       evidence: evidence(command))
-    diagnostic.isAccessDenied = isAccessDenied
-    diagnostic.isUntrustedHost = isUntrustedHost
+    diagnostic.kind = hostFailure
     return diagnostic
   }
 
-  private var isUntrustedHost: Bool {
+  private var hostFailure: HostFailure? {
     switch self {
+    case .openSSH(.other): nil
     // A read error can be temporary, as when the process has too many open files.
-    case .hostKey(.unreadable), .openSSH(.password), .openSSH(.other): false
-    case .hostKey, .openSSH: true
-    case .jumpHost(_, let error): error.isUntrustedHost
-    default: false
-    }
-  }
-
-  private var isAccessDenied: Bool {
-    switch self {
-    case .escalation, .loginRefused, .noKeys, .passwordExpired, .loginGraceTimeExpired, .hostKey,
-      .keyFile, .agent, .noCommonAlgorithm, .needsOpenSSH, .notStarted, .disconnected(.logIn, _):
-      true
-    case .notSSH(let banner): Self.isRejection(banner: banner)
-    case .openSSH(.other): false
-    case .openSSH: true
-    case .jumpHost(_, let error): error.isAccessDenied
-    default: false
+    case .hostKey(.unreadable), .openSSH(.password): .accessDenied
+    case .hostKey, .openSSH: .untrustedKey
+    case .escalation(_, let problem): problem.hostFailure
+    case .loginRefused, .noKeys, .passwordExpired, .loginGraceTimeExpired, .keyFile, .agent,
+      .noCommonAlgorithm, .needsOpenSSH, .notStarted, .disconnected(.logIn, _):
+      .accessDenied
+    case .notSSH(let banner): Self.isRejection(banner: banner) ? .accessDenied : nil
+    case .jumpHost(_, let error): error.hostFailure
+    default: nil
     }
   }
 

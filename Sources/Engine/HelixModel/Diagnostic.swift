@@ -24,13 +24,6 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
     }
   }
 
-  /// Whether delegating the play to `ansible-playbook` avoids the problem.
-  package enum Delegation: Hashable, Sendable {
-    case never, always
-    /// Delegating avoids the problem only if Ansible also runs the earlier plays, which may define a missing variable.
-    case afterOthers
-  }
-
   package var severity: Severity
   /// The problem in one line, in lower case and without a full stop.
   package var summary: String
@@ -40,20 +33,12 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
   package var remedy: String?
   package var place: Place?
   package var evidence: Evidence?
-  /// Whether delegating to Ansible avoids the problem.
-  ///
-  /// This property is used only while parsing playbooks and is not encoded.
-  package var delegation = Delegation.never
-  /// Whether host key verification, login or sudo failed.
-  ///
-  /// Such a failure does not mean that the host is down. This property is not encoded.
-  package var isAccessDenied = false
-  /// Whether the key of the host or its jump host is not trusted, so that a retry cannot help (not encoded).
-  package var isUntrustedHost = false
-  /// Whether the host started to read its facts, but timed out (not encoded).
-  package var isSlowHost = false
-  /// Whether the host responded, so that no fix may treat it as lost.
-  package var isHostUp: Bool { isAccessDenied || isSlowHost }
+  /// The cause, for code that reacts to it (not encoded).
+  package var kind: (any DiagnosticKind)? {
+    get { storedKind?.value }
+    set { storedKind = newValue.map(StoredKind.init) }
+  }
+  private var storedKind: StoredKind?
   /// The list items to print below the summary (not encoded).
   package var items: [String] = []
   /// Whether an earlier message already reported the problem (not encoded).
@@ -96,17 +81,24 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
 }
 
 extension Diagnostic {
-  /// Returns a copy marked as avoidable by delegating the play to `ansible-playbook`.
-  package func delegated(_ delegation: Delegation = .always) -> Diagnostic {
-    var diagnostic = self
-    diagnostic.delegation = delegation
-    return diagnostic
-  }
-
   /// The source location; nil if the diagnostic does not refer to a file.
   package var location: SourceLocation? {
     if case .source(let location) = place { location } else { nil }
   }
+}
+
+/// A cause that code can test for. The module that detects or handles a cause declares it.
+package protocol DiagnosticKind: Hashable, Sendable {}
+
+/// A kind that can be compared, which an existential cannot.
+private struct StoredKind: Hashable {
+  let value: any DiagnosticKind
+
+  static func == (left: Self, right: Self) -> Bool {
+    AnyHashable(left.value) == AnyHashable(right.value)
+  }
+
+  func hash(into hasher: inout Hasher) { hasher.combine(value) }
 }
 
 /// Independent errors that are reported together, sorted by source location.

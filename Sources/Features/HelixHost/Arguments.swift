@@ -1,5 +1,6 @@
 package import HelixModel
 package import HelixSpec
+import HelixTemplates
 
 /// Typed access to a task's arguments.
 ///
@@ -17,7 +18,7 @@ package struct Arguments {
   /// Returns an error at the location of an argument.
   func error(
     in name: String, _ summary: String, reason: String? = nil, remedy: String? = nil,
-    delegation: Diagnostic.Delegation = .never
+    delegation: Delegation = .never
   ) -> Diagnostics {
     Diagnostics(
       Diagnostic(summary, reason: reason, remedy: remedy, at: location(of: name))

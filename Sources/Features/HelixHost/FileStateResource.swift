@@ -1,6 +1,7 @@
 package import HelixModel
 package import HelixPlan
 package import HelixSpec
+import HelixTemplates
 
 /// Manages directories, symlinks, path removal and permissions (`ansible.builtin.file`).
 package struct FileStateResource: TaskResource, FileTask {

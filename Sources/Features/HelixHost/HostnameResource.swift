@@ -1,6 +1,7 @@
 package import HelixModel
 package import HelixPlan
 package import HelixSpec
+import HelixTemplates
 
 /// The hostname of a host (`ansible.builtin.hostname`).
 package struct HostnameResource: TaskResource {

@@ -1,6 +1,7 @@
 package import HelixModel
 package import HelixPlan
 package import HelixSpec
+import HelixTemplates
 
 /// A kernel module, loaded now and at boot (`community.general.modprobe`).
 package struct KernelModuleResource: TaskResource {

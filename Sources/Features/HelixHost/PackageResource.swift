@@ -2,6 +2,7 @@ package import HelixModel
 import HelixPackages
 package import HelixPlan
 package import HelixSpec
+import HelixTemplates
 
 /// Debian packages that are installed or removed (`ansible.builtin.apt`).
 package struct PackageResource: TaskResource {

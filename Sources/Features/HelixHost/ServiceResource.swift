@@ -1,6 +1,7 @@
 package import HelixModel
 package import HelixPlan
 package import HelixSpec
+import HelixTemplates
 
 /// The state of a systemd unit, now and at boot (`ansible.builtin.systemd`, `service`).
 package struct ServiceResource: TaskResource {

@@ -1,6 +1,7 @@
 package import HelixModel
 package import HelixPlan
 package import HelixSpec
+import HelixTemplates
 
 /// A kernel parameter, set now and at boot (`ansible.posix.sysctl`).
 package struct SysctlResource: TaskResource {

@@ -1,5 +1,6 @@
 import HelixModel
 import HelixSpec
+import HelixTemplates
 
 /// Detects tasks with incompatible desired states, which would undo each other on every run.
 struct TaskConflicts {

@@ -1,4 +1,5 @@
 import HelixModel
+import HelixTemplates
 
 /// The `validate` argument of `copy` and `template`.
 ///

@@ -62,20 +62,20 @@ struct K3sPhases {
   private let call: RoleCall
   private let spec: ClusterSpec
   private let cluster: K3sCluster
+  private let operation: K3sOperation
   /// The nodes of this play, servers first.
   let nodes: [K3sNode]
 
   init(_ call: RoleCall, inventory: Inventory, operation: K3sOperation) throws(Diagnostics) {
     let spec = try call.clusterSpec(in: inventory, for: K3sRole.role)
-    var cluster = try K3sCluster(
+    let cluster = try K3sCluster(
       spec, inventory: inventory,
       managed: Set(call.hosts).union(call.earlierHostsByRole[K3sRole.role.name] ?? []),
       given: call.given)
-    cluster.operation = operation
     if operation.rotation == nil { try cluster.refuseNonMembers(call) }
-    (self.call, self.spec, self.cluster) = (call, spec, cluster)
+    (self.call, self.spec, self.cluster, self.operation) = (call, spec, cluster, operation)
     // Skip agents when rotating the Secrets encryption key, because only servers have that key.
-    nodes = cluster.nodes(of: call).filter {
+    nodes = cluster.nodes(of: call, for: operation).filter {
       $0.role == .server || !operation.rotates(.secretsKey)
     }
   }
@@ -105,7 +105,7 @@ extension K3sPhases {
   ///
   /// The list is empty if the run excludes any node, because that node might still use the address.
   private var undeclaredVirtualIPs: [UndeclaredVirtualIP] {
-    guard !cluster.usesVirtualIP, cluster.operation.rotation == nil,
+    guard !cluster.usesVirtualIP, operation.rotation == nil,
       cluster.members.allSatisfy({ cluster.managedHosts.contains($0.host) })
     else { return [] }
     return cluster.servers.map { UndeclaredVirtualIP(cluster: cluster, host: $0.host) }
@@ -131,7 +131,7 @@ extension K3sPhases {
   /// The rolling restart, with the phases that a rotation adds around it.
   private var rollout: [any Resource] {
     let restart = nodes.flatMap(rollout(on:))
-    return cluster.operation.rotation?.phases(of: cluster, restart: restart) ?? restart
+    return operation.rotation?.phases(of: cluster, restart: restart) ?? restart
   }
 
   private var labelsAndTaints: [any Resource] {
@@ -151,7 +151,7 @@ extension K3sPhases {
     guard !servers.isEmpty, let kubeconfig = spec.kubeconfig,
       cluster.servers.allSatisfy({ cluster.managedHosts.contains($0.host) })
     else { return [] }
-    return [ClusterKubeconfig(cluster: cluster, spec: kubeconfig)]
+    return [ClusterKubeconfig(cluster: cluster, spec: kubeconfig, operation: operation)]
   }
 }
 
@@ -160,7 +160,8 @@ extension K3sCluster {
   ///
   /// They do not start k3s.
   package func firstServerInstallation(at location: SourceLocation) -> [any Resource] {
-    guard let first = servers.first.map({ node($0, .server, at: location) }) else { return [] }
+    guard let server = servers.first else { return [] }
+    let first = node(server, .server, at: location, for: .installFromSnapshot)
     return [K3sPreflight(node: first)] + K3sService(node: first).parts
   }
 }

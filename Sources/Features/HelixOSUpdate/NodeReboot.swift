@@ -52,11 +52,10 @@ extension RestartRequest {
   package func rollingReboot(of spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    var cluster = try K3sCluster(spec, inventory: inventory, managed: hosts)
-    cluster.operation = .restart(self)
+    let cluster = try K3sCluster(spec, inventory: inventory, managed: hosts)
     let call = RoleCall(
       role: RolloutUpdateRole.role.name, hosts: hosts.sorted(), location: spec.name.location)
-    let nodes = cluster.nodes(of: call)
+    let nodes = cluster.nodes(of: call, for: .restart(self))
     let rollout = nodes.flatMap { node in
       let reboot = NodeReboot(node: node, spec: spec.osUpdate ?? OSUpdateSpec())
       return NodeHooks(purpose: .update, resource: reboot, first: [], ends: [reboot.address])

@@ -47,9 +47,8 @@ package struct K3sPreflight: NodeResource {
     for leftover in leftovers where leftover.exists(in: facts.observation) {
       additional.append(leftover)
     }
-    let cluster = node.cluster
-    guard node.host == cluster.servers.first?.host else { return additional }
-    let undeclared = UndeclaredNodes(cluster: cluster)
+    guard node.host == node.cluster.servers.first?.host else { return additional }
+    let undeclared = UndeclaredNodes(server: node)
     return try undeclared.names(&facts).isEmpty ? additional : additional + [undeclared]
   }
 
@@ -63,7 +62,7 @@ package struct K3sPreflight: NodeResource {
   private func check(_ facts: inout FactReader) throws(Diagnostic) -> [PreflightResult] {
     var machine = try facts.read(MachineFacts.fact, on: node.host)
     let state = try facts.read(K3sHostState.fact, on: node.host)
-    let clusterState = try ClusterState.read(node.cluster, &facts)
+    let clusterState = try ClusterState.read(node, &facts)
     if let layout = clusterState.unsupportedLayout(for: node.member, node.role, state) {
       return refusedResults(layout)
     }

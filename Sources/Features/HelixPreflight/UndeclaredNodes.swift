@@ -5,13 +5,14 @@ import HelixSpec
 
 /// Cluster nodes that are missing from the inventory, which a plan reports but never removes.
 struct UndeclaredNodes: Resource {
-  let cluster: K3sCluster
+  let server: K3sNode
 
+  private var cluster: K3sCluster { server.cluster }
   var address: ResourceAddress { ResourceAddress(.cluster, kind: "undeclared-nodes") }
   var requiredFacts: [FactQuery] { cluster.facts.clusterState }
 
   func names(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(server, &facts)
     let declared = cluster.lostNodes.names.union(cluster.members.map(\.nodeName))
       .union(clusterState.misnamedNodes.keys)
     return clusterState.nodes

@@ -1,6 +1,7 @@
 internal import HelixInventory
 internal import HelixModel
 import HelixSpec
+import HelixTemplates
 
 /// Reads a play and selects the engine that runs it.
 ///

@@ -65,10 +65,7 @@ package struct HostConnections {
     ansible.files[HostShells.becomePasswordFile] = asked?.connection.becomeMethod.password
     shells = HostShells(
       hosts: hosts, remote: remoteShellProvider, ansible: ansible, localHosts: localHosts,
-      sudoPasswords: options.sudoPasswords,
-      isPermanent: {
-        $0.isUntrustedHost || BecomeProblem.isAboutRefusedPassword($0)
-      })
+      sudoPasswords: options.sudoPasswords)
   }
 
   /// Creates connections to the named hosts, using the default secrets directory.

@@ -4,6 +4,7 @@ import HelixK3sOps
 import HelixModel
 import HelixPlan
 import HelixSpec
+import HelixTemplates
 
 /// Turns the plays of playbooks into the desired state.
 struct PlayCompiler {

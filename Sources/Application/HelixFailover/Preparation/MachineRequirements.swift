@@ -12,10 +12,10 @@ struct CheckNewMachines: ClusterOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    var cluster = try K3sCluster(spec, inventory: inventory, managed: [])
-    cluster.operation = .installFromSnapshot
+    let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
+    let nodes = cluster.nodes(at: spec.name.location, for: .installFromSnapshot)
     var checks: [any Resource] = []
-    for node in cluster.nodes(at: spec.name.location) where hosts.contains(node.host) {
+    for node in nodes where hosts.contains(node.host) {
       checks.append(node.preflightCheck)
       checks.append(MachineRequirements(node: node))
     }

@@ -98,11 +98,10 @@ struct FenceSite: ClusterOperation {
   }
 }
 
-/// Returns a cluster configured to start from a snapshot, and the resources that install its first server.
+/// Returns the cluster, and the resources that install its first server.
 private func clusterForRestore(
   _ spec: ClusterSpec, _ inventory: Inventory
 ) throws(Diagnostics) -> (cluster: K3sCluster, installation: [any Resource]) {
-  var cluster = try K3sCluster(spec, inventory: inventory, managed: [])
-  cluster.operation = .installFromSnapshot
+  let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
   return (cluster, cluster.firstServerInstallation(at: spec.name.location))
 }

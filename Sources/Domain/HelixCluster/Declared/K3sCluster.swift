@@ -62,7 +62,6 @@ package struct K3sCluster: Sendable {
   var declaredFiles: [K3sFile] = []
   /// The names of all roles applied in this run.
   package var rolesInRun: Set<String> = []
-  package var operation = K3sOperation.apply
   /// Nodes that are marked as permanently lost.
   @Indirect package var lostNodes = LostNodes()
   @Indirect package var facts = Facts(
@@ -110,14 +109,18 @@ package struct K3sCluster: Sendable {
 
   package func members(_ role: K3sNodeRole) -> [Member] { role == .server ? servers : agents }
 
-  package func node(_ member: Member, _ role: K3sNodeRole, at location: SourceLocation) -> K3sNode {
-    K3sNode(cluster: self, member: member, role: role, location: location)
+  package func node(
+    _ member: Member, _ role: K3sNodeRole, at location: SourceLocation,
+    for operation: K3sOperation = .apply
+  ) -> K3sNode {
+    K3sNode(cluster: self, member: member, role: role, location: location, operation: operation)
   }
 
   /// The members as nodes, servers first.
-  package func nodes(at location: SourceLocation) -> [K3sNode] {
+  package func nodes(at location: SourceLocation, for operation: K3sOperation = .apply) -> [K3sNode]
+  {
     K3sNodeRole.allCases.flatMap { role in
-      members(role).map { node($0, role, at: location) }
+      members(role).map { node($0, role, at: location, for: operation) }
     }
   }
 

@@ -10,14 +10,17 @@ package final class K3sNode: Sendable {
   package let member: K3sCluster.Member
   package let role: K3sNodeRole
   package let location: SourceLocation
+  package let operation: K3sOperation
 
   package init(
-    cluster: K3sCluster, member: K3sCluster.Member, role: K3sNodeRole, location: SourceLocation
+    cluster: K3sCluster, member: K3sCluster.Member, role: K3sNodeRole, location: SourceLocation,
+    operation: K3sOperation = .apply
   ) {
     self.cluster = cluster
     self.member = member
     self.role = role
     self.location = location
+    self.operation = operation
   }
 
   package var host: HostName { member.host }
@@ -29,7 +32,12 @@ package final class K3sNode: Sendable {
   package func withCluster(_ modify: (inout K3sCluster) -> Void) -> K3sNode {
     var cluster = cluster
     modify(&cluster)
-    return cluster.node(member, role, at: location)
+    return cluster.node(member, role, at: location, for: operation)
+  }
+
+  /// Returns a server of the same cluster, in the same operation.
+  package func server(_ member: K3sCluster.Member) -> K3sNode {
+    cluster.node(member, .server, at: location, for: operation)
   }
 
   package func address(_ kind: String) -> ResourceAddress {

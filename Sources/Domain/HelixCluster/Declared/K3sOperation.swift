@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// The operation that a run performs through the k3s resources.
+/// The operation that a run performs through the k3s resources; each `K3sNode` has it beside the declared cluster.
 package indirect enum K3sOperation: Sendable {
   /// Applies the declared state, with no special handling.
   case apply

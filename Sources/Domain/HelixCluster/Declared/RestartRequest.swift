@@ -36,7 +36,7 @@ package struct RestartRequest: Sendable {
 
 extension K3sNode {
   private var restartRequest: RestartRequest? {
-    guard case .restart(let request) = cluster.operation else { return nil }
+    guard case .restart(let request) = operation else { return nil }
     return request.hosts.contains(host) ? request : nil
   }
 

@@ -8,9 +8,11 @@ package struct ClusterAPI: Sendable {
   ///
   /// Its `managedHosts` property lists the hosts that the plan installs as nodes.
   package let cluster: K3sCluster
+  private let operation: K3sOperation
 
-  package init(cluster: K3sCluster) {
+  package init(cluster: K3sCluster, operation: K3sOperation = .apply) {
     self.cluster = cluster
+    self.operation = operation
   }
 
   /// The availability of the Kubernetes API during this plan.
@@ -40,7 +42,7 @@ package struct ClusterAPI: Sendable {
   }
 
   package func availability(_ facts: inout FactReader) throws(Diagnostic) -> Availability {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: operation, &facts)
     switch clusterState.status {
     case .running:
       return clusterState.runningServers.first.map { .available($0.host) }

@@ -18,6 +18,7 @@ package struct ClusterState: Sendable {
   }
 
   package private(set) var cluster: K3sCluster
+  package private(set) var operation: K3sOperation
   package let status: Status
   /// The state of each reachable server.
   package let states: [HostName: K3sHostState]
@@ -44,17 +45,21 @@ package struct ClusterState: Sendable {
 
   /// Returns the cluster state, which is cached and shared by all resources in all plays of a plan.
   package static func read(
-    _ cluster: K3sCluster, _ facts: inout FactReader
+    _ cluster: K3sCluster, for operation: K3sOperation = .apply, _ facts: inout FactReader
   ) throws(Diagnostic) -> ClusterState {
     // Use separate cache keys. A restore needs the actual state, but installs k3s as if no data existed.
-    let key =
-      cluster.operation.startsFromSnapshot ? ResourceAddress(.cluster, kind: "restore") : nil
+    let key = operation.startsFromSnapshot ? ResourceAddress(.cluster, kind: "restore") : nil
     var clusterState = try facts.sharedView(ClusterState.self, for: key) {
       (facts) throws(Diagnostic) in
-      try ClusterStateReader(cluster, &facts).clusterState
+      try ClusterStateReader(cluster, operation, &facts).clusterState
     }
-    clusterState.cluster = cluster
+    (clusterState.cluster, clusterState.operation) = (cluster, operation)
     return clusterState
+  }
+
+  /// Returns the state of a node's cluster, as the node's operation sees it.
+  package static func read(_ node: K3sNode, _ facts: inout FactReader) throws(Diagnostic) -> Self {
+    try read(node.cluster, for: node.operation, &facts)
   }
 
   /// The hash of the cluster's CA, if exactly one cluster exists.
@@ -223,7 +228,7 @@ extension ClusterState {
     }
     guard node.host != first.host else { return .initialise }
     guard cluster.managedHosts.contains(first.host) else {
-      if case .restart = cluster.operation {
+      if case .restart = node.operation {
         throw MembershipError(outcome: .refused(restartRefusal(ofUnjoined: node)))
       }
       throw MembershipError(outcome: noRunningServerOutcome)

@@ -5,6 +5,7 @@ import HelixSpec
 /// Computes the state of the cluster from what the servers report.
 struct ClusterStateReader {
   private let cluster: K3sCluster
+  private let operation: K3sOperation
   private let observation: Observation
   private var states: [HostName: K3sHostState] = [:]
   private var unreachableServers: [HostName: Diagnostic] = [:]
@@ -15,8 +16,10 @@ struct ClusterStateReader {
   /// The probe result for each `address:port`, merged across all servers.
   private var probes: [String: EndpointProbe] = [:]
 
-  init(_ cluster: K3sCluster, _ facts: inout FactReader) throws(Diagnostic) {
-    self.cluster = cluster
+  init(_ cluster: K3sCluster, _ operation: K3sOperation, _ facts: inout FactReader)
+    throws(Diagnostic)
+  {
+    (self.cluster, self.operation) = (cluster, operation)
     observation = facts.observation
     unreachableNodes = Set(
       cluster.members.filter { !facts.isReachable($0.host) }
@@ -48,9 +51,9 @@ struct ClusterStateReader {
 
   var clusterState: ClusterState {
     let serversWithData =
-      cluster.operation.startsFromSnapshot
+      operation.startsFromSnapshot
       ? [] : cluster.servers.filter { states[$0.host]?.datastore != nil }
-    let status = cluster.operation.startsFromSnapshot ? .new : status(serversWithData)
+    let status = operation.startsFromSnapshot ? .new : status(serversWithData)
     var runningServers: [K3sCluster.Member] = []
     var endpointServes = false
     if case .running(let ca) = status {
@@ -59,10 +62,9 @@ struct ClusterStateReader {
     }
     let nodes = runningServers.first.flatMap { nodeLists[$0.host] }?.nodes ?? [:]
     return ClusterState(
-      cluster: cluster, status: status, states: states, unreachableServers: unreachableServers,
-      unreachableNodes: unreachableNodes,
-      runningServers: runningServers,
-      serversWithData: serversWithData, tracker: tracker,
+      cluster: cluster, operation: operation, status: status, states: states,
+      unreachableServers: unreachableServers, unreachableNodes: unreachableNodes,
+      runningServers: runningServers, serversWithData: serversWithData, tracker: tracker,
       nodes: nodes, misnamedNodes: cluster.misnamedNodes(among: nodes, observation),
       isEndpointServing: endpointServes, versions: versions, caHistory: caHistory,
       declaredDirectories: declaredDirectories)

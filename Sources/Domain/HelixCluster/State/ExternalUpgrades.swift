@@ -36,7 +36,7 @@ extension ClusterState {
   package var effectiveVersion: K3sVersion {
     let declared = cluster.version.value
     guard cluster.isUpgradedExternally else { return declared }
-    guard cluster.operation.startsFromSnapshot else { return serverVersions.min() ?? declared }
+    guard operation.startsFromSnapshot else { return serverVersions.min() ?? declared }
     // A failback must not downgrade a server, which still needs its data if the snapshot is refused.
     let installed = versions.filter { states[$0.key]?.datastore != nil }.values
     return max(declared, installed.max() ?? declared)

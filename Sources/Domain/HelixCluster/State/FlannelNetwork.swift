@@ -17,12 +17,9 @@ package struct FlannelNetwork: Sendable {
     cluster.servers.map { FactQuery(MachineFacts.fact, on: $0.host) }
   }
 
-  static func read(_ cluster: K3sCluster, _ facts: inout FactReader) throws(Diagnostic)
-    -> FlannelNetwork
-  {
-    let nodes = try ClusterState.read(cluster, &facts).nodes
-    return try facts.sharedView(FlannelNetwork.self) { (facts) throws(Diagnostic) in
-      FlannelNetwork(cluster, nodes, facts.observation)
+  static func read(in state: ClusterState, _ facts: inout FactReader) throws(Diagnostic) -> Self {
+    try facts.sharedView(FlannelNetwork.self) { (facts) throws(Diagnostic) in
+      FlannelNetwork(state.cluster, state.nodes, facts.observation)
     }
   }
 
@@ -33,7 +30,7 @@ package struct FlannelNetwork: Sendable {
     guard followsDefaultRoute(cluster.agentSettings, in: cluster),
       Set(cluster.podNetworks.map(\.base.family)).count == 1
     else { return nil }
-    let network = try read(cluster, &facts)
+    let network = try read(in: ClusterState.read(cluster, &facts), &facts)
     return network.staysOnDefaultRoute ? nil : network.serverAddress
   }
 

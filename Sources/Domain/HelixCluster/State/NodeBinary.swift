@@ -46,7 +46,7 @@ package struct NodeBinary: Sendable {
   ) throws(Diagnostic) -> Self {
     let binary = try facts.read(InstalledBinary.fact, on: node.host)
     let state = try facts.read(K3sHostState.fact, on: node.host)
-    let clusterState = try ClusterState.read(node.cluster, &facts)
+    let clusterState = try ClusterState.read(node, &facts)
     return NodeBinary(
       binary, of: node.member, node.role, state, in: clusterState, facts.observation,
       restoringTo: restoredVersion)
@@ -85,7 +85,7 @@ extension NodeBinary {
 
   /// Returns the query of the journal, if the Node is missing or may be outdated.
   package static func followUpFacts(_ node: K3sNode, _ facts: inout FactReader) -> [FactQuery] {
-    guard let clusterState = try? ClusterState.read(node.cluster, &facts),
+    guard let clusterState = try? ClusterState.read(node, &facts),
       let state = try? facts.read(K3sHostState.fact, on: node.host),
       clusterState.needsJournal(of: node.member, node.role, state)
     else { return [] }
@@ -118,7 +118,7 @@ extension ClusterState {
   ) -> K3sVersion? {
     // A server keeps its Node when it rejoins without its etcd data.
     let keepsNode = state.serverCA.map(isClusterCA) == true || isMember(.agent, state)
-    guard keepsNode, !cluster.operation.startsFromSnapshot else { return nil }
+    guard keepsNode, !operation.startsFromSnapshot else { return nil }
     // A restore may have returned the cluster to an older version, which this node has yet to start. An agent that has
     // booted since the restore has not started it either, as long as its Node is missing.
     let isMissingAgent: Bool = role == .agent && !isStopped && nodes[member.nodeName] == nil

@@ -32,9 +32,9 @@ package struct NodeSettings {
       (EffectiveSettings(config, unit, node.role) ?? EffectiveSettings(unit, node.role))
       .replaceableSettings
     state = try facts.read(K3sHostState.fact, on: node.host)
-    clusterState = try ClusterState.read(node.cluster, &facts)
+    clusterState = try ClusterState.read(node, &facts)
     machine = try facts.read(MachineFacts.fact, on: node.host)
-    flannel = try FlannelNetwork.read(node.cluster, &facts)
+    flannel = try FlannelNetwork.read(in: clusterState, &facts)
     isConfigMissing = !config.exists && unit.isManaged
   }
 

@@ -34,7 +34,7 @@ extension NodeResource {
   }
 
   package func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
-    try ClusterState.read(node.cluster, &facts).quorum
+    try ClusterState.read(node, &facts).quorum
   }
 
   /// Refuses the change if a server is unreachable, because the server may hold the cluster's data.
@@ -45,7 +45,7 @@ extension NodeResource {
   ) throws(Diagnostic) -> ComparisonOutcome {
     guard node.role == .server else { return .deferred(failure) }
     // Suggest removing a lost server only if the cluster is running, because removal is impossible otherwise.
-    guard !failure.isHostUp, let state = try? ClusterState.read(node.cluster, &facts),
+    guard !failure.isHostUp, let state = try? ClusterState.read(node, &facts),
       case .running = state.status
     else { return .refused(failure) }
     return .refused(state.changeRefusal(to: .server) ?? failure)

@@ -34,6 +34,10 @@ package struct UpgradeRound: Sendable {
     try read(in: ClusterState.read(cluster, &facts), &facts)
   }
 
+  package static func read(_ node: K3sNode, _ facts: inout FactReader) throws(Diagnostic) -> Self {
+    try read(in: ClusterState.read(node, &facts), &facts)
+  }
+
   package static func read(
     in clusterState: ClusterState, _ facts: inout FactReader
   ) throws(Diagnostic) -> UpgradeRound {
@@ -80,7 +84,7 @@ private struct Members {
 
   /// The lowest version among the running servers; a joining node must not be newer.
   var lowestServerVersion: K3sVersion? {
-    clusterState.runningServers.filter { !cluster.operation.rejoins($0.host) }.compactMap {
+    clusterState.runningServers.filter { !clusterState.operation.rejoins($0.host) }.compactMap {
       clusterState.nodes[$0.nodeName]?.version ?? installedVersion($0)
     }.min()
   }

@@ -6,20 +6,16 @@ package struct HostShells: Sendable {
   let hosts: [HostName: Host]
   private let remote: any ShellProvider
   private let local: any Shell
-  private let isPermanent: @Sendable (Diagnostic) -> Bool
   let ansible: ExtraEnvironment
   let sudoPasswords: SudoPasswords
   /// Host names outside the inventory whose commands run on this machine with the user's full environment.
   private let localHosts: Set<HostName>
 
-  /// Creates the shells for `hosts`; `isPermanent` identifies connection errors that a retry cannot fix.
   package init(
     hosts: [Host], remote: any ShellProvider, local: any Shell = LocalShell(),
     ansible: ExtraEnvironment = ExtraEnvironment(), localHosts: Set<HostName> = [],
-    sudoPasswords: SudoPasswords = SudoPasswords(),
-    isPermanent: @escaping @Sendable (Diagnostic) -> Bool = { _ in false }
+    sudoPasswords: SudoPasswords = SudoPasswords()
   ) {
-    self.isPermanent = isPermanent
     self.ansible = ansible
     self.sudoPasswords = sudoPasswords
     self.localHosts = localHosts.union([.thisMachine])
@@ -68,7 +64,7 @@ package struct HostShells: Sendable {
 
   /// Returns whether a connection error is permanent, so that a retry would fail too.
   func isPermanentFailure(_ error: any Error) -> Bool {
-    (error as? Diagnostic).map(isPermanent) ?? false
+    (error as? Diagnostic)?.hostFailure?.isPermanent == true
   }
 
   /// Returns the location for diagnostics about a host, omitting a secret address.

@@ -66,18 +66,17 @@ package enum BecomeProblem: Error, Hashable, Sendable {
 }
 
 extension BecomeProblem {
-  /// Returns whether a diagnostic reports a refused password, which a retry in the same run cannot fix.
-  package static func isAboutRefusedPassword(_ diagnostic: Diagnostic) -> Bool {
-    [passwordRefusedPrefix, passwordWithheldPrefix].contains(where: diagnostic.summary.hasPrefix)
+  package var hostFailure: HostFailure {
+    switch self {
+    case .passwordRefused, .passwordWithheld: .sudoPasswordRefused
+    default: .accessDenied
+    }
   }
-
-  private static let passwordRefusedPrefix = "sudo refused the password of"
-  private static let passwordWithheldPrefix = "the sudo password was not sent for"
 
   /// Returns the diagnostic for a failed escalation by the login user `user`.
   package func diagnostic(_ escalation: PrivilegeEscalation, user: String) -> Diagnostic {
     var diagnostic = explanation(escalation, user: user)
-    diagnostic.isAccessDenied = true
+    diagnostic.kind = hostFailure
     return diagnostic
   }
 
@@ -99,14 +98,14 @@ extension BecomeProblem {
             + " \(passwordlessFix)")
     case .passwordRefused:
       return Diagnostic(
-        "\(Self.passwordRefusedPrefix) \(user)",
+        "sudo refused the password of \(user)",
         reason: "the password is wrong or the account is locked; helix-infra does not try the"
           + " password again, to avoid locking the account",
         remedy: "\(passwordFix); if it is correct, check for a lock as root on the host:"
           + " faillock --user \(shellQuoted(user))")
     case .passwordWithheld(let host):
       return Diagnostic(
-        "\(Self.passwordWithheldPrefix) \(user)",
+        "the sudo password was not sent for \(user)",
         reason: "\(host) refused the same password, and each failure counts toward locking the"
           + " account",
         remedy: "\(passwordFix); if only \(host) has a different password, set"

@@ -40,7 +40,7 @@ struct ComponentRemoval: Resource {
   }
 
   private func isDisabledOnAnyServer(_ facts: inout FactReader) -> Bool {
-    guard let state = try? ClusterState.read(node.cluster, &facts) else { return false }
+    guard let state = try? ClusterState.read(node, &facts) else { return false }
     return state.nodes.values.contains {
       K3sSettings(nodeArguments: $0.arguments)?["disable"]?.items.contains(component) == true
     }

@@ -17,7 +17,7 @@ struct ComponentSnapshot: Resource {
   var requiredFacts: [FactQuery] { [] }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let state = try ClusterState.read(node.cluster, &facts)
+    let state = try ClusterState.read(node, &facts)
     let id = StepID(address, "save")
     // The node's own `before` hook waits for whatever its restart waits for.
     let prerequisites: [ResourceAddress] =

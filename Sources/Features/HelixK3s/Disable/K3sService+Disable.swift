@@ -53,7 +53,7 @@ extension K3sService {
   private func newlyDisabled(_ facts: inout FactReader) -> [String] {
     guard node.role == .server, let state = try? facts.read(K3sHostState.fact, on: node.host),
       state.serverCA != nil, let installed = try? EffectiveSettings.read(node, &facts),
-      let clusterState = try? ClusterState.read(node.cluster, &facts), clusterState.ca != nil
+      let clusterState = try? ClusterState.read(node, &facts), clusterState.ca != nil
     else { return [] }
     // The files differ from the Node's arguments after an interrupted run, or an edit on the host.
     let started: K3sSettings? = K3sSettings(nodeArguments: clusterState.nodes[node.name]?.arguments)

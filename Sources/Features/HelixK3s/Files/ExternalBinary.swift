@@ -15,7 +15,7 @@ struct ExternalBinary {
   static func read(_ node: K3sNode, _ facts: inout FactReader) throws(Diagnostic) -> ExternalBinary?
   {
     guard node.cluster.isUpgradedExternally else { return nil }
-    let clusterState = try ClusterState.read(node.cluster, &facts)
+    let clusterState = try ClusterState.read(node, &facts)
     guard clusterState.isMember(node.role, try node.plannedState(&facts)) else { return nil }
     return ExternalBinary(
       node: node, clusterState: clusterState,

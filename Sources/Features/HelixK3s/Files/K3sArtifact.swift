@@ -35,7 +35,7 @@ struct K3sArtifact: ServicePart {
   func targetArtifacts(_ facts: inout FactReader) -> [ArtifactReference] {
     guard (try? Reinstallation.read(node, &facts))?.precedesUpgrade != false,
       let machine = try? facts.read(MachineFacts.fact, on: node.host).architecture,
-      let round = try? UpgradeRound.read(node.cluster, &facts)
+      let round = try? UpgradeRound.read(node, &facts)
     else { return [] }
     return [ArtifactReference.k3s(round.target, machine: machine)].compactMap(\.self)
   }
@@ -57,7 +57,7 @@ struct K3sArtifact: ServicePart {
     guard let sha256 = facts.observation.checksums[artifact] else {
       return PartOutcome(.refused(node.unknownChecksum(artifact)))
     }
-    let round = try UpgradeRound.read(node.cluster, &facts)
+    let round = try UpgradeRound.read(node, &facts)
     if installed?.sha256 == sha256, round.refusal == nil {
       return PartOutcome(.unchanged(reason: "already \(round.target)"))
     }

@@ -34,7 +34,7 @@ struct K3sImages: ServicePart {
   func archives(of version: K3sVersion? = nil, _ facts: inout FactReader) -> [ArtifactReference] {
     guard let more = node.cluster.images,
       let machine = try? facts.read(MachineFacts.fact, on: node.host).architecture,
-      let round = try? UpgradeRound.read(node.cluster, &facts)
+      let round = try? UpgradeRound.read(node, &facts)
     else { return [] }
     return ArtifactReference.images(version ?? round.target, machine: machine, more: more)
   }

@@ -16,11 +16,11 @@ package struct K3sToken: CorrectableResource {
   }
 
   package var dependencies: [Dependency] {
-    let rotation = isRotatingToken ? node.cluster.operation.rotation : nil
+    let rotation = isRotatingToken ? node.operation.rotation : nil
     return dependencies(on: rotation.map { [$0.address] } ?? node.prerequisites)
   }
   package var ownFacts: [FactQuery] { [FactQuery(TokenFile.fact, on: node.host)] }
-  private var isRotatingToken: Bool { node.cluster.operation.rotates(.token) }
+  private var isRotatingToken: Bool { node.operation.rotates(.token) }
 
   /// The secret for `agent-token`, or nil if it is not set or this node is a server.
   ///
@@ -43,7 +43,7 @@ package struct K3sToken: CorrectableResource {
     if let agentToken { nodeCredentials = try credentials("node", agentToken, &facts) }
     let installed = try facts.read(TokenFile.fact, on: node.host)
     let isNewCA =
-      try node.cluster.operation.rotation?.createsAuthorities(of: node.cluster, &facts) ?? false
+      try node.operation.rotation?.createsAuthorities(of: node.cluster, &facts) ?? false
     // An agent that joined with the server token may keep it while corrections are postponed, because the agent
     // authenticates with its client certificate.
     let keepsPassword =
@@ -104,9 +104,9 @@ package struct K3sToken: CorrectableResource {
       }
     } catch {
       guard facts.fingerprints.isMissing(name) else { throw error }
-      let clusterState = try ClusterState.read(node.cluster, &facts)
-      guard clusterState.isNew, node.cluster.operation.rotation == nil,
-        !node.cluster.operation.startsFromSnapshot
+      let clusterState = try ClusterState.read(node, &facts)
+      guard clusterState.isNew, node.operation.rotation == nil,
+        !node.operation.startsFromSnapshot
       else {
         throw missingSecretError(error, user: user, clusterState.serversWithData.first)
       }

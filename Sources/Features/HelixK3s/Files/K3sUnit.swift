@@ -85,7 +85,7 @@ package struct K3sUnit: CorrectableResource {
 
   /// Returns an error if the rotation would invalidate a token installed by another tool.
   private func migrationRequiredError(_ settings: EffectiveSettings) -> Diagnostic? {
-    let operation = node.cluster.operation
+    let operation = node.operation
     guard operation.rotates(.token) || operation.rotates(.authorities) else { return nil }
     let first =
       settings.dropIn(replacing: "token-file").map { "remove token-file from \($0), then" }

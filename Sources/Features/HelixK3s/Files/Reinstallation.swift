@@ -24,11 +24,11 @@ struct Reinstallation {
   static func read(_ node: K3sNode, _ facts: inout FactReader) throws(Diagnostic) -> Self? {
     let binary = try NodeBinary.read(node, &facts)
     guard let version = binary.minimum else { return nil }
-    let clusterState = try ClusterState.read(node.cluster, &facts)
+    let clusterState = try ClusterState.read(node, &facts)
     let round = try UpgradeRound.read(in: clusterState, &facts)
     let state = try facts.read(K3sHostState.fact, on: node.host)
     let joins =
-      node.cluster.operation.rejoins(node.host) || !clusterState.isMember(node.role, state)
+      node.operation.rejoins(node.host) || !clusterState.isMember(node.role, state)
     // During an upgrade by another tool, the target is the version of the oldest server.
     let wouldInstallOlder = (joins || binary.installed == nil) && round.target < version
     guard binary.replacement != nil || wouldInstallOlder else { return nil }

@@ -10,13 +10,18 @@ package import HelixSpec
 package struct ClusterKubeconfig: Resource {
   let cluster: K3sCluster
   let spec: KubeconfigSpec
+  let operation: K3sOperation
   /// Whether the user ran the `kubeconfig` command, which fetches the file even if it is up to date.
   let isRequested: Bool
   /// Whether a requested file avoids an endpoint that does not respond, even if all servers are running.
   var avoidsDownEndpoint = false
 
-  package init(cluster: K3sCluster, spec: KubeconfigSpec, isRequested: Bool = false) {
+  package init(
+    cluster: K3sCluster, spec: KubeconfigSpec, operation: K3sOperation = .apply,
+    isRequested: Bool = false
+  ) {
     self.cluster = cluster
+    self.operation = operation
     self.spec = spec
     self.isRequested = isRequested
   }
@@ -55,7 +60,7 @@ package struct ClusterKubeconfig: Resource {
       )
     }
     if let local, wouldOverwriteOthers(in: local) { return .refused(otherClustersError) }
-    let renews = [.certificates, .authorities].contains(cluster.operation.rotation?.subject)
+    let renews = [.certificates, .authorities].contains(operation.rotation?.subject)
     let isRenewed = renews && facts.changing(ClusterState.service(source)) != nil
     if !isRequested, !isRenewed, let local, try isCurrent(local, rewrite, clusterState, &facts) {
       return .unchanged(reason: "\(spec.path.value) already points to cluster \(cluster.name)")

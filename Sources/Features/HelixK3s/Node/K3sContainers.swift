@@ -27,8 +27,8 @@ struct K3sContainers: Resource {
 
   /// Returns the resource for a node, or nil if its containers need no restart.
   static func find(on node: K3sNode, _ facts: inout FactReader) throws(Diagnostic) -> Self? {
-    guard node.cluster.operation.rotation == nil, facts.isReachable(node.host) else { return nil }
-    let clusterState = try ClusterState.read(node.cluster, &facts)
+    guard node.operation.rotation == nil, facts.isReachable(node.host) else { return nil }
+    let clusterState = try ClusterState.read(node, &facts)
     let restored = clusterState.states.values.compactMap(\.restoreTime).max()
     guard clusterState.ca != nil, restored != nil || clusterState.usesSQLite else { return nil }
     let state = try facts.read(K3sHostState.fact, on: node.host)
@@ -42,7 +42,7 @@ struct K3sContainers: Resource {
       let server = clusterState.sqliteServer?.node.host,
       facts.changing(ClusterState.service(server)) != nil
     {
-      let isUpgraded = try UpgradeRound.read(node.cluster, &facts).changes[server] != nil
+      let isUpgraded = try UpgradeRound.read(node, &facts).changes[server] != nil
       let isResumed = clusterState.states[server]?.hasUnverifiedFiles == true
       if isUpgraded || isResumed { upgradedServer = server }
     }
@@ -68,7 +68,7 @@ struct K3sContainers: Resource {
     if pendingRestoreTime == nil, let upgradedServer {
       change.reason = "a rollback on \(upgradedServer) may restore the SQLite datastore"
       change.dependencies += Dependency.on([ClusterState.service(upgradedServer)], .planned)
-    } else if let warning = try ClusterState.read(node.cluster, &facts)
+    } else if let warning = try ClusterState.read(node, &facts)
       .manualContainerRestartWarning
     {
       change.warnings = [warning]
@@ -101,7 +101,7 @@ struct K3sContainers: Resource {
   /// A running node proceeds even if the rollout fails, because that failure may have triggered the restore.
   private func orderingDependencies(_ facts: inout FactReader) throws(Diagnostic) -> [Dependency] {
     let cluster = node.cluster
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(node, &facts)
     let state = try facts.read(K3sHostState.fact, on: node.host)
     let isRunning =
       !clusterState.isStopped && state.unit(node.role).isActive

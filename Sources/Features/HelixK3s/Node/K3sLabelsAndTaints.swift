@@ -24,7 +24,7 @@ struct K3sLabelsAndTaints: Resource {
   }
 
   private var service: ResourceAddress { node.address(K3sResourceType.service) }
-  private var api: ClusterAPI { ClusterAPI(cluster: node.cluster) }
+  private var api: ClusterAPI { ClusterAPI(cluster: node.cluster, operation: node.operation) }
   private var wanted: LabelsAndTaints { Self.wanted(node) }
 
   static func wanted(_ node: K3sNode) -> LabelsAndTaints {
@@ -56,7 +56,7 @@ struct K3sLabelsAndTaints: Resource {
     case .unavailable(let diagnostic): return wanted.isEmpty ? unconfigured : .deferred(diagnostic)
     case .starting(let host):
       guard !wanted.isEmpty else { return unconfigured }
-      let isNew = try ClusterState.read(node.cluster, &facts).isNew
+      let isNew = try ClusterState.read(node, &facts).isNew
       return isNew ? .change(changeForNewNode(on: host)) : .deferred(stoppedClusterDeferral)
     case .available(let host):
       guard let update = try Self.update(of: node, &facts) else {
@@ -74,7 +74,7 @@ struct K3sLabelsAndTaints: Resource {
   private static func update(
     of node: K3sNode, _ facts: inout FactReader
   ) throws(Diagnostic) -> LabelsAndTaintsUpdate? {
-    let clusterState = try ClusterState.read(node.cluster, &facts)
+    let clusterState = try ClusterState.read(node, &facts)
     guard let server = clusterState.runningServers.first else { return nil }
     let view = try facts.sharedView(LiveNodes.self) { (facts) throws(Diagnostic) in
       guard let nodes = try facts.read(fact(of: node.cluster), on: server.host) else {
@@ -108,7 +108,8 @@ extension K3sLabelsAndTaints {
   static func taintUpdateDependencies(before node: K3sNode, _ facts: inout FactReader)
     -> [Dependency]
   {
-    let nodes = node.role == .server ? node.cluster.nodes(at: node.location) : [node]
+    let nodes =
+      node.role == .server ? node.cluster.nodes(at: node.location, for: node.operation) : [node]
     let early = nodes.filter { earlyUpdate(of: $0, &facts) != nil }.map { $0.address(kind) }
     return Dependency.on(early, .succeededIfChanged)
       + Dependency.on(early.filter { $0.host == node.host }, .planned)

@@ -17,7 +17,7 @@ struct ComponentBaseline: K3sResource {
   var ownFacts: [FactQuery] { K3sService(node: node).ownFacts }
 
   func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let round = try UpgradeRound.read(node.cluster, &facts)
+    let round = try UpgradeRound.read(node, &facts)
     guard let from = round.changes[node.host],
       case .change(let restart) = try K3sService(node: node).compare(&facts)
     else { return .unchanged(reason: "the server is not upgraded") }
@@ -65,12 +65,12 @@ struct ComponentCheck: K3sResource {
       change.rollout = recording.rollout
       return .change(change)
     }
-    let clusterState = try ClusterState.read(node.cluster, &facts)
+    let clusterState = try ClusterState.read(node, &facts)
     let willRun =
       clusterState.runningServers.contains(node.member)
       || facts.changing(ClusterState.service(node.host)) != nil
     guard clusterState.states[node.host]?.hasPendingComponentCheck == true, willRun,
-      node.cluster.operation.rotation == nil
+      node.operation.rotation == nil
     else { return .unchanged(reason: "no upgrade to check") }
     return .change(try repeatedCheck(clusterState, &facts))
   }
@@ -79,7 +79,7 @@ struct ComponentCheck: K3sResource {
     _ clusterState: ClusterState, _ facts: inout FactReader
   ) throws(Diagnostic) -> ResourceChange {
     let cluster = node.cluster
-    let upgrades = try UpgradeRound.read(cluster, &facts).changes
+    let upgrades = try UpgradeRound.read(node, &facts).changes
     let isRepair = try ImageRepair.isPlanned(around: node, &facts)
     let precedesAgents = !isRepair && !upgrades.isEmpty
     let precedesServers = !isRepair && cluster.servers.contains { upgrades[$0.host] != nil }
@@ -136,7 +136,7 @@ struct ComponentCheck: K3sResource {
   ) throws(Diagnostic) -> [Dependency] {
     guard change.rollout?.group == "agents",
       change.dependencies.targets(.finished).isEmpty,
-      try UpgradeRound.read(node.cluster, &facts).changes[node.host] != nil,
+      try UpgradeRound.read(node, &facts).changes[node.host] != nil,
       try !ImageRepair.isPlanned(around: node, &facts)
     else { return [] }
     let checks = node.cluster.managedServers.map { ResourceAddress(host: $0.host, kind: kind) }
@@ -159,12 +159,12 @@ private struct ImageRepair: Sendable {
     around node: K3sNode, _ facts: inout FactReader
   ) throws(Diagnostic) -> Bool {
     let cluster = node.cluster
-    let states = try ClusterState.read(cluster, &facts).states
-    let upgrades = try UpgradeRound.read(cluster, &facts).changes
+    let states = try ClusterState.read(node, &facts).states
+    let upgrades = try UpgradeRound.read(node, &facts).changes
     let repair = try facts.sharedView(ImageRepair.self) { (facts) throws(Diagnostic) in
       for server in cluster.servers
       where states[server.host]?.hasPendingComponentCheck == true && upgrades[server.host] == nil {
-        let service = K3sService(node: cluster.node(server, .server, at: node.location))
+        let service = K3sService(node: node.server(server))
         for part in service.parts where Self.kinds.contains(part.address.kind) {
           // Ignore errors, because no facts were collected for servers outside this run.
           if case .change? = try? part.compare(&facts) { return ImageRepair(exists: true) }

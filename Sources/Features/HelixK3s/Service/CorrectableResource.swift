@@ -29,7 +29,7 @@ extension K3sService {
   /// A stopped node normally gets its corrections before it starts. Adopted nodes are an exception, because a migration
   /// can be rolled back only as part of a restart.
   fileprivate func postponesCorrections(_ facts: inout FactReader) throws(Diagnostic) -> Bool {
-    let clusterState = try ClusterState.read(node.cluster, &facts)
+    let clusterState = try ClusterState.read(node, &facts)
     let state = try node.plannedState(&facts)
     let unit = try facts.read(InstalledUnit.fact(node.role), on: node.host)
     guard state.unit(node.role).isRunning || unit.isAdopted, clusterState.isMember(node.role, state)

@@ -25,7 +25,7 @@ struct K3sDrain: K3sResource {
   }
 
   func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let round = try UpgradeRound.read(node.cluster, &facts)
+    let round = try UpgradeRound.read(node, &facts)
     guard round.changes[node.host] != nil else {
       return .unchanged(reason: "k3s version is unchanged")
     }

@@ -71,7 +71,7 @@ extension K3sNode {
     _ facts: inout FactReader, waitsForUpgrade: Bool = true,
     _ difference: (inout FactReader, NodeContext) throws(Diagnostic) -> Outcome
   ) throws(Diagnostic) -> Outcome {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(self, &facts)
     let state = try plannedState(&facts)
     if let layout = clusterState.unsupportedLayout(for: member, role, state) {
       return Outcome(.refused(layout))
@@ -93,7 +93,7 @@ extension K3sNode {
     let outcome = try difference(&facts, context)
     guard case .change = outcome.comparison else { return outcome }
     // Refuse changes during an unfinished CA rotation. Stopped servers may still start, as the rotation may need them.
-    if !cluster.operation.rotates(.authorities), !clusterState.isStopped(host),
+    if !operation.rotates(.authorities), !clusterState.isStopped(host),
       let unfinished = clusterState.unfinishedCARotation
     {
       return Outcome(.refused(unfinished))
@@ -111,10 +111,10 @@ extension K3sNode {
   /// The resources that must be applied before any file of k3s is changed.
   var prerequisites: [ResourceAddress] {
     // A cluster that starts from a snapshot has no members yet, so only the preflight checks apply.
-    guard !cluster.operation.startsFromSnapshot else { return [address(K3sPreflight.kind)] }
+    guard !operation.startsFromSnapshot else { return [address(K3sPreflight.kind)] }
     var prerequisites = [address(K3sPreflight.kind)]
     // Only the token file waits for a token rotation.
-    if let rotation = cluster.operation.rotation, rotation.subject != .token {
+    if let rotation = operation.rotation, rotation.subject != .token {
       prerequisites.append(rotation.address)
     }
     if role == .server, cluster.upgradesOverSSH { prerequisites.append(ClusterSnapshot.address) }

@@ -100,7 +100,7 @@ struct K3sRestart {
   }
 
   private var rotationSubject: String {
-    switch node.cluster.operation.rotation?.subject {
+    switch node.operation.rotation?.subject {
     case .certificates: "certificates"
     case .authorities: "authorities"
     case .token, .secretsKey: "secret"

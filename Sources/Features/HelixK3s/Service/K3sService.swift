@@ -29,7 +29,7 @@ package struct K3sService: K3sResource {
 
   package var dependencies: [Dependency] {
     // During a token rotation, write the new token on every server before restarting any node.
-    let servers = node.cluster.operation.rotates(.token) ? node.cluster.managedServers : []
+    let servers = node.operation.rotates(.token) ? node.cluster.managedServers : []
     let tokens = servers.filter { $0.host != node.host }.map {
       ResourceAddress(host: $0.host, kind: K3sToken.kind)
     }
@@ -42,14 +42,14 @@ package struct K3sService: K3sResource {
     parts.flatMap(\.ownFacts) + [FactQuery(CertificateExpiries.sampleFact, on: node.host)]
       + [FactQuery(MachineFacts.fact, on: node.host)]
       + (firstServer.map(NodeSettings.facts) ?? [])
-      + (node.cluster.operation.rotation?.requiredFacts(of: node) ?? []) + node.restartQueries
+      + (node.operation.rotation?.requiredFacts(of: node) ?? []) + node.restartQueries
   }
 
   /// The server that initializes the cluster if this node is the second server; otherwise nil.
   private var firstServer: K3sNode? {
     let servers = node.cluster.managedServers
     guard servers.count > 1, servers[1].host == node.host else { return nil }
-    return node.cluster.node(servers[0], .server, at: node.location)
+    return node.server(servers[0])
   }
 
   package func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
@@ -155,7 +155,7 @@ package struct K3sService: K3sResource {
     }
     // Other installers rewrite the unit and config on every run. Use the Node's arguments to detect real changes.
     guard !files.isEmpty, try facts.read(InstalledUnit.fact(node.role), on: node.host).isAdopted,
-      let running = try ClusterState.read(node.cluster, &facts).nodes[node.name]?.arguments,
+      let running = try ClusterState.read(node, &facts).nodes[node.name]?.arguments,
       let settings = try EffectiveSettings.read(node, &facts),
       settings.differences(from: running, facts.fingerprints).isEmpty
     else { return files }
@@ -180,7 +180,7 @@ package struct K3sService: K3sResource {
   }
 
   private func restartReason(for part: any ServicePart, _ outcome: PartOutcome) -> String {
-    if part is K3sToken, !node.cluster.operation.rotates(.token),
+    if part is K3sToken, !node.operation.rotates(.token),
       case .change(let change) = outcome.comparison, change.action == .create
     {
       return "the token file is created"
@@ -300,11 +300,11 @@ package struct K3sService: K3sResource {
 extension K3sNode {
   /// Returns a restart reason if a current or unfinished rotation requires this node to restart.
   func rotationRestartReason(_ facts: inout FactReader) throws(Diagnostic) -> String? {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(self, &facts)
     let state = try facts.read(K3sHostState.fact, on: host)
     if clusterState.isFormerCA(role == .server ? state.serverCA : state.agentCA) {
       return "the node still uses the previous certificate authorities"
     }
-    return try cluster.operation.rotation?.restartReason(of: self, &facts)
+    return try operation.rotation?.restartReason(of: self, &facts)
   }
 }

@@ -24,7 +24,7 @@ struct K3sStaleNode: K3sResource {
 
   /// Lists the volumes only if the host has a Node but no cluster data.
   func followUpFacts(_ facts: inout FactReader) -> [FactQuery] {
-    guard let clusterState = try? ClusterState.read(node.cluster, &facts),
+    guard let clusterState = try? ClusterState.read(node, &facts),
       clusterState.nodes[node.name] != nil, let state = try? node.plannedState(&facts),
       let membership = try? clusterState.membership(of: node, state), !membership.isMember
     else { return [] }

@@ -86,7 +86,7 @@ package struct BeforeHook: K3sResource {
   }
 
   package func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let clusterState = try ClusterState.read(node.cluster, &facts)
+    let clusterState = try ClusterState.read(node, &facts)
     guard let nodeChange = try hooks.change(&facts), let server = kubectlHost(clusterState) else {
       guard case .change(let change) = try hooks.resource.compare(&facts),
         change.rollout?.isHealthy == false, clusterState.nodes[node.name] != nil
@@ -135,7 +135,7 @@ package struct AfterHook: K3sResource {
   }
 
   package func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let clusterState = try ClusterState.read(node.cluster, &facts)
+    let clusterState = try ClusterState.read(node, &facts)
     let nodeChange = try hooks.change(&facts)
     let isPending = hooks.isPending(clusterState)
     guard nodeChange != nil || isPending, let server = kubectlHost(clusterState) else {

@@ -69,7 +69,7 @@ private struct RestartChecks: Resource {
   private func refusal(of node: K3sNode, _ facts: inout FactReader) throws(Diagnostic)
     -> Diagnostic?
   {
-    let clusterState = try ClusterState.read(node.cluster, &facts)
+    let clusterState = try ClusterState.read(node, &facts)
     // In any other state, such as after a failover, the node's own resources report the cause.
     guard clusterState.ca != nil || clusterState.isNew else { return nil }
     guard clusterState.isMember(node.role, try facts.read(K3sHostState.fact, on: node.host)) else {
@@ -79,7 +79,7 @@ private struct RestartChecks: Resource {
       return diagnostic
     }
     guard mode == .restart else { return nil }
-    let isUpgraded = try UpgradeRound.read(node.cluster, &facts).changes[node.host] != nil
+    let isUpgraded = try UpgradeRound.read(node, &facts).changes[node.host] != nil
     let isReplaced = facts.changing(K3sArtifact.kind, on: node.host).contains(
       where: \.change.needsRestart)
     let isOnlyReinstalled = try Reinstallation.read(node, &facts)?.precedesUpgrade == false

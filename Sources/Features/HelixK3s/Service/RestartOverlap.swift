@@ -45,7 +45,7 @@ struct RestartOverlap {
 
   /// Hooks may rely on the order, and the restart of another node could fail a check and cause a false rollback.
   private var isPlainRollout: Bool {
-    !context.round.mayChangeVersions && node.cluster.operation.rotation == nil
+    !context.round.mayChangeVersions && node.operation.rotation == nil
       && !node.cluster.rollout.hasHooks && node.cluster.rollout.checks.isEmpty
   }
 

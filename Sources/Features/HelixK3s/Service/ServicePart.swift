@@ -31,7 +31,7 @@ extension ServicePart {
   ) -> PartOutcome {
     let unit = context.state.unit(node.role)
     // A restore stops and starts k3s without `K3sService`, so nothing would activate staged files.
-    guard unit.isActive || unit.isStarting, !node.cluster.operation.startsFromSnapshot else {
+    guard unit.isActive || unit.isStarting, !node.operation.startsFromSnapshot else {
       return PartOutcome(.change(change(.inPlace)))
     }
     var change = change(.staged)

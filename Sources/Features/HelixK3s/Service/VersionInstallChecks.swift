@@ -62,7 +62,7 @@ extension VersionInstallChecks {
     guard let upgrade = cluster.upgrade, upgrade.strategy == .controller,
       let installed = try NodeBinary.read(node, &facts).startingVersion
     else { return nil }
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(node, &facts)
     guard clusterState.isMember(node.role, try node.plannedState(&facts)) else {
       return nil
     }
@@ -71,7 +71,7 @@ extension VersionInstallChecks {
       return .unchanged(
         reason: "has installed \(installed); the release channel determines the version")
     }
-    let round = try UpgradeRound.read(cluster, &facts)
+    let round = try UpgradeRound.read(node, &facts)
     if installed == wanted {
       return round.target == wanted ? nil : .unchanged(reason: "already \(wanted)")
     }

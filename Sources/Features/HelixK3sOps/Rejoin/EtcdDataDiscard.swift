@@ -14,7 +14,7 @@ struct EtcdDataDiscard: NodeResource {
   private var backupPath: String { "\(node.dataDirectory.etcd)-before-rejoin-TIME" }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let clusterState = try ClusterState.read(node.cluster, &facts)
+    let clusterState = try ClusterState.read(node, &facts)
     if let refusal = try refusal(clusterState, &facts) { return .refused(refusal) }
     let state = try facts.read(K3sHostState.fact, on: node.host)
     let former = try node.formerAddress(&facts)

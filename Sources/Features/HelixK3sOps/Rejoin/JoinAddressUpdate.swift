@@ -38,7 +38,7 @@ extension K3sNode {
   /// Returns the address that the server had in the cluster, if the host no longer has it.
   func formerAddress(_ facts: inout FactReader) throws(Diagnostic) -> String? {
     let machine = try facts.read(MachineFacts.fact, on: host)
-    let live = try ClusterState.read(cluster, &facts).nodes[name]
+    let live = try ClusterState.read(self, &facts).nodes[name]
     return try facts.read(K3sHostState.fact, on: host).lostEtcdAddress(machine, node: live)
       ?? live?.addresses.first(where: machine.lacksAddress)
   }

@@ -61,7 +61,7 @@ struct RejoinPhase: Resource {
   /// This is impossible if its Node or all other servers are newer. Once the old member is removed, etcd raises the
   /// cluster version and rejects older members (etcd server/etcdserver/cluster_util.go, `isCompatibleWithCluster`).
   private func keepsInstalledVersion(_ facts: inout FactReader) -> Bool {
-    guard let versions = try? ClusterState.read(server.cluster, &facts).versions else {
+    guard let versions = try? ClusterState.read(server, &facts).versions else {
       return true
     }
     guard let own = versions[server.host],

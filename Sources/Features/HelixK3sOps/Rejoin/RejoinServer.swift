@@ -26,13 +26,14 @@ package struct RejoinServer: ClusterOperation {
     }
     let server = try server(named: spec.k3s.nodeName(forArgument: name), in: cluster)
     cluster.managedHosts = [server.host]
-    cluster.operation = .rejoin(server.host)
-    let node = cluster.node(server, .server, at: spec.name.location)
+    let node = cluster.node(server, .server, at: spec.name.location, for: .rejoin(server.host))
 
     let checkHost = K3sPreflight(node: node)
     let discardData = EtcdDataDiscard(node: node)
-    let repointOtherNodes = cluster.nodes(at: node.location).filter { $0.host != node.host }
-      .map { JoinAddressUpdate(node: $0, server: node) }
+    let repointOtherNodes = cluster.nodes(at: node.location, for: node.operation).filter {
+      $0.host != node.host
+    }
+    .map { JoinAddressUpdate(node: $0, server: node) }
     let phases: [[any Resource]] = [
       repointOtherNodes,
       cluster.virtualIPResources,

@@ -29,7 +29,7 @@ struct K3sServerURL: Resource {
     guard let url, let removed = leavingServer(at: url) else {
       return .unchanged(reason: "config does not point to a server that is being removed")
     }
-    let remaining = try ClusterState.read(node.cluster, &facts).runningServers.filter {
+    let remaining = try ClusterState.read(node, &facts).runningServers.filter {
       !leavingNodeNames.contains($0.nodeName) && $0.host != node.host
     }
     guard let server = remaining.first else {

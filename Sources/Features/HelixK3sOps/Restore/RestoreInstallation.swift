@@ -16,7 +16,6 @@ struct RestoreInstallation: Resource {
     -> [any Resource]
   {
     var cluster = restore.cluster
-    cluster.operation = .installFromSnapshot
     if restore.isSQLite { cluster.useSQLite() }
     return cluster.firstServerInstallation(at: location).map {
       RestoreInstallation(resource: $0, restore: restore)

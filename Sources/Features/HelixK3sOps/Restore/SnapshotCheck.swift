@@ -31,7 +31,8 @@ package struct SnapshotCheck: Resource {
 
   /// The resources that install k3s, as for `SnapshotRestore`.
   package var dependencies: [Dependency] {
-    SnapshotRestore(cluster: cluster, name: name, location: location).dependencies
+    SnapshotRestore(cluster: cluster, name: name, part: .data(folder: folder), location: location)
+      .dependencies
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {

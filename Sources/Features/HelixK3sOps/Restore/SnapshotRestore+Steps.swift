@@ -240,7 +240,7 @@ extension SnapshotRestore {
 
   func node(_ member: K3sCluster.Member, _ role: K3sNodeRole = .server) -> K3sNode {
     cluster.node(
-      member, role, at: location ?? SourceLocation(file: name, line: 1, column: 1))
+      member, role, at: location ?? SourceLocation(file: name, line: 1, column: 1), for: operation)
   }
 
   private var tokenLine: TemplateText { "\(secret: cluster.token.coded(.trimmed))\n" }

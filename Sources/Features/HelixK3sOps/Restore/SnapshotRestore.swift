@@ -110,9 +110,11 @@ package struct SnapshotRestore: Resource {
     return queries.flatMap(\.self)
   }
 
+  var operation: K3sOperation { if case .data = part { .installFromSnapshot } else { .apply } }
+
   /// The resources that install k3s, if this run creates the cluster from a snapshot.
   package var dependencies: [Dependency] {
-    guard cluster.operation.startsFromSnapshot, let first = cluster.servers.first else { return [] }
+    guard operation.startsFromSnapshot, let first = cluster.servers.first else { return [] }
     return Dependency.on(K3sService(node: node(first)).parts.map(\.address))
   }
 
@@ -173,7 +175,7 @@ package struct SnapshotRestore: Resource {
   ///
   /// - Throws: a `Diagnostic` if no snapshot can be restored in that state.
   func restorableState(_ facts: inout FactReader) throws(Diagnostic) -> ClusterState {
-    let clusterState = try ClusterState.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, for: operation, &facts)
     if let layout = clusterState.unsupportedLayout { throw layout }
     if let host = clusterState.unreachableServers.keys.min() {
       throw unreachableHostError(host, clusterState.unreachableServers[host])

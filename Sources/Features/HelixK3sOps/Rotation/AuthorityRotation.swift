@@ -55,7 +55,7 @@ struct AuthorityRotation: Resource {
       return .unchanged(
         reason: "the CA was rotated within the last hour, or nodes still need to load the new CA")
     }
-    let checks = RotationChecks(cluster: cluster, subject: "the cluster CA")
+    let checks = RotationChecks(cluster: cluster, subject: .authorities)
     if let diagnostic = try checks.refusal(&facts) ?? checks.oldVersionRefusal(clusterState) {
       return .refused(diagnostic)
     }

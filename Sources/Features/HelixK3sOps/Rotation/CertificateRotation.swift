@@ -29,7 +29,7 @@ struct CertificateRotation: Resource {
     guard let server = clusterState.runningServers.first?.host else {
       return .refused(Diagnostic("no server of cluster \(cluster.name) is responding"))
     }
-    let checks = RotationChecks(cluster: cluster, subject: "certificates")
+    let checks = RotationChecks(cluster: cluster, subject: .certificates)
     if let diagnostic = try checks.conflictError(&facts) { return .refused(diagnostic) }
     // Older versions cannot rotate agent certificates (k3s issue 9785).
     if let version = clusterState.versions(of: cluster.agents, before: [28: 9, 29: 4]).min() {

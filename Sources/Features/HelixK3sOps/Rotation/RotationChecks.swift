@@ -8,8 +8,7 @@ import HelixRollout
 /// A server that misses a rotation may fail to start afterwards.
 struct RotationChecks {
   let cluster: K3sCluster
-  /// The name of the rotated item in messages, for example `the token`.
-  let subject: String
+  let subject: RotationSubject
   var place: Diagnostic.Place?
   /// Extra text to append when an error message suggests running `apply` first.
   var remedySuffix = ""
@@ -21,7 +20,7 @@ struct RotationChecks {
     let others = cluster.servers.filter { !running.contains($0.host) }
     guard others.isEmpty else {
       return Diagnostic(
-        "cannot rotate \(subject) unless all servers are running",
+        "cannot rotate \(subject.noun) unless all servers are running",
         reason:
           "\(others.map(\.host.rawValue).joined(separator: ", ")) would miss the rotation",
         remedy: "start the missing servers, or remove them and their data: helix-infra node remove "
@@ -35,14 +34,12 @@ struct RotationChecks {
   /// This is the only check for rotations that an unreachable server can complete later.
   func conflictError(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     let clusterState = try ClusterState.read(cluster, &facts)
-    if !cluster.operation.rotates(.secretsKey),
-      let diagnostic = clusterState.unfinishedSecretsKeyRotation
-    {
+    if subject != .secretsKey, let diagnostic = clusterState.unfinishedSecretsKeyRotation {
       return diagnostic
     }
     guard clusterState.states.values.contains(where: { $0.datastore == .etcd }) else {
       return Diagnostic(
-        "helix-infra cannot rotate \(subject) in a cluster without etcd",
+        "helix-infra cannot rotate \(subject.noun) in a cluster without etcd",
         remedy: "use the k3s CLI instead; see https://docs.k3s.io/cli", at: place)
     }
     guard try UpgradeRound.read(cluster, &facts).changes.isEmpty else {
@@ -55,7 +52,7 @@ struct RotationChecks {
 
   func pendingUpgradeRefusal(_ reason: String) -> Diagnostic {
     Diagnostic(
-      "cannot rotate \(subject) now", reason: reason,
+      "cannot rotate \(subject.noun) now", reason: reason,
       remedy:
         "first bring all servers to the configured k3s version: run helix-infra apply\(remedySuffix)",
       at: place)
@@ -69,16 +66,27 @@ struct RotationChecks {
     let old = clusterState.versions(of: cluster.servers, before: [29: 15, 30: 11, 31: 7, 32: 3])
       .min()
     // A single server copies no keys, so only a CA rotation can prevent it from starting (k3s issue 11014).
-    guard cluster.servers.count > 1 || cluster.operation.rotates(.authorities), let old else {
+    guard cluster.servers.count > 1 || subject == .authorities, let old else {
       return nil
     }
     return Diagnostic(
-      "k3s \(old) is too old to rotate \(subject)",
+      "k3s \(old) is too old to rotate \(subject.noun)",
       reason: "in this version, a restarting server can copy the old keys from another server,"
         + " or fail to start",
       remedy:
         "upgrade first: to at least patch v1.29.15, v1.30.11, v1.31.7 or v1.32.3, or to v1.33 or later",
       at: place)
+  }
+}
+
+extension RotationSubject {
+  fileprivate var noun: String {
+    switch self {
+    case .token: "the token"
+    case .secretsKey: "the Secrets encryption key"
+    case .certificates: "certificates"
+    case .authorities: "the cluster CA"
+    }
   }
 }
 

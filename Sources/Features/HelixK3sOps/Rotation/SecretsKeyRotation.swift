@@ -20,7 +20,7 @@ struct SecretsKeyRotation: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(cluster, &facts)
     let stage = try SecretsKeyStage.read(cluster, &facts)
-    let checks = RotationChecks(cluster: cluster, subject: "the Secrets encryption key")
+    let checks = RotationChecks(cluster: cluster, subject: .secretsKey)
     if stage.serversFailingToStart.isEmpty,
       let diagnostic = try checks.refusal(&facts) ?? checks.oldVersionRefusal(clusterState)
     {

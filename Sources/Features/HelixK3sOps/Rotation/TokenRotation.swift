@@ -37,7 +37,7 @@ struct TokenRotation: Resource {
         reason: "the cluster token already matches the secret \(cluster.token.rawValue)")
     }
     let checks = RotationChecks(
-      cluster: cluster, subject: "the token", place: .source(cluster.version.location),
+      cluster: cluster, subject: .token, place: .source(cluster.version.location),
       remedySuffix: " with the secret set to the old token")
     if let diagnostic = try checks.refusal(&facts) { return .refused(diagnostic) }
     // Verify that every server's token file can be written. A server cannot restart without the new token.

@@ -43,13 +43,11 @@ struct FirewallCheck {
     // Skip the check if k3s uses a VPN, because the VPN addresses do not exist until k3s has started.
     guard settings["vpn-auth"] == nil, settings["vpn-auth-file"] == nil else { return [] }
     var problems = try check(node, from: nil, &facts)
-    let servers = isNewNode ? try ClusterState.read(cluster, &facts).serversWithData : []
+    let servers = isNewNode ? try ClusterState.read(node, &facts).serversWithData : []
     for server in servers where server.host != node.host {
       // Drop warnings about servers included in this run, because their own preflight checks report them.
-      problems += try check(
-        cluster.node(server, .server, at: node.location), from: node.host, &facts
-      )
-      .filter { $0.blockedNodes != .noNode || !cluster.managedHosts.contains(server.host) }
+      problems += try check(node.server(server), from: node.host, &facts)
+        .filter { $0.blockedNodes != .noNode || !cluster.managedHosts.contains(server.host) }
     }
     for index in problems.indices.dropFirst() { problems[index].name += "-\(index + 1)" }
     return problems

@@ -1,4 +1,5 @@
 internal import HelixModel
+import HelixTemplates
 
 /// The supported and unsupported Ansible keywords of a playbook element.
 struct PlaybookKeywords {

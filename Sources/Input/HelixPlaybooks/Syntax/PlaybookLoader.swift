@@ -1,5 +1,6 @@
 internal import HelixInventory
 internal import HelixModel
+import HelixTemplates
 internal import HelixYAML
 
 /// An unparsed play, with the settings that it inherits from imports.

@@ -35,15 +35,6 @@ package struct PlayCall: Sendable {
   }
 }
 
-extension [Diagnostic] {
-  /// Returns the first problem that can be resolved by delegating the play to `ansible-playbook`.
-  ///
-  /// Set `afterOthers` if an earlier play is delegated, because that play may define a missing variable.
-  package func reasonForAnsible(afterOthers: Bool = false) -> Diagnostic? {
-    first { $0.delegation == .always || $0.delegation == .afterOthers && afterOthers }
-  }
-}
-
 /// The position of a play among all plays of a playbook and its imports, counted from 0 as Ansible does.
 package struct PlaySource: Sendable, Hashable {
   /// The index of the playbook among those on the command line.

@@ -40,7 +40,7 @@ struct Undefined {
 
   var diagnostic: Diagnostic { source.diagnostic(error.delegated(delegation), at: span) }
 
-  private var delegation: Diagnostic.Delegation {
+  private var delegation: Delegation {
     switch kind {
     case .method: .always
     case .variable(let name) where Self.templateVariables.contains(name): .always

@@ -16,7 +16,7 @@ struct TemplateError: Error {
   var remedy: String?
   /// The position of the error; nil if the throwing code, such as a filter, has no access to the template.
   var span: Span?
-  var delegation = Diagnostic.Delegation.never
+  var delegation = Delegation.never
 
   init(_ summary: String, reason: String? = nil, remedy: String? = nil, at span: Span? = nil) {
     self.summary = summary
@@ -26,7 +26,7 @@ struct TemplateError: Error {
   }
 
   /// Returns the error marked for delegation, because Ansible supports the construct.
-  func delegated(_ delegation: Diagnostic.Delegation = .always) -> TemplateError {
+  func delegated(_ delegation: Delegation = .always) -> TemplateError {
     var error = self
     error.delegation = delegation
     return error

@@ -157,7 +157,8 @@ struct HostKeyReviewTests {
       .hostKey(.onlyUnsupported(name: "a", known: [])), .openSSH(.certificate(reason: "expired")),
       .jumpHost(settings, .openSSH(.changedKey(nil, known: []))),
     ]
-    for error in untrusted { #expect(error.diagnostic(settings).isUntrustedHost) }
-    #expect(!SSHError.loginRefused(LoginAttempts()).diagnostic(settings).isUntrustedHost)
+    for error in untrusted { #expect(error.diagnostic(settings).hostFailure == .untrustedKey) }
+    #expect(
+      SSHError.loginRefused(LoginAttempts()).diagnostic(settings).hostFailure == .accessDenied)
   }
 }

@@ -65,7 +65,7 @@ struct LiveTrustTests {
       before + "[127.0.0.1]:\(server.port) \(text)", to: "stale")
     let error = try await requireLoginError(server.host(knownHosts: file), policy: .acceptNew)
     #expect(error.summary.contains("has changed"))
-    #expect(error.isUntrustedHost)
+    #expect(error.hostFailure == .untrustedKey)
     #expect(error.reason?.contains(HostKey(line: server.publicKey()).fingerprint) == true)
     #expect(error.reason?.contains(HostKey(line: text).fingerprint) == true)
     #expect(error.reason?.contains("\(file):\(before.contains("\n") ? 2 : 1)") == true)
@@ -153,7 +153,7 @@ struct LiveTrustTests {
     let key = try makeKey(in: server.folder, "stranger")
     let error = try await requireLoginError(server.host(key: key))
     #expect(error.summary.hasSuffix("refused the login"))
-    #expect(!error.isUntrustedHost)
+    #expect(error.hostFailure != .untrustedKey)
     #expect(error.reason?.contains(key) == true)
     #expect(
       error.reason?.contains(HostKey(line: server.folder.text(of: "stranger.pub")).fingerprint)

@@ -87,8 +87,7 @@ struct OperatorPolicyTests {
   }
 
   @Test(
-    "contains only valid IAM actions, and allows every aws command in the source code",
-    .enabled(if: ProcessInfo.processInfo.environment["HELIX_ORACLES"] != nil))
+    "contains only valid IAM actions, and allows every aws command in the source code", .needsMoto)
   func allowsAllCommandsInSources() throws {
     let folder = try ScratchFolder()
     defer { withExtendedLifetime(folder) {} }

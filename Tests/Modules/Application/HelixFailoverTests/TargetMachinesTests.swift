@@ -10,9 +10,7 @@ import Testing
 /// Runs a target's scripts with the real aws CLI under the operator's IAM policy.
 ///
 /// Tests/Support/Doubles/AWS/strict.py simulates the delays of AWS.
-@Suite(
-  "instances and DNS records of a failover target",
-  .enabled(if: isLongRun && ProcessInfo.processInfo.environment["HELIX_ORACLES"] != nil))
+@Suite("instances and DNS records of a failover target", .long, .needsMoto)
 struct TargetMachinesTests: AWSShell {
   private static let region = "eu-central-1"
   private let folder: ScratchFolder

@@ -3,6 +3,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 @testable import ResourceTestSupport
+import HelixTemplates
 import TestSupport
 import Testing
 

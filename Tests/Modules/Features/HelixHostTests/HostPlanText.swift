@@ -1,11 +1,12 @@
 import HelixModel
-import HelixPackages
 import HelixPlan
+
+@testable import ResourceTestSupport
 
 /// Formats a plan for host fixtures: the changes with their reasons and facts, then the steps with their scripts.
 enum HostPlanText {
-  static func of(_ plan: Plan) -> String {
-    (plan.changes.map(change) + plan.graph.steps.map(step)).joined(separator: "\n") + "\n"
+  static func of(_ plan: Plan) throws -> String {
+    try (plan.changes.map(change) + plan.graph.steps.map(step)).joined(separator: "\n") + "\n"
   }
 
   static func of(_ diagnostics: [Diagnostic]) -> String {
@@ -33,23 +34,19 @@ enum HostPlanText {
     return lines.joined(separator: "\n")
   }
 
-  private static func step(_ step: Step) -> String {
-    let instructions = step.instructions.map { instruction -> String in
+  private static func step(_ step: Step) throws -> String {
+    let instructions = try step.instructions.map { instruction -> String in
       switch instruction {
-      case .run(let script): "run:\n\(indented(abridgedScript(script), by: "    | "))"
+      case .run(let script):
+        "run:\n" + indented(ScriptFiles.abridge(script).joined(separator: "\n"), by: "    | ")
       case .write(let file):
         "write \(file.path) \(file.mode) \(file.owner):\(file.group):\n"
           + indented(file.content.displayText, by: "    | ")
-      default: "\(instruction)"
+      default: try fieldLines(of: instruction).joined(separator: "\n  ")
       }
     }
     return (["step \(step.id): \(step.title)"] + instructions.map { "  \($0)" })
       .joined(separator: "\n")
-  }
-
-  /// Replaces the source of the package library with its file name, because the library is tested separately.
-  private static func abridgedScript(_ script: String) -> String {
-    script.replacing(ScriptLibrary.packageChange.description, with: ". package-change.sh")
   }
 
   private static func indented(_ text: String, by margin: String) -> String {

@@ -1,17 +1,21 @@
-import Foundation
 import HelixModel
 import HelixPlan
 
 /// Returns every field of the steps in a saved plan, with each script file as its name and inputs.
 func fixtureText(ofSteps graph: StepGraph) throws -> String {
-  let encoder = JSONEncoder()
-  encoder.outputFormatting = .sortedKeys
-  let steps = try JSONReader.read(String(decoding: encoder.encode(graph), as: UTF8.self)).list ?? []
+  let steps = try encoded(graph).list ?? []
   return steps.compactMap(\.mapping).map { step in
     let fields = Mapping(step.entries.filter { $0.key != "id" })
     return (["step \(step["id"]?.text ?? "")"] + indented(lines(of: fields))).map { "\($0)\n" }
       .joined()
   }.joined(separator: "\n")
+}
+
+/// Returns every encoded field of a value, in the same form.
+func fieldLines(of value: some Encodable) throws -> [String] { lines(of: try encoded(value)) }
+
+private func encoded(_ value: some Encodable) throws -> YAMLNode {
+  try JSONReader.read(sortedJSON(value))
 }
 
 /// Returns the fields in the style of YAML, without empty lists.

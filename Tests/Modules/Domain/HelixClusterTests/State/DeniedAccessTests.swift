@@ -17,8 +17,7 @@ struct DeniedAccessTests {
       isSlow
       ? Diagnostic("timed out", remedy: "check the load")
       : Diagnostic("sudo refused the password of ops", remedy: "correct the password")
-    failure.isAccessDenied = !isSlow
-    failure.isSlowHost = isSlow
+    failure.kind = isSlow ? HostFailure.slow : .accessDenied
     var observation = try fixture.observation()
     for host in observation.hosts.keys where observation.unreachableReason(of: host) != nil {
       observation.hosts[host] = .unreachable(failure)

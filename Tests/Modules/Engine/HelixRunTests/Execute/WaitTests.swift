@@ -42,7 +42,11 @@ struct WaitTests {
 
   @Test("fails immediately if the host key has changed")
   func otherHostKey() async {
-    let changed: ScriptedShell.Answer = { _ in throw Diagnostic("another host key") }
+    let changed: ScriptedShell.Answer = { _ in
+      var error = Diagnostic("another host key")
+      error.kind = HostFailure.untrustedKey
+      throw error
+    }
     #expect(await waitFailure([("is-ready;", changed)])?.summary == "another host key")
     let run = TestRun(shells: [ScriptedShell("web-1", [("sh -s", changed)])], clock: clock)
     for instruction in [

@@ -22,7 +22,7 @@ struct TestRun {
     RunContext(
       shells: HostShells(
         hosts: shells.map { host($0.host) }, remote: ScriptedProvider(shells),
-        local: ScriptedShell(.controller), isPermanent: { $0.summary == "another host key" }),
+        local: ScriptedShell(.controller)),
       secrets: secrets, artifacts: artifacts, providers: providers,
       merge: { incoming, existing in (existing ?? "") + incoming },
       diagnoses: diagnoses, home: home, clock: clock, nonce: { "n0nce" },

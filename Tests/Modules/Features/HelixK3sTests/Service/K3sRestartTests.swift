@@ -48,10 +48,10 @@ struct K3sRestartTests {
     _ role: K3sNodeRole = .agent, rotation: (any KeyRotation)? = nil
   ) throws -> K3sNode {
     let cluster = try K3sCaseCluster("server master-1 server\nagent worker-1 agent")
-    var k3s = try K3sCluster(
+    let k3s = try K3sCluster(
       try #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
-    if let rotation { k3s.operation = .rotate(rotation) }
-    return k3s.node(k3s.members(role)[0], role, at: cluster.placeholderLocation)
+    let operation = rotation.map(K3sOperation.rotate) ?? .apply
+    return k3s.node(k3s.members(role)[0], role, at: cluster.placeholderLocation, for: operation)
   }
 
   private func restart(
