@@ -50,6 +50,14 @@ package struct HelixCommand: Sendable {
   package func require(
     _ arguments: String..., sourceLocation: SourceLocation = #_sourceLocation
   ) throws -> ProcessResult {
+    try require(arguments, sourceLocation: sourceLocation)
+  }
+
+  /// Runs helix-infra with a list of arguments, and requires it to succeed.
+  @discardableResult
+  package func require(
+    _ arguments: [String], sourceLocation: SourceLocation = #_sourceLocation
+  ) throws -> ProcessResult {
     let result = try self(arguments)
     try #require(result.status == 0, "\(arguments): \(result.all)", sourceLocation: sourceLocation)
     return result

@@ -40,9 +40,9 @@ struct SupportBundleTests {
     try root.write("canaryDDDDDD\n", to: "secrets/old-token")
   }
 
-  private func runSupportBundle(_ arguments: String...) throws -> ProcessResult {
-    try run(
-      helixInfra, ["support-bundle"] + arguments, in: URL(fileURLWithPath: root.path),
+  private var supportBundle: HelixCommand {
+    HelixCommand(
+      [helixInfra, "support-bundle"], in: URL(fileURLWithPath: root.path),
       environment: ["PATH": "/usr/bin:/bin", "HOME": root.path, "LINODE_TOKEN": "canaryEEEEEE"])
   }
 
@@ -62,7 +62,7 @@ struct SupportBundleTests {
     try root.write(
       #"{"text":"hook printed \#(secrets)"}"#, to: ".helix-infra/runs/20260102T000000Z-1.jsonl")
     let before = root.files(below: ".")
-    let ran = try runSupportBundle("-o", "b.tar.gz")
+    let ran = try supportBundle("-o", "b.tar.gz")
     try #require(ran.status == 0, "\(ran.all)")
     #expect(
       ran.output
@@ -89,7 +89,7 @@ struct SupportBundleTests {
         #"{"changes":{},"cluster":"\#(name)","event":"run-started","parallelism":1,"steps":1,"time":"2026-01-01T00:00:00.000Z","version":1}"#,
         to: ".helix-infra/runs/2026010\(day)T000000Z-1.jsonl")
     }
-    let ran = try runSupportBundle("-o", "b.tar.gz", "-i", "clusters/helix")
+    let ran = try supportBundle("-o", "b.tar.gz", "-i", "clusters/helix")
     try #require(ran.status == 0, "\(ran.all)")
     #expect(try unpack("b.tar.gz")["last-run.jsonl"]?.contains(#""helix""#) == true)
   }
@@ -97,7 +97,7 @@ struct SupportBundleTests {
   @Test("support-bundle does not overwrite an existing file")
   func existingFile() throws {
     try root.write("mine", to: "b.tar.gz")
-    let ran = try runSupportBundle("-o", "b.tar.gz")
+    let ran = try supportBundle("-o", "b.tar.gz")
     #expect(ran.status == 1 && ran.errors.contains("why: file exists"), "\(ran.all)")
     #expect(throws: Diagnostic.self) { try TarArchive(time: 0).create(at: root.file("b.tar.gz")) }
     #expect(root.text(of: "b.tar.gz") == "mine")
@@ -107,7 +107,7 @@ struct SupportBundleTests {
   func unreadableSecret() throws {
     try FileManager.default.removeItem(atPath: root.file("secrets/k3s-token"))
     try root.write("two\nlines\n", to: "secrets/unused")
-    let ran = try runSupportBundle("-o", "b.tar.gz")
+    let ran = try supportBundle("-o", "b.tar.gz")
     try #require(ran.status == 0, "\(ran.all)")
     #expect(ran.output.hasSuffix("review it before you share it.\n"), "\(ran.all)")
     let missing = try unpack("b.tar.gz")["missing.txt"] ?? ""

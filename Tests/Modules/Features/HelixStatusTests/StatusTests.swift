@@ -12,7 +12,7 @@ import Testing
 struct StatusTests {
   /// The scenarios with a status.json; the others record how their JSON differs from that of `healthy`.
   private static let wholeDocuments = [
-    "healthy", "limited", "one-server", "release-retries", "sqlite",
+    "healthy", "limited", "one-server", "release-retries", "snapshot-too-old", "sqlite",
   ]
 
   private struct Problems: Decodable {

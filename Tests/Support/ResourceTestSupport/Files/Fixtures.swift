@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// Returns the directoryEntries of a directory, or none if it does not exist.
+/// Returns the entries of a directory, or none if it does not exist.
 func directoryEntries(of directory: URL) -> [URL] {
   let names = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
   return names.map { directory.appending(path: $0) }

@@ -47,10 +47,8 @@ private func fixtureText(of change: Change) -> String {
 }
 
 private func fixtureText(of step: Step) -> String {
-  let after = step.after.map(\.description).sorted()
-  let dependencies = after.isEmpty ? "" : "\n      after \(after.joined(separator: ", "))"
-  let follows = step.follows.map(\.description).sorted()
-  let ordering = follows.isEmpty ? "" : "\n      once ended \(follows.joined(separator: ", "))"
+  let dependencies = list("after", step.after)
+  let ordering = list("once ended", step.follows)
   let undo = step.undo.isEmpty ? "" : "\n      undone when it fails"
   let budget = step.quorumCost.map { " (\($0))" } ?? ""
   return "  \(step.id): \(step.title)\(budget)\(dependencies)\(ordering)\(undo)"
@@ -64,4 +62,13 @@ func fixtureText(of refusals: [Diagnostic]) -> String {
     lines += [diagnostic.remedy].compactMap(\.self).map { "fix: \($0)" }
     return lines.joined(separator: "\n") + "\n"
   }.joined(separator: "\n")
+}
+
+/// Lists steps on one line or, if that line would be long, on one line for each host.
+private func list(_ label: String, _ steps: some Collection<StepID>) -> String {
+  let names = steps.map(\.description).sorted()
+  let isLong = names.joined().count > 300
+  let groups = Dictionary(grouping: names) { isLong ? $0.prefix { $0 != "/" } : "" }
+  return groups.sorted { $0.key < $1.key }
+    .map { "\n      \(label) \($0.value.joined(separator: ", "))" }.joined()
 }

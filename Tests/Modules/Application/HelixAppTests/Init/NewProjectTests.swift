@@ -17,49 +17,38 @@ struct NewProjectTests {
     try scratch.folder("home")
   }
 
-  private func execute(
-    _ program: String, _ arguments: [String], _ variables: [String: String] = [:]
-  ) throws -> ProcessResult {
-    let environment = [
-      "PATH": ProcessInfo.processInfo.environment["PATH"] ?? "/usr/bin:/bin",
-      "HOME": scratch.file("home"),
-    ]
-    return try run(
-      program, arguments, in: URL(filePath: scratch.file("project")),
-      environment: environment.merging(variables) { $1 })
-  }
+  private var helix: HelixCommand { tool(helixInfra) }
 
-  @discardableResult
-  private func runExpectingSuccess(
-    _ program: String, _ arguments: [String], _ variables: [String: String] = [:]
-  ) throws -> ProcessResult {
-    let result = try execute(program, arguments, variables)
-    try #require(result.status == 0, "\(result.all)")
-    return result
+  /// Returns a program that runs in the project, with a home directory of its own.
+  private func tool(_ program: String) -> HelixCommand {
+    let path = ProcessInfo.processInfo.environment["PATH"] ?? "/usr/bin:/bin"
+    return HelixCommand(
+      [program], in: URL(filePath: scratch.file("project")),
+      environment: ["PATH": path, "HOME": scratch.file("home")])
   }
 
   @discardableResult
   private func runInit(_ variables: [String: String] = [:]) throws -> ProcessResult {
-    try runExpectingSuccess(helixInfra, ["init", "home"] + Self.hosts, variables)
+    try helix.with(variables).require(["init", "home"] + Self.hosts)
   }
 
   private func decryptedToken(_ variables: [String: String] = [:]) throws -> String {
     let arguments = ["decrypt", "--extract", #"["k3s-token"]"#, Self.secretsFile]
-    let token = try runExpectingSuccess("sops", arguments, variables).output
+    let token = try tool("sops").with(variables).require(arguments).output
     try #require(token.count == 52)
     return token
   }
 
   /// Stages every file, and returns the staged content.
   private func stageAllFiles(_ variables: [String: String] = [:]) throws -> String {
-    try runExpectingSuccess("git", ["init", "-q"], variables)
-    try runExpectingSuccess("git", ["add", "-A"], variables)
-    return try runExpectingSuccess("git", ["diff", "--cached"], variables).output
+    try tool("git").with(variables).require("init", "-q")
+    try tool("git").with(variables).require("add", "-A")
+    return try tool("git").with(variables).require("diff", "--cached").output
   }
 
   private func generateKey(_ path: String) throws -> String {
     try scratch.folder((path as NSString).deletingLastPathComponent)
-    return try runExpectingSuccess(helixInfra, ["secrets", "keygen", "-o", scratch.file(path)])
+    return try helix.require("secrets", "keygen", "-o", scratch.file(path))
       .output
       .trimmingCharacters(in: .newlines)
   }
@@ -75,9 +64,9 @@ struct NewProjectTests {
         "inventory/cluster.yaml", "inventory/hosts.yaml", "playbooks/site.yaml",
         "playbooks/upgrade.yaml", Self.secretsFile,
       ])
-    #expect(try !runExpectingSuccess(helixInfra, ["validate"]).errors.contains("warning"))
+    #expect(try !helix.require("validate").errors.contains("warning"))
     #expect(scratch.text(of: "project/inventory/cluster.yaml").contains("secrets-encryption: true"))
-    let tasks = try runExpectingSuccess("task", []).output
+    let tasks = try tool("task").require().output
     for name in ["plan", "apply", "status", "upgrade", "upgrade:controller"] {
       #expect(tasks.contains("* \(name): "), "\(tasks)")
     }
@@ -88,28 +77,27 @@ struct NewProjectTests {
     try runInit()
     let paths = scratch.files(below: "project")
     let texts = paths.map { scratch.text(of: "project/\($0)") }
-    let refused = try execute(
-      helixInfra, ["init", "staging", "--server", "192.0.2.51", "--user", "ops"])
+    let refused = try helix("init", "staging", "--server", "192.0.2.51", "--user", "ops")
     let command = "init staging -i clusters/staging --server 192.0.2.51 --user ops"
     #expect(
       refused.status == 1 && refused.errors.hasSuffix(": helix-infra \(command)\n"),
       "\(refused.all)")
     #expect(scratch.files(below: "project") == paths)
 
-    let result = try runExpectingSuccess(helixInfra, command.components(separatedBy: " "))
+    let result = try helix.require(command.components(separatedBy: " "))
     #expect(result.output.contains("Next: helix-infra apply --inventory clusters/staging\n"))
     #expect(paths.map { scratch.text(of: "project/\($0)") } == texts)
     #expect(
       scratch.text(of: "project/secrets/cluster-staging.sops.yaml").contains("staging-k3s-token:"))
-    let valid = try runExpectingSuccess(helixInfra, ["validate", "-i", "clusters/staging"])
+    let valid = try helix.require("validate", "-i", "clusters/staging")
     #expect(!valid.errors.contains("warning"), "\(valid.all)")
-    let merged = try execute(helixInfra, ["validate", "-i", "inventory,clusters/staging"])
+    let merged = try helix("validate", "-i", "inventory,clusters/staging")
     #expect(merged.status == 64 && merged.errors.contains("combines the clusters"), "\(merged.all)")
   }
 
   @Test("requires a selection, a new name and new hosts next to a cluster in its own directory")
   func besideAnotherCluster() throws {
-    try runExpectingSuccess(helixInfra, ["init", "a", "-i", "./inventory/a/"] + Self.hosts)
+    try helix.require(["init", "a", "-i", "./inventory/a/"] + Self.hosts)
     try scratch.write("web\n", to: "project/other/hosts.ini")
     let paths = scratch.files(below: "project")
     for (command, message) in [
@@ -119,7 +107,7 @@ struct NewProjectTests {
       ("init a -i inventory/b --server 192.0.2.51", "already defines the cluster"),
       ("init b -i inventory/b --server 192.0.2.21", "is a node of cluster a"),
     ] {
-      let result = try execute(helixInfra, command.components(separatedBy: " "))
+      let result = try helix(command.components(separatedBy: " "))
       #expect(result.status != 0 && result.errors.contains(message), "\(result.all)")
     }
     #expect(scratch.files(below: "project") == paths)
@@ -127,8 +115,7 @@ struct NewProjectTests {
 
   @Test("sets the version and the virtual IP, and writes a valid upgrade playbook")
   func versionAndVirtualIPOptions() throws {
-    try runExpectingSuccess(
-      helixInfra,
+    try helix.require(
       ["init", "home", "--k3s-version", "v1.33.1+k3s1", "--vip", "192.0.2.10"] + Self.hosts)
     let text = scratch.text(of: "project/inventory/cluster.yaml")
     #expect(
@@ -136,15 +123,14 @@ struct NewProjectTests {
     )
     try scratch.write(
       text + "upgrade: { strategy: controller }\n", to: "project/inventory/cluster.yaml")
-    try runExpectingSuccess(
-      helixInfra, ["validate", "playbooks/site.yaml", "playbooks/upgrade.yaml"])
+    try helix.require("validate", "playbooks/site.yaml", "playbooks/upgrade.yaml")
   }
 
   @Test("validate warns about a misspelled secret name without needing an age key")
   func misspelledSecret() throws {
     try runInit()
-    try runExpectingSuccess("sed", ["-i", "s/k3s-token/k3s-tokn/", "inventory/cluster.yaml"])
-    let errors = try runExpectingSuccess(helixInfra, ["validate"], ["HOME": scratch.path]).errors
+    try tool("sed").require("-i", "s/k3s-token/k3s-tokn/", "inventory/cluster.yaml")
+    let errors = try helix.with(["HOME": scratch.path]).require("validate").errors
     #expect(
       errors.contains(#"cluster.yaml:8:20: warning: no secret named "k3s-tokn""#), "\(errors)")
     #expect(errors.contains(#"did you mean "k3s-token"?"#), "\(errors)")
@@ -154,13 +140,13 @@ struct NewProjectTests {
   func suggestsAndCompletesNames() throws {
     try runInit()
     for (given, meant) in [("worker", "agent"), ("worker-1", "agent-1"), ("master", "server")] {
-      let errors = try execute(helixInfra, ["validate", "--limit", given]).errors
+      let errors = try helix("validate", "--limit", given).errors
       #expect(errors.contains("did you mean \"\(meant)\"?"), "\(errors)")
     }
     let request = [
       "---completion", "logs", "--", "positional@0", "2", "2", "helix-infra", "logs", "ag",
     ]
-    let words = try runExpectingSuccess(helixInfra, request, ["SAP_SHELL": "bash"]).output
+    let words = try helix.with(["SAP_SHELL": "bash"]).require(request).output
     #expect(words == "agent\nagent-1\n")
   }
 
@@ -169,7 +155,7 @@ struct NewProjectTests {
     try runInit()
     let line = scratch.text(of: "project/inventory/cluster.yaml").prefix { $0 != "\n" }
     let path = line.trimmingPrefix("# yaml-language-server: $schema=")
-    let schema = try runExpectingSuccess(helixInfra, ["schema", "cluster"]).output
+    let schema = try helix.require("schema", "cluster").output
     #expect(scratch.text(of: "project/inventory/\(path)") == schema)
   }
 
@@ -185,7 +171,7 @@ struct NewProjectTests {
     for secret in [token, "AGE-SECRET-KEY-", "a-later-secret"] {
       #expect(!staged.contains(secret) && !result.all.contains(secret))
     }
-    try runExpectingSuccess(helixInfra, ["secrets", "check"])
+    try helix.require("secrets", "check")
   }
 
   @Test("git stages neither the key nor the kubeconfig if the project is the home directory")
@@ -215,7 +201,7 @@ struct NewProjectTests {
   @Test("rejects an invalid key file without overwriting it")
   func unusableKey() throws {
     try scratch.write("not a key\n", to: Self.keyFile)
-    let result = try execute(helixInfra, ["init", "home"] + Self.hosts)
+    let result = try helix(["init", "home"] + Self.hosts)
     #expect(result.status == 1 && result.errors.contains("provides no age key"), "\(result.all)")
     #expect(scratch.text(of: Self.keyFile) == "not a key\n")
     #expect(scratch.files(below: "project") == [])
@@ -241,7 +227,7 @@ struct NewProjectTests {
     #expect(try runInit().errors.contains("stored in plaintext"))
     #expect(try scratch.mode(of: "project/secrets/k3s-token") == 0o600)
     #expect(try !stageAllFiles().contains(scratch.text(of: "project/secrets/k3s-token")))
-    try runExpectingSuccess(helixInfra, ["validate"])
+    try helix.require("validate")
   }
 
   @Test("keeps the lines of an existing .gitignore")
@@ -262,7 +248,7 @@ struct NewProjectTests {
     ])
   func neverOverwrites(path: String) throws {
     try scratch.write("mine\n", to: "project/\(path)")
-    let result = try execute(helixInfra, ["init", "home"] + Self.hosts)
+    let result = try helix(["init", "home"] + Self.hosts)
     #expect(result.status == 1 && result.errors.contains("\(path) already"), "\(result.all)")
     #expect(scratch.files(below: "project") == [path])
     #expect(scratch.text(of: "project/\(path)") == "mine\n")
@@ -272,8 +258,8 @@ struct NewProjectTests {
   func keepsToken() throws {
     try runInit()
     let before = try decryptedToken()
-    try runExpectingSuccess("rm", ["-r", "inventory", "playbooks", "Taskfile.yml", ".schemas"])
-    let result = try execute(helixInfra, ["init", "home"] + Self.hosts)
+    try tool("rm").require("-r", "inventory", "playbooks", "Taskfile.yml", ".schemas")
+    let result = try helix(["init", "home"] + Self.hosts)
     #expect(result.status == 1 && result.errors.contains("with another value"), "\(result.all)")
     #expect(try decryptedToken() == before)
   }
@@ -283,13 +269,12 @@ struct NewProjectTests {
     .needsProgram("ansible-inventory"))
   func addresses() throws {
     let servers = ["192.0.2.11", "2001:db8::12", "Node3.example.org"]
-    try runExpectingSuccess(
-      helixInfra,
+    try helix.require(
       ["init", "123", "--server"] + servers + ["--agent", "no", "--agent", "1:2:3:4:5:6:7:8"]
         + ["--user", "0750"])
-    try runExpectingSuccess(helixInfra, ["validate"])
-    let listed = try runExpectingSuccess(
-      "ansible-inventory", ["-i", "inventory/hosts.yaml", "--list"], ["LC_ALL": "C.UTF-8"]
+    try helix.require("validate")
+    let listed = try tool("ansible-inventory").with(["LC_ALL": "C.UTF-8"]).require(
+      "-i", "inventory/hosts.yaml", "--list"
     ).output
     for address in servers + ["no", "1:2:3:4:5:6:7:8"] {
       #expect(listed.contains(#""ansible_host": "\#(address)""#), "\(listed)")
@@ -299,10 +284,9 @@ struct NewProjectTests {
 
   @Test("warns about an even number of servers")
   func evenServers() throws {
-    let result = try runExpectingSuccess(
-      helixInfra, ["init", "home", "--server", "192.0.2.11", "192.0.2.12"])
+    let result = try helix.require("init", "home", "--server", "192.0.2.11", "192.0.2.12")
     #expect(result.errors.contains("use an odd number of servers: 1 or 3"), "\(result.all)")
-    try runExpectingSuccess(helixInfra, ["validate"])
+    try helix.require("validate")
   }
 
   @Test(
@@ -332,7 +316,7 @@ struct NewProjectTests {
       ("home --server 192.0.2.11 --limit a", "cannot be used with --server"),
     ])
   func rejectsInvalidArguments(arguments: String, message: String) throws {
-    let result = try execute(helixInfra, ["init"] + arguments.components(separatedBy: " "))
+    let result = try helix(["init"] + arguments.components(separatedBy: " "))
     #expect(result.status == 64 && result.errors.contains(message), "\(result.all)")
     #expect(scratch.files(below: "") == [])
   }
@@ -344,22 +328,21 @@ struct NewProjectTests {
       ("--server 192.0.2.11 --agent nas", false),
     ])
   func shortNames(arguments: String, warns: Bool) throws {
-    let result = try runExpectingSuccess(
-      helixInfra, ["init"] + arguments.components(separatedBy: " "))
+    let result = try helix.require(["init"] + arguments.components(separatedBy: " "))
     #expect(result.errors.contains("not as the cluster name") == warns, "\(result.all)")
   }
 
   @Test("selects different pod and service CIDRs if a default CIDR contains a host's address")
   func hostInPodNetwork() throws {
-    let result = try runExpectingSuccess(helixInfra, ["init", "home", "--server", "10.42.0.11"])
+    let result = try helix.require("init", "home", "--server", "10.42.0.11")
     #expect(result.errors.contains("uses 10.52.0.0/16 for pods"), "\(result.all)")
-    try runExpectingSuccess(helixInfra, ["validate"])
+    try helix.require("validate")
   }
 
   @Test("writes neither files nor a key if the project would be invalid")
   func invalidProject() throws {
     try scratch.write("ansible_port: none\n", to: "project/group_vars/all.yaml")
-    #expect(try execute(helixInfra, ["init", "home"] + Self.hosts).status == 64)
+    #expect(try helix(["init", "home"] + Self.hosts).status == 64)
     #expect(scratch.files(below: "") == ["project/group_vars/all.yaml"])
   }
 }

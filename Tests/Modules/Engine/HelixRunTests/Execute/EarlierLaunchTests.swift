@@ -1,3 +1,4 @@
+import Foundation
 import HelixModel
 import HelixPlan
 import TestSupport
@@ -22,7 +23,8 @@ struct EarlierLaunchTests {
   /// Starts `web-1/test#only` with the exact input that commit 4621a412 sends to `sh -s`.
   private func startEarlierVersionStep(in scratch: ScratchFolder) async throws -> FakeHost {
     let machine = try FakeHost("web-1", in: scratch)
-    let bytes = try #require(try contents(of: fixture("launch-4621a412.txt")))
+    let file = repository.appending(path: "Tests/Released/0.1-4621a412/scripts/launch.txt")
+    let bytes = try #require(try contents(of: file.path))
     _ = try await machine.run(
       Command("sh -s", input: .text(String(decoding: bytes, as: UTF8.self))))
     try #require(await eventually { machine.text(of: "state/events") == Self.startedLog })

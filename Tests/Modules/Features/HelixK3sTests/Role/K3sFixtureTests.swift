@@ -31,5 +31,9 @@ struct K3sFixtureTests {
     #expect(names.count >= 200)
     #expect(names == K3sCase.directories.map(\.lastPathComponent), "every fixture loads")
     #expect(Set(names).count == names.count, "names are unique across modules")
+    let compared = ["K3s", "K3sOps", "Linode", "Manifests", "OSUpdate", "Rollout"].flatMap {
+      K3sCase.all(in: "Helix\($0)Tests")
+    }
+    #expect(compared.count == names.count, "only these targets compare scenarios with golden files")
   }
 }
