@@ -6,16 +6,17 @@
 # Values are printed only in `item` records, so that redact.awk decides on each of them.
 #
 # State:
-#   rest    the text that is not parsed yet
-#   column  its indentation, or -1 in the middle of a line
-#   got     the text that was last removed from it
-#   text    the last scalar, as the body of a double-quoted YAML string
-#   style   the STYLE of that scalar
-#   items   the `item` records of the current entry
-#   shape   the SHAPE of that entry
-#   bad     set if that entry is invalid
+#   rest     the text that is not parsed yet
+#   col      its indentation, or -1 in the middle of a line
+#   got      the text that was last removed from it
+#   text     the last scalar, as the body of a double-quoted YAML string
+#   style    the STYLE of that scalar
+#   is_text  set if that scalar has the tag `!!str`
+#   items    the `item` records of the current entry
+#   shape    the SHAPE of that entry
+#   bad      set if that entry is invalid
 #
-# The parameter `indent` is the indentation of the enclosing collection, and `flow` is set between brackets or braces.
+# The parameter `level` is the indentation of the enclosing collection, and `flow` is set between brackets or braces.
 # Parameters after two spaces are local variables.
 #
 # Indentation is sent to the host, so it uses tabs. Comments are removed only if no tab precedes them.
@@ -26,38 +27,38 @@
 function cut(size) {
 	got = substr(rest, 1, size)
 	rest = substr(rest, size + 1)
-	column = -1
+	col = -1
 	return got
 }
 
 # Returns whether `rest` starts with the pattern.
-function sees(pattern) { return match(rest, "^" pattern) }
+function sees(regex) { return match(rest, "^" regex) }
 
 # Moves the match at the start of `rest` to `got` and returns it, or returns an empty string, which is false.
-function take(pattern) { return sees(pattern) ? cut(RLENGTH) : "" }
+function take(regex) { return sees(regex) ? cut(RLENGTH) : "" }
 
-# Removes blanks, comments and line breaks, and sets `column` if a new line starts.
+# Removes blanks, comments and line breaks, and sets `col` if a new line starts.
 function skip() {
-	if (take("([ \t]*(#[^\n]*)?\n)+")) column = length(take("[ \t]+"))
+	if (take("([ \t]*(#[^\n]*)?\n)+")) col = length(take("[ \t]+"))
 	else take("[ \t]+")
 }
 
-# Returns whether only blanks follow on this line, and the next line with text is indented by more than `indent`.
-function continues(indent) {
-	return sees("([ \t]*\n)+") && match(substr(rest, RLENGTH + 1), /[^ \t]/) > indent + 1
+# Returns whether only blanks follow on this line, and the next line with text is indented by more than `level`.
+function continues(level) {
+	return sees("([ \t]*\n)+") && match(substr(rest, RLENGTH + 1), /[^ \t]/) > level + 1
 }
 
-# Removes and returns the rest of the line, and the following lines that are indented by more than `indent`.
-function block(indent,  lines) {
+# Removes and returns the rest of the line, and the following lines that are indented by more than `level`.
+function block(level,  lines) {
 	do lines = lines take("[ \t\n]*[^\n]*")
-	while (continues(indent))
+	while (continues(level))
 	return lines
 }
 
 # --- Text ---
 
 # Replaces every `old` by `new`. Unlike in `gsub`, no character is special.
-function replaced(t, old, new,  at, done) {
+function replace(t, old, new,  at, done) {
 	while ((at = index(t, old))) {
 		done = done substr(t, 1, at - 1) new
 		t = substr(t, at + length(old))
@@ -66,7 +67,7 @@ function replaced(t, old, new,  at, done) {
 }
 
 # Escapes literal text for a double-quoted YAML string.
-function escaped(t) { return replaced(replaced(t, "\\", "\\x5c"), "\"", "\\\"") }
+function escaped(t) { return replace(replace(t, "\\", "\\x5c"), "\"", "\\\"") }
 
 # Applies YAML's line folding: a single line break becomes a space, and a run of them loses one.
 # The steps remove the blanks around breaks, put a space after each run, drop the run's last break, and drop that space
@@ -112,45 +113,45 @@ function unquoted() { return substr(got, 2, length(got) - 2) }
 
 # Sets `text` to the double-quoted scalar in `got`. Afterwards every backslash starts an escape sequence.
 function double_quoted() {
-	text = replaced(replaced(unquoted(), "\\\\", "\\x5c"), "\\/", "/")
+	text = replace(replace(unquoted(), "\\\\", "\\x5c"), "\\/", "/")
 	gsub(/\\\n[ \t]*/, "", text)
 	text = folded(text)
 }
 
 # Sets `text` to the lines after a `|` or `>` header, without their indentation. k3s trims every value (`ToString`).
-function block_scalar(indent, folds) {
-	if (continues(indent)) text = escaped(block(indent))
+function block_scalar(level, folds) {
+	if (continues(level)) text = escaped(block(level))
 	sub(/^[ \t\n]*\n/, "", text)
 	match(text, /^ */)
-	text = replaced(text, "\n" substr(text, 1, RLENGTH), "\n")
+	text = replace(text, "\n" substr(text, 1, RLENGTH), "\n")
 	gsub(/^ +|[ \t]+$/, "", text)
 	if (folds) text = folded(text)
 }
 
 # Sets `text` to an unquoted scalar, which ends before `: `, a comment or, with `flow`, a bracket, brace or comma.
 # It is invalid if it starts with a reserved character or with a quote that is never closed.
-function plain(indent, flow) {
+function plain(level, flow) {
 	style = "plain"
 	if (sees("[\"\047@`%]")) bad = 1
 	do {
 		text = text take("[ \t\n]+")
 		text = text cut(match(rest, (flow ? "[][{},]|" : "") "\n|:[ \t\n]|[ \t]#") - 1)
-	} while (continues(flow ? -1 : indent) && !sees("[ \t\n]*" (flow ? "[]},#]" : "#")))
+	} while (continues(flow ? -1 : level) && !sees("[ \t\n]*" (flow ? "[]},#]" : "#")))
 	sub(/[ \t]+$/, "", text)
 	text = folded(escaped(text))
 }
 
 # Parses a scalar of any style into `text` and `style`. `text` has no tab or line break, which would split the record.
-function scalar(indent, flow) {
+function scalar(level, flow) {
 	text = ""
 	style = "double"
 	if (take("\"([^\"\\\\]|\\\\.)*\"")) double_quoted()
 	else if (take("\047([^\047]|\047\047)*\047")) {
 		style = "single"
-		text = folded(escaped(replaced(unquoted(), "\047\047", "\047")))
-	} else if (take("[|>][^\n]*")) block_scalar(indent, got ~ /^>/)
-	else plain(indent, flow)
-	text = replaced(replaced(text, "\n", "\\n"), "\t", "\\t")
+		text = folded(escaped(replace(unquoted(), "\047\047", "\047")))
+	} else if (take("[|>][^\n]*")) block_scalar(level, got ~ /^>/)
+	else plain(level, flow)
+	text = replace(replace(text, "\n", "\\n"), "\t", "\\t")
 }
 
 # --- Values ---
@@ -159,11 +160,11 @@ function scalar(indent, flow) {
 function add_nested() { items = items "item\t\tnested\t\t{}\n" }
 
 # Replaces a nested block collection by one such item.
-function skip_block(indent) {
+function skip_block(level) {
 	do {
-		block(indent)
+		block(level)
 		skip()
-	} while (rest && column > indent)
+	} while (rest && col > level)
 	add_nested()
 }
 
@@ -182,18 +183,18 @@ function skip_flow(  depth) {
 #
 # Earlier versions of helix-infra did not escape the quotes in a secret. Such a value becomes an empty secret, which
 # differs from every declared one.
-function add_scalar(indent, flow,  before) {
-	before = rest
-	scalar(indent, flow)
+function add_scalar(level, flow,  saved) {
+	saved = rest
+	scalar(level, flow)
 	if (sees("[ \t]*:[ \t\n]")) {
-		if (!flow) return skip_block(indent)
+		if (!flow) return skip_block(level)
 		take("[ \t]*:")
 		skip()
 		return skip_flow()
 	}
-	if (before ~ /^\047[^\n]*\047\n/ && !flow && (bad || !sees("([ \t]+#|[ \t]*\n)"))) {
-		rest = before
-		block(indent)
+	if (saved ~ /^\047[^\n]*\047\n/ && !flow && (bad || !sees("([ \t]+#|[ \t]*\n)"))) {
+		rest = saved
+		block(level)
 		bad = text = ""
 		style = "secret"
 	}
@@ -204,13 +205,13 @@ function add_scalar(indent, flow,  before) {
 
 # Adds the items of an anchor. The alias of an unknown anchor counts as nested.
 function add_alias(name, inner) {
-	if (!(name in anchored)) return add_nested()
-	items = items anchored[name]
-	if (!inner) shape = anchored_shape[name]
+	if (!(name in anchors)) return add_nested()
+	items = items anchors[name]
+	if (!inner) shape = anchor_shape[name]
 }
 
 # Removes the anchor and the tag in front of a value. Returns the anchor's name, and sets `is_text` for the tag `!!str`.
-function properties(  anchor) {
+function props(  anchor) {
 	is_text = 0
 	for (skip(); take("[&!][^ \t\n]*"); skip())
 		if (got ~ /^&/) anchor = substr(got, 2)
@@ -218,12 +219,12 @@ function properties(  anchor) {
 	return anchor
 }
 
-# Adds the items whose dashes are in the column `indent`.
-function block_list(indent) {
+# Adds the items whose dashes are in the column `level`.
+function block_list(level) {
 	shape = "list"
-	for (; column == indent && sees(DASH); skip()) {
+	for (; col == level && sees(DASH); skip()) {
 		cut(1)
-		value(indent, 0, 1)
+		value(level, 0, 1)
 	}
 }
 
@@ -234,29 +235,29 @@ function comma(closing) {
 }
 
 # Adds the items up to the closing bracket, or up to the first error.
-function flow_list(indent) {
+function flow_list(level) {
 	shape = "list"
 	for (skip(); !bad && !take("]"); skip()) {
-		value(indent, 1, 1)
+		value(level, 1, 1)
 		comma("]")
 	}
 }
 
 # Parses the value of a key, or with `inner` an item of its list, and remembers it under its anchor.
 # An absent value is an empty list.
-function value(indent, flow, inner,  start, anchor) {
+function value(level, flow, inner,  start, anchor) {
 	start = length(items)
-	anchor = properties()
-	if (!flow && !inner && column >= indent && sees(DASH)) block_list(column)
-	else if (!rest || (flow ? sees("[]},]") : column >= 0 && column <= indent)) shape = "list"
-	else if (!inner && take("[[]")) flow_list(indent)
+	anchor = props()
+	if (!flow && !inner && col >= level && sees(DASH)) block_list(col)
+	else if (!rest || (flow ? sees("[]},]") : col >= 0 && col <= level)) shape = "list"
+	else if (!inner && take("[[]")) flow_list(level)
 	else if (sees("[[{]")) skip_flow()
-	else if (sees(DASH)) skip_block(indent)
+	else if (sees(DASH)) skip_block(level)
 	else if (take("[*][A-Za-z0-9_-]+")) add_alias(substr(got, 2), inner)
-	else add_scalar(indent, flow)
+	else add_scalar(level, flow)
 	if (anchor == "") return
-	anchored[anchor] = substr(items, start + 1)
-	anchored_shape[anchor] = inner ? "scalar" : shape
+	anchors[anchor] = substr(items, start + 1)
+	anchor_shape[anchor] = inner ? "scalar" : shape
 }
 
 # --- Files ---
@@ -276,31 +277,34 @@ function store(key,  appends) {
 }
 
 # Parses `KEY: VALUE`, and stores it only if it is valid.
-function entry(indent, flow,  key) {
+# Text after the value makes it invalid, because an unclosed quote may have enclosed the entries up to the next quote.
+function entry(level, flow,  key) {
 	scalar(length(rest), flow)
 	key = text
 	items = ""
 	shape = "scalar"
-	if (take("[ \t]*:")) value(indent, flow)
+	if (take("[ \t]*:")) value(level, flow)
 	else bad = 1
+	skip()
+	if (!flow && col < 0) bad = 1
 	if (!bad) store(key)
 }
 
 # Parses the entries of the first document. An invalid one is reported by its line number, never by its text.
 # The other entries still count, so that a typing mistake does not hide the data directory.
-function mapping(indent,  flow, before) {
+function mapping(level,  flow, saved) {
 	flow = take("[{]")
 	for (skip(); rest && !sees("(---|[.][.][.])[ \t\n]") && !(flow && sees("[}]")); skip()) {
-		before = rest
-		bad = !flow && column != indent
-		if (!bad) entry(indent, flow)
+		saved = rest
+		bad = !flow && col != level
+		if (!bad) entry(level, flow)
 		if (flow) comma("[}]")
 		if (!bad) continue
-		rest = before
-		block(indent)
-		print "invalid\t\t" (total + 1 - gsub(/\n/, "", before))
+		rest = saved
+		block(level)
+		print "invalid\t\t" (total + 1 - gsub(/\n/, "", saved))
 	}
-	if (!flow && !indent && !rest) print "appendable"
+	if (!flow && !level && !rest) print "appendable"
 }
 
 # Removes the directives and the marker in front of the first document, and a document that is only a null.
@@ -312,7 +316,7 @@ function skip_header() {
 }
 
 # Prints the stored entries under the long names of their keys, and forgets them.
-function print_entries(  i, key) {
+function flush(  i, key) {
 	for (i = 1; i <= count; i++) {
 		key = order[i]
 		printf "key\t%s\t%s\t%s\n%s", (key in long ? long[key] : key), shapes[key], key suffix[key], entries[key]
@@ -322,7 +326,7 @@ function print_entries(  i, key) {
 
 # Reads a file into `rest`, without a byte order mark and carriage returns, and sets `total` to its number of lines.
 # Exits if the file is unreadable.
-function load(path) {
+function load(path,  status, line) {
 	rest = "\n"
 	total = 0
 	while ((status = (getline line < path)) > 0) {
@@ -342,7 +346,7 @@ BEGIN {
 		load(ARGV[n])
 		print "file\t\t" ARGV[n]
 		skip_header()
-		mapping(column)
-		print_entries()
+		mapping(col)
+		flush()
 	}
 }

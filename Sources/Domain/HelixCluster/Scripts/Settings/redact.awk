@@ -4,7 +4,7 @@
 #   settings    records of host-settings.sh, printed as the lines of facts; redact.sh fingerprints the hidden values
 #   everything  the same, without hiding anything
 #   secrets     records, of which only the credentials are printed
-#   log         records, followed by `token TOKEN`, `registry LINE` and `log LINE`; prints the log without those credentials
+#   log         records, then `token TOKEN`, `registry LINE` and `log LINE`; prints the log without any hidden value
 #   unit        the text of a unit
 #   registries  the text of registries.yaml
 #   nodes       lines with the annotation k3s.io/node-args
@@ -13,14 +13,14 @@
 # keys that have a secret in the inventory, and `KEY=NAME` for each argument that it has in plain text; `=plain` means
 # that config.yaml has no secret argument. `inspected` lists the arguments whose values a plan compares.
 #
-# In a record, `$4` is the value and `$5` its printable form. Parameters after two spaces are local variables.
+# In a record with a value, `$4` is escaped for `printf %b` and `$5` is printable. Parameters after two spaces are local.
 #
 # Indentation is sent to the host, so it uses tabs. Comments are removed only if no tab precedes them.
 
 # --- Classification ---
 
 # Returns whether a space-separated list has the name.
-function is_in(list, name) { return index(" " list " ", " " name " ") }
+function has(list, name) { return index(" " list " ", " " name " ") }
 
 # Returns whether a value or argument is a Boolean, or a number of up to four digits with an optional unit.
 function is_quantity(text) { return text ~ /^(-*[a-z][a-z0-9-]*=)?(true|false|[0-9][0-9]?[0-9]?[0-9]?(%|[smh]|[KMG]i)?)$/ }
@@ -48,7 +48,7 @@ function is_tuning(name) {
 }
 
 # Returns the NAME of `--NAME=VALUE` or `NAME+=VALUE`.
-function argument_name(text) {
+function arg_name(text) {
 	sub(/^-+/, "", text)
 	sub(/[+]?=.*/, "", text)
 	return text
@@ -59,13 +59,13 @@ function argument_name(text) {
 #
 # Earlier versions put every secret in single quotes, but other values only if they had special characters.
 function secrecy(key, text, style, is_own) {
-	if (style == "secret" || is_in(secret, key)) return CERTAIN
-	if (is_in(public, key)) return has_login(text) ? CERTAIN : PUBLIC
+	if (style == "secret" || has(secret, key)) return CERTAIN
+	if (has(public, key)) return has_login(text) ? CERTAIN : PUBLIC
 	if (is_credential(text)) return CERTAIN
-	if (is_own && style == "single" && !is_in(declared, "=plain"))
+	if (is_own && style == "single" && !has(declared, "=plain"))
 		return is_simple(text) && text ~ /^-|[,<*]|:$/ ? POSSIBLE : CERTAIN
 	if (is_quantity(text)) return PUBLIC
-	return form != "nodes" && is_in(mixed, key) && is_plain(key, text, is_own) ? PUBLIC : POSSIBLE
+	return form != "nodes" && has(mixed, key) && is_plain(key, text, is_own) ? PUBLIC : POSSIBLE
 }
 
 # Returns whether an argument of a mixed key is known not to be a secret.
@@ -73,9 +73,9 @@ function secrecy(key, text, style, is_own) {
 # If the key has a declared secret, the argument must be declared in plain text. The name of a repeated argument does
 # not show which of its values that is, so it is treated as in another tool's file.
 function is_plain(key, text, is_own,  name) {
-	name = argument_name(text)
-	if (is_in(declared, key)) {
-		if (!is_in(declared, key "=" name)) return 0
+	name = arg_name(text)
+	if (has(declared, key)) {
+		if (!has(declared, key "=" name)) return 0
 		if (uses[key, name] > 1) is_own = 0
 	}
 	return is_own || is_tuning(name) && is_simple(text)
@@ -83,33 +83,35 @@ function is_plain(key, text, is_own,  name) {
 
 # --- Logs ---
 
-# Remembers text that `scrubbed` removes, unless it is so short that it would match ordinary words.
-function keep(text) { if (length(text) >= 6) found[text] }
+# Remembers text that `scrub` removes, unless it is so short that it would match ordinary words.
+function remember(text) { if (length(text) >= 6) found[text] }
 
 # Remembers a credential, and the parts of it that a program may print on their own: the password of a k3s token, the
-# value of an argument, a VPN's join key, and the text between characters that a log escapes.
-function keep_parts(text,  part, n) {
+# value of an argument, a VPN's join key, the password of a login, and the text between YAML's punctuation or characters
+# that a log escapes.
+function remember_secret(text,  part, n) {
 	gsub(/\\0134/, "\\", text)
-	keep(text)
+	remember(text)
 	sub(/^K10[0-9a-f]*::([^:]*:)?/, "", text)
 	sub(/^-*[a-z-]+[+]?=/, "", text)
-	keep(text)
-	if (match(text, /joinKey=[^,]*/)) keep(substr(text, RSTART + 8, RLENGTH - 8))
-	for (n = split(text, part, /["\\]/); n; n--) keep(part[n])
+	remember(text)
+	if (match(text, /joinKey=[^,]*/)) remember(substr(text, RSTART + 8, RLENGTH - 8))
+	if (match(text, /:[^\/].*@/)) remember(substr(text, RSTART + 1, RLENGTH - 2))
+	for (n = split(text, part, /[ \t]*["\047\\#}]|[,:] /); n; n--) remember(part[n])
 }
 
 # Returns the longest remembered text in the line, or an empty string.
-function longest_in(line,  text, longest) {
-	for (text in found) if (length(text) > length(longest) && index(line, text)) longest = text
-	return longest
+function longest(line,  text, best) {
+	for (text in found) if (length(text) > length(best) && index(line, text)) best = text
+	return best
 }
 
 # Returns the line without remembered text, the passwords of k3s tokens, and logins.
 #
 # The longest text goes first, so that no part of a secret remains when it contains another one. Until the end, a line
 # break marks each removal, because no secret can match it.
-function scrubbed(line,  text, at) {
-	while ((text = longest_in(line)) != "") {
+function scrub(line,  text, at) {
+	while ((text = longest(line)) != "") {
 		at = index(line, text)
 		line = substr(line, 1, at - 1) "\n" substr(line, at + length(text))
 	}
@@ -122,17 +124,17 @@ function scrubbed(line,  text, at) {
 # --- Records ---
 
 # Prints a line in the forms that report settings.
-function say(line) { if (form == "settings" || form == "everything") print line }
+function report(line) { if (form == "settings" || form == "everything") print line }
 
-# Handles the value of the current record, whose secrecy is `level`. No other function prints such a value.
-# A value that is not public is printed only for `everything`, for `secrets`, or for redact.sh to fingerprint.
+# Handles the value of the current record, whose secrecy is `level`. One that is not public is printed for `everything`,
+# remembered for `log`, printed for `secrets` if it is CERTAIN, and passed to redact.sh to fingerprint for `settings`.
 function show(prefix, level,  name) {
-	if (!level || form == "everything") say(prefix $5)
-	else if (form == "log") keep_parts($4)
+	if (!level || form == "everything") report(prefix $5)
+	else if (form == "log") remember_secret($4)
 	else if (form == "secrets" && level == CERTAIN) print "credential\t-\t" $4
 	else if (form == "settings") {
-		name = argument_name($4)
-		if (name !~ / / && is_in(inspected, name)) print "named\t" name
+		name = arg_name($4)
+		if (name !~ / / && has(inspected, name)) print "named\t" name
 		print (level == CERTAIN ? "secret" : "hidden") "\t" prefix "\t" $4
 	}
 }
@@ -143,14 +145,14 @@ function show_file() {
 	is_main = $3 ~ /\/k3s\/config\.yaml$/
 	lead = is_main ? "|" : ":|"
 	sub(/.*\//, "", $3)
-	if (!is_main) say("drop-in " $3)
+	if (!is_main) report("drop-in " $3)
 }
 
-# Starts an entry, whose items get the prefix `prefix`.
+# Starts an entry, whose items belong to `key` and get the prefix `prefix`.
 function show_key() {
 	key = $2
 	prefix = lead ($3 == "list" ? "  - " : $4 ": ")
-	if ($3 == "list") say(lead $4 ":")
+	if ($3 == "list") report(lead $4 ":")
 }
 
 # Shows an item. A nested value or a null has no text to hide.
@@ -159,16 +161,16 @@ function show_item() {
 }
 
 # Shows a variable that is a setting. Any other is never printed, and is removed from logs unless it is a path.
-function show_variable() {
-	if ($2 && $4 != "") show("export " $3, secrecy($2, $4))
-	else if ($4 !~ /^\//) keep_parts($4)
+function show_env() {
+	if ($2 != "" && $4 != "") show("export " $3, secrecy($2, $4))
+	else if ($4 !~ /^\//) remember_secret($4)
 }
 
 # Shows `--name=VALUE` as one argument, `--name VALUE` as two, and `--name` as it is.
 function show_flag(  has_value) {
 	if ($3 ~ /=$/) return show("argument " $3, secrecy($2, $4))
 	has_value = sub(/ $/, "", $3)
-	say("argument " $3)
+	report("argument " $3)
 	if (has_value) show("argument ", secrecy($2, $4))
 }
 
@@ -180,23 +182,23 @@ function show_word() {
 # Handles the current record. A record of an unknown type is dropped.
 function show_record() {
 	if ($1 == "file") show_file()
-	if ($1 == "invalid") say(lead "helix-unreadable\ninvalid " path ":" $3)
-	if ($1 == "appendable" && is_main) say($1)
+	if ($1 == "invalid") report(lead "helix-unreadable\ninvalid " path ":" $3)
+	if ($1 == "appendable" && is_main) report($1)
 	if ($1 == "key") show_key()
 	if ($1 == "item") show_item()
-	if ($1 == "variable") show_variable()
+	if ($1 == "variable") show_env()
 	if ($1 == "flag") show_flag()
-	if ($1 == "role") say("argument " $5)
+	if ($1 == "role") report("argument " $5)
 	if ($1 == "word") show_word()
-	if ($1 == "token") keep_parts($2)
-	if ($1 == "log") print scrubbed(substr($0, 5))
+	if ($1 == "token") remember_secret($2)
+	if ($1 == "log") print scrub(substr($0, 5))
 }
 
 # --- Units ---
 
 # Joins continued lines, and prints only section names, helix-infra's marker and directives with one or two plain words.
 # Of any other directive it prints the name; the flags of k3s are in the records.
-function show_unit_line() {
+function show_unit() {
 	$0 = held $0
 	held = sub(/\\[ \t]*$/, " ") ? $0 : ""
 	if (held != "") return
@@ -222,19 +224,16 @@ function unquoted(text) {
 	return text
 }
 
-# Returns `rest` as the value of a key. It is shown only if the key holds an address or a path, and then without its
-# login and comment. helix-infra puts secrets in double quotes.
-#
-# The text in front of `://` is kept only if no login can start in it.
-function registry_value(key) {
-	if (key !~ /^(endpoint|insecure_skip_verify|override_path|(ca|cert|key)_file)$/ || is_in(declared, key) ||
-		is_generated && rest ~ /^"/) {
-		keep_parts(unquoted(rest))
-		return "‹redacted›"
-	}
-	if (has_login(rest) && (rest !~ /^[^:@]*:\/\// || !sub(/:\/\/.*@/, "://…@", rest))) sub(/.*@/, "…@", rest)
-	sub(/[ \t]+#.*/, "", rest)
-	return rest
+# Returns `rest` as the value of a key, without its login and comment. It is shown only if the key holds an address or a
+# path, and the value has no query, mapping, other `#` or unclosed quote. In helix-infra's file, double quotes mark a
+# secret. The text in front of `://` is kept only if no login can start in it.
+function registry_value(key,  text) {
+	text = rest
+	sub(/[ \t]+# .*/, "", text)
+	if (key !~ /^(endpoint|insecure_skip_verify|override_path|(ca|cert|key)_file)$/ || has(declared, key) ||
+		is_ours && text ~ /^"/ || text ~ /[?]|:[ \t]|#[^@]/ || gsub(/["\047]/, "&", text) % 2) return "‹redacted›"
+	if (has_login(text) && (text !~ /^[^:@]*:\/\// || !sub(/:\/\/.*@/, "://…@", text))) sub(/.*@/, "…@", text)
+	return text
 }
 
 # Returns the entry in `rest` with a redacted value. A key without a value becomes the `parent` of the next lines.
@@ -242,20 +241,21 @@ function registry_entry(key) {
 	sub(/[ \t]*:[ \t]*$/, "", key)
 	if (rest !~ /^(#|$)/) return key ": " registry_value(unquoted(key))
 	parent = unquoted(key)
-	value_indent = 0
+	max_indent = 0
 	return key ":"
 }
 
 # Returns the line in `rest` without secrets, or an empty string for a comment or a line that continues a value.
 # A line that is neither an item nor an entry, or that follows the key of a password, becomes `…`.
+# The value stays in `rest`.
 function registry_line(  lead, indent, is_password) {
 	sub(/[ \t\r]+$/, "", rest)
-	if (index(rest, "# " generated) == 1) is_generated = 1
+	if (index(rest, "# " generated) == 1) is_ours = 1
 	indent = match(rest, /[^ \t]/)
-	if (rest ~ /^[ \t]*(#|$)/ || value_indent && indent > value_indent) return ""
-	value_indent = indent
 	match(rest, /^[ \t]*(- +)?/)
 	lead = cut(RLENGTH)
+	if (rest ~ /^(#|$)/ || max_indent && indent > max_indent) return ""
+	max_indent = indent
 	if (lead ~ /-/) return lead registry_value(parent)
 	is_password = parent ~ /^(password|identity_?token)$/
 	parent = ""
@@ -280,20 +280,20 @@ function numbered(word) {
 # Appends asterisks to `done` in place of a value, or passes both to redact.sh, which appends the value's fingerprint.
 # Arguments get fingerprints only until helix-infra has migrated their node, after which nothing compares them.
 function hide(word) {
-	if (is_compared && is_in(mixed, key)) {
+	if (is_compared && has(mixed, flag)) {
 		print "part\t" numbered(word) "\t" done
 		done = ""
 	} else done = done "********"
 }
 
-# Appends a word to `done`, unless it is a value that is not public. `key` is the last flag. `is_due` is set if that
-# flag may have a secret, and the next word is then its value even if it looks like a flag.
+# Appends a word to `done`, unless it is a value that is not public. `flag` is the name of the last flag.
+# `expects_value` is set if that flag may have a secret; the next word is then its value even if it looks like a flag.
 function add_word(word,  is_flag) {
-	is_flag = !is_due && word ~ /^--?[a-z][a-z0-9-]*$/
-	if (is_flag) key = argument_name(word)
-	is_due = is_flag && is_in(secret " " mixed, key)
+	is_flag = !expects_value && word ~ /^--?[a-z][a-z0-9-]*$/
+	if (is_flag) flag = arg_name(word)
+	expects_value = is_flag && has(secret " " mixed, flag)
 	done = done "\""
-	if (!is_flag && key != "" && word !~ /^(server|agent)$/ && secrecy(key, word)) hide(word)
+	if (!is_flag && flag != "" && word !~ /^(server|agent)$/ && secrecy(flag, word)) hide(word)
 	else done = done word
 	done = done "\""
 }
@@ -303,13 +303,13 @@ function add_word(word,  is_flag) {
 # k3s hides only some secret flags there (pkg/nodeconfig/nodeconfig.go, `isSecret`). It splits every word that starts
 # with a dash at its `=`, also the value of a flag. Such a value is joined and parsed again.
 function show_node(  word) {
-	key = is_due = ""
+	flag = expects_value = ""
 	done = cut(match(rest, /(^|\t)\["/) ? RSTART - 1 : length(rest))
 	is_compared = rest !~ /\/rancher\/k3s\/token"/
 	while (match(rest, /"([^"\\]|\\.)*"/)) {
 		done = done cut(RSTART - 1)
 		word = substr(cut(RLENGTH), 2, RLENGTH - 2)
-		if (is_due && word ~ /^-[^=]*$/ && match(rest, /^, *"[^-"]/)) rest = "\"" word "=" substr(rest, RLENGTH)
+		if (expects_value && word ~ /^-[^=]*$/ && match(rest, /^, *"[^-"]/)) rest = "\"" word "=" substr(rest, RLENGTH)
 		else add_word(word)
 	}
 	print done rest
@@ -321,9 +321,8 @@ function show_node(  word) {
 # each name, and helix-infra writes `token-file` into every config.yaml, after most other entries.
 function store() {
 	if ($1 == "key") key = $2
-	if ($1 == "item") uses[key, argument_name($4)]++
-	if ($1 == "item" && previous == "token-file" && $4 ~ /\/rancher\/k3s\/token$/) has_token_file = 1
-	previous = $2
+	if ($1 == "item") uses[key, arg_name($4)]++
+	if ($1 == "item" && key == "token-file" && $4 ~ /\/rancher\/k3s\/token$/) has_token_file = 1
 	records[++count] = $0
 }
 
@@ -334,15 +333,16 @@ BEGIN {
 	CERTAIN = 2
 }
 
+# Any value in registries.yaml that is not shown in full is also removed from logs.
 {
 	rest = $0
-	if (form == "unit") show_unit_line()
+	if (form == "unit") show_unit()
 	else if (form == "nodes") show_node()
-	else if (form == "registries") {
+	else if (form == "registries" || sub(/^registry\t/, "", rest)) {
 		line = registry_line()
-		if (line) print "line " line
-	} else if (sub(/^registry\t/, "", rest)) registry_line()
-	else store()
+		if (!index(line, rest)) remember_secret(unquoted(rest))
+		if (line && form != "log") print "line " line
+	} else store()
 }
 
 END {

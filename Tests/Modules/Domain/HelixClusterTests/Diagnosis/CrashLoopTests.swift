@@ -135,6 +135,27 @@ struct CrashLoopTests {
     #expect(try fatalLine == "level=fatal <redacted> <redacted> mysql://<redacted>@tcp(db)/k3s")
   }
 
+  @Test(
+    "redacts a registry's password in the fatal log line, in every YAML style",
+    arguments: [
+      "password: pw/canary # prod", "password: 'pw/canary' # prod", "password:\n    pw/canary",
+      "password: |\n    pw/canary", "auth: { username: a, password: pw/canary }",
+      "endpoint:\n    - https://ops:pw/canary@host",
+    ])
+  func redactsRegistryPassword(entry: String) throws {
+    try host.write("a:\n  ca_file: /ca.pem\n  \(entry)\n", to: "etc/rancher/k3s/registries.yaml")
+    try setUp(Self.twoExits, state: "start", now: 13, output: "level=fatal pw/canary /ca.pem")
+    #expect(try fatalLine == "level=fatal <redacted> /ca.pem")
+  }
+
+  @Test("redacts the datastore's password if the fatal log line has it without the URL")
+  func redactsDatastorePassword() throws {
+    try host.write(
+      "datastore-endpoint: mysql://k3s:sql-canary@tcp(db)/k3s\n", to: "etc/rancher/k3s/config.yaml")
+    try setUp(Self.twoExits, state: "start", now: 13, output: "level=fatal sql-canary is wrong")
+    #expect(try fatalLine == "level=fatal <redacted> is wrong")
+  }
+
   @Test("a saved plan stays valid while a crash loop continues")
   func savedPlanStaysValid() throws {
     try setUp(Self.twoActiveRuns, state: "running", now: 65)

@@ -65,4 +65,19 @@ struct RegistriesRedactionTests {
     let (_, raw) = try host.askRaw(InstalledRegistries.fact)
     #expect(!raw.contains("canary") && raw.contains("endpoint: …@host"), "\(raw)")
   }
+
+  @Test(
+    "hides an endpoint's comment, and an endpoint that is more than an address",
+    arguments: [
+      ("https://u:p@host # old password: x@canary", "https://…@host"),
+      ("u:p@host # https://a@canary", "…@host"), ("https://u:p@host #x@canary", "‹redacted›"),
+      ("https://host/v2?sig=canary", "‹redacted›"), ("password: canary", "‹redacted›"),
+      ("\"https://ops:canary\n        x@host\"", "‹redacted›"),
+    ])
+  func redactsUnusualEndpoint(item: String, shown: String) throws {
+    try host.write(
+      "mirrors:\n  a:\n    endpoint:\n      - \(item)\n", to: "etc/rancher/k3s/registries.yaml")
+    let (_, raw) = try host.askRaw(InstalledRegistries.fact)
+    #expect(!raw.contains("canary") && raw.contains("- \(shown)\n"), "\(raw)")
+  }
 }

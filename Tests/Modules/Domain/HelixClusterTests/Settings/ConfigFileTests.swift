@@ -38,7 +38,7 @@ struct ConfigFileTests {
 
   @Test(
     "reports an invalid line by number without revealing its text",
-    arguments: ["canary", "a: [canary", "b: \"canary"])
+    arguments: ["canary", "a: [canary", "b: \"canary", "node-name: 'a\ntoken: canary\nc: 'd'"])
   func invalidLine(line: String) throws {
     let host = try K3sInstallation(
       command: "server", files: [Self.config: "debug: true\n\n\(line)\ndata-dir: /srv/k3s\n"]
