@@ -22,9 +22,3 @@ static inline void helix_curl_follow_redirects(CURL *handle, int to_http) {
   curl_easy_setopt(handle, CURLOPT_MAXREDIRS, 20L);
   curl_easy_setopt(handle, CURLOPT_REDIR_PROTOCOLS, (long)(CURLPROTO_HTTPS | (to_http ? CURLPROTO_HTTP : 0)));
 }
-
-static inline long helix_curl_number(CURL *handle, CURLINFO info) {
-  long value = 0;
-  curl_easy_getinfo(handle, info, &value);
-  return value;
-}

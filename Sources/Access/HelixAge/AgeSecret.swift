@@ -38,7 +38,7 @@ package final class AgeSecret: @unchecked Sendable {
   }
 
   /// Zeroes memory in a way that the optimizer cannot remove.
-  static func wipe(_ memory: UnsafeMutableRawBufferPointer) {
+  package static func wipe(_ memory: UnsafeMutableRawBufferPointer) {
     guard let start = memory.baseAddress else { return }
     explicit_bzero(start, memory.count)
   }

@@ -52,8 +52,5 @@ struct ReleaseMirror: Sendable {
 ///
 /// The `+` in a k3s version is encoded too, because some servers decode it as a space.
 func percentEncoded(_ segment: String) -> String {
-  let plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~".utf8
-  return segment.utf8.map { byte in
-    plain.contains(byte) ? String(Unicode.Scalar(byte)) : "%" + hexadecimal([byte]).uppercased()
-  }.joined()
+  percentEncodedBytes(of: segment).joined()
 }

@@ -5,8 +5,6 @@ package enum NodeLabels {
   /// The former control-plane label, which recent versions no longer set.
   package static let legacyControlPlane = "node-role.kubernetes.io/master"
   package static let hostname = "kubernetes.io/hostname"
-  /// The annotation that stores a node's `PreUpgradeState`.
-  package static let preUpgradeState = "helix.infra/before-upgrade"
   /// The UpgradePlan annotation that is set once the nodes' cordon states have been recorded.
   ///
   /// Its value is the upgrade target.
@@ -17,6 +15,8 @@ package enum NodeLabels {
   package static let disabled = "disabled"
 
   /// A node's state before its upgrade, recorded because the controller uncordons every node that it upgrades.
+  ///
+  /// The annotation `helix.infra/before-upgrade` stores it.
   package enum PreUpgradeState: String, Sendable {
     /// The node was already cordoned, and is cordoned again afterwards.
     case cordoned

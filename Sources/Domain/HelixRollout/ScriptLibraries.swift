@@ -1,5 +1,3 @@
-import HelixCluster
-import HelixKubernetes
 package import HelixModel
 
 /// The shell libraries shared by this module's steps; each file documents its functions.

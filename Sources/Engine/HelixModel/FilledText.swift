@@ -94,24 +94,14 @@ extension SecretName.Coding {
       Base64.decode(text.filter { !$0.isWhitespace }).flatMap {
         String(validating: $0, as: UTF8.self)
       }
-    case .encodedForURLs: Self.percentEncoded(text)
+    // Jinja2's `urlencode` keeps slashes.
+    case .encodedForURLs: percentEncodedBytes(of: text, keeping: "/").joined()
     case .quotedForJSON: Self.quotedForJSON(text)
     case .quotedForYAML: Self.quotedForYAML(text)
     case .quotedForShell: Self.quotedForShell(text)
     case .trimmed: text.trimmingWhitespace
     case .asBoolean: ["true": "True", "false": "False"][text.lowercased()]
     }
-  }
-
-  /// Percent-encodes text like Jinja2's `urlencode`, which keeps slashes and unreserved characters.
-  private static func percentEncoded(_ text: String) -> String {
-    text.utf8.map { byte in
-      let scalar = Unicode.Scalar(byte)
-      guard !isWordCharacter(scalar), !"-./~".unicodeScalars.contains(scalar) else {
-        return String(Character(scalar))
-      }
-      return "%" + String(byte, radix: 16, uppercase: true).zeroPadded(to: 2)
-    }.joined()
   }
 
   /// Quotes text like Python's `json.dumps`, which escapes all non-ASCII characters.
@@ -147,18 +137,8 @@ extension SecretName.Coding {
 
   /// Quotes text like Python's `shlex.quote`, which treats more characters as safe than `shellQuoted` does.
   private static func quotedForShell(_ text: String) -> String {
-    let plain = text.unicodeScalars.allSatisfy { scalar in
-      isWordCharacter(scalar) || "@%+=:,./-".unicodeScalars.contains(scalar)
-    }
-    if plain, !text.isEmpty { return text }
+    if isPlain(text, and: "_@%+=:,./-"), !text.isEmpty { return text }
     let parts = text.unicodeScalars.split(separator: "'", omittingEmptySubsequences: false)
     return "'" + parts.map { String($0) }.joined(separator: #"'"'"'"#) + "'"
-  }
-
-  private static func isWordCharacter(_ scalar: Unicode.Scalar) -> Bool {
-    switch scalar {
-    case "0"..."9", "A"..."Z", "a"..."z", "_": true
-    default: false
-    }
   }
 }

@@ -1,4 +1,5 @@
-// These members ignore repeated and trailing slashes. They resolve neither `..` nor symbolic links.
+// These members ignore repeated and trailing slashes, and do not resolve symbolic links. Only
+// `normalizedPathComponents` resolves `..`.
 extension String {
   /// The last component of a path; `/` for the root directory.
   package var baseName: String { String(split(separator: "/").last ?? prefix(1)) }
@@ -14,5 +15,18 @@ extension String {
     let name = baseName
     guard name != "..", let dot = name.dropFirst().lastIndex(of: ".") else { return name }
     return String(name[..<dot])
+  }
+
+  /// The components of a path without `.`, and with `..` only at the start.
+  package var normalizedPathComponents: [Substring] {
+    var components: [Substring] = []
+    for name in split(separator: "/") where name != "." {
+      if name == "..", let last = components.last, last != ".." {
+        components.removeLast()
+      } else {
+        components.append(name)
+      }
+    }
+    return components
   }
 }

@@ -15,6 +15,15 @@ package func isPlain(_ text: String, and extra: String = "") -> Bool {
   }
 }
 
+/// Percent-encodes each UTF-8 byte of the text, except unreserved characters (RFC 3986) and those in `extra`.
+package func percentEncodedBytes(of text: String, keeping extra: String = "") -> [String] {
+  text.utf8.map { byte in
+    let character = String(Unicode.Scalar(byte))
+    guard !isPlain(character, and: "-._~" + extra) else { return character }
+    return "%" + String(byte, radix: 16, uppercase: true).zeroPadded(to: 2)
+  }
+}
+
 /// Splits a line into words at spaces and tabs.
 package func words(of text: some StringProtocol) -> [String] {
   text.split(whereSeparator: { $0 == " " || $0 == "\t" }).map { String($0) }

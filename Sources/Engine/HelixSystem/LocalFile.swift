@@ -15,6 +15,13 @@ package enum LocalFile {
     return try read(descriptor, limit: limit)
   }
 
+  /// Resolves symlinks; returns nil if the path does not exist.
+  package static func realPath(_ path: String) -> String? {
+    guard let real = realpath(path, nil) else { return nil }
+    defer { free(real) }
+    return String(cString: real)
+  }
+
   /// Reads from a file descriptor until end of file.
   package static func read(
     _ descriptor: Int32, limit: Int = .max

@@ -1,5 +1,4 @@
 import HelixModel
-import HelixPackages
 import HelixPlan
 
 /// The state of a task's packages, according to dpkg and apt.

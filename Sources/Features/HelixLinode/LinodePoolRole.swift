@@ -27,7 +27,7 @@ package enum LinodePoolRole: BuiltInRole {
       api: ClusterAPI(cluster: cluster), pools: pools.map(\.pool.name.value),
       after: removals.map(\.address))
     return removals + [firewall, former] + pools
-      + (try autoscalerResources(autoscaled, call, inventory))
+      + (try autoscalerResources(autoscaled, inventory))
   }
 
   /// Returns the resources that linode.yaml declares.
@@ -51,7 +51,7 @@ package enum LinodePoolRole: BuiltInRole {
 
   /// Returns the autoscaler's resources, or an empty array if every pool has a fixed size.
   private static func autoscalerResources(
-    _ pools: [LinodePool], _ call: RoleCall, _ inventory: Inventory
+    _ pools: [LinodePool], _ inventory: Inventory
   ) throws(Diagnostics) -> [any Resource] {
     guard let first = pools.first else { return [] }
     guard let program = inventory.autoscaler else {

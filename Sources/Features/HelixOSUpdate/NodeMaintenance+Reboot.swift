@@ -1,6 +1,5 @@
 import HelixCluster
 import HelixModel
-import HelixRollout
 
 /// The reasons why k3s may not start after a reboot.
 extension NodeMaintenance {

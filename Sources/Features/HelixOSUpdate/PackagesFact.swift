@@ -1,5 +1,4 @@
 import HelixModel
-import HelixPackages
 import HelixPlan
 import HelixSpec
 

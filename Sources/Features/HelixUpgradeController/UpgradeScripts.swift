@@ -1,4 +1,3 @@
-import HelixKubernetes
 import HelixModel
 import HelixPlan
 

@@ -197,10 +197,7 @@ enum ConfigPath {
   /// Returns the absolute path with "." and ".." resolved.
   static func absolute(_ path: String, in folder: String) -> String {
     let fullPath = path.hasPrefix("/") ? path : folder + "/" + path
-    var parts: [Substring] = []
-    for part in fullPath.split(separator: "/") where part != "." {
-      if part == ".." { parts = parts.dropLast() } else { parts.append(part) }
-    }
+    let parts: [Substring] = fullPath.normalizedPathComponents.filter { $0 != ".." }
     return "/" + parts.joined(separator: "/")
   }
 

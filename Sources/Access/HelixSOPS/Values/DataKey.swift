@@ -1,5 +1,5 @@
 internal import Crypto
-private import Glibc
+internal import HelixAge
 
 /// The key that encrypts a file's values.
 ///
@@ -40,10 +40,7 @@ extension DataKey: CustomStringConvertible, CustomReflectable {
 extension [UInt8] {
   /// Zeroes the bytes in a way that the optimizer cannot remove.
   mutating func wipe() {
-    withUnsafeMutableBytes { memory in
-      guard let start = memory.baseAddress else { return }
-      explicit_bzero(start, memory.count)
-    }
+    withUnsafeMutableBytes { AgeSecret.wipe($0) }
   }
 }
 

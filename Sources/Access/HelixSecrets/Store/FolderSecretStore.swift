@@ -1,6 +1,7 @@
 internal import FoundationEssentials
 internal import Glibc
 package import HelixModel
+internal import HelixSystem
 private import Synchronization
 
 /// Reads secrets from a directory in which each file holds one secret and has the secret's name.
@@ -41,8 +42,8 @@ package final class FolderSecretStore: SecretStore {
   private func read(_ name: SecretName) throws(Diagnostic) -> SecretValue {
     guard isFileName(name.rawValue) else { throw invalidNameError(name) }
     let path = "\(folder)/\(name.rawValue)"
-    guard let target = realPath(path) else { throw notFoundError(name) }
-    guard let root = realPath(folder), target.hasPrefix(root + "/") else {
+    guard let target = LocalFile.realPath(path) else { throw notFoundError(name) }
+    guard let root = LocalFile.realPath(folder), target.hasPrefix(root + "/") else {
       throw outsideSymlinkError(path)
     }
     let bytes: [UInt8]
@@ -72,13 +73,6 @@ package final class FolderSecretStore: SecretStore {
     guard String(validating: bytes, as: UTF8.self) != nil else { throw invalidUTF8Error(path) }
     return bytes
   }
-}
-
-/// Resolves symlinks; returns nil if the path does not exist.
-private func realPath(_ path: String) -> String? {
-  guard let real = realpath(path, nil) else { return nil }
-  defer { free(real) }
-  return String(cString: real)
 }
 
 extension FolderSecretStore {

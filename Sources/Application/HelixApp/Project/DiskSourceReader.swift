@@ -23,9 +23,8 @@ package final class DiskSourceReader: SourceReader {
 
   /// Returns the components of the absolute path without symbolic links; the path need not exist.
   private static func resolvedPathComponents(_ path: String) -> [String] {
-    if let real = realpath(path.isEmpty ? "." : path, nil) {
-      defer { free(real) }
-      return String(cString: real).split(separator: "/").map { String($0) }
+    if let real = LocalFile.realPath(path.isEmpty ? "." : path) {
+      return real.split(separator: "/").map { String($0) }
     }
     guard !path.isEmpty else { return [] }
     let parent = resolvedPathComponents(path.parentPath)

@@ -46,7 +46,7 @@ struct InventoryCommand: AsyncParsableCommand {
         case .list: console.writeOutput(Data((InventoryListing.list(inventory) + "\n").utf8))
         case .graph:
           console.writeOutput(
-            try InventoryListing.graph(inventory) + "\n" + InventoryText.cloud(inventory))
+            InventoryListing.graph(inventory) + "\n" + InventoryText.cloud(inventory))
         }
       }
     }

@@ -1,4 +1,3 @@
-import HelixKubernetes
 import HelixModel
 
 /// Gathers all facts about the cluster's nodes with a single `kubectl get nodes` call.

@@ -1,4 +1,3 @@
-import HelixKubernetes
 package import HelixModel
 import HelixPlan
 import HelixSpec

@@ -1,5 +1,4 @@
 package import HelixCluster
-import HelixKubernetes
 package import HelixModel
 package import HelixPlan
 import HelixSpec

@@ -221,18 +221,14 @@ package struct ArtifactInstall: Hashable, Sendable, Codable {
   package var sha256: String
   package var path: String
   package var mode: String
-  /// The backup path for the replaced file; only plans saved by older versions set it.
+  /// The backup path for the replaced file; nil if no backup is kept.
   package var keepingPreviousAt: String?
 
-  package init(
-    artifact: ArtifactReference, sha256: String, path: String, mode: String = "0755",
-    keepingPreviousAt: String? = nil
-  ) {
+  package init(artifact: ArtifactReference, sha256: String, path: String, mode: String = "0755") {
     self.artifact = artifact
     self.sha256 = sha256
     self.path = path
     self.mode = mode
-    self.keepingPreviousAt = keepingPreviousAt
   }
 }
 

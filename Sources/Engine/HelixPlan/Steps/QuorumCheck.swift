@@ -63,17 +63,13 @@ package struct EtcdStatus: Hashable, Sendable {
   /// The voting members that the etcd leader reports as unresponsive.
   package var unhealthyVoters: Set<String> = []
   /// The nodes on which an in-cluster upgrade job may restart k3s at any time.
-  package var upgradingNodes: Set<String>
+  package var upgradingNodes: Set<String> = []
 
-  package init(
-    etcd: Health, isLearner: Bool, isReady: Bool, voters: [String: Bool]?,
-    upgrading: Set<String> = []
-  ) {
+  package init(etcd: Health, isLearner: Bool, isReady: Bool, voters: [String: Bool]?) {
     self.etcd = etcd
     self.isLearner = isLearner
     self.isReady = isReady
     self.voters = voters
-    self.upgradingNodes = upgrading
   }
 }
 

@@ -27,7 +27,7 @@ struct ControllerFile {
     guard let bits = mode_t(mode, radix: 8) else {
       throw Diagnostic("invalid file mode \"\(mode)\"")
     }
-    let resolvedPath = resolvedPath
+    let resolvedPath = LocalFile.realPath(path) ?? path
     if let slash = resolvedPath.lastIndex(of: "/"), slash != resolvedPath.startIndex {
       try StateDirectory.createPrivateDirectory(String(resolvedPath[..<slash]))
     }
@@ -36,13 +36,6 @@ struct ControllerFile {
     } catch {
       throw error.diagnostic("cannot write \(path)")
     }
-  }
-
-  /// The path with symlinks resolved, or unchanged if the file does not exist yet.
-  private var resolvedPath: String {
-    guard let real = realpath(path, nil) else { return path }
-    defer { free(real) }
-    return String(cString: real)
   }
 }
 

@@ -1,5 +1,4 @@
 import HelixModel
-import HelixPlan
 
 /// The shell scripts that implement file instructions.
 ///

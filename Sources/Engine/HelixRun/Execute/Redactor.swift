@@ -144,11 +144,7 @@ package struct Redactor: Sendable {
 
   /// Returns the percent-encoded variants: `/` escaped or not, spaces as `%20` or `+`, hex digits in either case.
   private static func urlForms(of text: String) -> [String] {
-    let strict = text.utf8.map { byte in
-      let scalar = Unicode.Scalar(byte)
-      guard !"-._~".utf8.contains(byte), !scalar.isLetterOrDigit else { return String(scalar) }
-      return "%" + String(byte, radix: 16, uppercase: true).zeroPadded(to: 2)
-    }
+    let strict = percentEncodedBytes(of: text)
     let variants = [
       strict, strict.map { $0 == "%2F" ? "/" : $0 }, strict.map { $0 == "%20" ? "+" : $0 },
     ]
@@ -213,13 +209,4 @@ extension CommandOutput {
 extension String {
   /// The text up to its last line break.
   var completeLines: String { String(dropLast { $0 != "\n" && $0 != "\r" }) }
-}
-
-extension Unicode.Scalar {
-  fileprivate var isLetterOrDigit: Bool {
-    switch self {
-    case "a"..."z", "A"..."Z", "0"..."9": true
-    default: false
-    }
-  }
 }

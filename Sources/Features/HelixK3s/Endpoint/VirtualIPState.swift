@@ -1,5 +1,4 @@
 import HelixModel
-import HelixPackages
 import HelixPlan
 
 /// The state of the virtual IP as seen from one server.

@@ -1,4 +1,3 @@
-import HelixCluster
 import HelixModel
 import HelixPlan
 import HelixSpec

@@ -1,5 +1,4 @@
 import HelixCluster
-import HelixKubernetes
 import HelixModel
 import HelixPlan
 import HelixRollout

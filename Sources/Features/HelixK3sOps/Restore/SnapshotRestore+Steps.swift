@@ -1,6 +1,5 @@
 import HelixCluster
 import HelixK3s
-import HelixKubernetes
 import HelixModel
 import HelixPlan
 import HelixRollout

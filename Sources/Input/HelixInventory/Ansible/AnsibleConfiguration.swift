@@ -166,15 +166,7 @@ package struct AnsibleConfiguration {
 
   /// Removes `.`, `..` and repeated slashes, as Python's `os.path.normpath` does.
   private static func normalizedPath(_ path: String) -> String {
-    var parts: [Substring] = []
-    for part in path.split(separator: "/") where part != "." {
-      if part == "..", let last = parts.last, last != ".." {
-        parts.removeLast()
-      } else {
-        parts.append(part)
-      }
-    }
-    let joined = parts.joined(separator: "/")
+    let joined = path.normalizedPathComponents.joined(separator: "/")
     return path.hasPrefix("/") ? "/" + joined : joined.isEmpty ? "." : joined
   }
 

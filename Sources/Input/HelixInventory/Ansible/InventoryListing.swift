@@ -35,21 +35,11 @@ package enum InventoryListing {
     return JSONText.write(.mapping(listedVariables(host)))
   }
 
-  /// Returns the output of `ansible-inventory --graph`, rooted at `group`.
-  ///
-  /// - Throws: a diagnostic when there is no such group.
-  package static func graph(
-    _ inventory: Inventory, from group: String = "all"
-  ) throws(Diagnostic) -> String {
+  /// Returns the output of `ansible-inventory --graph`.
+  package static func graph(_ inventory: Inventory) -> String {
     let groups = Dictionary(
       inventory.groups.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
-    guard groups[group] != nil else {
-      throw Diagnostic(
-        "unknown group \"\(group)\"",
-        remedy: RoleNames.remedy(for: group, among: Array(groups.keys))
-          ?? "list hosts and groups: helix-infra inventory --graph")
-    }
-    return lines(of: group, in: groups).joined(separator: "\n")
+    return lines(of: "all", in: groups).joined(separator: "\n")
   }
 
   // MARK: - Helpers

@@ -20,22 +20,9 @@ package struct InventoryLayout: Sendable {
   package static func normalized(_ path: String, workingDirectory: String) -> String {
     let base: [Substring] = workingDirectory.split(separator: "/")
     let absolute: String = path.hasPrefix("/") ? path : "\(workingDirectory)/\(path)"
-    let parts: [Substring] = normalizedComponents(of: absolute).filter { $0 != ".." }
+    let parts: [Substring] = absolute.normalizedPathComponents.filter { $0 != ".." }
     guard parts.starts(with: base) else { return "/" + parts.joined(separator: "/") }
     return parts == base ? "." : parts.dropFirst(base.count).joined(separator: "/")
-  }
-
-  /// Returns the components of a path without `.`, and with `..` only at the start.
-  static func normalizedComponents(of path: String) -> [Substring] {
-    var components: [Substring] = []
-    for name in path.split(separator: "/") where name != "." {
-      if name == "..", let last = components.last, last != ".." {
-        components.removeLast()
-      } else {
-        components.append(name)
-      }
-    }
-    return components
   }
 
   /// The name in the directory's cluster.yaml; nil if there is none.

@@ -54,7 +54,7 @@ struct EncryptedManifests {
   mutating func add(
     kustomization directory: String, reader: any SourceReader, parents: [[Substring]] = []
   ) throws {
-    let components = InventoryLayout.normalizedComponents(of: directory)
+    let components = directory.normalizedPathComponents
     guard !parents.contains(components) else { return }
     for name in ["kustomization.yaml", "kustomization.yml", "Kustomization"] {
       let file = "\(directory)/\(name)"

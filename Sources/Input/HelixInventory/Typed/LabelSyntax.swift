@@ -1,3 +1,5 @@
+import HelixModel
+
 /// Kubernetes's rules for labels and taints.
 enum LabelSyntax {
   private static let taintEffects = ["NoSchedule", "PreferNoSchedule", "NoExecute"]
@@ -42,15 +44,9 @@ enum LabelSyntax {
 
   private static func isWord(_ text: some StringProtocol) -> Bool {
     guard text.count <= 63, let first = text.unicodeScalars.first,
-      let last = text.unicodeScalars.last, isAlphanumeric(first), isAlphanumeric(last)
+      let last = text.unicodeScalars.last, isPlain(String(first)), isPlain(String(last))
     else { return false }
-    return text.unicodeScalars.allSatisfy {
-      isAlphanumeric($0) || $0 == "-" || $0 == "_" || $0 == "."
-    }
-  }
-
-  private static func isAlphanumeric(_ scalar: Unicode.Scalar) -> Bool {
-    ("a"..."z").contains(scalar) || ("A"..."Z").contains(scalar) || ("0"..."9").contains(scalar)
+    return isPlain(String(text), and: "-_.")
   }
 }
 

@@ -38,7 +38,7 @@ struct CallParser {
         continue
       }
       if let first = taken[parameter.name] {
-        problems.add(duplicateArgumentError(entry, first, parameter))
+        problems.add(duplicateArgumentError(entry, first))
         isValid = false
         continue
       }
@@ -190,7 +190,7 @@ struct CallParser {
   }
 
   private func duplicateArgumentError(
-    _ entry: Mapping.Entry, _ first: Mapping.Entry, _ parameter: ModuleSpec.Parameter
+    _ entry: Mapping.Entry, _ first: Mapping.Entry
   ) -> Diagnostic {
     let other = first.key == entry.key ? "it" : "its alias \"\(first.key)\""
     return Diagnostic(

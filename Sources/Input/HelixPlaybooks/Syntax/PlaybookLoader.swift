@@ -244,14 +244,6 @@ enum FilePath {
   /// Resolves a path against a directory, collapsing `.` and `..` where possible.
   static func joined(_ folder: String, _ path: String) -> String {
     let whole = path.hasPrefix("/") || folder.isEmpty ? path : "\(folder)/\(path)"
-    var parts: [Substring] = []
-    for part in whole.split(separator: "/") where part != "." {
-      if part == "..", let last = parts.last, last != ".." {
-        parts.removeLast()
-      } else {
-        parts.append(part)
-      }
-    }
-    return (whole.hasPrefix("/") ? "/" : "") + parts.joined(separator: "/")
+    return (whole.hasPrefix("/") ? "/" : "") + whole.normalizedPathComponents.joined(separator: "/")
   }
 }

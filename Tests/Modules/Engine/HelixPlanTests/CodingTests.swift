@@ -5,6 +5,14 @@ import Testing
 
 @Suite("saving a plan")
 struct CodingTests {
+  private static var installWithBackup: ArtifactInstall {
+    var install = ArtifactInstall(
+      artifact: ArtifactReference(release: "v1", file: "k3s", checksums: "sums"), sha256: "00",
+      path: "/k3s")
+    install.keepingPreviousAt = "/k3s.prev"
+    return install
+  }
+
   private let everyInstruction: [Instruction] = [
     .run(script: "true"),
     .write(
@@ -13,10 +21,7 @@ struct CodingTests {
       FileWrite(
         path: "/b",
         content: TemplateText(parts: [.coded("u:\(secret: SecretName("s"))", .encodedInBase64)]))),
-    .install(
-      ArtifactInstall(
-        artifact: ArtifactReference(release: "v1", file: "k3s", checksums: "sums"), sha256: "00",
-        path: "/k3s", keepingPreviousAt: "/k3s.prev")),
+    .install(Self.installWithBackup),
     .wait(Wait("it is there", script: "true", timeout: 3, diagnosis: "why", of: ["a", "b"])),
     .learn(LearnedName("l"), script: "echo"),
     .fetch(Fetch(script: "cat", localPath: "~/x", disposal: .merge)),

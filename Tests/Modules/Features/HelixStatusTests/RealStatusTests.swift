@@ -75,7 +75,7 @@ struct RealStatusTests {
     let script = wait.script.replacing(ControllerObjects.namespace, with: api.namespace)
     let done = try api.server.perform(script, stopping: false)
     #expect(done.status == 0 && done.output.contains("label abc, cordoned=true"), "\(done.all)")
-    try api.kubectl("annotate node status-agent \(NodeLabels.preUpgradeState)=open")
+    try api.kubectl("annotate node status-agent helix.infra/before-upgrade=open")
     #expect(try api.server.perform(script, stopping: false).status == 1)
   }
 

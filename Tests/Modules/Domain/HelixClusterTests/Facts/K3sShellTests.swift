@@ -121,7 +121,8 @@ struct K3sShellTests {
       """
     var expected = EtcdStatus(
       etcd: .healthy, isLearner: false, isReady: true,
-      voters: ["m1": true, "m2": false, "m4": false], upgrading: ["m2"])
+      voters: ["m1": true, "m2": false, "m4": false])
+    expected.upgradingNodes = ["m2"]
     expected.unhealthyVoters = ["m4"]
     #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: stubs, in: shell)) == expected)
     // If upgrade Jobs cannot be listed, the server is not ready, because a Job could restart any server.

@@ -183,13 +183,12 @@ struct ArtifactInstallTests {
   private let newHash = "49966562dc315090af4359c4abeba5aba782f9d1e03168fd36c697870bba2105"
 
   private func installInstruction(_ scratch: ScratchFolder, sha256: String? = nil) -> Instruction {
-    .install(
-      ArtifactInstall(
-        artifact: ArtifactReference(
-          release: "v1.29.1+k3s2", file: "k3s", checksums: "sha256sum-amd64.txt"),
-        sha256: sha256 ?? newHash, path: scratch.file("bin/k3s"),
-        keepingPreviousAt: scratch.file("keep/k3s"))
-    )
+    var install = ArtifactInstall(
+      artifact: ArtifactReference(
+        release: "v1.29.1+k3s2", file: "k3s", checksums: "sha256sum-amd64.txt"),
+      sha256: sha256 ?? newHash, path: scratch.file("bin/k3s"))
+    install.keepingPreviousAt = scratch.file("keep/k3s")
+    return .install(install)
   }
 
   private func run(_ scratch: ScratchFolder, _ shell: SpyShell) throws -> TestRun {
