@@ -226,12 +226,14 @@ function unquoted(text) {
 
 # Returns `rest` as the value of a key, without its login and comment. It is shown only if the key holds an address or a
 # path, and the value has no query, mapping, other `#` or unclosed quote. In helix-infra's file, double quotes mark a
-# secret. The text in front of `://` is kept only if no login can start in it.
+# secret. A port that is not a number may be a password whose `@` is on the next line or in the comment.
+# The text in front of `://` is kept only if no login can start in it.
 function registry_value(key,  text) {
 	text = rest
 	sub(/[ \t]+# .*/, "", text)
 	if (key !~ /^(endpoint|insecure_skip_verify|override_path|(ca|cert|key)_file)$/ || has(declared, key) ||
 		is_ours && text ~ /^"/ || text ~ /[?]|:[ \t]|#[^@]/ || gsub(/["\047]/, "&", text) % 2) return "‹redacted›"
+	if (text ~ /\/\/[^[\/@]*:[0-9]*[^]0-9\/"\047, @][^@]*$/) return "‹redacted›"
 	if (has_login(text) && (text !~ /^[^:@]*:\/\// || !sub(/:\/\/.*@/, "://…@", text))) sub(/.*@/, "…@", text)
 	return text
 }

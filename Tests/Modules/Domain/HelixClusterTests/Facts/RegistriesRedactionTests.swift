@@ -73,6 +73,9 @@ struct RegistriesRedactionTests {
       ("u:p@host # https://a@canary", "…@host"), ("https://u:p@host #x@canary", "‹redacted›"),
       ("https://host/v2?sig=canary", "‹redacted›"), ("password: canary", "‹redacted›"),
       ("\"https://ops:canary\n        x@host\"", "‹redacted›"),
+      ("https://ops:canary # x@host", "‹redacted›"),
+      ("https://host:5000/v2", "https://host:5000/v2"),
+      ("https://[fd00::a]:5000", "https://[fd00::a]:5000"),
     ])
   func redactsUnusualEndpoint(item: String, shown: String) throws {
     try host.write(
