@@ -13,3 +13,5 @@ k3s:
     etcd-snapshot-retention: many
     disable-network-policy:
     kube-apiserver-arg: { audit-log-maxage: 7 }
+    kubelet-arg:
+      - image-gc-high-threshold: 55
