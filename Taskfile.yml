@@ -100,6 +100,10 @@ tasks:
     desc: Show hosts and groups as a tree
     cmds: ['{{.HELIX}} inventory --graph {{.CLI_ARGS}}']
 
+  upgrade:plan:
+    desc: Show what upgrade would do
+    cmds: ['{{.HELIX}} plan playbooks/upgrade.yaml {{.CLI_ARGS}}']
+
   upgrade:
     desc: Upgrade the cluster to the version in cluster.yaml
     interactive: true

@@ -55,6 +55,8 @@ roll_back() {
   local poller=$!
   edit inventory/cluster.yaml 's/^    kubelet-arg:$/&\n      - max-pods=many/'
   exits=3 task apply --auto-approve --summary
+  (($(sed -n '/ rolled back after /,$p' "$steps_log" | grep -vc '^task: ') <= 12)) ||
+    fail 'the report of the rollback has more than 12 lines' "read $steps_log"
   kill $poller
   wait $poller
   python3 - "$state/polls.json" <<'END' || fail 'the app missed requests' "read $state/polls.json"

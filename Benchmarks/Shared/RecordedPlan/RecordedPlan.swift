@@ -26,9 +26,10 @@ enum RecordedPlan {
     let project = try Project.load(
       PlanRequest(inventory: "inventory", playbooks: []), catalogue: .all,
       reader: DiskSourceReader())
-    let plan = try Planner.plan(
+    var plan = try Planner.plan(
       project.desired, observation: observation, fingerprints: KeyedFingerprinter.placeholder,
       warnings: project.warnings)
+    plan.cluster = project.inventory.cluster?.name.value
     let text = PlanText().render(plan, hostCount: project.hosts.count)
     FileHandle.standardOutput.write(Data(text.utf8))
     guard plan.warnings.isEmpty, plan.refusals.isEmpty, plan.deferred.isEmpty else {

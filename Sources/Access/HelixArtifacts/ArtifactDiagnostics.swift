@@ -18,7 +18,7 @@ enum ArtifactDiagnostics {
       "timed out after \(limit.components.seconds) s waiting for another run to download"
         + " the same file",
       reason: "that run holds the lock \(path)",
-      remedy: "wait for that run or stop it, then run the command again")
+      remedy: "wait for that run or stop it, then run \(.resume)")
   }
 
   static func checksumMismatch(
@@ -30,7 +30,7 @@ enum ArtifactDiagnostics {
       reason:
         "expected sha256 \(expected), got \(got ?? "an unreadable file") from \(source.displayURL)",
       remedy: "use another mirror; if this one was rebuilt on purpose, delete the cached"
-        + " checksum list \(shellQuoted(list)) and run the command again")
+        + " checksum list \(shellQuoted(list)) and run \(.resume)")
   }
 
   static func missingChecksum(
@@ -47,7 +47,7 @@ enum ArtifactDiagnostics {
       "\(shown) is not a valid checksum list",
       reason: "line \(line) does not have the form \"<sha256>  <file>\"",
       remedy:
-        "check whether the file is truncated or is a proxy's error page, then run the command again"
+        "check whether the file is truncated or is a proxy's error page, then run \(.resume)"
     )
   }
 
@@ -100,7 +100,7 @@ extension ArtifactDiagnostics {
     }
   }
 
-  private static let airgapRemedy =
+  private static let airgapRemedy: Remedy =
     "download the file elsewhere and set artifacts: { folder: DIR } in cluster.yaml"
 
   private static func httpError(_ code: Int, _ file: String, _ source: RemoteFile) -> Diagnostic {
@@ -128,17 +128,17 @@ extension ArtifactDiagnostics {
   private static func connectionError(
     _ error: HTTPFailure, _ file: String, _ source: RemoteFile
   ) -> Diagnostic {
-    let remedy =
+    let remedy: Remedy =
       switch error {
       case .cannotFindHost: "check the mirror URL and this machine's DNS"
       case .cannotConnect: "check the mirror's port, firewalls and HTTPS_PROXY"
-      case .timedOut, .connectionLost: "run the command again to resume the download"
+      case .timedOut, .connectionLost: "to resume the download, run \(.resume)"
       case .untrustedCertificate:
         "set SSL_CERT_FILE to a PEM file with the CA of the mirror or proxy, or install"
           + " ca-certificates; also check the clock and the mirror's host name"
       default:
-        "run the command again to resume the download; or check the mirror's"
-          + " certificate, proxies and firewalls"
+        "to resume the download, run \(.resume); or check the mirror's certificate, proxies and"
+          + " firewalls"
       }
     return Diagnostic(
       "cannot download \(source.displayURL)", reason: error.reason,

@@ -233,7 +233,8 @@ extension ReleaseArtifactStore {
     let path = try existingPath(artifact.file, of: artifact, in: folder)
     guard let found = await blocking({ fileDigest(path) }) else {
       throw Diagnostic(
-        "cannot read \(path)", remedy: "check its permissions: ls -l \(shellQuoted(path))")
+        "cannot read \(path)",
+        remedy: "check its permissions: \(.shell("ls -l \(shellQuoted(path))"))")
     }
     guard found == sum else {
       throw ArtifactDiagnostics.localChecksumMismatch(path, expected: sum, got: found)

@@ -55,13 +55,13 @@ extension LinodeClient {
       throw Diagnostic(
         "Linode firewall \(template.firewall) does not exist",
         reason: "without it, instance \(name) would be exposed to the internet",
-        remedy: "run apply again to create the firewall")
+        remedy: "to create the firewall, run \(.resume)")
     }
     guard firewall.isEnabled else {
       throw Diagnostic(
         "Linode firewall \(template.firewall) is disabled",
         reason: "instance \(name) would be exposed to the internet",
-        remedy: "run apply again to enable the firewall")
+        remedy: "to enable the firewall, run \(.resume)")
     }
     var body = NewInstance(
       label: name, template: template, cluster: cluster, firewall: firewall.id,
@@ -124,7 +124,7 @@ extension LinodeClient {
     Diagnostic(
       "Linode label \(name) is already in use",
       reason: "the instance with that label does not belong to this cluster's node pool",
-      remedy: "run apply again to use another name")
+      remedy: "to use another name, run \(.resume)")
   }
 }
 

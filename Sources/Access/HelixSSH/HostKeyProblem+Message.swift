@@ -62,7 +62,8 @@ extension HostKeyProblem {
       summary: "the host key of \(name) has changed",
       reason: "the host presented \(shown), but known_hosts has \(describeKeys(known));"
         + " another machine may be impersonating it",
-      remedy: "if the host was reinstalled, remove the old key with: \(removalCommand(name, known))"
+      remedy: "if the host was reinstalled, remove the old key with:"
+        + " \(.shell(removalCommand(name, known)))"
     )
   }
 

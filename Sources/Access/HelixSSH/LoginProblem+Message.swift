@@ -27,8 +27,8 @@ extension KeyFileProblem {
         summary: "the private key \(path) does not exist",
         reason: "the host is configured to use this key",
         remedy:
-          "set ansible_ssh_private_key_file to the private key (not the .pub file), add the key to"
-          + " ssh-agent, or generate one: ssh-keygen -t ed25519")
+          "set ansible_ssh_private_key_file to the private key (not the .pub file), add the key"
+          + " to ssh-agent, or generate one: \(.shell("ssh-keygen -t ed25519"))")
     case .unreadable(let path, let reason):
       .init(
         summary: "cannot read the private key \(path)", reason: reason,
@@ -37,35 +37,37 @@ extension KeyFileProblem {
       .init(
         summary: "the permissions of the private key \(path) are too open",
         reason: "its mode is \(String(mode, radix: 8)), so other users of this machine can read it",
-        remedy: "chmod 600 \(shellQuoted(path))")
+        remedy: "\(.shell("chmod 600 \(shellQuoted(path))"))")
     case .encrypted(let path, .unavailable):
       .init(
         summary: "the private key \(path) requires a passphrase",
         reason: "the key is not in ssh-agent, and prompting for the passphrase requires a terminal"
           + " or SSH_ASKPASS",
-        remedy: "run in a terminal, or add the key to ssh-agent: ssh-add \(shellQuoted(path))")
+        remedy: "run in a terminal, or add the key to ssh-agent:"
+          + " \(.shell("ssh-add \(shellQuoted(path))"))")
     case .encrypted(let path, .declined):
       .init(
         summary: "the private key \(path) requires a passphrase",
         reason: "no passphrase was entered at the prompt",
-        remedy: "enter the passphrase, or add the key to ssh-agent: ssh-add \(shellQuoted(path))")
+        remedy: "enter the passphrase, or add the key to ssh-agent:"
+          + " \(.shell("ssh-add \(shellQuoted(path))"))")
     case .wrongPassphrase(let path, let tries):
       .init(
         summary: "incorrect passphrase for \(path)",
         reason: "\(tries) attempts failed",
-        remedy: "test the passphrase: ssh-keygen -y -f \(shellQuoted(path))")
+        remedy: "test the passphrase: \(.shell("ssh-keygen -y -f \(shellQuoted(path))"))")
     case .cipher(let path, let name):
       .init(
         summary: "cannot decrypt the private key \(path)",
         reason: "it is encrypted with \(name ?? "a cipher that libcrypto does not support")",
-        remedy: "add the key to ssh-agent, or re-encrypt it: ssh-keygen -p -Z"
-          + " aes256-ctr -f \(shellQuoted(path))")
+        remedy: "add the key to ssh-agent, or re-encrypt it:"
+          + " \(.shell("ssh-keygen -p -Z aes256-ctr -f \(shellQuoted(path))"))")
     case .weak(let path, let bits):
       .init(
         summary: "the private key \(path) is too weak",
         reason: "it is an RSA key of \(bits) bits, and at least \(PrivateKey.minimumRSABits) are"
           + " needed",
-        remedy: "generate a new key: ssh-keygen -t ed25519")
+        remedy: "generate a new key: \(.shell("ssh-keygen -t ed25519"))")
     case .unsupported(let path, let algorithm):
       .init(
         summary: "the private key \(path) has an unsupported type",
@@ -116,7 +118,7 @@ extension LoginAttempts {
       || allowedMethods.contains(LoginMethod.keyboardInteractive.rawValue)
   }
 
-  private func remedy(_ settings: SSHSettings) -> String {
+  private func remedy(_ settings: SSHSettings) -> Remedy {
     if disconnectMessage != nil, refused.count > 1 {
       return "select the correct key with ansible_ssh_private_key_file and -o IdentitiesOnly=yes"
     }
@@ -125,7 +127,7 @@ extension LoginAttempts {
         ? "provide the password with --ask-pass or ansible_password"
         : "check AuthenticationMethods in the host's sshd_config"
     }
-    let authorize =
+    let authorize: Remedy =
       "add the public key to ~\(settings.user)/.ssh/authorized_keys on the host, or correct"
       + " ansible_user"
     guard serverAllowsPassword else { return authorize }

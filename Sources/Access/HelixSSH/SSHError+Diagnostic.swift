@@ -33,7 +33,7 @@ extension SSHError {
   struct Message {
     var summary: String
     var reason: String?
-    var remedy: String?
+    var remedy: Remedy?
   }
 
   private func evidence(_ command: String?) -> Diagnostic.Evidence? {
@@ -98,7 +98,7 @@ extension SSHError {
     case .closed:
       Message(
         summary: "the connection to \(settings.target) is closed",
-        reason: "the run was stopped", remedy: "run the command again")
+        reason: "the run was stopped", remedy: "run \(.resume)")
     case .noCommonAlgorithm(let mismatch): mismatch.message
     case .jumpHost(let jumpHost, let error): error.message(throughJumpHost: jumpHost)
     case .flooded(let bytes):
@@ -112,7 +112,7 @@ extension SSHError {
         reason: lines.last.map { "the command printed \"\($0)\"" }
           ?? status.map { "the command exited with status \($0) and printed nothing" }
           ?? "the command closed the connection and printed nothing",
-        remedy: "test the command in a terminal: \(command)")
+        remedy: "test the command in a terminal: \(.shell(command))")
     case .tunnelRefused(let target, let detail):
       Message(
         summary: "\(settings.target) refused forwarding to \(target)", reason: detail,
@@ -123,7 +123,7 @@ extension SSHError {
     case .agent(let path, let reason):
       Message(
         summary: "request to ssh-agent at \(path) failed", reason: reason,
-        remedy: "check ssh-agent: ssh-add -l")
+        remedy: "check ssh-agent: \(.shell("ssh-add -l"))")
     case .openSSH(let problem): problem.message(settings)
     case .loginRefused(let attempts): attempts.refusedMessage(settings)
     case .noKeys(let attempts): attempts.noKeysMessage(settings)
@@ -197,7 +197,7 @@ extension SSHError {
   ) -> Message {
     let reason =
       serverMessage.map { "the server reported \"\($0)\"" } ?? "the server gave no reason"
-    let remedy: String
+    let remedy: Remedy
     switch stage {
     case .greet, .exchangeKeys:
       remedy =
@@ -277,7 +277,8 @@ extension AlgorithmMismatch {
       summary: "no \(purpose) algorithm in common with the server",
       reason: "the server offers \(serverAlgorithms.joined(separator: ", ")); \(clientSupport)",
       remedy: purpose == Algorithms.Purpose.hostKey.rawValue
-        ? "generate an ed25519 host key as root on the server, then restart sshd: ssh-keygen -A"
+        ? "generate an ed25519 host key as root on the server, then restart sshd:"
+          + " \(.shell("ssh-keygen -A"))"
         : "enable a supported algorithm in the host's sshd_config, or \(clientRemedy)")
   }
 }

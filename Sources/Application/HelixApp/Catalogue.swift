@@ -21,6 +21,8 @@ package struct Catalogue: Sendable {
   package var roles: [any BuiltInRole.Type]
   /// The diagnoses that explain why a wait timed out.
   package var diagnoses: [TimeoutDiagnosis]
+  /// The causes that scripts report.
+  package var causes: [ReportedCause] = ReportedCause.k3s + [.missingSnapshot]
   package var nodeAddOns: [any NodeAddOn.Type] = []
   package var preflights: [Preflight] = []
   /// Reserved host names, such as `aws`, whose commands run on this machine instead of over SSH.

@@ -1,4 +1,6 @@
 package import HelixApp
+import HelixModel
+import HelixPlan
 
 extension Catalogue {
   /// Returns a copy of the catalogue with the failover role, resources and preflight check added.
@@ -6,6 +8,7 @@ extension Catalogue {
     var catalogue = self
     catalogue.roles.append(AWSFailoverRole.self)
     catalogue.diagnoses.append(MachineGroup.diagnosis)
+    catalogue.causes += [AWSCommand.deniedCause, .hiddenKubectlError]
     catalogue.localHosts.insert(.aws)
     catalogue.nodeAddOns.append(SiteCheck.self)
     catalogue.preflights.append { inventory, secrets, observation in
@@ -17,3 +20,10 @@ extension Catalogue {
 }
 
 extension SiteCheck: NodeAddOn {}
+
+extension ReportedCause {
+  fileprivate static let hiddenKubectlError = ReportedCause("hidden-kubectl-error") { words, _ in
+    "to see the error, pipe the decrypted file to kubectl apply --server-side --dry-run=server -f -"
+      + " for the EKS cluster; to decrypt it: \(.view(words.joined(separator: " ")))"
+  }
+}

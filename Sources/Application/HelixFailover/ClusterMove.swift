@@ -135,7 +135,7 @@ package struct ClusterMove<Sites: ClusterSites> {
     throw Diagnostic(
       "the volumes at site \(record.place) have not been restored",
       reason: "an earlier move was interrupted there; the cluster record now lists that restore",
-      remedy: "run the command again, and review its steps")
+      remedy: "to review the new steps, run \(.resume)")
   }
 
   private func finalBackup(at site: SiteName) async throws -> VolumeBackup {

@@ -279,8 +279,8 @@ package struct Failover: TargetFailover {
       var record = await held.record
       // The record stores this choice only once the target is being stopped.
       if choices.discardsTarget, record.place != .home { record.primaryData = .selected }
-      if let command = record.resumeCommand {
-        ui.show(.moveStopped(resume: command + (choices.skipsChecks ? " --skip-checks" : "")))
+      if let command = record.resumeCommand(skipsChecks: choices.skipsChecks) {
+        ui.show(.moveStopped(resume: command))
       } else if isDrill {
         ui.show(
           .drillStopped(target: name, failure.status, isCleanedUp: await held.record.drill == nil))

@@ -1,4 +1,5 @@
 package import HelixApp
+package import HelixModel
 package import HelixPlan
 
 /// The user interface of the failover commands, implemented by the CLI.
@@ -46,7 +47,7 @@ package enum FailoverNotice {
   case recordHeld(by: RunIdentity)
   case moved(cluster: String, to: SiteName, through: Access, Phases)
   case failedBack(cluster: String, Phases)
-  case moveStopped(resume: String)
+  case moveStopped(resume: FixCommand)
   case drillIsolation(FailoverTarget)
   case drillSnapshot(ClusterRecord.Snapshot)
   case drilled(target: SiteName, RecoveryPoint, Phases)

@@ -9,10 +9,9 @@ internal import Synchronization
 
 /// Output of a command: results on stdout, everything else on stderr.
 struct Console: Sendable {
-  let output: Style
-  let errors: Style
+  private(set) var output: Style
+  private(set) var errors: Style
   private let writeErrors = WriteErrorRecorder()
-  private var inventory = InventoryOptionInserter.current
   /// The names of the files that diagnostics may quote.
   ///
   /// If nil, diagnostics may quote any file in which no secret is detected.
@@ -25,39 +24,35 @@ struct Console: Sendable {
 
   init(_ options: CommonOptions, quotingOnly quotableFiles: Set<String>? = nil) {
     self.quotableFiles = quotableFiles
-    output = options.style(for: STDOUT_FILENO)
-    errors = options.style(for: STDERR_FILENO)
+    output = Self.fitting(options.style(for: STDOUT_FILENO), to: STDOUT_FILENO)
+    errors = Self.fitting(options.style(for: STDERR_FILENO), to: STDERR_FILENO)
   }
 
   /// Creates a console without colours, for code that has no access to the command's options.
-  init() { (output, errors, quotableFiles) = (.plain, .plain, []) }
-
-  /// Returns a console whose suggested commands select the inventory of a saved plan.
-  func selectingInventory(of saved: SavedPlan?) -> Console {
-    guard let path = saved?.request.inventory, path != InventorySelection(nil).source else {
-      return self
-    }
-    var console = self
-    console.inventory = InventoryOptionInserter(path: path)
-    return console
+  init() {
+    quotableFiles = []
+    output = Self.fitting(.plain, to: STDOUT_FILENO)
+    errors = Self.fitting(.plain, to: STDERR_FILENO)
   }
 
-  /// Returns a console whose suggested commands select the inventory of a recorded run.
-  func selectingInventory(ofRun arguments: String?) -> Console {
-    var console = self
-    console.inventory =
-      InventoryOptionInserter(arguments: ShellWords.split(arguments ?? "") ?? []) ?? inventory
-    return console
+  private static func fitting(_ style: Style, to descriptor: Int32) -> Style {
+    Style(
+      isColoured: style.isColoured, width: TerminalSize(of: descriptor)?.width, commands: .current)
   }
 
-  /// Adds the selected inventory to the remedies in JSON output and reports.
-  var remedies: RemedyRewrite? {
-    inventory.map { inventory in RemedyRewrite { inventory.adding(toRemedy: $0) } }
+  /// The renderer of suggested commands, for JSON output and reports.
+  var commands: RunCommands { output.commands }
+
+  /// Returns a console that suggests the commands of another run, such as a saved or recorded one.
+  func suggesting(_ commands: RunCommands) -> Console {
+    var console = self
+    (console.output.commands, console.errors.commands) = (commands, commands)
+    return console
   }
 
   /// Writes sanitized text to stdout, after an optional terminal control sequence.
   func writeOutput(_ text: String, after control: String = "") {
-    writeOutput(Data((control + displayText(text, on: STDOUT_FILENO)).utf8))
+    writeOutput(Data((control + sanitizedKeepingColours(text)).utf8))
   }
 
   func writeOutput(_ data: Data) {
@@ -73,7 +68,7 @@ struct Console: Sendable {
 
   /// Erases any live progress view and writes the text to stderr.
   func note(_ text: String) {
-    replaceLiveView(with: displayText(text, on: STDERR_FILENO), liveLines: 0)
+    replaceLiveView(with: sanitizedKeepingColours(text), liveLines: 0)
   }
 
   /// Replaces the live progress view with `lines`, which must fit the terminal width.
@@ -104,20 +99,12 @@ struct Console: Sendable {
     }
   }
 
-  private func displayText(
-    _ text: String, on descriptor: Int32,
-    wrap: (String, _ width: Int) -> String = FixLayout.wrappingFixes
-  ) -> String {
-    let text = sanitizedKeepingColours(inventory?.adding(to: text) ?? text)
-    return TerminalSize(of: descriptor).map { wrap(text, $0.width) } ?? text
-  }
-
   /// Prints diagnostics with their source lines.
   func report(_ diagnostics: [Diagnostic]) {
     let files = SourceLines { path in quotableText(path) }
     let text = DiagnosticText(style: errors, source: files.lines)
       .render(diagnostics.filter { !$0.isReported })
-    replaceLiveView(with: displayText(text, on: STDERR_FILENO, wrap: wrappedMessages), liveLines: 0)
+    note(text)
   }
 
   private func quotableText(_ path: String) -> String? {

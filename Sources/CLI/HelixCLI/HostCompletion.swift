@@ -14,7 +14,7 @@ enum HostCompletion {
     -> CompletionKind
   {
     .custom { words, _, prefix in
-      let path = InventoryOptionInserter(arguments: Array(words.dropFirst()))?.path
+      let path = Invocation(Array(words.dropFirst()))?.inventory
       let options = try? InventoryOptions.parse(path.map { ["--inventory", $0] } ?? [])
       guard let inventory = try? options?.read(skipsDecryption: true) else { return [] }
       // Omit names with special characters, because Bash expands completion candidates.

@@ -40,7 +40,7 @@ actor Progress: RunProgress {
 
   func expect(_ plan: Plan, parallelism: Int) {
     if !isVerbose { text.enableCondensedOutput(plan) }
-    if isLive { state = RunState(plan, estimate: RunEstimate(plan, parallelism: parallelism)) }
+    state = RunState(plan, estimate: RunEstimate(plan, parallelism: parallelism))
   }
 
   func report(_ event: Event) {
@@ -55,11 +55,11 @@ actor Progress: RunProgress {
     let lines = permanentLines(for: event)
     guard bufferedLines == nil else { return bufferedLines?.append(contentsOf: lines) ?? () }
     if !lines.isEmpty { console.note(lines.map { $0 + "\n" }.joined()) }
+    if ticker == nil { ticker = Task { await tick() } }
     guard isLive else { return }
     // Bypass the rate limit when the view appears or disappears, because other output may follow.
     let isDue = now - lastDrawTime > Self.minimumRedrawInterval
     if isDue || !lines.isEmpty || isDrawn != isActive { draw() }
-    if ticker == nil { ticker = Task { await tick() } }
   }
 
   /// Prompts below the existing output, and buffers further output until the user answers.
@@ -86,9 +86,8 @@ actor Progress: RunProgress {
     if case .factGatheringFailed = event { return [] }
     let lines = text.lines(event)
     guard isLive, !isVerbose else { return lines }
-    // Skip progress notes and successful steps, which the live view already shows.
+    // Skip successful steps, which the live view already shows.
     switch event {
-    case .note(let note): return note.isStatus == true ? [] : lines
     case .stepEnded(let end): return end.outcome == .done ? [] : lines
     case .runEnded: return screen?.nodeLines(now: now, limit: .max) ?? []
     default: return lines
@@ -114,8 +113,12 @@ actor Progress: RunProgress {
 
   private func tick() async {
     while !Task.isCancelled {
-      try? await Task.sleep(for: .seconds(0.5))
-      if !Task.isCancelled, isDrawn { draw() }
+      try? await Task.sleep(for: .seconds(isLive ? 0.5 : RunText.heartbeatInterval))
+      guard !Task.isCancelled else { return }
+      if isDrawn { draw() }
+      if !isLive, isRunning, let state {
+        console.note(RunText.heartbeatLines(state, now: now).map { $0 + "\n" }.joined())
+      }
     }
   }
 
@@ -147,7 +150,7 @@ struct JSONLinesEventSink: EventSink {
 
   func report(_ event: Event) async {
     guard event.isRecorded else { return }
-    guard let line = try? event.jsonLine(console.remedies) else { return }
+    guard let line = try? event.jsonLine(console.commands) else { return }
     console.writeOutput(line)
   }
 }

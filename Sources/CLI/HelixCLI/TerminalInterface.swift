@@ -10,24 +10,28 @@ struct TerminalInterface: ApplyInterface {
   let console: Console
   let options: ApplyOptions
 
-  var eventStream: (any EventSink)? { options.json ? JSONLinesEventSink(console) : nil }
+  var eventStream: (any EventSink)? { options.cluster.json ? JSONLinesEventSink(console) : nil }
 
-  func makeProgress() -> any RunProgress { Progress(console, isVerbose: options.detail.verbose) }
+  var commands: any CommandRenderer { console.commands }
+
+  func makeProgress() -> any RunProgress {
+    Progress(console, isVerbose: options.run.detail.verbose)
+  }
 
   func show(_ plan: Plan, hostCount: Int) {
-    let text = options.detail.text(
-      of: plan, hostCount: hostCount, style: options.json ? console.errors : console.output,
-      parallelism: options.parallelism.parallelism, errors: plan.refusals)
+    let text = options.run.detail.text(
+      of: plan, hostCount: hostCount, style: options.cluster.json ? console.errors : console.output,
+      parallelism: options.run.parallelism.parallelism, errors: plan.refusals)
     // With --json, stdout is reserved for events.
-    if options.json { console.note(text) } else { console.writeOutput(text) }
+    if options.cluster.json { console.note(text) } else { console.writeOutput(text) }
   }
 
   func show(_ summary: RunSummary, recordPath: String) {
     console.note(RunText(style: console.errors).summary(summary, record: recordPath))
   }
 
-  func show(_ outcome: RunOutcome, of command: String) {
-    console.note(OutcomeText(outcome: outcome, command: command).text)
+  func show(_ outcome: RunOutcome) {
+    console.note(OutcomeText(outcome: outcome, style: console.errors).text)
   }
 
   func note(_ text: String) { console.note(text) }
@@ -43,13 +47,13 @@ extension TerminalInterface: FailoverInterface {
   var canAsk: Bool { console.canAsk }
 
   func show(_ notice: FailoverNotice) {
-    if options.json, case .targetStatus(let status, let volumes, _) = notice,
-      let line = try? FailoverStatusDocument(status, volumes: volumes).jsonLine(console.remedies)
+    if options.cluster.json, case .targetStatus(let status, let volumes, _) = notice,
+      let line = try? FailoverStatusDocument(status, volumes: volumes).jsonLine(console.commands)
     {
       console.writeOutput(line)
     }
-    let style = options.json ? console.errors : console.output
+    let style = options.cluster.json ? console.errors : console.output
     let text = FailoverText(style: style, now: Int(Date().timeIntervalSince1970)).render(notice)
-    if options.json { console.note(text) } else { console.writeOutput(text) }
+    if options.cluster.json { console.note(text) } else { console.writeOutput(text) }
   }
 }

@@ -16,6 +16,12 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
     package var command: String
     package var status: Int?
     package var lastLines: [String]
+    /// If `lastLines` is a log, the text by which a known error was recognized in it (not encoded).
+    package var diagnosedText: String?
+    /// The command that shows more of that log (not encoded).
+    package var logCommand: FixCommand?
+
+    private enum CodingKeys: CodingKey { case command, status, lastLines }
 
     package init(command: String, status: Int?, lastLines: [String]) {
       self.command = command
@@ -30,7 +36,7 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
   /// The cause or impact, printed after `why:`.
   package var reason: String?
   /// The suggested action, printed after `fix:`.
-  package var remedy: String?
+  package var remedy: Remedy?
   package var place: Place?
   package var evidence: Evidence?
   /// The cause, for code that reacts to it (not encoded).
@@ -48,19 +54,8 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
 
   private enum CodingKeys: CodingKey { case severity, summary, reason, remedy, place, evidence }
 
-  package func encode(to encoder: any Encoder) throws {
-    let rewrite = RemedyRewrite.of(encoder)
-    var container = encoder.container(keyedBy: CodingKeys.self)
-    try container.encode(severity, forKey: .severity)
-    try container.encode(summary, forKey: .summary)
-    try container.encodeIfPresent(reason, forKey: .reason)
-    try container.encodeIfPresent(remedy.map { rewrite?.apply($0) ?? $0 }, forKey: .remedy)
-    try container.encodeIfPresent(place, forKey: .place)
-    try container.encodeIfPresent(evidence, forKey: .evidence)
-  }
-
   package init(
-    _ summary: String, reason: String? = nil, remedy: String? = nil, at place: Place? = nil,
+    _ summary: String, reason: String? = nil, remedy: Remedy? = nil, at place: Place? = nil,
     evidence: Evidence? = nil, severity: Severity = .error
   ) {
     self.summary = summary
@@ -72,7 +67,7 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
   }
 
   package init(
-    _ summary: String, reason: String? = nil, remedy: String? = nil,
+    _ summary: String, reason: String? = nil, remedy: Remedy? = nil,
     at location: SourceLocation, severity: Severity = .error
   ) {
     self.init(

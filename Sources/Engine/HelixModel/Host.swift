@@ -153,8 +153,7 @@ extension Host {
         "the secret \(variable) of \(name) is invalid",
         reason:
           "the value (not shown) must be non-empty, contain no whitespace and not start with \"-\"",
-        remedy: "correct the value: helix-infra secrets edit "
-          + shellQuoted((variables[variable]?.location ?? location).file),
+        remedy: "correct the value: \(.edit((variables[variable]?.location ?? location).file))",
         at: variables[variable]?.location ?? location)
     }
     return text

@@ -20,17 +20,17 @@ package func nearestName(
 package let maximumEditDistance = 3
 
 /// Returns a "did you mean" hint for a misspelt name; nil if no known name is close.
-package func correction(of name: String, among known: some Sequence<String>) -> String? {
+package func correction(of name: String, among known: some Sequence<String>) -> Remedy? {
   nearestName(to: name, among: known).map { "did you mean \"\($0)\"?" }
 }
 
 /// Returns a hint that suggests the closest known name.
 ///
 /// If no name is close, the hint lists all known names, provided there are at most 12.
-package func suggestion(for name: String, among known: some Collection<String>) -> String? {
+package func suggestion(for name: String, among known: some Collection<String>) -> Remedy? {
   if let nearest = correction(of: name, among: known) { return nearest }
   guard !known.isEmpty, known.count <= 12 else { return nil }
-  return "use one of: " + known.sorted().joined(separator: ", ")
+  return "use one of: \(known.sorted().joined(separator: ", "))"
 }
 
 /// Returns the Levenshtein distance.

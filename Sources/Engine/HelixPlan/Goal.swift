@@ -7,7 +7,7 @@ package struct Goal: Sendable {
   /// The message if all of the goal's changes were applied; nil if there is nothing to report.
   package var successMessage: String?
   /// The user's next step after the goal is reached.
-  package var nextAction: String?
+  package var nextAction: Remedy?
   /// The message if some of the goal's changes remain.
   package var incompleteMessage: String?
   /// The message that replaces `incompleteMessage` if the run did not attempt the goal.
@@ -16,6 +16,10 @@ package struct Goal: Sendable {
   package var isAttainable = true
   /// Whether the command counts as failed even if no step fails, because it cannot do what was requested.
   package var isFailure = false
+  /// The command that is unsafe until the goal takes effect, after which it is unsafe to repeat the run instead.
+  ///
+  /// The goal takes effect when it is reached, or when the first step of `notStarted` is attempted.
+  package var successor: FixCommand?
 
   /// The message to show if the run never attempted a step matching `isFirstStep`.
   package struct NotStartedMessage: Sendable {
@@ -29,7 +33,7 @@ package struct Goal: Sendable {
   }
 
   package init(
-    resources: [ResourceAddress]? = nil, reached: String?, next: String? = nil,
+    resources: [ResourceAddress]? = nil, reached: String?, next: Remedy? = nil,
     incomplete: String?, notStarted: NotStartedMessage? = nil
   ) {
     self.resources = resources
@@ -42,7 +46,7 @@ package struct Goal: Sendable {
   /// Returns the goal for a command that has nothing to do.
   ///
   /// The goal counts as reached regardless of the run's other changes.
-  package static func alreadyReached(_ sentence: String, next: String? = nil) -> Goal {
+  package static func alreadyReached(_ sentence: String, next: Remedy? = nil) -> Goal {
     Goal(resources: [], reached: sentence, next: next, incomplete: nil)
   }
 }

@@ -44,7 +44,7 @@ extension Diagnostic {
   /// The summary for a change that is deferred only because of another resource.
   static let deferredSummary = "deferred"
 
-  fileprivate var isDeferredByDependency: Bool { summary == Self.deferredSummary }
+  package var isDeferredByDependency: Bool { summary == Self.deferredSummary }
 }
 
 extension Plan {

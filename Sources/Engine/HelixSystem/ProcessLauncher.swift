@@ -106,7 +106,7 @@ package struct SystemError: Error, Hashable, Sendable {
   package var reason: String { String(cString: strerror(code)).lowercased() }
 
   /// Returns a diagnostic for the local machine with this error as its reason.
-  package func diagnostic(_ summary: String, remedy: String? = nil) -> Diagnostic {
+  package func diagnostic(_ summary: String, remedy: Remedy? = nil) -> Diagnostic {
     Diagnostic(summary, reason: reason, remedy: remedy, at: .host(.controller, address: nil))
   }
 }

@@ -218,7 +218,7 @@ extension RunningCluster {
     if let unreachable {
       return Diagnostic(
         summary, reason: "\(unreachable.summary): \(unreachable.reason ?? "")",
-        remedy: "check the connections, and run init again: helix-infra facts",
+        remedy: "check the connections, and run init again: \(.facts)",
         at: unreachable.place)
     }
     return Diagnostic(
@@ -241,8 +241,8 @@ extension RunningCluster {
     Diagnostic(
       "cannot detect the k3s version",
       reason: "neither the API nor \(K3sPaths.binary) reports the tag of a k3s release",
-      remedy: "check the binary: "
-        + FixCommand.asRoot("\(K3sPaths.binary) --version", on: server.host.name), at: server.place)
+      remedy: "check the binary: \(.asRoot("\(K3sPaths.binary) --version", on: server.host.name))",
+      at: server.place)
   }
 
   private static func missingTokenError(_ server: RunningNode) -> Diagnostic {
@@ -250,7 +250,7 @@ extension RunningCluster {
       "cannot import the cluster token",
       reason: "server/token is missing or empty; k3s writes it when"
         + " it starts",
-      remedy: "check that k3s runs: "
-        + FixCommand.asRoot("systemctl status k3s", on: server.host.name), at: server.place)
+      remedy: "check that k3s runs: \(.asRoot("systemctl status k3s", on: server.host.name))",
+      at: server.place)
   }
 }

@@ -86,7 +86,7 @@ struct AnsibleCheck: Sendable {
             outcome: outcome, reason: field(4), diff: Self.hidingOldCredentials(field(5))))
       case "helix-failed":
         throw Diagnostic(
-          field(0), remedy: field(1).isEmpty ? nil : field(1),
+          field(0), remedy: field(1).isEmpty ? nil : "\(field(1))",
           at: parseSourceLocation(field(2).split(separator: ":"), below: directory).map {
             .source($0)
           })

@@ -186,7 +186,7 @@ private struct AnsibleTask: Resource {
           "Ansible did not run sudo on \(task.host)",
           reason: "sudo refused the host's password, and more attempts could lock the account",
           remedy: "correct the password; for details, run this, with --ask-become-pass if you"
-            + " entered the password: \(FixCommand.asRoot("true", on: task.host))",
+            + " entered the password: \(.asRoot("true", on: task.host))",
           at: .host(task.host, address: nil)))
     case .prompt:
       .deferred(
@@ -201,7 +201,7 @@ private struct AnsibleTask: Resource {
           "Python is not installed on \(task.host)",
           reason: "Ansible requires Python on every managed host",
           remedy:
-            "install it: " + FixCommand.asRoot("apt-get install -y python3", on: task.host),
+            "install it: \(.asRoot("apt-get install -y python3", on: task.host))",
           at: .host(task.host, address: nil)))
     }
   }

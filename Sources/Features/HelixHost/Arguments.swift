@@ -17,7 +17,7 @@ package struct Arguments {
 
   /// Returns an error at the location of an argument.
   func error(
-    in name: String, _ summary: String, reason: String? = nil, remedy: String? = nil,
+    in name: String, _ summary: String, reason: String? = nil, remedy: Remedy? = nil,
     delegation: Delegation = .never
   ) -> Diagnostics {
     Diagnostics(

@@ -134,7 +134,7 @@ enum ConnectionGuard {
           failures: [
             BackgroundScript.rolledBackStatus: Diagnostic(
               "failed to \(title) on \(host); the change was rolled back",
-              remedy: "resolve the reported error, then run apply again")
+              remedy: "resolve the reported error, then run \(.resume)")
           ]))
     ] + timer.confirmationInstructions(on: host)
   }

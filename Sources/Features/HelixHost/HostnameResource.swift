@@ -58,7 +58,9 @@ package struct HostnameResource: TaskResource {
     parse: { answer throws(Diagnostic) in
       let lines = FactLines(answer.output)
       guard let running = lines.all("running").last, let persistent = lines.all("kept").last else {
-        throw Diagnostic("cannot read the hostname")
+        throw Diagnostic(
+          "cannot read the hostname", reason: "the host's output is incomplete",
+          remedy: "check that /etc/hostname and /proc/sys/kernel/hostname are readable")
       }
       // Without /etc/hostname, a host boots as localhost regardless of its current name.
       let name = persistent.trimmingWhitespace

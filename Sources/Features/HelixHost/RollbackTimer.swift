@@ -76,7 +76,8 @@ struct RollbackTimer {
               "the change blocked SSH access to \(host) and was rolled back",
               reason: "no new SSH connection succeeded within \(rollbackDelaySeconds) s",
               remedy:
-                "check how the change affects the SSH port and the host's address, then run apply again"
+                "check how the change affects the SSH port and the host's address, then run"
+                + " \(.resume)"
             )
           ])),
     ]

@@ -36,11 +36,12 @@ extension Diagnostic {
   ///
   /// The warning omits the host name, so that the plan shows it only once.
   static func runsAsRoot(
-    insteadOf user: Become, because reason: String, alternative: String? = nil,
+    insteadOf user: Become, because reason: String, alternative: Remedy? = nil,
     at location: SourceLocation
   ) -> Diagnostic {
     var summary = "become: true is missing; the task runs as root anyway"
-    var remedy = "set become: true on the task or its play, and do not set ansible_become to false"
+    var remedy: Remedy =
+      "set become: true on the task or its play, and do not set ansible_become to false"
     if case .user(let name) = user {
       summary = "the task runs as root instead of \(name)"
       remedy = "set ansible_become_user: root in the vars of the task"

@@ -236,8 +236,8 @@ package struct ServiceResource: TaskResource {
     return Diagnostic(
       "\(observed.id) is masked", reason: "systemd cannot start a masked unit",
       remedy: observed.isMaskedUntilReboot
-        ? "unmask it: "
-          + FixCommand.asRoot("systemctl unmask --runtime \(shellQuoted(observed.id))", on: host)
+        ? "unmask it:"
+          + " \(.asRoot("systemctl unmask --runtime \(shellQuoted(observed.id))", on: host))"
         : "add masked: false to the task, or remove the task", at: .resource(address))
   }
 
@@ -246,8 +246,8 @@ package struct ServiceResource: TaskResource {
       "unit \(unit) does not exist on \(host)",
       reason:
         "no earlier task in this run installs a package or writes a unit file that could provide it",
-      remedy: "correct the name; list the units with: "
-        + FixCommand.asRoot("systemctl list-unit-files", on: host),
+      remedy: "correct the name; list the units with:"
+        + " \(.asRoot("systemctl list-unit-files", on: host))",
       at: location.map { .source($0) } ?? .resource(address))
   }
 

@@ -7,7 +7,7 @@ extension TaskUser {
   struct RootRequirement {
     var reason: String
     /// A fix other than running the task as root.
-    var remedy: String?
+    var remedy: Remedy?
   }
 
   private typealias Entry = PathAccess.Entry

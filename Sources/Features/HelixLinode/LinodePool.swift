@@ -193,7 +193,7 @@ extension LinodePool {
       try MachineTemplate.check(
         userDataSize: script.userData(of: pool).displayText.utf8.count, of: name)
     } catch {
-      let hint = script.declaredFiles.isEmpty ? "" : "; the agents' k3s.files also count"
+      let hint: Remedy = script.declaredFiles.isEmpty ? "" : "; the agents' k3s.files also count"
       throw Diagnostic(
         error.summary, reason: error.reason, remedy: error.remedy.map { $0 + hint },
         at: pool.userData?.location ?? pool.name.location)
@@ -239,7 +239,7 @@ extension LinodePool {
     Diagnostic(
       "no server of cluster \(cluster.name) is responding",
       reason: "without the node list, helix-infra cannot determine which instances have joined",
-      remedy: "start the servers, then run apply again"
+      remedy: "start the servers, then run \(.resume)"
     )
   }
 

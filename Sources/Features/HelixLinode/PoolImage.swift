@@ -22,7 +22,7 @@ extension LinodePool {
   /// A missing image is an error only if the plan creates machines. A pool can therefore still shrink after Linode has
   /// retired its image.
   func imageProblem(_ support: LinodeImageSupport, _ state: PoolState) -> Diagnostic? {
-    let remedy =
+    let remedy: Remedy =
       "set image in linode.yaml to an image with cloud-init, such as \(LinodeSpec.Pool.defaultImage)"
     switch support {
     case .cloudInit, .unverified: return nil

@@ -29,10 +29,10 @@ enum PoolPause: Sendable, Hashable {
     }
   }
 
-  var remedy: String {
+  var remedy: Remedy {
     switch self {
     case .failover(let target):
-      "pools resume after the failback: helix-infra failover back \(target)"
+      "pools resume after the failback: \(.failback(from: "\(target)"))"
     case .drill: "use the inventory of the primary site to change the pools"
     }
   }

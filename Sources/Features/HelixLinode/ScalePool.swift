@@ -33,7 +33,7 @@ package struct ScalePool: ClusterOperation {
         Diagnostic(
           "unknown pool \"\(name)\" in linode.yaml",
           remedy: suggestion(for: name, among: pools.map(\.pool.name.value))
-            ?? "list the pools: helix-infra pool list"))
+            ?? "list the pools: \(.poolList)"))
     }
     let limits = pool.pool.minimum...pool.pool.maximum
     guard limits.contains(size) else {

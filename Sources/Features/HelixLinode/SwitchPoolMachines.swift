@@ -109,7 +109,7 @@ private struct MachinePower: Resource {
         "cannot determine which Linode instances have a node: the API on \(server) does not respond",
         reason:
           "an instance without a node cannot rejoin, and must stay powered off to keep its disk",
-        remedy: "find the cause with: helix-infra status")
+        remedy: "find the cause with: \(.status)")
     }
     return []
   }

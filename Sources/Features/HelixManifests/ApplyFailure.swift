@@ -146,9 +146,8 @@ extension ApplyFailure {
     let loss = deletionRisk.map { ", which \($0)," } ?? ""
     return Diagnostic(
       "cannot change an immutable field of \(object.title)", reason: details,
-      remedy: "rename the object, or delete the existing one\(loss) and run apply again: "
-        + FixCommand.kubectl(
-          "\(namespaceFlag)delete \(word) \(shellQuoted(object.manifest.name))", on: server),
+      remedy: "rename the object, or delete the existing one\(loss) and retry:"
+        + " \(.kubectl("\(namespaceFlag)delete \(word) \(shellQuoted(object.manifest.name))", on: server))",
       at: .source(object.manifest.location))
   }
 
@@ -188,7 +187,7 @@ extension ApplyFailure {
   private var unreachableWebhookDiagnostic: Diagnostic {
     Diagnostic(
       "an admission webhook for \(object.title) is unreachable", reason: details,
-      remedy: "fix the webhook's pods, then run apply again; other objects are still applied",
+      remedy: "fix the webhook's pods, then run \(.resume); other objects are still applied",
       at: .resource(object.address))
   }
 
@@ -196,7 +195,7 @@ extension ApplyFailure {
     Diagnostic(
       "the server-side dry run of \(object.title) failed", reason: details,
       remedy:
-        "run plan again when the API server is ready; to check it: helix-infra status",
+        "run plan again when the API server is ready; to check it: \(.status)",
       at: .resource(object.address))
   }
 
@@ -204,14 +203,14 @@ extension ApplyFailure {
   var pendingCRDDiagnostic: Diagnostic {
     Diagnostic(
       "cannot validate \(object.title) until its CRD is updated", reason: details,
-      remedy: "apply this plan, which updates the CRD, then run apply again",
+      remedy: "apply this plan, which updates the CRD, then run \(.apply)",
       at: .resource(object.address))
   }
 
   private var terminatingNamespaceDiagnostic: Diagnostic {
     Diagnostic(
       "the namespace of \(object.title) is being deleted", reason: details,
-      remedy: "wait for the deletion to finish, then run apply again", at: .resource(object.address)
+      remedy: "wait for the deletion to finish, then run \(.resume)", at: .resource(object.address)
     )
   }
 

@@ -98,7 +98,7 @@ extension ChartRollout {
       "completed without deploying the release",
       cause: "the last Helm operation on the release did not succeed",
       remedy: "read the error with helm history and run helm rollback, because the next Job may"
-        + " uninstall a failed release; then correct the chart and run apply again"),
+        + " uninstall a failed release; then correct the chart and run \(.resume)"),
     TimeoutDiagnosis.KnownError(
       "waiting for operator intervention",
       cause: "the Helm release has failed, and failurePolicy: abort prevents another attempt",
@@ -110,6 +110,6 @@ extension ChartRollout {
       remedy: "correct the values listed in the error", fatal: true),
     TimeoutDiagnosis.KnownError(
       "helm: Error: ", cause: "Helm cannot install the chart",
-      remedy: "fix the error that Helm reported, then run apply again"),
+      remedy: "fix the error that Helm reported, then run \(.resume)"),
   ]
 }

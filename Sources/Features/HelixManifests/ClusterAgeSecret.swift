@@ -87,8 +87,7 @@ struct ClusterAgeSecret: Resource {
           + " cannot decrypt \(file)\(files)",
         remedy:
           "append the old identity to your key file, or first re-encrypt the files for the new one:"
-          + " helix-infra secrets updatekeys "
-          + check.closedFiles.map(shellQuoted).joined(separator: " "), at: .resource(address)))
+          + " \(.updateKeys(of: check.closedFiles))", at: .resource(address)))
   }
 
   private func projectKeyAdvice(_ personal: IdentityCheck.PerOperatorIdentities) -> Diagnostic {
@@ -96,7 +95,7 @@ struct ClusterAgeSecret: Resource {
       "the cluster gets a private key from \(personal.source ?? "this machine"); a project key is safer",
       reason: "anyone who can read the Secret can decrypt everything that is encrypted for this"
         + " key, also in other projects",
-      remedy: "generate a key with helix-infra secrets keygen -o .age.key, add its public key to"
+      remedy: "generate a key with \(.keygen(to: ".age.key")), add its public key to"
         + " .sops.yaml, and set secrets.identity in cluster.yaml",
       at: .resource(address), severity: .warning)
   }

@@ -75,8 +75,8 @@ struct ClusterNamespace: Resource {
       "namespace \(name) is being deleted",
       reason: "objects cannot be created in a terminating namespace",
       remedy:
-        "wait for the deletion to finish, or check what blocks it: "
-        + FixCommand.kubectl("get namespace \(shellQuoted(name)) -o yaml", on: server),
+        "wait for the deletion to finish, or check what blocks it:"
+        + " \(.kubectl("get namespace \(shellQuoted(name)) -o yaml", on: server))",
       at: .resource(address))
   }
 }

@@ -313,7 +313,7 @@ package struct ClusterObject: Resource {
       "\(title) is being deleted",
       reason: "changes made now would be lost",
       remedy:
-        "run apply again after the deletion finishes; if it is stuck, check the object's finalizers",
+        "after the deletion finishes, run \(.resume); if it is stuck, check the object's finalizers",
       at: .resource(address))
   }
 }

@@ -181,11 +181,11 @@ extension ClusterSecret {
 // MARK: - Refusals
 
 extension ClusterSecret {
-  private func deletionAdvice(on server: HostName) -> String {
+  private func deletionAdvice(on server: HostName) -> Remedy {
     let arguments =
       "-n \(shellQuoted(manifest.namespace)) delete secret \(shellQuoted(manifest.name))"
-    return "use another name, or delete the Secret, which loses its current values: "
-      + FixCommand.kubectl(arguments, on: server)
+    return "use another name, or delete the Secret, which loses its current values:"
+      + " \(.kubectl(arguments, on: server))"
   }
 
   private func typeMismatchError(_ live: LiveSecret, on server: HostName) -> Diagnostic {

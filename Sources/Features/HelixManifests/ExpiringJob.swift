@@ -52,8 +52,7 @@ struct ExpiringJob {
   ///
   /// It checks the recorded completion because the Job itself may have been deleted.
   var requireCompletion: Instruction {
-    let message =
-      "\(manifest.title) has not completed; check its logs, delete it and run apply again"
+    let message = "\(manifest.title) has not completed; check its logs, and delete it"
     return .run(
       titled: "check that \(manifest.title) has completed",
       """

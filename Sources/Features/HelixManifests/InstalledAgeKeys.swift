@@ -78,9 +78,9 @@ struct InstalledAgeKeys {
     }
     return unrelated.map(\.entry).uniqued().map { entry in
       let names = unrelated.filter { $0.entry == entry }.compactMap(\.recipient)
-      let removal =
+      let removal: Remedy =
         managedEntries.contains(entry)
-        ? "remove them: helix-infra secrets bootstrap"
+        ? "remove them: \(.secretsBootstrap)"
         : "remove them from the entry \(entry), which helix-infra does not manage"
       return warning(
         "\(name) has private keys that are unrelated to this project: \(names.joined(separator: ", "))",
@@ -96,7 +96,7 @@ struct InstalledAgeKeys {
         "\(name) has a private key that may be unrelated to this project",
         reason: "the key is not on this machine, and has no \"# public key:\" comment, so it is"
           + " unknown whether Flux can decrypt the files",
-        remedy: "run this on the machine that has the key: helix-infra secrets bootstrap")
+        remedy: "run this on the machine that has the key: \(.secretsBootstrap)")
     }
     let undecryptable = decryptablePaths(for: check.recipients).subtracting(
       decryptablePaths(for: recipients)
@@ -106,11 +106,11 @@ struct InstalledAgeKeys {
       "\(name) cannot decrypt \(first)"
         + (undecryptable.count > 1 ? " and \(undecryptable.count - 1) more" : ""),
       reason: "its keys are not among the recipients, and apply does not change them",
-      remedy: "if Flux reads these files, encrypt them for the Secret's key too, or install your"
-        + " keys: helix-infra secrets bootstrap")
+      remedy: "if Flux reads these files, encrypt them for the Secret's key too, or install"
+        + " your keys: \(.secretsBootstrap)")
   }
 
-  private func warning(_ summary: String, reason: String, remedy: String) -> Diagnostic {
+  private func warning(_ summary: String, reason: String, remedy: Remedy) -> Diagnostic {
     Diagnostic(
       summary, reason: reason, remedy: remedy, at: .resource(secret.address), severity: .warning)
   }

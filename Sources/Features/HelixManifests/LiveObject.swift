@@ -80,7 +80,7 @@ package enum LiveObject: Sendable, Hashable {
 
   static let incompleteResponseError = Diagnostic(
     "the API server returned an incomplete response",
-    remedy: "check that the API server is ready: helix-infra status")
+    remedy: "check that the API server is ready: \(.status)")
 }
 
 extension LiveObject {

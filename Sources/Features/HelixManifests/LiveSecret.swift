@@ -63,7 +63,7 @@ struct LiveSecret: Sendable, Hashable {
     guard let type = lines["type"], lines.has("whole") else {
       throw Diagnostic(
         "cannot read the Secret from the API server",
-        remedy: "check that the API server is ready: helix-infra status")
+        remedy: "check that the API server is ready: \(.status)")
     }
     let identities = lines.all("identity").map { $0.split(separator: " ").map(String.init) }
     var entries: [String: [String]] = [:]

@@ -6,6 +6,8 @@ package import HelixSpec
 /// The built-in role that applies the project's manifests to the cluster.
 package enum ManifestsRole: BuiltInRole {
   package static let role = RoleSpec(name: "helix.infra.manifests")
+  /// The types of the resources that only track objects, or wait for them.
+  package static let bookkeepingKinds: Set<String> = [AppliedObjectsConfigMap.kind, PhaseGate.kind]
 
   package static func resources(
     for call: RoleCall, inventory: Inventory

@@ -41,6 +41,8 @@ struct PhaseGate: Resource {
   }
   var defersOnRefusal: Bool { true }
 
+  func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
+
   static func address(_ name: String) -> ResourceAddress {
     ResourceAddress(.cluster, kind: kind, name: name)
   }

@@ -54,7 +54,7 @@ package enum PodDiagnosis {
     ].joined())
 
   private static func errors(
-    _ patterns: [String], cause: String, remedy: String
+    _ patterns: [String], cause: String, remedy: Remedy
   ) -> [TimeoutDiagnosis.KnownError] {
     patterns.map { TimeoutDiagnosis.KnownError($0, cause: cause, remedy: remedy) }
   }

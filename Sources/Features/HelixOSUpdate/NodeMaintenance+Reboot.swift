@@ -18,8 +18,8 @@ extension NodeMaintenance {
     Diagnostic(
       "k3s on \(node.host) may not start after a reboot",
       reason: "\(shortList(paths)) changed after k3s started",
-      remedy: "review the change, then restart k3s while the pods keep running: "
-        + FixCommand.restart(node.host), at: node.place)
+      remedy: "review the change, then restart k3s while the pods keep running:"
+        + " \(.restart(node.host))", at: node.place)
   }
 
   func changedFileWarnings(_ state: K3sHostState) -> [Diagnostic] {
@@ -28,7 +28,7 @@ extension NodeMaintenance {
       Diagnostic(
         "the reboot of \(node.host) activates files that were modified after k3s started",
         reason: "k3s has not run with the current \(shortList(state.filesChangedSinceStart))",
-        remedy: "to test them while the pods keep running: \(FixCommand.restart(node.host))",
+        remedy: "to test them while the pods keep running: \(.restart(node.host))",
         at: node.place, severity: .warning)
     ]
   }

@@ -241,7 +241,7 @@ extension NodeMaintenance {
       remedy: Self.applyClusterRemedy, at: node.place)
   }
 
-  static var applyClusterRemedy: String {
+  static var applyClusterRemedy: Remedy {
     "first apply a playbook with the role \(K3sRole.role.name), such as playbooks/k3s.yaml"
   }
 }

@@ -137,7 +137,7 @@ extension OSUpdate {
   private func aptFailureDiagnostic(_ aptError: String) -> Diagnostic {
     Diagnostic(
       "apt cannot resolve the package updates on \(node.host)", reason: aptError,
-      remedy: "repair the packages: \(FixCommand.asRoot("apt-get -f install -y", on: node.host))",
+      remedy: "repair the packages: \(.asRoot("apt-get -f install -y", on: node.host))",
       at: place)
   }
 
@@ -155,6 +155,6 @@ extension OSUpdate {
       reason: lists == .stale
         ? "its package lists are missing or older than a day; this plan refreshes them"
         : "its package lists may be only partly refreshed; this plan refreshes them",
-      remedy: "apply this plan, then run apply again", at: place)
+      remedy: "apply this plan, then run \(.apply)", at: place)
   }
 }

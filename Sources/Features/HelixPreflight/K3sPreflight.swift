@@ -102,7 +102,7 @@ package struct K3sPreflight: NodeResource {
     [PreflightResult(address: address, outcome: .refused(diagnostic))]
   }
 
-  private func refusal(_ summary: String, _ reason: String, _ remedy: String) -> Diagnostic {
+  private func refusal(_ summary: String, _ reason: String, _ remedy: Remedy) -> Diagnostic {
     Diagnostic(
       summary, reason: reason, remedy: remedy, at: node.place)
   }
@@ -143,7 +143,8 @@ extension K3sPreflight {
       "\(all) have the same machine-id",
       reason: "the hosts are clones, so their nodes and leases would conflict",
       remedy:
-        "on all but one of these hosts, run as root: rm /etc/machine-id; systemd-machine-id-setup; reboot"
+        "on all but one of these hosts, run as root:"
+        + " \(.shell("rm /etc/machine-id; systemd-machine-id-setup; reboot"))"
     )
   }
 
@@ -215,7 +216,7 @@ extension K3sPreflight {
       "\(node.host) has a second k3s unit, \(unit), which is \(other.isRunning ? "running" : "enabled")",
       "it starts a k3s \(role.rawValue), which uses the same ports as the \(node.role.rawValue) in"
         + " \(own.name).service",
-      "disable it: \(FixCommand.asRoot(script, on: node.host))")
+      "disable it: \(.asRoot(script, on: node.host))")
   }
 
   private func foreignClusterRefusal(_ reason: String) -> Diagnostic {

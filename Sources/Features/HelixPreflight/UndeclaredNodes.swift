@@ -29,7 +29,7 @@ struct UndeclaredNodes: Resource {
         "\(list) \(verb) in cluster \(cluster.name) but not in the inventory",
         reason: "helix-infra does not compare or change nodes that are not in the inventory",
         remedy:
-          "add the host to the inventory, or remove the node: helix-infra node remove \(shellQuoted(names[0]))",
+          "add the host to the inventory, or remove the node: \(.remove([names[0]]))",
         severity: .warning))
   }
 }

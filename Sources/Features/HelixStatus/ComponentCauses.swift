@@ -159,12 +159,13 @@ extension HealthChecks {
     }
   }
 
-  private func remedy(_ cause: StatusReport.Component) -> String {
+  private func remedy(_ cause: StatusReport.Component) -> Remedy {
     let namespaceFlag = "-n \(cause.namespace)"
     switch cause.kind {
     case "HelmRelease":
       return
-        "fix the reported error, then run: flux reconcile helmrelease \(cause.name) \(namespaceFlag) --reset"
+        "fix the reported error, then run:"
+        + " \(.shell("flux reconcile helmrelease \(cause.name) \(namespaceFlag) --reset"))"
     case "HelmChart" where cause.isK3sChart:
       return "check the installer's logs: "
         + kubectl("\(namespaceFlag) logs job/helm-install-\(cause.name)")

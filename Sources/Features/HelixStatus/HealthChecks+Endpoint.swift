@@ -15,8 +15,8 @@ extension HealthChecks {
       Diagnostic(
         "flannel on \(server.host) uses virtual IP \(endpoint) as the node's address",
         reason: "traffic for the node's pods goes to the server that holds the virtual IP",
-        remedy: "run helix-infra apply to update keepalived's health check, then restart k3s:"
-          + " helix-infra node restart \(server.host)",
+        remedy: "run \(.apply) to update keepalived's health check, then restart k3s:"
+          + " \(.restart(server.host))",
         at: server.place)
     }
   }
@@ -34,6 +34,6 @@ extension HealthChecks {
       reason: "the endpoint accepts connections but does not serve an authenticated read, although"
         + " the API is ready on \(shortList(ready.map(\.rawValue)))",
       remedy: "make a load balancer use only ready servers; if the servers hold the virtual IP,"
-        + " update its health check: helix-infra apply")
+        + " update its health check: \(.apply)")
   }
 }

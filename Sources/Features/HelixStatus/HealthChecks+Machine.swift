@@ -28,8 +28,8 @@ extension HealthChecks {
         ? "\(certificate.file) expired up to \(span) ago"
         : "\(certificate.file) expires first",
       remedy: isCA
-        ? "k3s does not renew its CAs automatically; run: helix-infra certificate rotate-ca"
-        : "restart k3s, which renews certificates that expire within 90 days: helix-infra apply",
+        ? "k3s does not renew its CAs automatically; run: \(.rotateCA)"
+        : "restart k3s, which renews certificates that expire within 90 days: \(.apply)",
       severity: certificate.days < 0 ? .error : .warning)
   }
 
@@ -63,10 +63,11 @@ extension HealthChecks {
       remedy: diskRemedy(node), severity: .warning)
   }
 
-  private func diskRemedy(_ node: StatusReport.Node) -> String {
+  private func diskRemedy(_ node: StatusReport.Node) -> Remedy {
     let mount = shellQuoted(statusFacts.hosts[host(of: node)]?.vitals?.mountPoint ?? "/")
-    return "free up space for the k3s data, or enlarge its file system; to see what uses it, run: "
-      + FixCommand.asRoot("du -ahx -d 4 \(mount) | sort -h | tail -n 20", on: host(of: node))
+    return "free up space for the k3s data, or enlarge its file system; to see what uses it,"
+      + " run:"
+      + " \(.asRoot("du -ahx -d 4 \(mount) | sort -h | tail -n 20", on: host(of: node)))"
   }
 
   private func databaseQuotaWarning(_ node: StatusReport.Node) -> Diagnostic? {
@@ -83,7 +84,7 @@ extension HealthChecks {
   private func cordonWarning(_ node: StatusReport.Node) -> Diagnostic? {
     guard node.cordoned else { return nil }
     let purpose = statusFacts.apiFacts?.conditions?[node.name]?.cordonPurpose
-    let resume =
+    let resume: Remedy =
       purpose == CordonAnnotation.reboot
       ? "unless another run holds the lock, run the interrupted node restart --reboot again"
       : UpgradeStatusBuilder.remedyForCordon
@@ -104,11 +105,11 @@ extension HealthChecks {
       remedy: pressureRemedy(node), severity: .warning)
   }
 
-  private func pressureRemedy(_ node: StatusReport.Node) -> String {
+  private func pressureRemedy(_ node: StatusReport.Node) -> Remedy {
     // Suggest kubectl for a node outside the inventory, because helix-infra commands cannot select its host.
     guard node.declared else { return "inspect the node: \(kubectl("describe node \(node.name)"))" }
     return node.pressures == ["DiskPressure"]
-      ? diskRemedy(node) : "check the host's resources: helix-infra facts \(host(of: node))"
+      ? diskRemedy(node) : "check the host's resources: \(.facts(of: host(of: node)))"
   }
 
   private func versionMismatchWarning(_ node: StatusReport.Node) -> Diagnostic? {
@@ -118,7 +119,7 @@ extension HealthChecks {
     return Diagnostic(
       "\(node.name) is running \(running), but \(installed) is installed",
       reason: "k3s has not been restarted since the binary changed",
-      remedy: "run helix-infra plan, then helix-infra apply",
+      remedy: "run \(.plan), then \(.apply)",
       severity: .warning)
   }
 

@@ -45,7 +45,7 @@ extension HealthChecks {
     if report.status == .running, node.ready == nil {
       return Diagnostic(
         "\(node.name) has not joined the cluster", reason: "the API does not list it as a node",
-        remedy: "run helix-infra plan to see the changes that the host needs")
+        remedy: "run \(.plan) to see the changes that the host needs")
     }
     if let problem = etcdMemberProblem(node) ?? apiProblem(node) { return problem }
     guard node.ready == false else { return nil }
@@ -94,12 +94,12 @@ extension HealthChecks {
       return Diagnostic(
         "k3s is not installed on \(node.name)",
         reason: "the inventory lists it as a host of the cluster",
-        remedy: "run helix-infra plan, then helix-infra apply")
+        remedy: "run \(.plan), then \(.apply)")
     }
     return Diagnostic(
       "k3s is not running on \(node.name)",
       reason: "systemd reports that \(service.unit) is \(service.state)",
-      remedy: service.state == "inactive" ? "start it: helix-infra apply" : logsRemedy(node))
+      remedy: service.state == "inactive" ? "start it: \(.apply)" : logsRemedy(node))
   }
 
   private func etcdMemberProblem(_ node: StatusReport.Node) -> Diagnostic? {
@@ -118,7 +118,7 @@ extension HealthChecks {
         remedy: etcd.part == nil
           ? logsRemedy(node)
           : "check that a quorum of servers is running and that they can reach each other on"
-            + " 2379-2380/tcp; to check their firewall rules, run: helix-infra plan")
+            + " 2379-2380/tcp; to check their firewall rules, run: \(.plan)")
     }
     guard node.role == .server, report.etcd != nil, let live = statusFacts.liveNodes[node.name],
       live.isVoter != true
@@ -154,11 +154,11 @@ extension HealthChecks {
   /// Returns the host name to use for the node in a suggested command.
   func host(of node: StatusReport.Node) -> HostName { member(node)?.host ?? HostName(node.name) }
 
-  func logsRemedy(_ node: StatusReport.Node) -> String {
-    "check the logs: \(FixCommand.logs(of: host(of: node)))"
+  func logsRemedy(_ node: StatusReport.Node) -> Remedy {
+    "check the logs: \(.logs(of: host(of: node)))"
   }
 
-  private func logsOrFirewallRemedy(_ node: StatusReport.Node) -> String {
+  private func logsOrFirewallRemedy(_ node: StatusReport.Node) -> Remedy {
     "look for firewall warnings in the plan, and \(logsRemedy(node))"
   }
 }

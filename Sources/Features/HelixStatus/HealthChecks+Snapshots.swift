@@ -27,7 +27,7 @@ extension HealthChecks {
       return Diagnostic(
         "k3s saves no scheduled snapshots on \(server.host)",
         reason: "etcd-snapshot-schedule-cron \(schedule) is invalid or matches no date",
-        remedy: "correct the schedule in cluster.yaml, then run: helix-infra apply",
+        remedy: "correct the schedule in cluster.yaml, then run: \(.apply)",
         at: .host(server.host, address: server.address), severity: .warning)
     }
     // Give a new or restored etcd member one full schedule interval to save its first snapshot.
@@ -43,8 +43,8 @@ extension HealthChecks {
     return Diagnostic(
       "the scheduled etcd snapshot is overdue",
       reason: "\(found), but the schedule \(schedule) saves one at least every \(text(interval))",
-      remedy: "save one now with helix-infra etcd save, and look for snapshot errors: "
-        + FixCommand.logs(of: server.host), severity: .warning)
+      remedy: "save one now with \(.etcdSave), and look for snapshot errors:"
+        + " \(.logs(of: server.host))", severity: .warning)
   }
 
   /// Reports the newest failed upload to S3, unless a later upload succeeded.
@@ -59,8 +59,7 @@ extension HealthChecks {
       Diagnostic(
         "k3s failed to save or upload its latest snapshot", reason: newest.message,
         remedy:
-          "check the servers' disks, the bucket and the etcd-s3 settings, then run: helix-infra"
-          + " etcd save",
+          "check the servers' disks, the bucket and the etcd-s3 settings, then run: \(.etcdSave)",
         severity: .warning)
     ]
   }

@@ -27,7 +27,7 @@ extension HealthChecks {
     return Diagnostic(
       "the old CA is still in use on \(agents.map(\.rawValue).joined(separator: ", "))",
       reason: "k3s would fail to restart there, because its token contains the hash of the old CA",
-      remedy: "run helix-infra apply to switch to the new CA")
+      remedy: "run \(.apply) to switch to the new CA")
   }
 
   private var pendingAfterHooksWarning: Diagnostic? {
@@ -48,9 +48,9 @@ extension HealthChecks {
       remedy: remedy(.all, on: nodes))
   }
 
-  private func remedy(_ mark: HookAnnotation, on nodes: [String]) -> String {
+  private func remedy(_ mark: HookAnnotation, on nodes: [String]) -> Remedy {
     statusFacts.cluster.rollout.hasHooks
-      ? "run helix-infra apply with the same playbooks; the hook runs when all nodes are ready"
+      ? "run \(.apply) with the same playbooks; the hook runs when all nodes are ready"
       : "cluster.yaml no longer defines the hook; run its commands manually, then run: "
         + kubectl("annotate node \(nodes.joined(separator: " ")) \(mark.rawValue)-")
   }

@@ -9,7 +9,7 @@ extension HealthChecks {
     let servers = statusFacts.cluster.servers.compactMap { statusFacts.hosts[$0.host] }
     guard report.status == .running, servers.contains(where: { $0.state?.apiIsReady == true })
     else { return [] }
-    let check = { (arguments: String) in
+    let check = { (arguments: String) -> Remedy in
       "check the API: \(kubectl(arguments))"
     }
     guard let messages = statusFacts.apiFacts else {
@@ -33,7 +33,7 @@ extension HealthChecks {
           "cannot list all resource types",
           reason: "components and UpgradePlans may be missing from this report; \(error)",
           remedy:
-            "run helix-infra status again; if the error remains, fix the API or webhook that it names",
+            "run \(.status); if the error remains, fix the API or webhook that it names",
           severity: .warning))
     }
     if statusFacts.query.readsSnapshotUploads, !statusFacts.hasListedSnapshots {

@@ -48,7 +48,7 @@ extension HealthChecks {
       Diagnostic(
         "the cluster does not exist yet",
         reason: "no server has cluster data or is running the API",
-        remedy: "run helix-infra plan, then helix-infra apply")
+        remedy: "run \(.plan), then \(.apply)")
     case .stopped:
       statusFacts.clusterState?.quorumLoss
         ?? Diagnostic(
@@ -57,7 +57,7 @@ extension HealthChecks {
             ? "the server has cluster data, but its API is not responding"
             : "the servers have cluster data, but none has a responding API with etcd quorum",
           remedy:
-            "fix the errors of the servers, if any, and start k3s where it is stopped: helix-infra apply"
+            "fix the errors of the servers, if any, and start k3s where it is stopped: \(.apply)"
         )
     case .undetermined
     where statusFacts.cluster.servers.allSatisfy { statusFacts.unreachableReasons[$0.host] != nil }:
@@ -87,8 +87,8 @@ extension HealthChecks {
         "etcd member \(name) has no matching node in the cluster",
         reason: "etcd counts it as an unreachable voting member",
         remedy: isDeclared
-          ? "run helix-infra apply to rejoin the server"
-          : "remove the member: helix-infra node remove \(name)")
+          ? "run \(.apply) to rejoin the server"
+          : "remove the member: \(.remove([name]))")
     }
   }
 
@@ -153,7 +153,7 @@ extension HealthChecks {
   private var activeSiteWarnings: [Diagnostic] {
     statusFacts.cluster.servers.compactMap { server in
       guard let check = statusFacts.hosts[server.host]?.siteCheck else { return nil }
-      let (reason, remedy): (String, String)
+      let (reason, remedy): (String, Remedy)
       if !check.canSignS3Requests {
         (reason, remedy) = (
           "its curl is older than 7.87 and cannot sign S3 requests", "upgrade curl on the host"
@@ -193,17 +193,17 @@ extension HealthChecks {
         Diagnostic(
           "site \(activeTarget) has no usable snapshot of its own in S3 yet",
           reason: "if its servers are lost, all changes to etcd since the failover are lost",
-          remedy: "save a snapshot: helix-infra etcd save", severity: .warning)
+          remedy: "save a snapshot: \(.etcdSave)", severity: .warning)
       ]
     }
     return failedUploadWarnings
       + statusFacts.query.targets.compactMap { target in
         let name = target.name.value
         // The newest snapshot of a target may be from an earlier failover.
-        let remedy =
+        let remedy: Remedy =
           activeTarget == nil
-          ? "check that k3s uploads snapshots to S3: helix-infra etcd list"
-          : "save a snapshot: helix-infra etcd save"
+          ? "check that k3s uploads snapshots to S3: \(.etcdList)"
+          : "save a snapshot: \(.etcdSave)"
         guard let age = report.snapshot?.age else {
           // If k3s is not configured to upload snapshots, the failover target is not enabled yet.
           guard statusFacts.cluster.serverSettings["etcd-s3"] != nil else { return nil }
@@ -247,10 +247,10 @@ extension HealthChecks {
   }
 
   /// Returns a command that runs kubectl on a server, preferring a running server.
-  func kubectl(_ arguments: String) -> String {
+  func kubectl(_ arguments: String) -> FixCommand {
     let servers = (statusFacts.clusterState?.runningServers ?? []) + statusFacts.cluster.servers
     return servers.first.map { FixCommand.kubectl(arguments, on: $0.host) }
-      ?? "kubectl \(arguments)"
+      ?? .shell("kubectl \(arguments)")
   }
 
   private var upgradePlanWarnings: [Diagnostic] {
@@ -258,7 +258,7 @@ extension HealthChecks {
       plan.complaint.map { complaint in
         Diagnostic(
           "UpgradePlan \(plan.namespace)/\(plan.name) cannot resolve its k3s version",
-          reason: complaint, remedy: "run helix-infra upgrade status", severity: .warning)
+          reason: complaint, remedy: "run \(.upgradeStatus)", severity: .warning)
       }
     }
   }
@@ -277,7 +277,7 @@ extension HealthChecks {
       "\(pluralize(others.count, "node")) \(others.count == 1 ? "is" : "are") not running \(expected)",
       reason: listed + rest,
       remedy: isExternal
-        ? "run helix-infra upgrade status" : "run helix-infra plan to preview the upgrade",
+        ? "run \(.upgradeStatus)" : "run \(.plan) to preview the upgrade",
       severity: .warning)
   }
 

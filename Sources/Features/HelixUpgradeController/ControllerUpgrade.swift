@@ -25,7 +25,7 @@ struct ControllerUpgrade {
   /// Returns the steps that upgrade the nodes of one role, omitting phases that have nothing to do.
   static func steps(_ plan: UpgradePlanSteps) -> [Step] {
     let phases: [Step?] = [
-      plan.role == .server ? plan.saveSnapshot : nil, plan.labelNodes, plan.applyPlan,
+      plan.snapshot?.step, plan.labelNodes, plan.applyPlan,
       plan.cancelObsoleteJobs,
     ]
     let preparation = phases.compactMap(\.self).inSequence()

@@ -62,8 +62,7 @@ struct NodeUpgrades {
         "no \(plan.role.rawValue) is watched as a canary during this upgrade",
         reason: "rollout.watch and rollout.checks need a ready node that is in the inventory and"
           + " reachable over SSH",
-        remedy: "check your applications during the upgrade; to follow it:"
-          + " helix-infra upgrade status --watch",
+        remedy: "check your applications during the upgrade; to follow it: \(.watchUpgrade)",
         at: plan.rollout.spec.location, severity: .warning)
     ]
   }

@@ -111,8 +111,8 @@ struct RemainingControllerUpgrades: Resource {
       "skipped the upgrade of unreachable nodes: \(descriptions.joined(separator: ", "))",
       reason: "the kubelet has stopped posting node status",
       remedy:
-        "bring the host back online and run apply again, or delete its node if the host"
-        + " is permanently lost",
+        "bring the host back online and run \(.resume); or delete its node if the host is"
+        + " permanently lost",
       at: .resource(address))
   }
 }

@@ -13,7 +13,7 @@ struct UnrestartedNode {
   static let knownError = TimeoutDiagnosis.KnownError(
     "completed without restarting k3s",
     cause: "the upgrade Job completed, but k3s still runs the previous version",
-    remedy: "restart k3s on that node, then run apply again", fatal: true)
+    remedy: "restart k3s on that node, then run \(.resume)", fatal: true)
 
   /// An adopted agent may run in k3s.service or k3s-node.service; `try-restart` affects only a running unit.
   private var command: String {
@@ -25,15 +25,15 @@ struct UnrestartedNode {
   /// The restart that the Job has omitted.
   ///
   /// `node restart` is no fix: it refuses to change a node's version, and selects only inventory hosts.
-  private var remedy: String {
+  private var remedy: Remedy {
     let hasPeers = node.isServer && cluster.servers.count > 1
-    let advice =
+    let advice: Remedy =
       "restart k3s on \(node.name)" + (hasPeers ? " while the other servers are healthy" : "")
-      + (cluster.isUpgradedExternally ? "" : ", then run apply again")
+      + (cluster.isUpgradedExternally ? "" : ", then retry")
     guard let member = cluster.members.first(where: { $0.nodeName == node.name }) else {
-      return "\(advice); on that machine, run as root: \(command)"
+      return "\(advice); on that machine, run as root: \(.shell(command))"
     }
-    return "\(advice): \(FixCommand.asRoot(command, on: member.host))"
+    return "\(advice): \(.asRoot(command, on: member.host))"
   }
 
   var error: Diagnostic {

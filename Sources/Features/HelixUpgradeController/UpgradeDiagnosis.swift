@@ -56,15 +56,15 @@ package enum UpgradeDiagnosis {
       TimeoutDiagnosis.KnownError(
         "failed: DeadlineExceeded", cause: "the upgrade Job exceeded its deadline",
         remedy:
-          "raise deadline in upgrade.plans, then run apply again; to find the delay:"
-          + " helix-infra upgrade status",
+          "raise deadline in upgrade.plans, then run \(.resume); to find the delay:"
+          + " \(.upgradeStatus)",
         fatal: true),
       TimeoutDiagnosis.KnownError(
         "failed: BackoffLimitExceeded", cause: "the upgrade Job reached its backoff limit",
-        remedy: "read the logs of the Job's pods, fix the error, then run apply again", fatal: true),
+        remedy: "read the logs of the Job's pods, fix the error, then run \(.resume)", fatal: true),
       TimeoutDiagnosis.KnownError(
         "ImageInspectError", cause: "an image cannot be read on the node",
-        remedy: "remove the image from the node with crictl rmi, then run apply again"),
+        remedy: "remove the image from the node with crictl rmi, then run \(.resume)"),
       TimeoutDiagnosis.KnownError(
         "Cannot evict pod as it would violate",
         cause: "a PodDisruptionBudget prevents the eviction of a pod",
@@ -89,9 +89,9 @@ package enum UpgradeDiagnosis {
         remedy: "wait for the window to open, or change window in upgrade.plans"),
       TimeoutDiagnosis.KnownError(
         "controller available: none", cause: "system-upgrade-controller is not running",
-        remedy: "check the controller: helix-infra upgrade status"),
+        remedy: "check the controller: \(.upgradeStatus)"),
       TimeoutDiagnosis.KnownError(
         "k3s is not running on this host", cause: "k3s stopped and did not restart",
-        remedy: "find the cause: helix-infra status"),
+        remedy: "find the cause: \(.status)"),
     ]
 }

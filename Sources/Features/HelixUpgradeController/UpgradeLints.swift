@@ -186,7 +186,7 @@ extension UpgradeLints {
   private func misconfigurationWarnings(_ plan: LiveUpgradePlan) -> [Diagnostic] {
     let drain = plan.spec["drain"]?.mapping
     let isUpgrade = plan.upgradesK3s
-    let mistakes: [(isMade: Bool, what: String, why: String, fix: String)] = [
+    let mistakes: [(isMade: Bool, what: String, why: String, fix: Remedy)] = [
       (
         plan.selector.expressions.contains { $0.key == NodeLabels.legacyControlPlane },
         "selects nodes by the label \(NodeLabels.legacyControlPlane)",
@@ -282,7 +282,7 @@ extension UpgradeLints {
 
   private func planConflictExplanation(
     _ one: LiveUpgradePlan, _ other: LiveUpgradePlan
-  ) -> (what: String, why: String, fix: String)? {
+  ) -> (what: String, why: String, fix: Remedy)? {
     if one.name == other.name {
       let isSame = !one.latestHash.isEmpty && one.latestHash == other.latestHash
       return (

@@ -12,7 +12,7 @@ import HelixSpec
 /// Progress is read from the kubelet versions. The UpgradePlan's status is unreliable, because it also shows `Complete`
 /// if no node was selected.
 struct UpgradePlanResource: Resource {
-  static let kind = "upgrade-plan"
+  static let kind = K3sResourceType.upgradePlan
   let api: ClusterAPI
   let spec: UpgradeSpec
   let role: K3sNodeRole
@@ -164,7 +164,7 @@ struct UpgradePlanResource: Resource {
   static let apiUnavailable = Diagnostic(
     "cannot read the cluster's nodes and UpgradePlans",
     reason: "the API server did not respond in time",
-    remedy: "run apply again when the API server is available")
+    remedy: "when the API server is available, run \(.resume)")
 
   private func outcome(_ steps: UpgradePlanSteps, warnings: [Diagnostic]) -> ComparisonOutcome {
     let fields = steps.fields
@@ -200,7 +200,7 @@ struct UpgradePlanResource: Resource {
       return .deferred(
         Diagnostic(
           "cannot read the k3s versions of the nodes while the cluster is stopped",
-          remedy: "apply this plan, then run apply again"))
+          remedy: "apply this plan, then run \(.apply)"))
     }
     let wanted = UpgradeRollout.desiredPlan(
       role, api.cluster, spec, release,

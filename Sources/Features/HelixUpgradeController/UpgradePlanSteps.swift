@@ -140,7 +140,8 @@ struct UpgradePlanSteps {
           : rollout.isCordonedByFailedJob(node) ? "schedulable again" : "removed")
     }
     let repair: [FieldChange] = [timeoutRepair?.field].compactMap(\.self)
-    return [spec, repair, nodes, NodeUpgrades(self).fields, jobs, held, cancelled, noted]
+    let saved = [snapshot?.summary].compactMap(\.self).map { FieldChange("snapshot", note: $0) }
+    return [spec, repair, saved, nodes, NodeUpgrades(self).fields, jobs, held, cancelled, noted]
       .flatMap(\.self)
   }
 
@@ -164,7 +165,7 @@ struct UpgradePlanSteps {
       parts.append("the health check has not passed since the upgrade of \(joinedNames(unchecked))")
     }
     if case .hop(let hop) = rollout.next, !hop.isLast {
-      parts.append("\(hop.description), then run apply again")
+      parts.append("\(hop.description); the next hop needs another run")
     }
     let obsolete = rollout.nodesWithObsoleteJob(role)
     if !obsolete.isEmpty {
@@ -217,20 +218,21 @@ struct UpgradePlanSteps {
 // MARK: - Steps
 
 extension UpgradePlanSteps {
-  /// The step that saves a snapshot before the servers are upgraded.
+  /// The snapshot that is saved before the servers are upgraded, with its description for the plan.
   ///
   /// Restoring a snapshot is the only way to roll back a server upgrade.
-  var saveSnapshot: Step? {
-    guard !pendingNodes.isEmpty else { return nil }
+  var snapshot: (step: Step, summary: String)? {
+    guard role == .server, !pendingNodes.isEmpty else { return nil }
     let to: K3sVersion? =
       if case .release(let release) = desiredPlan.target { release } else { nil }
     let hasBegun = !rollout.nodes(role).allSatisfy(rollout.isOutdated)
     let id = StepID(address, "snapshot")
     if let server = clusterState.sqliteServer {
-      return server.save(id, as: ClusterSnapshot.name(for: to, hasBegun: hasBegun))
+      let name = ClusterSnapshot.name(for: to, hasBegun: hasBegun)
+      return (server.save(id, as: name), "\(name)-… on \(server.node.host)")
     }
-    return EtcdUpgradeSnapshot(of: rollout.cluster, clusterState, for: to, hasBegun: hasBegun)?
-      .step(id)
+    return EtcdUpgradeSnapshot(of: rollout.cluster, clusterState, for: to, hasBegun: hasBegun)
+      .map { ($0.step(id), $0.summary) }
   }
 
   var labelNodes: Step {

@@ -48,7 +48,7 @@ struct UpgradeRollout: Sendable {
   }
 
   /// Returns a kubectl command to suggest in a diagnostic.
-  func kubectl(_ arguments: String) -> String { FixCommand.kubectl(arguments, on: server) }
+  func kubectl(_ arguments: String) -> FixCommand { .kubectl(arguments, on: server) }
 
   private static func nextUpgradeStep(
     _ cluster: K3sCluster, _ spec: UpgradeSpec, _ view: UpgradeObjects, usesSQLite: Bool

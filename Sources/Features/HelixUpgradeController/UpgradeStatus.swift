@@ -118,7 +118,7 @@ extension UpgradeStatus {
     return .unavailable(
       Diagnostic(
         "no server of cluster \(cluster.name) is available", reason: failure?.summary,
-        remedy: "bring a server back online, then run the command again"))
+        remedy: "bring a server back online, then run \(.resume)"))
   }
 
   /// Returns an error for each unreachable server.

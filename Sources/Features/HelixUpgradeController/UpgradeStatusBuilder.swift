@@ -1,6 +1,6 @@
 import HelixCluster
 import HelixKubernetes
-import HelixModel
+package import HelixModel
 import HelixRollout
 import HelixSpec
 
@@ -10,7 +10,7 @@ package struct UpgradeStatusBuilder {
   let blockers: UpgradeBlockers
 
   /// The remedy for a node that helix-infra has cordoned.
-  package static let remedyForCordon =
+  package static let remedyForCordon: Remedy =
     "unless another run holds the lock, run apply again"
 
   private var liveObjects: UpgradeObjects { rollout.liveObjects }
@@ -228,14 +228,16 @@ extension UpgradeStatusBuilder {
     let stalls = "a failed Job blocks UpgradePlan \(job.plan) until the UpgradePlan changes"
     let last = lastFailure(of: job)
     let advice =
-      UpgradeDiagnosis.knownError(in: last).map { "\($0.remedy); then run apply again" }
-      ?? "fix the error in the Job's logs, then run apply again; to read them: "
+      UpgradeDiagnosis.knownError(in: last).map {
+        "\($0.remedy.replacing(.resume, with: .apply)); then run the upgrade again"
+      }
+      ?? "fix the error in the Job's logs, then run the upgrade again; to read them: "
       + rollout.kubectl("-n system-upgrade logs job/\(job.name)")
     return Diagnostic(
       "the upgrade Job on \(job.node) failed\(job.reason.isEmpty ? "" : ": \(job.reason)")",
       reason: [last, stalls].compactMap(\.self).joined(separator: "; "),
       remedy: job.reason == "DeadlineExceeded" && job.failures < Self.failureThreshold
-        ? "raise deadline in upgrade.plans if the Job needs more time, then run apply again to retry it"
+        ? "raise deadline in upgrade.plans if the Job needs more time, then run the upgrade again"
         : advice)
   }
 
@@ -262,7 +264,7 @@ extension UpgradeStatusBuilder {
     return Diagnostic(
       "the upgrade Job on \(job.node) keeps failing: \(job.failures) of its pods have failed",
       reason: last ?? "its pods reported no error message",
-      remedy: UpgradeDiagnosis.knownError(in: last)?.remedy
+      remedy: UpgradeDiagnosis.knownError(in: last)?.remedy.replacing(.resume, with: .apply)
         ?? "read the logs of the last failed pod: "
         + rollout.kubectl("-n system-upgrade logs \(failed) --all-containers")
     )
@@ -299,7 +301,7 @@ extension UpgradeStatusBuilder {
       Diagnostic(
         "upgraded nodes still have an upgrade hold: \(left.joined(separator: ", "))",
         reason: "a run was interrupted before it removed the label that holds them",
-        remedy: "run apply again",
+        remedy: "run the upgrade again",
         severity: .warning)
     ]
   }
@@ -313,7 +315,7 @@ extension UpgradeStatusBuilder {
           "\(node.name) was left cordoned by a failed upgrade Job",
           reason: "the controller uncordons a node only after its Job succeeds",
           remedy:
-            "\(isExternal ? "" : "run apply again to ")retry the upgrade, or uncordon the node: "
+            "retry the upgrade, or uncordon the node: "
             + rollout.kubectl("uncordon \(node.name)")
         )
       case "helix-infra":

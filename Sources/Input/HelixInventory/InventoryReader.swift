@@ -59,7 +59,7 @@ package enum InventoryReader {
         remedy: ClusterDirectory.selectionRemedy(insteadOf: path, reader: reader)
           ?? "select the directory with --inventory, or run helix-infra from its parent directory"
           + (path == InventorySelection.defaultDirectory
-            ? "; to create a project, see: helix-infra init --help" : ""),
+            ? "; to create a project, see: \(.help("init"))" : ""),
         at: SourceLocation(file: path))
     }
     return Diagnostic(

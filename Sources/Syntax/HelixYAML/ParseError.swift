@@ -4,12 +4,15 @@ package import HelixModel
 package struct ParseError: Error {
   package var reason: String
   package var offset: Int
+  /// The cause, if a caller reacts to it.
+  package var kind: (any DiagnosticKind)?
   /// The error category, if a more detailed diagnostic exists for it.
   var problem: YAMLProblem?
   /// The mapping or list that contains the error.
   var container: TextNode?
 
-  package init(_ reason: String, at offset: Int) {
+  package init(_ reason: String, at offset: Int, kind: (any DiagnosticKind)? = nil) {
+    self.kind = kind
     self.reason = reason
     self.offset = offset
   }

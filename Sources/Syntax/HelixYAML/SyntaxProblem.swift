@@ -7,7 +7,7 @@ struct SyntaxProblem {
   private struct Message {
     var summary: String
     var reason: String?
-    var remedy: String
+    var remedy: Remedy
   }
 
   private let bytes: [UInt8]

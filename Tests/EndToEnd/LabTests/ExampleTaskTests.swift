@@ -49,6 +49,8 @@ extension EndToEndTests {
 
     private func upgrade() throws {
       try workingCopy.setRelease(Lab.patchRelease)
+      let plan = try runTask("upgrade:plan").output
+      #expect(plan.contains("\nThe run first saves the snapshot before-v"), "\(plan)")
       try runTask("upgrade", "--auto-approve")
       try runTask("upgrade:status")
       try workingCopy.expectAllNodesRun(Lab.patchRelease)

@@ -77,8 +77,12 @@ extension EndToEndTests {
         [helixInfra, "init", "home", "--server", "10.77.0.11", "10.77.0.12", "10.77.0.13"]
           + ["--agent", "10.77.0.21", "--user", "ops"])
       try useMirror()
-      try runChecked(
+      let applied = try execute(
         [helixInfra, "apply", "--auto-approve", "--accept-new-host-keys"] + sshOptions)
+      let command = try #require(
+        applied.errors.firstMatch(of: /To use the cluster, run (.*)\n$/), "\(applied.all)")
+      #expect(applied.status == 0, "\(applied.all)")
+      #expect(try runChecked(["sh", "-c", String(command.1)]).contains("server-3 "))
       try expectNodes()
       try runChecked([helixInfra, "plan", "--detailed-exitcode"] + sshOptions)
       try expectNoSecretIsStaged()
@@ -125,7 +129,42 @@ extension EndToEndTests {
       #expect(
         unselected.status == 64 && unselected.errors.contains("select a cluster"),
         "\(unselected.all)")
+      try expectAdviceForFailedUpgradeOfStaging()
       try expectRefusalOnOtherClustersServer()
+    }
+
+    /// Fails an upgrade of staging while production is the default inventory, and pastes the printed commands.
+    private func expectAdviceForFailedUpgradeOfStaging() throws {
+      try runChecked(["ln", "-s", "clusters/production", "inventory"])
+      let variables = sshOptions.filter { $0 != "-e" }.map {
+        $0.replacing("=", with: ": ", maxReplacements: 1)
+      }
+      try scratch.write(variables.joined(separator: "\n"), to: "project/ssh.yaml")
+      try lab.addToMirror(Lab.patchRelease)
+      let path = "project/clusters/staging/cluster.yaml"
+      let upgraded = scratch.text(of: path).replacing(Lab.release, with: Lab.patchRelease)
+      try scratch.write(
+        upgraded.replacing(
+          "\n  version:", with: "\n  config: { kubelet-arg: [max-pods=many] }\n  version:"),
+        to: path)
+      let state =
+        "k3s --version; systemctl show k3s -p InvocationID; cat /var/lib/helix-infra/history"
+      let production = try lab.shell("master-1", state).output
+
+      let failed = try execute([
+        helixInfra, "apply", "--auto-approve", "-i", "clusters/staging", "-e", "@ssh.yaml",
+      ])
+      try #require(failed.status == 3, "\(failed.all)")
+      func paste(_ subcommand: String, adding option: String = "") throws -> String {
+        let pattern = try Regex<Substring>("helix-infra \(subcommand) [^;\n]*")
+        let command = try #require(failed.errors.matches(of: pattern).last, "\(failed.all)").output
+        return try runChecked(["sh", "-c", "PATH=${0%/*}:$PATH; \(command) \(option)", helixInfra])
+      }
+      #expect(try paste("logs", adding: "--lines 1000").contains("max-pods"))
+      try scratch.write(upgraded, to: path)
+      #expect(try paste("apply", adding: "--auto-approve").contains("Upgrade cluster staging"))
+      #expect(try lab.shell("master-2", "k3s --version").output.contains(Lab.patchRelease))
+      #expect(try lab.shell("master-1", state).output == production)
     }
 
     /// Gives staging the address of production's server, and runs a play without k3s roles.

@@ -54,7 +54,8 @@ extension EndToEndTests {
       try workingCopy.wipe("worker-2")
       let plan = try workingCopy.helix("plan")
       let headings = plan.output.split(separator: "\n").filter { !$0.hasPrefix(" ") }
-      #expect(headings.first == "worker-2", "\(plan.all)")
+      #expect(plan.output.hasPrefix("Join worker-2 to cluster helix: "), "\(plan.all)")
+      #expect(headings.contains("worker-2"), "\(plan.all)")
       #expect(
         !headings.contains { $0.hasPrefix("master") || $0.hasPrefix("worker-1") }, "\(plan.all)")
       let both = try (1...2).map { _ in try workingCopy.helix.start("apply", "--auto-approve") }

@@ -42,8 +42,8 @@ struct CommandExampleTests {
     for (name, _) in Self.commands {
       let arguments = name.components(separatedBy: " ").dropFirst() + ["--help"]
       let help = try run(helixInfra, Array(arguments))
-      let headings = help.output.components(separatedBy: "\n").filter {
-        $0.hasSuffix(":") && $0 == $0.uppercased() && !$0.hasPrefix(" ")
+      let headings = help.output.components(separatedBy: "\n").compactMap {
+        $0.prefixMatch(of: /[A-Z][A-Z ]*:/).map { String($0.0) }
       }
       let present = shared.filter { headings.contains($0) }
       #expect(help.status == 0 && headings.contains("OPTIONS:"), "\(name)")

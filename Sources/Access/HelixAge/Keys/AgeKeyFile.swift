@@ -39,7 +39,7 @@ extension AgeKeys {
     }
     guard !identities.isEmpty else {
       throw Diagnostic(
-        "the key file contains no identity", remedy: "generate one: helix-infra secrets keygen",
+        "the key file contains no identity", remedy: "generate one: \(.keygen)",
         at: SourceLocation(file: path, line: 1, column: 1))
     }
     return identities
@@ -129,8 +129,8 @@ extension AgeKeys {
       throw Diagnostic(
         "cannot determine the public key of the encrypted SSH key",
         reason: "without the public key, the passphrase would be required for every file",
-        remedy: "create the .pub file: ssh-keygen -y -f \(shellQuoted(path))"
-          + " > \(shellQuoted(path + ".pub"))",
+        remedy: "create the .pub file:"
+          + " \(.shell("ssh-keygen -y -f \(shellQuoted(path)) > \(shellQuoted(path + ".pub"))"))",
         at: SourceLocation(file: path, line: 1, column: 1))
     }
     guard publicKey.point != nil || publicKey.rsaBits != nil else {

@@ -88,7 +88,7 @@ extension PGPProblem {
 extension WrapProblem {
   func diagnostic(in file: String) -> Diagnostic {
     let place = SourceLocation.start(of: file)
-    func wrapFailure(_ key: MasterKey, _ reason: String, _ remedy: String) -> Diagnostic {
+    func wrapFailure(_ key: MasterKey, _ reason: String, _ remedy: Remedy) -> Diagnostic {
       Diagnostic(
         "cannot encrypt the data key for \(key.kind) \(key.shortName)", reason: reason,
         remedy: remedy, at: place)

@@ -63,7 +63,7 @@ extension SOPSProblem {
   /// They may include file names, paths and recipients, but never secret values.
   package var diagnostics: [Diagnostic] {
     func fileDiagnostics(
-      _ file: String, _ summary: String, reason: String, remedy: String? = nil
+      _ file: String, _ summary: String, reason: String, remedy: Remedy? = nil
     ) -> [Diagnostic] {
       [Diagnostic(summary, reason: reason, remedy: remedy, at: .start(of: file))]
     }
@@ -89,20 +89,19 @@ extension SOPSProblem {
         file, "the file's MAC does not match its data key and lastmodified",
         reason: "lastmodified or mac was changed by hand or by a merge",
         remedy:
-          "take the whole file from one side of the merge, then edit it: helix-infra secrets edit"
-          + " \(shellQuoted(file))")
+          "take the whole file from one side of the merge, then edit it: \(.edit(file))")
     case .macMismatch(let file):
       fileDiagnostics(
         file, "the values do not match the file's MAC",
         reason: "a value was changed, removed, added or moved without SOPS",
         remedy:
-          "restore the file from git, then edit it: helix-infra secrets edit \(shellQuoted(file))")
+          "restore the file from git, then edit it: \(.edit(file))")
     case .empty(let file):
       fileDiagnostics(file, "the file is empty", reason: "there is nothing to encrypt")
     case .notEncrypted(let file):
       fileDiagnostics(
         file, "the file is not encrypted with SOPS", reason: "it has no sops block",
-        remedy: "encrypt it: helix-infra secrets encrypt -i \(shellQuoted(file))")
+        remedy: "encrypt it: \(.encrypt(file))")
     case .truncated(let file):
       fileDiagnostics(
         file, "the file has encrypted values but no sops block",
@@ -111,7 +110,7 @@ extension SOPSProblem {
     case .alreadyEncrypted(let file):
       fileDiagnostics(
         file, "the file is already encrypted", reason: "it has a sops block",
-        remedy: "to change it, run: helix-infra secrets edit \(shellQuoted(file))")
+        remedy: "to change it, run: \(.edit(file))")
     case .nothingSelected(let rule, let file):
       fileDiagnostics(
         file, "nothing in the file would be encrypted",
@@ -121,7 +120,7 @@ extension SOPSProblem {
       fileDiagnostics(
         file, "\(steps.sopsPath) does not exist in the file",
         reason: "a key or list index in the path was not found",
-        remedy: "view the file: helix-infra secrets decrypt \(shellQuoted(file))")
+        remedy: "view the file: \(.view(file))")
     case .notOneValue(let steps, let file):
       fileDiagnostics(
         file, "\(steps.sopsPath) contains multiple values",
@@ -147,9 +146,10 @@ extension ValueProblem {
   func diagnostic(at place: ValueLocation) -> Diagnostic {
     let path = place.steps.sopsPath
     // Advise repairing the file first, because `secrets set` has to decrypt the whole file.
-    let command = "helix-infra secrets set \(shellQuoted(place.location.file)) \(shellQuoted(path))"
-    let restore = "restore the file from git; to change the value afterwards, run: \(command)"
-    let (reason, remedy): (String, String) =
+    let command = FixCommand.set(path, in: place.location.file)
+    let restore: Remedy =
+      "restore the file from git; to change the value afterwards, run: \(command)"
+    let (reason, remedy): (String, Remedy) =
       switch self {
       case .notEncrypted, .notText:
         (

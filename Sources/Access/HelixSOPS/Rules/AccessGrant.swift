@@ -45,7 +45,7 @@ package struct AccessGrant: Sendable {
         Diagnostic(
           "cannot add the recipient to the creation rules",
           reason: "the layout of the file is not supported; nothing was changed",
-          remedy: "add \(recipient) to each rule that has your key, and run the command again",
+          remedy: "add \(recipient) to each rule that has your key, and run \(.resume)",
           at: SourceLocation(file: file)))
     }
     return edited

@@ -66,13 +66,13 @@ struct SOPSConfigReader {
   }
 
   mutating func addError(
-    _ summary: String, reason: String? = nil, remedy: String? = nil, at place: SourceLocation
+    _ summary: String, reason: String? = nil, remedy: Remedy? = nil, at place: SourceLocation
   ) {
     problems.append(Diagnostic(summary, reason: reason, remedy: remedy, at: place))
   }
 
   mutating func addError(
-    _ summary: String, reason: String? = nil, remedy: String? = nil, at node: YAMLNode
+    _ summary: String, reason: String? = nil, remedy: Remedy? = nil, at node: YAMLNode
   ) {
     addError(summary, reason: reason, remedy: remedy, at: node.location)
   }
@@ -80,7 +80,7 @@ struct SOPSConfigReader {
   mutating func addError(_ problem: Diagnostic) { problems.append(problem) }
 
   mutating func warn(
-    _ summary: String, reason: String, remedy: String, at place: SourceLocation
+    _ summary: String, reason: String, remedy: Remedy, at place: SourceLocation
   ) {
     warnings.append(
       Diagnostic(summary, reason: reason, remedy: remedy, at: place, severity: .warning))

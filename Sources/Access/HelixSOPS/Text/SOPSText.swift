@@ -35,9 +35,8 @@ package struct SOPSText: Sendable {
     case rawBinary
   }
 
-  /// The error message for a document whose root is not a mapping.
-  package static let nonMappingRootReason =
-    "SOPS supports only documents with a mapping at the top level"
+  /// The kind of the error for a document whose root is not a mapping.
+  package struct NonMappingRoot: DiagnosticKind {}
 
   /// Parses a file, and throws if its syntax is invalid.
   package static func parse(
@@ -150,7 +149,9 @@ extension SOPSFormat {
 extension ParseError {
   func diagnostic(format: SOPSFormat, file: String, bytes: [UInt8]) -> Diagnostic {
     var cursor = LocationCursor(file: file, bytes: bytes)
-    return Diagnostic(
+    var diagnostic = Diagnostic(
       "cannot parse the file as \(format.title)", reason: reason, at: cursor.location(of: offset))
+    diagnostic.kind = kind
+    return diagnostic
   }
 }

@@ -87,7 +87,9 @@ struct TreeWalker {
         guard format == .yaml, root.kind == .scalar, root.style == .plain,
           values.value(of: place.root) == .null
         else {
-          throw ParseError(SOPSText.nonMappingRootReason, at: root.start)
+          throw ParseError(
+            "SOPS supports only documents with a mapping at the top level", at: root.start,
+            kind: SOPSText.NonMappingRoot())
         }
         flushComments(before: place.end, next: nil)
       }

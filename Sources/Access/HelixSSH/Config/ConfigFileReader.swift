@@ -190,17 +190,17 @@ extension ConfigFileReader {
     if status.st_uid != 0, status.st_uid != getuid() {
       return permissionError(
         of: path, "the owner is another user, so OpenSSH also rejects this file",
-        remedy: "sudo chown \(getuid()) \(shellQuoted(path))")
+        remedy: "\(.shell("sudo chown \(getuid()) \(shellQuoted(path))"))")
     }
     let isOpen = status.st_mode & 0o002 != 0
     guard isOpen || status.st_mode & 0o020 != 0 && !isPrivateGroup(status.st_gid, to: status.st_uid)
     else { return nil }
     return permissionError(
       of: path, "other users could make ssh run any program, so OpenSSH also rejects this file",
-      remedy: "chmod go-w \(shellQuoted(path))")
+      remedy: "\(.shell("chmod go-w \(shellQuoted(path))"))")
   }
 
-  private static func permissionError(of path: String, _ reason: String, remedy: String)
+  private static func permissionError(of path: String, _ reason: String, remedy: Remedy)
     -> Diagnostic
   {
     Diagnostic(

@@ -74,7 +74,7 @@ struct SSHArgumentReader {
   }
 
   private mutating func reportInvalidArgument(
-    _ summary: String, reason: String, remedy: String?, _ argument: Located<String>
+    _ summary: String, reason: String, remedy: Remedy?, _ argument: Located<String>
   ) {
     problems.append(Diagnostic(summary, reason: reason, remedy: remedy, at: argument.location))
   }

@@ -1,3 +1,5 @@
+import HelixModel
+
 /// A login error from the system's `ssh`.
 ///
 /// Presented keys are identified by fingerprint, because ssh does not log full keys.
@@ -66,7 +68,8 @@ extension OpenSSHProblem {
       return .init(
         summary: "the OpenSSH client failed to log in to \(settings.target)",
         reason: lines.isEmpty ? "ssh gave no reason" : lines.joined(separator: "; "),
-        remedy: "test the login: ssh -v -p \(settings.port) \(settings.user)@\(settings.address)")
+        remedy: "test the login:"
+          + " \(.shell("ssh -v -p \(settings.port) \(settings.user)@\(settings.address)"))")
     }
   }
 

@@ -65,7 +65,8 @@ extension HostKey {
       throw Diagnostic(
         "host_key is not a valid public key",
         reason: "the value must be the key type followed by the Base64-encoded key",
-        remedy: "use the output of this command on the host: cat /etc/ssh/ssh_host_ed25519_key.pub",
+        remedy: "use the output of this command on the host:"
+          + " \(.shell("cat /etc/ssh/ssh_host_ed25519_key.pub"))",
         at: text.location)
     }
     self.init(blob: blob)

@@ -20,7 +20,7 @@ package struct UnknownHostKey: Hashable, Sendable {
   package var file: String? { settings.userKnownHostsFiles.first }
 
   /// The suggested fix in errors about unknown host keys.
-  package static let remedy: String =
+  package static let remedy: Remedy =
     "verify each fingerprint with ssh-keygen -lf on the host, then run once with"
     + " --accept-new-host-keys; with StrictHostKeyChecking=yes, add the keys to known_hosts instead"
 }

@@ -220,11 +220,11 @@ extension UploadProblem {
       .init(
         summary: "the upload of \(destination) timed out after \(HelixSSH.formatted(limit))",
         reason: "\(sent) of \(total) bytes were sent; complete blocks are kept",
-        remedy: "run the command again to resume the upload")
+        remedy: "to resume the upload, run \(.resume)")
     }
   }
 
-  private static func remedy(for lines: [String]) -> String {
+  private static func remedy(for lines: [String]) -> Remedy {
     func has(_ words: String...) -> Bool {
       lines.contains { line in words.contains(where: line.contains) }
     }

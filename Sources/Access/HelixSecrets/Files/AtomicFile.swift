@@ -95,7 +95,7 @@ package struct AtomicFile: Sendable {
       throw Diagnostic(
         "\"\(path)\" changed after it was read",
         reason: "writing the file would overwrite that change",
-        remedy: "review the file, then run the command again")
+        remedy: "review the file, then run \(.resume)")
     }
   }
 
@@ -104,7 +104,7 @@ package struct AtomicFile: Sendable {
       ? Diagnostic("\"\(path)\" does not exist", remedy: "correct the path")
       : Diagnostic(
         "cannot read \"\(path)\"", reason: String(cString: strerror(code)),
-        remedy: "check the owner and permissions: ls -ld \(shellQuoted(path))")
+        remedy: "check the owner and permissions: \(.shell("ls -ld \(shellQuoted(path))"))")
   }
 }
 

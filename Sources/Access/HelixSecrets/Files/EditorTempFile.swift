@@ -78,7 +78,7 @@ package struct EditorTempFile: Sendable {
       reason: "neither $XDG_RUNTIME_DIR nor /dev/shm is writable, and plaintext written to disk"
         + " could be recovered",
       remedy: "set XDG_RUNTIME_DIR to a writable tmpfs directory, or change individual values;"
-        + " see helix-infra secrets set --help")
+        + " see \(.help("secrets set"))")
   }
 
   /// Whether a directory is on a tmpfs or ramfs mount.

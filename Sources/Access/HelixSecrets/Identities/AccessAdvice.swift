@@ -1,9 +1,9 @@
-internal import HelixModel
+package import HelixModel
 
 /// Advice on how an operator can get access to a project's encrypted files.
 package enum AccessAdvice {
   /// Returns the suggested fix, based on the identities found on this machine.
-  static func remedy(_ findings: [IdentityFinding]) -> String {
+  static func remedy(_ findings: [IdentityFinding]) -> Remedy {
     // Suggest only a personal age key as the new recipient. SSH login keys may be replaced, and the key in
     // `secrets.identity` belongs to the project rather than to the operator.
     let personal = findings.filter { !$0.isConfigured }.flatMap(\.recipients)
@@ -12,11 +12,11 @@ package enum AccessAdvice {
       + (personal.map(request) ?? keygenAdvice)
   }
 
-  package static var keygenAdvice: String {
-    "generate a personal key: helix-infra secrets keygen -o \(shellQuoted(IdentitySources.defaultKeyFile))"
+  package static var keygenAdvice: Remedy {
+    "generate a personal key: \(.keygen(to: IdentitySources.defaultKeyFile))"
   }
 
-  package static func request(for recipient: String) -> String {
-    "ask an operator who has access to run: helix-infra secrets updatekeys --add-age \(recipient)"
+  package static func request(for recipient: String) -> Remedy {
+    "ask an operator who has access to run: \(.updateKeys(of: [], adding: recipient))"
   }
 }

@@ -115,8 +115,9 @@ package struct IdentityVerification {
           + clusterRecipients.sorted().joined(separator: " or "),
         reason: "the cluster would be unable to decrypt files encrypted with these rules",
         remedy:
-          "add the public key to the rules and run helix-infra secrets check, which prints the"
-          + " command that updates each file; or set secrets.identity to the correct key file (currently \(clusterIdentities.source ?? "none"))"
+          "add the public key to the rules and run \(.secretsCheck), which prints the command"
+          + " that updates each file; or set secrets.identity to the correct key file (currently"
+          + " \(clusterIdentities.source ?? "none"))"
       )
     ]
   }
@@ -139,7 +140,7 @@ package struct IdentityVerification {
         + " lists them",
       reason: "the cluster would be unable to decrypt the file with"
         + " \(clusterRecipients.sorted().joined(separator: ", "))",
-      remedy: "helix-infra secrets updatekeys \(shellQuoted(file.path))",
+      remedy: "\(.updateKeys(of: [file.path]))",
       at: SourceLocation(file: file.path, line: 1, column: 1))
   }
 

@@ -87,7 +87,7 @@ extension DoctorInput {
         Diagnostic(
           "git would commit the age identity \(path)",
           reason: "anyone with a clone could decrypt all secrets",
-          remedy: "echo \(shellQuoted(path)) >> .gitignore"))
+          remedy: "\(.shell("echo \(shellQuoted(path)) >> .gitignore"))"))
     }
     return problems
   }
@@ -114,7 +114,7 @@ extension DoctorInput {
         "the identity from \(finding.source) cannot decrypt any file in this repository",
         reason: "the environment variable may be meant for another repository, but other tools may"
           + " use it here",
-        remedy: "unset \(finding.source.prefix { $0 != " " })", severity: .warning)
+        remedy: "\(.shell("unset \(finding.source.prefix { $0 != " " })"))", severity: .warning)
     }
   }
 
@@ -151,7 +151,7 @@ extension DoctorInput {
         Diagnostic(
           "Secret \(address) does not exist in the cluster",
           reason: "Flux reads the Secret from the namespace of its Kustomization\(found)",
-          remedy: "helix-infra secrets bootstrap")
+          remedy: "\(.secretsBootstrap)")
       ]
     }
     let used = inNamespace.filter { $0.key.hasSuffix(".agekey") }
@@ -160,7 +160,7 @@ extension DoctorInput {
         Diagnostic(
           "Secret \(address) contains no age key for Flux",
           reason: "no data key ends in .agekey: \(inNamespace.map(\.key).joined(separator: ", "))",
-          remedy: "helix-infra secrets bootstrap")
+          remedy: "\(.secretsBootstrap)")
       ]
     }
     return undecryptableFileErrors(
@@ -182,9 +182,9 @@ extension DoctorInput {
         reason: "the cluster's Secret has the identity for"
           + " \(cluster.sorted().joined(separator: ", ")), but the files are encrypted for other"
           + " recipients",
-        remedy: "run helix-infra secrets bootstrap with the correct identity, or add the cluster's"
-          + " recipient to the creation rules and run: helix-infra secrets updatekeys "
-          + undecryptable.map { shellQuoted($0.file.path) }.joined(separator: " "))
+        remedy: "run \(.secretsBootstrap) with the correct identity, or add the cluster's"
+          + " recipient to the creation rules and run:"
+          + " \(.updateKeys(of: undecryptable.map(\.file.path)))")
     ]
   }
 }

@@ -52,14 +52,15 @@ package enum RepositoryCheck {
   private static func nothingEncryptedError(
     _ file: RepositoryScan.File, _ place: ValueLocation, _ document: EncryptedDocument?
   ) -> Diagnostic {
-    var arguments: String = "-i \(shellQuoted(file.path))"
+    var options: [String] = []
     if let format = document?.format, format != SOPSFormat(path: file.path) {
-      arguments += " --input-type \(format.rawValue)"
+      options = ["--input-type", format.rawValue]
     }
-    let decrypt: String = document == nil ? "" : "helix-infra secrets decrypt \(arguments) && "
-    let remedy: String =
+    let decrypt: [FixCommand] = document == nil ? [] : [.decrypt(file.path, options: options)]
+    let remedy: Remedy =
       "rotate its secrets if it was pushed; give it a rule in .sops.yaml that selects its values,"
-      + " such as one without encrypted_regex, then run: \(decrypt)helix-infra secrets encrypt \(arguments)"
+      + " such as one without encrypted_regex, then run:"
+      + " \(.all(decrypt + [.encrypt(file.path, options: options)]))"
     return Diagnostic(
       "no value in \(file.path) is encrypted",
       reason: (document == nil ? "" : "although the file has SOPS metadata, ")
@@ -84,8 +85,9 @@ package enum RepositoryCheck {
     Diagnostic(
       "git would commit this age identity",
       reason: "anyone with a clone could decrypt everything that is encrypted for it",
-      remedy: "if it was ever pushed, generate a new identity and rotate the secrets; add the file"
-        + " to .gitignore, and untrack it: git rm --cached \(shellQuoted(path))",
+      remedy: "if it was ever pushed, generate a new identity and rotate the secrets; add the"
+        + " file to .gitignore, and untrack it:"
+        + " \(.shell("git rm --cached \(shellQuoted(path))"))",
       at: SourceLocation(file: path, line: line, column: 1))
   }
 
@@ -131,19 +133,20 @@ package enum RepositoryCheck {
       remedy: encryptRemedy(file), at: place.location)
   }
 
-  private static func encryptRemedy(_ file: RepositoryScan.File) -> String {
+  private static func encryptRemedy(_ file: RepositoryScan.File) -> Remedy {
     let path = shellQuoted(file.path)
     return file.isStaged
-      ? "the staged version is plaintext; once the file is encrypted, stage it again: git add \(path)"
-      : "helix-infra secrets encrypt -i \(path)"
+      ? "the staged version is plaintext; once the file is encrypted, stage it again:"
+        + " \(.shell("git add \(path)"))"
+      : "\(.encrypt(file.path))"
   }
 
   private static func plaintextValueError(_ place: ValueLocation) -> Diagnostic {
     Diagnostic(
       "\(place.steps.sopsPath) is a plaintext value in an encrypted file",
       reason: "the value was added without SOPS, so the file can no longer be decrypted",
-      remedy: "rotate the secret if it was pushed; undo the manual edit, then add the value with:"
-        + " helix-infra secrets edit \(shellQuoted(place.location.file))",
+      remedy: "rotate the secret if it was pushed; undo the manual edit, then add the value"
+        + " with: \(.edit(place.location.file))",
       at: place.location)
   }
 
@@ -158,9 +161,9 @@ package enum RepositoryCheck {
       reason: "the file " + (missing + surplus + grouped).joined(separator: ", ")
         + " (rule \(rule.number), \(rule.location))",
       remedy: change.removed.isEmpty
-        ? "helix-infra secrets updatekeys \(shellQuoted(path))"
-        : "removed recipients still know the data key, so also rotate it: helix-infra secrets"
-          + " updatekeys \(shellQuoted(path)) && helix-infra secrets rotate \(shellQuoted(path))",
+        ? "\(.updateKeys(of: [path]))"
+        : "removed recipients still know the data key, so also rotate it:"
+          + " \(.all([.updateKeys(of: [path]), .rotateDataKey(of: path)]))",
       at: SourceLocation(file: path, line: 1, column: 1))
   }
 
@@ -171,8 +174,7 @@ package enum RepositoryCheck {
       "the file and its SOPS creation rule select different values to encrypt",
       reason: "rule \(rule.number) changed after the file was encrypted, and a file keeps its"
         + " original settings",
-      remedy: "helix-infra secrets decrypt -i \(shellQuoted(path)) && helix-infra secrets encrypt"
-        + " -i \(shellQuoted(path))",
+      remedy: "\(.all([.decrypt(path), .encrypt(path)]))",
       at: SourceLocation(file: path, line: 1, column: 1))
   }
 }

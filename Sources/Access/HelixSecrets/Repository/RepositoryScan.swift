@@ -196,7 +196,7 @@ private struct FileScanner: Sendable {
       // Unless the rule selects every value, skip files whose root is a list, such as playbooks. SOPS cannot encrypt
       // them.
       if selection?.encryptsMatches != false, !isSecretFile(path),
-        error.reason == SOPSText.nonMappingRootReason
+        error.kind is SOPSText.NonMappingRoot
       {
         return nil
       }

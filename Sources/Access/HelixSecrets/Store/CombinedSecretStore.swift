@@ -87,13 +87,12 @@ package final class CombinedSecretStore: SecretStore {
     let file = files.first ?? ""
     let known =
       ((try? folder.names()) ?? []).map(\.rawValue) + files.flatMap(sopsSecrets.topLevelKeys)
-    let guess = nearestName(to: name.rawValue, among: known)
+    let guess: Remedy? = nearestName(to: name.rawValue, among: known)
       .map { "did you mean \"\($0)\"? otherwise, " }
     return Diagnostic(
       "no secret named \"\(name.rawValue)\"",
       reason: "it is not a key of \(files.joined(separator: " or ")), and there is no such file in"
         + " \(folder.folder)/",
-      remedy: (guess ?? "") + FolderSecretStore.recoveryAdvice
-        + "helix-infra secrets edit \(shellQuoted(file))")
+      remedy: (guess ?? "") + FolderSecretStore.recoveryAdvice + .edit(file))
   }
 }

@@ -33,7 +33,7 @@ package final class FolderSecretStore: SecretStore {
     guard let files = try? FileManager.default.contentsOfDirectory(atPath: folder) else {
       throw Diagnostic(
         "cannot read \(folder)/",
-        remedy: "check the owner and permissions: ls -ld \(shellQuoted(folder))")
+        remedy: "check the owner and permissions: \(.shell("ls -ld \(shellQuoted(folder))"))")
     }
     return files.filter { isFileName($0) && !$0.hasSuffix(".sops.yaml") && $0 != "README.md" }
       .sorted().map(SecretName.init(_:))
@@ -79,7 +79,7 @@ extension FolderSecretStore {
   private func notFoundError(_ name: SecretName) -> Diagnostic {
     let path = "\(folder)/\(name.rawValue)"
     let nearest = nearestName(to: name.rawValue, among: ((try? names()) ?? []).map(\.rawValue))
-    let guess = nearest.map { "did you mean \"\($0)\"? otherwise, " } ?? ""
+    let guess: Remedy = nearest.map { "did you mean \"\($0)\"? otherwise, " } ?? ""
     return Diagnostic(
       "no secret named \"\(name.rawValue)\"", reason: "\(path) does not exist",
       remedy: guess + storeRemedy(for: path))
@@ -88,14 +88,14 @@ extension FolderSecretStore {
   /// Advice for a secret without a value.
   ///
   /// The advice never suggests generating a value, because a cluster may already depend on the secret.
-  static let recoveryAdvice =
+  static let recoveryAdvice: Remedy =
     "if a cluster or account already uses this secret, recover the existing value; to store a"
     + " value, run: "
 
   /// Returns `recoveryAdvice` followed by a command that saves stdin to an owner-only file.
-  private func storeRemedy(for path: String) -> String {
+  private func storeRemedy(for path: String) -> Remedy {
     let create = access(folder, F_OK) == 0 ? "" : "mkdir -p \(shellQuoted(folder)); "
-    return Self.recoveryAdvice + "(umask 077; \(create)cat > \(shellQuoted(path)))"
+    return "\(Self.recoveryAdvice)\(.shell("(umask 077; \(create)cat > \(shellQuoted(path)))"))"
   }
 
   private func invalidNameError(_ name: SecretName) -> Diagnostic {
@@ -115,8 +115,8 @@ extension FolderSecretStore {
   private func trackedError(_ path: String) -> Diagnostic {
     Diagnostic(
       "\(path) is tracked by git", reason: "every clone would contain the secret",
-      remedy: "rotate the secret if it was ever pushed; add the file to .gitignore, and untrack it:"
-        + " git rm --cached \(shellQuoted(path))")
+      remedy: "rotate the secret if it was ever pushed; add the file to .gitignore, and untrack"
+        + " it: \(.shell("git rm --cached \(shellQuoted(path))"))")
   }
 
   private func emptyError(_ path: String) -> Diagnostic {

@@ -57,7 +57,7 @@ extension PrivateFile {
       Diagnostic(
         "\(path) is accessible to other users (mode \(String(mode, radix: 8)))",
         reason: "a secret must be accessible only to its owner",
-        remedy: "chmod 600 \(shellQuoted(path))")
+        remedy: "\(.shell("chmod 600 \(shellQuoted(path))"))")
     case .tooLarge:
       Diagnostic(
         "\(path) is larger than \(maxSize / 1024) KiB",
@@ -66,8 +66,8 @@ extension PrivateFile {
     case .failed(let code):
       Diagnostic(
         "cannot read \(path): \(String(cString: strerror(code)))",
-        remedy: "check that the user who runs helix-infra owns the file: ls -l"
-          + " \(shellQuoted(path))")
+        remedy: "check that the user who runs helix-infra owns the file:"
+          + " \(.shell("ls -l \(shellQuoted(path))"))")
     }
   }
 }

@@ -25,7 +25,7 @@ package final class SOPSSecrets: Sendable {
     if let value = try valueIfPresent(at: place) { return value }
     throw Diagnostic(
       "\(place.file) has no value at \(place.steps.sopsPath)",
-      remedy: "check the file's contents: helix-infra secrets decrypt \(shellQuoted(place.file))")
+      remedy: "check the file's contents: \(.view(place.file))")
   }
 
   /// - Throws: a `Diagnostic` if the file cannot be decrypted. In that case, it is unknown whether the value exists.

@@ -187,7 +187,7 @@ extension AnsibleVault {
       reason: "tried \(describeAttempts(passwords))"
         + (settings.matchesLabels
           ? "; vault_id_match allows only passwords with the same vault id" : ""),
-      remedy: "provide the password that was used for encryption: "
-        + (identity ?? "--vault-password-file FILE"), at: place)
+      remedy: "provide the password that was used for encryption:"
+        + " \(identity ?? "--vault-password-file FILE")", at: place)
   }
 }

@@ -42,7 +42,7 @@ struct VaultSource: CustomStringConvertible {
   }
 
   private func readPasswordFile() throws(Diagnostic) -> [UInt8] {
-    guard !isFolder else { throw Diagnostic("the path is a directory") }
+    guard !isFolder else { throw Diagnostic("the path is a directory, not a password file") }
     guard let data = FileManager.default.contents(atPath: path) else {
       throw Diagnostic(String(cString: strerror(errno)).lowercased())
     }

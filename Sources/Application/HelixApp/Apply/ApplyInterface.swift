@@ -10,11 +10,12 @@ package protocol ApplyInterface: Sendable {
   ///
   /// If set, this sink replaces the progress display.
   var eventStream: (any EventSink)? { get }
+  var commands: any CommandRenderer { get }
   func makeProgress() -> any RunProgress
   func show(_ plan: Plan, hostCount: Int)
   func show(_ summary: RunSummary, recordPath: String)
   /// Shows the last lines of a run: the skipped hosts, the outcome and what to do next.
-  func show(_ outcome: RunOutcome, of command: String)
+  func show(_ outcome: RunOutcome)
   func note(_ text: String)
   func report(_ diagnostics: [Diagnostic])
   /// Asks for approval and waits until the user types `word`.

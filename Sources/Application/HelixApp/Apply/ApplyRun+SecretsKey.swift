@@ -29,7 +29,6 @@ extension ApplyRun {
       Diagnostic(
         "the rotation of the encryption key has not finished",
         reason: "the servers still needed changes in the last of 7 rounds",
-        remedy: "check the servers with helix-infra status, then run: helix-infra secrets-encrypt"
-          + " rotate-keys"))
+        remedy: "check the servers with \(.status), then run: \(.rotateSecretsKey)"))
   }
 }

@@ -162,7 +162,7 @@ package struct ApplyRun: Sendable {
     let (currentPlan, applied) = try await session.plan(
       isUnattended: settings.autoApprove && self.saved == nil, checksOwnership: parent == nil)
     let saved: SavedPlan? = try self.saved?.restoringPasswords(from: currentPlan)
-      .resolvingAddresses(as: currentPlan)
+      .resolvingAddresses(as: currentPlan).withAdvice(of: currentPlan)
     if let saved {
       try saved.refuseIfAlreadyApplied(now: currentPlan)
       try saved.refuseChangedFacts(now: currentPlan, key: session.fingerprints)
@@ -187,7 +187,7 @@ package struct ApplyRun: Sendable {
         Diagnostic(
           "cannot prompt for \"\(question)\" without a terminal",
           reason: "a pause task without a duration waits for input",
-          remedy: "run helix-infra apply in a terminal, or set seconds on the pause task"))
+          remedy: "run \(.apply) in a terminal, or set seconds on the pause task"))
     }
     // Read the Git revision before the prompt, because the user may check out another commit while approval is pending.
     let overview = await session.overview(of: plan)
@@ -198,7 +198,8 @@ package struct ApplyRun: Sendable {
         of: lost.isEmpty
           ? "Apply this plan?" : "Apply this plan? \(lost) must never be started again.",
         typing: name ?? (lost.isEmpty ? "yes" : lost),
-        otherwise: "apply a saved plan with --auto-approve")
+        otherwise: operation == nil && self.saved == nil
+          ? "apply a saved plan with --auto-approve" : "add --auto-approve")
       // Repeat the preflight checks, because a failover may have started while approval was pending.
       try await session.runPreflights()
     }
@@ -224,7 +225,7 @@ package struct ApplyRun: Sendable {
     Diagnostic(
       "the inventory files have changed since \(command) started",
       reason: "the new changes have not been approved",
-      remedy: "run the command again to resume")
+      remedy: "to resume, run \(.resume)")
   }
 
   private func execute(
@@ -233,8 +234,7 @@ package struct ApplyRun: Sendable {
   ) async throws -> RunSummary {
     // Another run may have taken the lock while the approval was pending.
     if let loss = await held?.lossReason {
-      let outcome = RunOutcome(plan: plan, summary: nil)
-      throw Failure(.locked, outcome.correctingRemedy(of: loss, in: command))
+      throw Failure(.locked, RunOutcome(plan: plan, summary: nil).advising(loss))
     }
     let record = try parent?.record ?? RunRecord()
     var sinks: [any EventSink] = [record]
@@ -243,9 +243,13 @@ package struct ApplyRun: Sendable {
     let stop = StopRequest()
     signals.forward(to: stop)
     await held?.onLoss { stop.request() }
+    // During a failover, apply would address the primary site.
+    let commands: any CommandRenderer =
+      parent == nil ? ui.commands : CommandSubstitution(.apply, by: .resume, then: ui.commands)
     let summary = await session.apply(
       plan, overview, as: run, fence: held?.fence, parallelism: settings.parallelism, stop: stop,
-      events: MultiplexEventSink(sinks), permit: parent?.permit, ask: progress.ask)
+      events: MultiplexEventSink(sinks), permit: parent?.permit, commands: commands,
+      ask: progress.ask)
     await progress.finish()
     if let applied { await session.storeAppliedState(plan, applied, summary, fence: held?.fence) }
     // Store the summary on the servers only if the run holds the lock. A run without the lock has no root access to the
@@ -271,14 +275,14 @@ package struct ApplyRun: Sendable {
     if let stream = ui.eventStream { sinks.append(stream) }
     _ = await session.apply(
       plan, overview, as: run, fence: nil, parallelism: settings.parallelism, stop: StopRequest(),
-      events: MultiplexEventSink(sinks), permit: nil, ask: { _ in nil })
+      events: MultiplexEventSink(sinks), permit: nil, commands: ui.commands, ask: { _ in nil })
   }
 
   /// Prints the outcome of the run, and throws a `Failure` if the run did not fully succeed.
   private func reportOutcome(_ outcome: RunOutcome, lost: Diagnostic?) throws {
     let isLockLost = lost != nil && (outcome.summary?.verdict ?? .done) != .done
-    if let lost, isLockLost { ui.report([outcome.correctingRemedy(of: lost, in: command)]) }
-    if parent == nil || outcome.summary != nil { ui.show(outcome, of: command) }
+    if let lost, isLockLost { ui.report([outcome.advising(lost)]) }
+    if parent == nil || outcome.summary != nil { ui.show(outcome) }
     let status =
       isLockLost
       ? .locked : outcome.status(skipsUnreachableHosts: parent?.skipsUnreachableHosts == true)

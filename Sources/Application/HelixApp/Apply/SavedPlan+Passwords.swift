@@ -6,13 +6,13 @@ import HelixPlan
 /// Keeps plaintext passwords out of a plan's document; `apply` plans again, and takes them from that plan.
 extension SavedPlan {
   /// Returns the JSON document, with a numbered placeholder for each plaintext password.
-  package func redactedDocument(_ remedies: RemedyRewrite? = nil) throws -> Data {
-    let document = try jsonDocument(remedies)
+  package func redactedDocument(_ commands: (any CommandRenderer)? = nil) throws -> Data {
+    let document = try jsonDocument(commands)
     guard !NumberedPasswords.ranges(in: Array(document)).isEmpty else { return document }
     // Keep the request, because `apply` would plan with its placeholders and write them to the hosts.
     var copy = self
     copy.plan = try Self.decoder.decode(Plan.self, from: NumberedPasswords(plan).redactedJSON)
-    return try copy.jsonDocument(remedies)
+    return try copy.jsonDocument(commands)
   }
 
   /// A warning if the document stores a password from `-e`.

@@ -23,7 +23,9 @@ extension SavedPlan {
     let present = Dictionary(grouping: now.graph.steps, by: \.id.description)
     for step in plan.graph.steps {
       guard let other = present[step.id.description]?.first else { continue }
-      if other.undo != step.undo, other.instructions == step.instructions {
+      if other.undo.map(\.withoutAdvice) != step.undo.map(\.withoutAdvice),
+        other.instructions.map(\.withoutAdvice) == step.instructions.map(\.withoutAdvice)
+      {
         throw Failure(.refused, Self.differentChangeError(step.id.address))
       }
     }
@@ -33,7 +35,7 @@ extension SavedPlan {
     Diagnostic(
       "saved plan is stale: \(address) now needs a different change",
       reason: "the state that the plan is based on has changed",
-      remedy: "run helix-infra plan again, then review and apply the new plan",
+      remedy: "run \(.plan), then review and apply the new plan",
       at: .resource(address))
   }
 
@@ -46,7 +48,7 @@ extension SavedPlan {
           Diagnostic(
             "saved plan is stale: \(path) has changed",
             reason: "the plan was created from an earlier version of the file",
-            remedy: "run helix-infra plan again, then review and apply the new plan")
+            remedy: "run \(.plan), then review and apply the new plan")
         })
     }
   }
@@ -59,7 +61,7 @@ extension SavedPlan {
       .refused,
       Diagnostic(
         "this plan has already been applied", reason: "none of its changes are still pending",
-        remedy: "list past runs: helix-infra history"))
+        remedy: "list past runs: \(.history)"))
   }
 
   func refuseChangedFacts(

@@ -56,7 +56,7 @@ extension SavedPlan {
       throw invalidPlanError(
         "cannot read the saved plan \"\(path)\"",
         reason: "the file does not exist or is not readable",
-        remedy: "create a plan: helix-infra plan --out \(shellQuoted(path))")
+        remedy: "create a plan: \(.plan(out: path))")
     }
     struct Head: Decodable {
       struct Inner: Decodable { var format: Int }
@@ -74,14 +74,14 @@ extension SavedPlan {
       throw invalidPlanError(
         "\"\(path)\" was created by a different version of helix-infra",
         reason: "its format is \(head.plan.format); this version reads \(Plan.currentFormat)",
-        remedy: "run helix-infra plan again")
+        remedy: "run \(.plan)")
     }
     do {
       return try decoder.decode(SavedPlan.self, from: data)
     } catch {
       throw invalidPlanError(
         "\"\(path)\" is corrupt", reason: "parts of the saved plan are missing or malformed",
-        remedy: "run helix-infra plan again")
+        remedy: "run \(.plan)")
     }
   }
 
@@ -91,12 +91,28 @@ extension SavedPlan {
     return decoder
   }
 
-  package func rewritingRemedies(_ remedies: RemedyRewrite?) throws -> SavedPlan {
-    remedies == nil ? self : try Self.decoder.decode(SavedPlan.self, from: jsonLine(remedies))
+  /// Returns the plan with the current advice in each step that is otherwise unchanged.
+  ///
+  /// The file has only the text of the advice, and another version may have worded it differently.
+  func withAdvice(of current: Plan) throws -> SavedPlan {
+    let currentSteps = Dictionary(current.graph.steps.map { ($0.id, $0) }) { first, _ in first }
+    func updated(_ saved: [Instruction], _ now: [Instruction]?) -> [Instruction] {
+      guard let now, now.map(\.withoutAdvice) == saved.map(\.withoutAdvice) else { return saved }
+      return now
+    }
+    var copy = self
+    copy.plan.graph = try StepGraph(
+      plan.graph.steps.map { saved in
+        var step = saved
+        step.instructions = updated(saved.instructions, currentSteps[saved.id]?.instructions)
+        step.undo = updated(saved.undo, currentSteps[saved.id]?.undo)
+        return step
+      })
+    return copy
   }
 
   private static func invalidPlanError(
-    _ summary: String, reason: String, remedy: String
+    _ summary: String, reason: String, remedy: Remedy
   ) -> Diagnostics {
     Diagnostics(Diagnostic(summary, reason: reason, remedy: remedy))
   }
@@ -118,8 +134,8 @@ extension SavedPlan {
       "the plan was created with a different fingerprint key",
       reason: "without that key, helix-infra cannot check whether the secrets have changed",
       remedy:
-        "set HELIX_FINGERPRINT_KEY_FILE to the same key on both machines and run helix-infra plan again,"
-        + " or plan and apply in the same checkout")
+        "set HELIX_FINGERPRINT_KEY_FILE to the same key on both machines and run \(.plan), or"
+        + " plan and apply in the same checkout")
   }
 
   /// Returns an identifier for the key without revealing the key's value.
@@ -171,6 +187,20 @@ extension SavedPlan {
   }
 }
 
+extension Instruction {
+  var withoutAdvice: Instruction {
+    switch self {
+    case .launch(var launch):
+      launch.failures = launch.failures?.mapValues { _ in Diagnostic("") }
+      return .launch(launch)
+    case .wait(var wait):
+      (wait.remedy, wait.knownRemedies) = (nil, nil)
+      return .wait(wait)
+    default: return self
+    }
+  }
+}
+
 /// The host and instructions of a step, without its dependencies.
 private struct StepWork: Equatable {
   var host: HostName?
@@ -201,7 +231,7 @@ struct ChangedFact: Equatable {
     return Diagnostic(
       "saved plan is stale: \(fact)\(position) changed from \(then) to \(present)",
       reason: "\(address) was planned with the earlier value",
-      remedy: "run helix-infra plan again, then review and apply the new plan",
+      remedy: "run \(.plan), then review and apply the new plan",
       at: .host(host, address: nil))
   }
 

@@ -19,19 +19,19 @@ extension CommandContext {
       guard output.status == 0, !output.output.isEmpty, !output.isTruncated else {
         throw Diagnostic(
           "cannot read the kubeconfig on \(host)", reason: plainLines(output.errors).last,
-          remedy: "check the state of the server: helix-infra status")
+          remedy: "check the state of the server: \(.status)")
       }
       return SecretValue(output.output)
     }
     throw Diagnostic(
-      "no server has a kubeconfig", remedy: "check the state of the servers: helix-infra status")
+      "no server has a kubeconfig", remedy: "check the state of the servers: \(.status)")
   }
 
   /// Merges the kubeconfig into the local file.
   package func mergeKubeconfig(_ plan: Plan, events: any EventSink) async throws {
     let summary = await apply(
       plan, nil, as: .current("kubeconfig"), fence: nil, parallelism: 1, stop: StopRequest(),
-      events: events, ask: { _ in nil })
+      events: events, commands: nil, ask: { _ in nil })
     guard summary.verdict == .done else {
       throw Failure(.failed, summary.failures.map(\.diagnostic))
     }

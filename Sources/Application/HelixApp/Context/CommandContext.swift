@@ -266,14 +266,14 @@ package struct CommandContext {
   func apply(
     _ plan: Plan, _ overview: RunOverview?, as run: RunIdentity, fence: Fence?, parallelism: Int,
     stop: StopRequest, events: any EventSink, permit: (@Sendable () async throws -> Void)? = nil,
-    ask: @escaping @Sendable (Question) async -> SecretValue?
+    commands: (any CommandRenderer)?, ask: @escaping @Sendable (Question) async -> SecretValue?
   ) async -> RunSummary {
     var context = RunContext(
       shells: connections.shells, secrets: secrets, artifacts: artifacts,
       providers: [.linode(linode)], merge: KubeconfigMerger().merge,
       diagnoses: project.catalogue.diagnosesByName, home: HomeDirectory.path,
       run: run, fence: fence, permit: permit, ask: ask)
-    context.correctRemedy = { $1.correctingRemedy(of: $0, in: run.command) }
+    (context.commands, context.causes) = (commands, project.catalogue.causes)
     // Redact all declared secrets. Even a step that writes no secret, such as a restart, may print one in an error.
     let confidential = project.declaredSecrets
     return await Executor(

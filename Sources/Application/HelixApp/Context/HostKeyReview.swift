@@ -26,7 +26,7 @@ struct HostKeyReview: Sendable {
     notice.severity = .warning
     notice.remedy =
       "compare each fingerprint with the output of this command on the host:"
-      + " cat /etc/ssh/ssh_host_*_key.pub | ssh-keygen -lf -"
+      + " \(.shell("cat /etc/ssh/ssh_host_*_key.pub | ssh-keygen -lf -"))"
     return notice
   }
 

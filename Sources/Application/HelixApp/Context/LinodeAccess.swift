@@ -42,7 +42,7 @@ extension ProviderHandler {
       guard let client else {
         throw Diagnostic(
           "cannot access the Linode API", reason: "the inventory no longer has a linode.yaml",
-          remedy: "run helix-infra plan again")
+          remedy: "run \(.plan)")
       }
       switch change {
       case .create(let creation):
@@ -72,7 +72,8 @@ func autoscalerProgram() throws(Diagnostics) -> LocalProgram? {
   guard let data = FileManager.default.contents(atPath: path) else {
     throw Diagnostics(
       Diagnostic(
-        "cannot read \(path)", remedy: "make the file readable: chmod a+r \(shellQuoted(path))"))
+        "cannot read \(path)",
+        remedy: "make the file readable: \(.shell("chmod a+r \(shellQuoted(path))"))"))
   }
   return LocalProgram(path: path, sha256: sha256(of: Array(data)))
 }

@@ -192,7 +192,7 @@ extension SecretsContext {
 
   private func noRecipientsError(_ path: String, _ config: SOPSConfig?) -> Diagnostic {
     let own = identityFindings.flatMap(\.recipients).first { $0.hasPrefix("age1") }
-    let remedy = own.map { own in
+    let remedy: Remedy? = own.map { own in
       guard config == nil, let directory = manifestDirectory(of: path) else {
         return "add this line to .sops.yaml: creation_rules: [{ age: \(own) }]"
       }
@@ -235,7 +235,7 @@ extension SecretsContext {
   /// Returns a suggested command that adds a creation rule for the manifest.
   ///
   /// The recipients are copied from the first existing rule that includes one of the user's keys.
-  private func manifestRuleRemedy(_ path: String, _ config: SOPSConfig) -> String? {
+  private func manifestRuleRemedy(_ path: String, _ config: SOPSConfig) -> Remedy? {
     let own = Set(identityFindings.flatMap(\.recipients))
     let keys = (config.rules ?? []).filter { $0.keyGroups.count == 1 }.map { $0.keyGroups[0].keys }
       .first { $0.allSatisfy { $0.kind == "age" } && $0.contains { own.contains($0.name) } }

@@ -39,7 +39,7 @@ package struct ClusterSeparation {
 
   private func checkDirectory(ownedBy owner: String) throws(Diagnostic) {
     guard invocation.limit != nil || !layout.siblings.isEmpty else { return }
-    let remedy: String
+    let remedy: Remedy
     if owner == invocation.name {
       remedy = "to adopt another cluster, put its own name directly after init"
     } else if invocation.limit != nil {
@@ -105,7 +105,9 @@ package struct ClusterSeparation {
   }
 
   /// Returns a shell command line that fills a new directory and runs `init` for it.
-  private func commands(_ transfer: Transfer, _ files: [String], _ next: InitInvocation) -> String {
+  private func commands(_ transfer: Transfer, _ files: [String], _ next: InitInvocation)
+    -> FixCommand
+  {
     let target = ClusterDirectory.unusedPath(for: next.name, reader: DiskSourceReader())
     let link = { (path: String) -> [String] in
       ["ln", "-s", path.hasPrefix("/") ? path : "../../\(path)"]
@@ -132,6 +134,6 @@ package struct ClusterSeparation {
     }
     let lines: [String] = steps.map { $0.map { shellQuoted($0) }.joined(separator: " ") }
     let source = sources.count == 1 ? target : sources.joined(separator: ",")
-    return (lines + [next.command(inventory: source)]).joined(separator: " && ")
+    return .all(lines.map(FixCommand.shell) + [next.command(inventory: source)])
   }
 }

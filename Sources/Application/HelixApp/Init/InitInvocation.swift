@@ -11,9 +11,8 @@ package struct InitInvocation {
     (self.name, self.limit, self.options) = (name, limit, options)
   }
 
-  func command(inventory: String) -> String {
+  func command(inventory: String) -> FixCommand {
     let selection: [String] = ["-i", inventory] + (limit.map { ["--limit", $0] } ?? [])
-    return (["helix-infra", "init", name] + selection + options).map { shellQuoted($0) }
-      .joined(separator: " ")
+    return .initProject([name] + selection + options)
   }
 }

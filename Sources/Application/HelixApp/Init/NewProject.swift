@@ -66,7 +66,8 @@ package struct NewProject {
 
   private func checkDirectory(_ invocation: InitInvocation) throws {
     let unused = ClusterDirectory.unusedPath(for: inventory.name, reader: DiskSourceReader())
-    let remedy = "give the new cluster its own directory: " + invocation.command(inventory: unused)
+    let remedy: Remedy =
+      "give the new cluster its own directory: " + invocation.command(inventory: unused)
     guard ![".", "playbooks", NewSecrets.directory].contains(directory), !directory.hasPrefix("/"),
       !directory.contains(","),
       ![".yaml", ".yml", ".ini"].contains(where: { directory.hasSuffix($0) }),

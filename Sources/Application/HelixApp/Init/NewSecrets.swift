@@ -89,7 +89,7 @@ package struct NewSecrets {
         throw Diagnostic(
           "the secret \"\(name.rawValue)\" would be stored in plaintext in \(file.path)",
           reason: "the SOPS settings of the file do not encrypt this key",
-          remedy: "rename the file, and run the command again")
+          remedy: "rename the file, and run \(.resume)")
       }
     }
     usesSOPS = true
@@ -126,7 +126,7 @@ package struct NewSecrets {
         "the secrets are stored in plaintext in \(Self.directory)/, where git ignores them",
         reason: "\(config.file) has no rule that encrypts every value of \(sopsFile) for a key"
           + " on this machine",
-        remedy: "check the rules and keys: helix-infra secrets doctor", severity: .warning))
+        remedy: "check the rules and keys: \(.secretsDoctor)", severity: .warning))
   }
 
   private static func path(of name: SecretName) -> String { "\(directory)/\(name.rawValue)" }
@@ -142,7 +142,7 @@ package struct NewSecrets {
     Diagnostic(
       "the secret \"\(name.rawValue)\" cannot be stored in \(Self.path(of: name))",
       reason: "it has several lines, which only a SOPS file can store",
-      remedy: "add a creation rule for \(sopsFile) to .sops.yaml, and run the command again")
+      remedy: "add a creation rule for \(sopsFile) to .sops.yaml, and run \(.resume)")
   }
 }
 

@@ -28,10 +28,10 @@ enum ProjectSOPSRules {
   }
 
   /// Returns a remedy containing a shell command that appends `text` to the file at `path`.
-  static func remedy(appending text: String, to path: String) -> String {
+  static func remedy(appending text: String, to path: String) -> Remedy {
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
     let words = lines.map { shellQuoted(String($0)) }.joined(separator: " ")
-    return
-      #"add a rule for Secrets, then try again: printf '%s\n' \#(words) >> \#(shellQuoted(path))"#
+    let append: String = #"printf '%s\n' \#(words) >> \#(shellQuoted(path))"#
+    return "add a rule for Secrets, then try again: \(.shell(append))"
   }
 }

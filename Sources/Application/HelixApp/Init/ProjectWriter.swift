@@ -89,7 +89,8 @@ package enum ProjectWriter {
     throw Diagnostic(
       "git would commit the plaintext secret \(path)",
       reason: "git tracks the path, or another pattern overrides its line in \(gitignore)",
-      remedy: "find the pattern: git check-ignore --verbose --no-index \(shellQuoted(path))")
+      remedy: "find the pattern:"
+        + " \(.shell("git check-ignore --verbose --no-index \(shellQuoted(path))"))")
   }
 
   private static func createParent(of path: String) throws {

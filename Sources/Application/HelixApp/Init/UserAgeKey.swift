@@ -39,8 +39,8 @@ package struct UserAgeKey {
       throw Diagnostic(
         "\(unusable.source) provides no age key", reason: unusable.problem?.summary,
         remedy:
-          "correct it, or generate a key in a new file and set SOPS_AGE_KEY_FILE to that file; see:"
-          + " helix-infra secrets keygen --help")
+          "correct it, or generate a key in a new file and set SOPS_AGE_KEY_FILE to that file;"
+          + " see: \(.help("secrets keygen"))")
     }
     return try create(at: path)
   }

@@ -46,7 +46,8 @@ extension DiskSourceReader {
         "ansible-inventory failed to list the hosts",
         reason: Self.failureCause(in: lines) ?? "it exited with status \(result.status)",
         remedy:
-          "fix the inventory until this command succeeds: ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=1 \(commandLine)"
+          "fix the inventory until this command succeeds:"
+          + " \(.shell("ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=1 \(commandLine)"))"
           + (culprit.map { "; if \($0) is not an inventory source, move it out of the directory" }
             ?? ""),
         at: culprit.map { .source(SourceLocation(file: $0, line: 1, column: 1)) })
@@ -80,7 +81,7 @@ extension DiskSourceReader {
       throw Diagnostic(
         "timed out after \(Self.timeoutMinutes) minutes waiting for ansible-inventory",
         reason: "the dynamic inventory did not return its hosts",
-        remedy: "run it manually to see where it hangs: \(commandLine)")
+        remedy: "run it manually to see where it hangs: \(.shell(commandLine))")
     } catch {
       throw Diagnostic(
         "cannot run ansible-inventory", reason: "it is required to read a dynamic inventory",

@@ -182,6 +182,6 @@ package final class DiskSourceReader: SourceReader {
   private static func unreadableError(_ path: String, code: Int32) -> Diagnostic {
     Diagnostic(
       "cannot read \"\(path)\"", reason: String(cString: strerror(code)).lowercased(),
-      remedy: "check its owner and permissions: ls -ld \(shellQuoted(path))")
+      remedy: "check its owner and permissions: \(.shell("ls -ld \(shellQuoted(path))"))")
   }
 }

@@ -34,6 +34,6 @@ package struct HostSelection {
     throw Diagnostics(
       Diagnostic(
         "\"\(pattern)\" matches no host",
-        remedy: "list the hosts with: helix-infra inventory --graph"))
+        remedy: "list the hosts with: \(.listHosts)"))
   }
 }

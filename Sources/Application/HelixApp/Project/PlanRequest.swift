@@ -87,3 +87,14 @@ extension PlanRequest {
       tags: tags, skipTags: skipTags, extraVariables: extraVariables)
   }
 }
+
+extension PlanRequest {
+  /// The arguments with which `apply` makes this request, apart from the inventory.
+  package var arguments: [String] {
+    let options: [(name: String, values: [String])] = [
+      ("--limit", limit.map { [$0] } ?? []), ("--target", targets), ("--tags", tags),
+      ("--skip-tags", skipTags), ("--lost", lost ?? []), ("--extra-vars", extraVariables),
+    ]
+    return playbooks + options.flatMap { name, values in values.map { "\(name)=\($0)" } }
+  }
+}

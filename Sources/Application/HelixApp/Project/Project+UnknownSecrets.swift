@@ -10,6 +10,10 @@ extension Project {
   package func unknownSecretWarnings() -> [Diagnostic] {
     guard let cluster = inventory.cluster else { return [] }
     let files = cluster.secrets?.files.map(\.value) ?? []
+    let missing = (cluster.secrets?.files ?? []).filter {
+      (try? AtomicFile.exists($0.value)) == false
+    }
+    guard missing.isEmpty else { return missing.map { missingFileWarning($0) } }
     // Ignore unreadable files here, because `plan` reports them.
     guard let known = try? Self.secretNames(in: files) else { return [] }
     // Skip references to encrypted variables. Their names are paths containing brackets.
@@ -20,13 +24,20 @@ extension Project {
       // Without SOPS files, warn only if the name looks like a typo. Plaintext secrets are not committed, so they may
       // be missing from this checkout.
       let remedy =
-        guess ?? files.first.map { "store its value: helix-infra secrets edit \(shellQuoted($0))" }
+        guess ?? files.first.map { "store its value: \(.edit($0))" }
       guard let remedy else { return nil }
       return Diagnostic(
         "no secret named \"\(name)\"",
         reason: "it is not in " + (files + ["\(NewSecrets.directory)/"]).joined(separator: " or "),
         remedy: remedy, at: Self.location(of: name, in: cluster.location.file), severity: .warning)
     }
+  }
+
+  private func missingFileWarning(_ file: Located<String>) -> Diagnostic {
+    Diagnostic(
+      "the secrets file \"\(file.value)\" does not exist", reason: "plan and apply need it",
+      remedy: "restore the file; for a new project, create it as in docs/guides/secrets.md",
+      at: file.location, severity: .warning)
   }
 
   private static func secretNames(in files: [String]) throws -> [String] {

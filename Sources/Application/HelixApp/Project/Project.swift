@@ -184,7 +184,7 @@ package struct Project {
       throw Diagnostics(
         Diagnostic(
           "--limit \"\(limit)\" matches no host of any play",
-          remedy: "list the hosts with: helix-infra inventory --graph"))
+          remedy: "list the hosts with: \(.listHosts)"))
     }
     if !request.tags.isEmpty, plays.allSatisfy(\.items.isEmpty) {
       throw Diagnostics(
@@ -262,7 +262,7 @@ extension Project {
   func unappliedSectionWarnings(_ reader: some SourceReader) throws(Diagnostics) -> [Diagnostic] {
     var warnings: [Diagnostic] = []
     let (manifests, age) = (ManifestsRole.role.name, SOPSAgeRole.role.name)
-    let remedy = "add it to the roles of a play, after \(RoleSpec.k3s.name)"
+    let remedy: Remedy = "add it to the roles of a play, after \(RoleSpec.k3s.name)"
     if let section = inventory.cluster?.manifests, try isMissing(role: manifests, reader) {
       warnings.append(
         Diagnostic(

@@ -125,13 +125,13 @@ extension FaultRequest {
     throw Diagnostic(
       "no step in the plan matches \"\(step)\"" + (host.map { " on \($0)" } ?? ""),
       reason: names.first.map { "step IDs look like \($0)" } ?? "the plan has no steps",
-      remedy: suggestion(for: step, among: names) ?? "list the steps: helix-infra graph")
+      remedy: suggestion(for: step, among: names) ?? "list the steps: \(.graph)")
   }
 
   private func noStepError(on host: HostName?) -> Diagnostic {
     Diagnostic(
       host.map { "no step in the plan runs on \($0)" } ?? "the plan has no steps",
-      remedy: "specify a host or a step in the plan; to list them, run: helix-infra graph")
+      remedy: "specify a host or a step in the plan; to list them, run: \(.graph)")
   }
 
   private var missingHostError: Diagnostic {

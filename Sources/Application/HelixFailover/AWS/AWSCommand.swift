@@ -37,12 +37,15 @@ enum AWSCommand {
       words(of: message).joined(separator: " "), profile: mapping["profile"]?.text ?? "default")
   }
 
-  static let denialRemedy =
+  static let denialRemedy: Remedy =
     "set AWS_PROFILE to another profile, or grant the permissions that this command prints:"
-    + " helix-infra failover policy"
+    + " \(.failoverPolicy)"
 
-  /// Returns whether an error of `parseResponses` reports a missing IAM permission.
-  static func isDenial(_ problem: Diagnostic) -> Bool { problem.remedy == denialRemedy }
+  /// The cause that aws-cli.sh reports.
+  static let deniedCause = ReportedCause("aws-denied") { _, _ in denialRemedy }
+
+  /// The kind of an error that reports a missing IAM permission.
+  struct Denial: DiagnosticKind {}
 
   /// Converts an aws CLI error message to a diagnostic.
   ///
@@ -64,32 +67,36 @@ enum AWSCommand {
       return Diagnostic(
         "no AWS credentials were found", reason: message,
         remedy:
-          "set AWS_PROFILE to another profile, or run: aws configure --profile \(shellQuoted(profile))"
+          "set AWS_PROFILE to another profile, or run:"
+          + " \(.shell("aws configure --profile \(shellQuoted(profile))"))"
       )
     }
     // Check for clock skew before expired credentials, because both messages can contain "expired" (aws/aws-cli#6676).
     if mentions("Signature expired", "Signature not yet current", "RequestTimeTooSkewed") {
       return Diagnostic(
         "the clock of this machine is out of sync with AWS", reason: message,
-        remedy: "synchronize the clock: sudo timedatectl set-ntp true")
+        remedy: "synchronize the clock: \(.shell("sudo timedatectl set-ntp true"))")
     }
     if mentions("Expired", "expired") {
       return Diagnostic(
         "the credentials of AWS profile \(profile) have expired", reason: message,
         remedy:
-          "renew the credentials; with SSO, run: aws sso login --profile \(shellQuoted(profile))")
+          "renew the credentials; with SSO, run:"
+          + " \(.shell("aws sso login --profile \(shellQuoted(profile))"))")
     }
     if mentions("NoSuchHostedZone") {
       return Diagnostic(
         "the hosted zone does not exist", reason: message, remedy: "correct dns.zone in aws.yaml")
     }
     if mentions("AccessDenied", "not authorized", "UnauthorizedOperation") {
-      return Diagnostic(
+      var denial = Diagnostic(
         "AWS denied \(call) for profile \(profile)", reason: message, remedy: denialRemedy)
+      denial.kind = Denial()
+      return denial
     }
     return Diagnostic(
       "the aws CLI reported an error for \(call)", reason: message,
-      remedy: "check the identity of profile \(profile): aws sts get-caller-identity")
+      remedy: "check the identity of profile \(profile): \(.shell("aws sts get-caller-identity"))")
   }
 }
 

@@ -4,9 +4,9 @@ import HelixPlan
 /// A CloudFormation stack that is kept in sync with its template.
 struct CloudStack: Resource {
   static let kind = "stack"
-  private static let instancesInUseRemedy =
-    "revert the change in aws.yaml, or run apply again when the cluster is back at its primary site;"
-    + " to list instances that a failback has kept, run: helix-infra failover status"
+  private static let instancesInUseRemedy: Remedy =
+    "revert the change in aws.yaml, or wait until the cluster is back at its primary site, then"
+    + " run \(.resume); to list instances that a failback has kept, run: \(.failoverStatus)"
 
   var template: StackTemplate
   /// The template of the EC2 target that owns the stack, or nil for any other stack.
@@ -92,7 +92,7 @@ struct CloudStack: Resource {
             "cannot update stack \(template.name) while its target is in use",
             reason:
               "CloudFormation would scale \(resized.map(\.resource).joined(separator: ", ")) to 0",
-            remedy: "run apply again after the failback"))
+            remedy: "after the failback, run \(.resume)"))
       }
       if let why = try terminationError(changes, &facts) { return .deferred(why) }
       let replaced = changes.filter(\.isReplaced).map(\.resource)
@@ -117,7 +117,7 @@ struct CloudStack: Resource {
           "cannot update stack \(template.name) in its current state",
           reason: "the stack status is \(status)",
           remedy: status.hasSuffix("_IN_PROGRESS")
-            ? "wait for the CloudFormation operation to finish, then run the command again"
+            ? "wait for the CloudFormation operation to finish, then run \(.resume)"
             : "check the stack's events in the CloudFormation console"))
     }
   }
@@ -218,8 +218,8 @@ struct RemovedTargetStacks: Resource {
             + " it still has instances or ECS tasks",
           reason: "they may be serving traffic, or have disks that a failback has kept",
           remedy:
-            "add the target to aws.yaml again, then fail back from it or scale its services"
-            + " to 0; to list kept instances, then run: helix-infra failover status"))
+            "add the target to aws.yaml again, then fail back from it or scale its services to"
+            + " 0; to list kept instances, then run: \(.failoverStatus)"))
     }
     guard !former.isEmpty else { return .unchanged(reason: "no stacks to delete") }
     return .change(

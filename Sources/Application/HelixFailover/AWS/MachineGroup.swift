@@ -152,7 +152,8 @@ struct MachineGroup: Resource {
       reason: "a new server can only join while the remaining ones have etcd's quorum, and nodes"
         + " restart if it was the first, whose address is the cluster's endpoint",
       remedy: "fail back; or, if the cluster is still running, launch a new server with this"
-        + " command and then resume the failover: \(replacementCommand(of: machine))",
+        + " command and then resume the failover:"
+        + " \(.shell(replacementCommand(of: machine)))",
       at: location.map { .source($0) })
   }
 
@@ -239,17 +240,17 @@ struct MachineGroup: Resource {
       .init(
         "do not have sufficient",
         cause: "AWS has no capacity for this instance type in the target's availability zones",
-        remedy: "set another instance-type in aws.yaml, then run the command again",
+        remedy: "set another instance-type in aws.yaml, then run \(.resume)",
         fatal: true),
       .init(
         "vCPU capacity", cause: "the account's vCPU quota for this instance type is too low",
         remedy:
-          "request a quota increase, or set a smaller instance-type in aws.yaml; then"
-          + " run the command again", fatal: true),
+          "request a quota increase, or set a smaller instance-type in aws.yaml; then run"
+          + " \(.resume)", fatal: true),
       .init(
         "not supported",
         cause: "this instance type is not supported in the target's availability zones",
-        remedy: "set another instance-type in aws.yaml, then run the command again",
+        remedy: "set another instance-type in aws.yaml, then run \(.resume)",
         fatal: true),
     ])
 }

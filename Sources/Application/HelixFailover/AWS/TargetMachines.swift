@@ -232,7 +232,7 @@ extension TargetMachine {
       "the SSH host key of instance \(id) is unknown",
       reason:
         "the key is in neither the instance's \(TargetMachines.keyTag) tag nor its console output",
-      remedy: "if the instance is still booting, run the command again; otherwise set the tag"
-        + " to the key in its /etc/ssh/ssh_host_ed25519_key.pub, without the comment")
+      remedy: "if the instance is still booting, run \(.resume); otherwise set the tag to the"
+        + " key in its /etc/ssh/ssh_host_ed25519_key.pub, without the comment")
   }
 }

@@ -64,7 +64,7 @@ struct ElasticInstances: Sendable {
       remedy:
         "save what you need, as described in docs/guides/disk-snapshots.md; then repeat the failover command"
         + " without options, after deleting the instances and their data: "
-        + ([template.elasticMinimumResetCommand] + deletions).joined(separator: " && "),
+        + .all(([template.elasticMinimumResetCommand] + deletions).map(FixCommand.shell)),
       severity: .warning)
   }
 }

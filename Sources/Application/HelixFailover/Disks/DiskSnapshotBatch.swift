@@ -71,7 +71,7 @@ struct DiskSnapshotBatch {
     return Diagnostic(
       "the disk snapshots of \(targetName) did not complete; its disks were not deleted",
       reason: "EC2 reports these states: \(states.joined(separator: ", "))",
-      remedy: "run the command again, which takes new snapshots")
+      remedy: "to take new snapshots, run \(.resume)")
   }
 
   private func tagSpecifications(of disk: Disk) -> String {

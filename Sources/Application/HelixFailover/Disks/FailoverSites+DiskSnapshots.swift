@@ -19,7 +19,7 @@ extension FailoverSites {
       let listed = try await home.read(DiskSnapshot.fact(target.template), of: target)
       if let failure = batch.failure(among: listed) { throw failure }
       return true
-    } catch let problem as Diagnostic where AWSCommand.isDenial(problem) {
+    } catch let problem as Diagnostic where problem.kind is AWSCommand.Denial {
       return false
     }
   }

@@ -27,7 +27,7 @@ extension K3sSite {
     guard count > 0 else { return [] }
     let command = try target.commandToDeleteInstances(of: roles)
     let title = count == 1 ? "1 instance with its disk" : "\(count) instances with their disks"
-    return [RetainedResource(title: title, created: nil, deleteCommand: command)]
+    return [RetainedResource(title: title, created: nil, deleteCommand: .shell(command))]
   }
 }
 

@@ -1,5 +1,5 @@
 import HelixKubernetes
-import HelixModel
+package import HelixModel
 import HelixPlan
 import HelixSpec
 
@@ -9,7 +9,7 @@ package struct RetainedResource: Sendable {
   /// The creation time of a snapshot, in seconds since 1970.
   package let created: Int?
   /// The command that deletes the resource; nil if it belongs to the stack, or may be in use.
-  package let deleteCommand: String?
+  package let deleteCommand: FixCommand?
 }
 
 extension RetainedResource {
@@ -19,13 +19,15 @@ extension RetainedResource {
     self.init(
       title: "disk snapshot of \(source)\(state)", created: snapshot.started,
       deleteCommand:
-        "aws ec2 delete-snapshot --region \(region) --snapshot-id \(shellQuoted(snapshot.id))")
+        .shell(
+          "aws ec2 delete-snapshot --region \(region) --snapshot-id \(shellQuoted(snapshot.id))"))
   }
 
   init(retained disk: Disk, region: String) {
     self.init(
       title: "EBS volume of \(disk.owner)", created: nil,
-      deleteCommand: "aws ec2 delete-volume --region \(region) --volume-id \(shellQuoted(disk.id))")
+      deleteCommand: .shell(
+        "aws ec2 delete-volume --region \(region) --volume-id \(shellQuoted(disk.id))"))
   }
 }
 
@@ -90,8 +92,8 @@ extension FailoverTarget {
       return [RetainedResource(title: title, created: nil, deleteCommand: nil)]
     }
     // At EKS, only a drill's cleanup also deletes the restored volumes.
-    let command =
-      target.platform == .ec2 ? deleteInstancesCommand : "helix-infra failover drill \(name)"
+    let command: FixCommand =
+      target.platform == .ec2 ? .shell(deleteInstancesCommand) : .drill("\(name)")
     return [
       RetainedResource(title: "an unfinished drill: \(title)", created: nil, deleteCommand: command)
     ]
@@ -109,7 +111,7 @@ extension FailoverTarget {
         + " delete service \(shellQuoted(service.name))"
       return RetainedResource(
         title: "load balancer of Service \(service)", created: nil,
-        deleteCommand: state.usage == nil ? command : nil)
+        deleteCommand: state.usage == nil ? .shell(command) : nil)
     }
   }
 }

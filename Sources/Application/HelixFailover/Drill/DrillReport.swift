@@ -37,7 +37,8 @@ extension FailoverSites {
         failure.status,
         Diagnostic(
           "the drill at \(name) did not pass", reason: "see the error before the clean-up",
-          remedy: "read the pod states, events and restore errors: cat \(shellQuoted(path))"))
+          remedy: "read the pod states, events and restore errors:"
+            + " \(.shell("cat \(shellQuoted(path))"))"))
     }
     _ = await saveDrillReport(of: name)
   }

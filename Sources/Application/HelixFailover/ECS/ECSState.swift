@@ -71,7 +71,7 @@ extension FailoverTarget {
     return Diagnostic(
       "a drill at \(target.name.value) is running or was interrupted",
       reason: "its tasks are billed until it ends",
-      remedy: "if it was interrupted, complete it: helix-infra failover drill \(target.name.value)",
+      remedy: "if it was interrupted, complete it: \(.drill(target.name.value))",
       severity: severity)
   }
 

@@ -58,7 +58,7 @@ struct ServiceFailover: TargetFailover {
         target.unfinishedDrillDiagnostic(state, .error)
           ?? Diagnostic(
             "the services of \(name) are not in use", reason: "there is nothing to fail back",
-            remedy: "check the target: helix-infra failover status \(name)"))
+            remedy: "check the target: \(.failoverStatus(of: "\(name)"))"))
     }
     try await run(
       .failback, "Switch traffic back, and stop the services of \(name)?",
@@ -228,7 +228,7 @@ private struct ECSServices: TargetServices {
       guard try await home.read(target.ecsState, of: target).usage != use else { return }
       throw Diagnostic(
         "another failover command has taken over target \(name)",
-        remedy: "check the target: helix-infra failover status")
+        remedy: "check the target: \(.failoverStatus)")
     }
   }
 

@@ -8,7 +8,7 @@ import HelixSpec
 /// that drops the property, as that of an older helix-infra would (Template Reference, "AWS::EKS::Cluster
 /// ResourcesVpcConfig").
 struct EKSAPIAccess: Resource {
-  static let unreachableRemedy: String =
+  static let unreachableRemedy: Remedy =
     "check that kubectl is installed, and that your IAM identity has access to the EKS cluster; if your"
     + " network is not under \"allow\" in aws.yaml, add it and apply the playbook that creates the stack"
 
@@ -100,7 +100,7 @@ struct EKSAPIAccess: Resource {
     Diagnostic(
       "the Kubernetes API of \(template.target.name.value) stays open to networks outside \"allow\"",
       reason: "no network is removed while the target is in use",
-      remedy: "run apply again after the failback or drill", at: template.target.name.location,
+      remedy: "after the failback or drill, run \(.resume)", at: template.target.name.location,
       severity: .warning)
   }
 

@@ -173,7 +173,7 @@ struct EKSPhases {
   private func deleteLoadBalancers() async throws {
     try await runner.runBestEffort(
       "the load balancers of \(name) were not deleted, and are still billed",
-      remedy: "list them: helix-infra failover status \(name)"
+      remedy: "list them: \(.failoverStatus(of: "\(name)"))"
     ) {
       guard try await !site.loadBalancers(.fromManifests).isEmpty else { return }
       // A load balancer controller from the manifests needs a node.

@@ -138,11 +138,14 @@ struct NamespaceRestore: ModifierRules {
   /// The error for an incomplete Restore, or nil if all namespaces and the files of all claims were restored.
   var failure: Diagnostic? {
     guard let reason = failureReason else { return nil }
+    let describe: String =
+      "velero restore describe --details --namespace \(shellQuoted(backup.namespace))"
+      + " \(existingRestore?.name.name ?? "")"
     return Diagnostic(
       "Velero did not restore backup \(backup.name) completely", reason: reason,
       remedy:
-        "find the cause with the target's kubeconfig: velero restore describe --details --namespace"
-        + " \(shellQuoted(backup.namespace)) \(existingRestore?.name.name ?? "")")
+        "find the cause with the target's kubeconfig: \(.shell(describe))"
+    )
   }
 
   private var failureReason: String? {

@@ -26,7 +26,7 @@ extension FailoverSites {
 
   /// Warns about the restored workloads that are not ready, without waiting for them.
   func listUnreadyWorkloads(at name: SiteName) async throws {
-    let remedy = "check the pods and their events at that site"
+    let remedy: Remedy = "check the pods and their events at that site"
     try await runner.runBestEffort("the workloads at \(name) were not checked", remedy: remedy) {
       let api = try await objects(at: name).api
       let unready = try await home.platform(of: name).hosts().read(

@@ -79,7 +79,7 @@ struct SiteHealth {
       ["subject": subject, "program": renderScript(.siteHealthAwk)], arguments: rows)
   }
 
-  private func wait(_ condition: String, _ script: String, timeout: Int, remedy: String) -> Wait {
+  private func wait(_ condition: String, _ script: String, timeout: Int, remedy: Remedy) -> Wait {
     Wait(condition, script: script, timeout: timeout, interval: 3).showingOutput(remedy: remedy)
   }
 
@@ -97,7 +97,7 @@ struct SiteHealth {
         guard answer.status == 0 || answer.status == 1 else {
           throw Diagnostic(
             "cannot list the pods of the cluster", reason: "the Kubernetes API did not respond",
-            remedy: "run the command again")
+            remedy: "run \(.resume)")
         }
         return answer.output.split(separator: "\n").map { String($0) }
       }, summary: { "\($0.count) workloads" })
@@ -106,8 +106,8 @@ struct SiteHealth {
 
 extension TargetHostsFile.Purpose {
   /// Returns the remedy for an unmet requirement, which only a move can override.
-  func remedy(_ fix: String) -> String {
-    "\(fix), then run the command again"
+  func remedy(_ fix: Remedy) -> Remedy {
+    "\(fix), then run \(.resume)"
       + (self == .drill ? "" : "; to switch traffic regardless, add --skip-checks")
   }
 }

@@ -69,12 +69,12 @@ extension FailoverSites {
 extension ClusterRecord {
   /// The error for an active site whose hook has failed or was interrupted.
   var unfinishedHookError: Diagnostic {
-    var remedy = "fix the hook if necessary, and resume the move: \(resumeCommand ?? abortCommand)"
+    var remedy: Remedy =
+      "fix the hook if necessary, and resume the move: \(resumeCommand ?? abortCommand)"
     if isActiveSiteUnused, let site = fallbackSite {
-      remedy +=
-        site == .home
-        ? "; or cancel it: helix-infra failover back \(place)"
-        : "; or cancel it: helix-infra failover apply \(site)"
+      let cancel: FixCommand =
+        site == .home ? .failback(from: "\(place)") : .failover(to: "\(site)")
+      remedy = "\(remedy); or cancel it: \(cancel)"
     }
     return Diagnostic(
       "the hook has not succeeded at site \(place)",

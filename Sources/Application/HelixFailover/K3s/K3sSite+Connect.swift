@@ -12,7 +12,7 @@ extension K3sSite {
       guard try survey.writeHostsFile(of: name, home) else {
         throw Diagnostic(
           "active site \(name) has no running servers",
-          remedy: "check the state of the failover: helix-infra failover status")
+          remedy: "check the state of the failover: \(.failoverStatus)")
       }
       hostsFile = home.hostsFile(of: name).path
     }

@@ -51,7 +51,8 @@ extension K3sSite {
       Diagnostic(
         "target \(name) still has the instances of a drill: \(shortList(machines))",
         reason: "their firewall isolates the pods, and a timer powers them off",
-        remedy: "delete them with the drill's copy of the data, then fail over again: \(commands)"))
+        remedy: "delete them with the drill's copy of the data, then fail over again:"
+          + " \(.shell(commands))"))
   }
 
   private func restoreDrillVolumes(from backup: String, in move: FailoverSites) async throws {

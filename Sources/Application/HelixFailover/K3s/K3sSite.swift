@@ -62,7 +62,7 @@ struct K3sSite: SitePlatform {
       reason: "the servers accept SSH only from the networks under \"allow\" in aws.yaml, and"
         + " only with the authorized-keys that were set when they were created",
       remedy:
-        "add your network to \"allow\", or load one of those keys with ssh-add; then run the command again"
+        "add your network to \"allow\", or load one of those keys with ssh-add; then run \(.resume)"
     )
     throw Failure(.refused, failures + (name == .home ? [] : [advice]))
   }

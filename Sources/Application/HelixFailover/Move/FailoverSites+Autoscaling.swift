@@ -18,7 +18,7 @@ extension FailoverSites {
     guard let group = ElasticGroup(try failoverTarget(site)) else { return }
     try await runner.runBestEffort(
       "the elastic group of \(site) was not started",
-      remedy: "fix the cause, then run the same command again"
+      remedy: "fix the cause, then run \(.resume)"
     ) {
       try await home.platform(of: site).startAutoscaling(group, in: self)
     }
@@ -46,7 +46,7 @@ extension FailoverSites {
     guard home.inventory.linode != nil else { return }
     try await runner.runBestEffort(
       "the instances of the Linode pools were not deleted, and are still billed",
-      remedy: "fix the cause, then run: helix-infra failover apply \(target)"
+      remedy: "fix the cause, then run: \(.failover(to: "\(target)"))"
     ) {
       try await runner.apply(
         "delete the instances of the Linode pools",
@@ -74,7 +74,7 @@ extension FailoverSites {
     let caHash = await heldRecord.record.caHash
     try await runner.runBestEffort(
       "the instances of the Linode pools may still run their pods, and are still billed",
-      remedy: "fix the cause, then run: helix-infra failover apply \(target)"
+      remedy: "fix the cause, then run: \(.failover(to: "\(target)"))"
     ) {
       try await runner.apply(
         "stop the instances of the Linode pools",
@@ -90,7 +90,7 @@ extension FailoverSites {
     guard home.inventory.linode != nil else { return }
     try await runner.runBestEffort(
       "the instances of the Linode pools were not started",
-      remedy: "in Linode Cloud Manager, power on those that have a node in: helix-infra pool list"
+      remedy: "in Linode Cloud Manager, power on those that have a node in: \(.poolList)"
     ) {
       try await runner.apply(
         "start the instances of the Linode pools", SwitchPoolMachines.on, at: home,

@@ -88,8 +88,8 @@ final class FailoverSites: ClusterSites {
       throw Diagnostic(
         "k3s saved the final snapshot but did not upload it to S3; nothing was stopped",
         reason: "newest snapshot in S3: \(before?.name ?? "none")",
-        remedy: "check the upload error: helix-infra status"
-          + (site == .home ? "" : " -i \(shellQuoted(home.hostsFile(of: site).path))"))
+        remedy: "check the upload error: "
+          + .status.inventory(site == .home ? nil : home.hostsFile(of: site).path))
     }
     return newest
   }
@@ -152,8 +152,8 @@ final class FailoverSites: ClusterSites {
         reason: isBackedUp
           ? "every claim is in the final backup"
           : "they may have data that is in no backup; older versions of helix-infra would delete them",
-        remedy: "update your IAM policy with the output of: helix-infra failover policy"
-          + (isBackedUp ? "" : "; to list the disks, run: helix-infra failover status"),
+        remedy: "update your IAM policy with the output of: \(.failoverPolicy)"
+          + (isBackedUp ? "" : "; to list the disks, run: \(.failoverStatus)"),
         severity: .warning)
     ])
     return false
@@ -175,7 +175,7 @@ final class FailoverSites: ClusterSites {
       try await backUpAfterMove(at: .home)
     }
     try await runner.runBestEffort(
-      "no snapshot was saved after the failback", remedy: "save one: helix-infra etcd save"
+      "no snapshot was saved after the failback", remedy: "save one: \(.etcdSave)"
     ) {
       try await runner.apply(
         "save a snapshot", SaveSnapshot(name: "after-failback", copyDirectory: nil), at: home,

@@ -178,7 +178,7 @@ extension Failover {
         Diagnostic(
           "cannot move cluster \(cluster) from \(away[0]) to \(destination)",
           reason: "an eks target has only some namespaces, and no etcd snapshot",
-          remedy: "fail back first: helix-infra failover back \(away[0])"))
+          remedy: "fail back first: \(.failback(from: "\(away[0])"))"))
     }
     guard !home.platform(of: record.place).hasEtcd, destination == .home, !record.isRestorePending
     else { return nil }
@@ -190,8 +190,8 @@ extension Failover {
           "active site \(record.place) has no running nodes",
           reason: "a final backup cannot be taken",
           remedy:
-            "to discard what was written after an existing backup, add --backup NAME; otherwise,"
-            + " start the nodes first: helix-infra failover apply \(record.place)"))
+            "to discard what was written after an existing backup, add --backup NAME;"
+            + " otherwise, start the nodes first: \(.failover(to: "\(record.place)"))"))
     }
     if let name = choices.snapshot {
       return .volumes(
@@ -210,7 +210,7 @@ extension Failover {
       reason: "a failover would start a second copy of the cluster",
       remedy: "to save a final snapshot and move the cluster anyway, add --planned; "
         + (record.destination == nil
-          ? "to test a failover, run: helix-infra failover drill \(name)"
+          ? "to test a failover, run: \(.drill("\(name)"))"
           : "to abort the failover in progress, run: \(record.abortCommand)"))
   }
 
@@ -219,8 +219,8 @@ extension Failover {
       "cannot save a final snapshot: cluster \(cluster) is not responding at the primary site",
       reason: "--planned requires a healthy cluster",
       remedy:
-        "if the site is lost, omit --planned to restore the newest snapshot; otherwise, find the"
-        + " cause: helix-infra status"
+        "if the site is lost, omit --planned to restore the newest snapshot; otherwise, find"
+        + " the cause: \(.status)"
     )
   }
 
@@ -228,23 +228,23 @@ extension Failover {
     Diagnostic(
       "cluster \(cluster) is already at the primary site",
       reason: "no failover is in progress, so there is nothing to fail back",
-      remedy: "check the active site: helix-infra failover status")
+      remedy: "check the active site: \(.failoverStatus)")
   }
 
   private func wrongFailbackTargetError(_ site: SiteName) -> Diagnostic {
     Diagnostic(
       "cannot fail back cluster \(cluster) from \(name)",
       reason: "the cluster is at site \(site), or is being moved there",
-      remedy: "run: helix-infra failover back \(site)")
+      remedy: "run: \(.failback(from: "\(site)"))")
   }
 
   private func unreachableSiteError(
     _ site: SiteName, _ situation: FailoverSituation, _ newest: ClusterRecord.Snapshot
   ) -> Diagnostic {
-    let remedy =
+    let remedy: Remedy =
       situation.hasUnreachableServers
       ? "check that \"allow\" in aws.yaml has your network, and apply playbooks/failover.yaml"
-      : "find the cause: helix-infra status -i \(shellQuoted(home.hostsFile(of: site).path))"
+      : "find the cause: \(.status.inventory(home.hostsFile(of: site).path))"
     return Diagnostic(
       situation.hasUnreachableServers
         ? "the servers of cluster \(cluster) at active site \(site) are running but unreachable over SSH"
@@ -269,15 +269,15 @@ extension Failover {
         + " \(record.place)\(record.destination.map { " and is being moved to \($0)" } ?? "")",
       reason: "a drill would terminate instances that the cluster may need",
       remedy: record.resumeCommand.map { "finish the move first: \($0)" }
-        ?? "fail back first: helix-infra failover back \(record.place)")
+        ?? "fail back first: \(.failback(from: "\(record.place)"))")
   }
 
   var keptInstancesError: Diagnostic {
     Diagnostic(
       "cannot run a drill: \(name) still has the instances of an earlier failover",
       reason: "the drill would delete their disks, which may have data that is in no backup",
-      remedy: "save what you need, as described in docs/guides/disk-snapshots.md; then delete the"
-        + " instances and their data: \(target.deleteInstancesCommand)")
+      remedy: "save what you need, as described in docs/guides/disk-snapshots.md; then delete"
+        + " the instances and their data: \(.shell(target.deleteInstancesCommand))")
   }
 
   func noSnapshotError(_ site: SiteName) -> Diagnostic {

@@ -5,7 +5,7 @@ struct MissingSnapshot {
   let site: SiteName
   let bucket: String
   let token: SecretName
-  let saveCommand: String
+  let saveCommand: FixCommand
 
   /// Returns the error, given the site's newest snapshot and the newest one that the token may decrypt.
   func error(newest: String?, usable: String?) -> Diagnostic {

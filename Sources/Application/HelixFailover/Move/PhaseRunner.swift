@@ -82,7 +82,7 @@ final class PhaseRunner {
 
   /// Runs optional work, and reports a failure as a warning instead of failing the failover or failback.
   func runBestEffort(
-    _ summary: String, remedy: String, _ work: () async throws -> Void
+    _ summary: String, remedy: Remedy, _ work: () async throws -> Void
   ) async throws {
     do {
       try await work()

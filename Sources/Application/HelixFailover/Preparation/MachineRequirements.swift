@@ -55,7 +55,7 @@ struct MachineRequirements: Resource {
         "\(node.host) lacks \(missing.joined(separator: ", "))",
         reason: "with its current settings, k3s would fail to start",
         remedy:
-          "add the missing items to the target's \"prepare\" playbook, then run the command again",
+          "add the missing items to the target's \"prepare\" playbook, then run \(.resume)",
         at: node.place))
   }
 }

@@ -57,7 +57,7 @@ struct TargetSettingChecks {
   private var location: SourceLocation { target.name.location }
   private var nodes: [K3sNode] { cluster.nodes(at: location) }
 
-  private func overrideRemedy(_ section: String, _ setting: String) -> String {
+  private func overrideRemedy(_ section: String, _ setting: String) -> Remedy {
     "add to the target in aws.yaml: k3s: { \(section): { \(setting) } }"
   }
 }
@@ -241,7 +241,7 @@ extension TargetSettingChecks {
   /// A warning instead of an error, because a failover succeeds without its elastic group.
   private var elasticWarning: Diagnostic? {
     guard let node = elasticNodes.first else { return nil }
-    var remedies: [String] = node.undeclaredFiles.map { "add \($0) to k3s.files in cluster.yaml" }
+    var remedies: [Remedy] = node.undeclaredFiles.map { "add \($0) to k3s.files in cluster.yaml" }
     if node.protectsKernelDefaults {
       remedies.append(overrideRemedy("agent-config", "protect-kernel-defaults: false"))
     }

@@ -47,9 +47,8 @@ extension Inventory {
 extension ClusterRecord {
   /// Returns the error for an inactive site that is still running k3s.
   func inactiveSiteRunningError(_ site: SiteName) -> Diagnostic {
-    let command =
-      place == .home
-      ? "helix-infra failover back \(site)" : "helix-infra failover apply \(place)"
+    let command: FixCommand =
+      place == .home ? .failback(from: "\(site)") : .failover(to: "\(place)")
     return Diagnostic(
       "k3s is running at site \(site), but the active site of cluster \(cluster) is \(place)",
       reason:
@@ -73,8 +72,8 @@ extension ClusterRecord {
           remedy: resumeCommand.map { "resume the move: \($0)" }
             ?? (place == .home
               ? "to use the primary site, pass the inventory directory to -i"
-              : "to manage an ec2 target, pass the inventory's hosts-\(place).yaml to -i; or fail"
-                + " back: helix-infra failover back \(place)")))
+              : "to manage an ec2 target, pass the inventory's hosts-\(place).yaml to -i; or"
+                + " fail back: \(.failback(from: "\(place)"))")))
     }
     guard !isRestorePending else {
       throw Failure(
@@ -90,7 +89,8 @@ extension ClusterRecord {
       return [
         Diagnostic(
           "the move to site \(destination) did not finish",
-          remedy: "to resume it, run: \(resumeCommand ?? ""); to abort it, run: \(abortCommand)",
+          remedy:
+            "to resume it, run: \(resumeCommand ?? .resume); to abort it, run: \(abortCommand)",
           severity: .warning)
       ]
     }
@@ -99,6 +99,6 @@ extension ClusterRecord {
       Diagnostic(
         "\(run.userAndHost) is moving cluster \(cluster) to site \(destination)",
         reason: "that run started at \(run.started)",
-        remedy: "wait for the move to finish; check it with: helix-infra failover status"))
+        remedy: "wait for the move to finish; check it with: \(.failoverStatus)"))
   }
 }

@@ -9,6 +9,6 @@ extension ClusterRecord {
     return Diagnostic(
       "if the primary site is lost, a failover to \(target) leaves the Linode pools running",
       reason: "the cluster record does not have the CA hash that identifies their instances",
-      remedy: "store it with a drill: helix-infra failover drill \(target)", severity: .warning)
+      remedy: "store it with a drill: \(.drill("\(target)"))", severity: .warning)
   }
 }

@@ -1,4 +1,4 @@
-import HelixModel
+package import HelixModel
 package import HelixPlan
 
 /// The record of which site is allowed to run the cluster.
@@ -159,14 +159,20 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   package var allowsDrill: Bool { stage == .serving && destination == nil && place == .home }
 
   /// The command that resumes the failover or failback in progress; nil if there is none.
-  package var resumeCommand: String? {
+  package var resumeCommand: FixCommand? { resumeCommand(skipsChecks: false) }
+
+  func resumeCommand(skipsChecks: Bool) -> FixCommand? {
     destination.map { destination in
       let isHome = destination == .home
-      let discard = isHome && primaryData == .selected ? " --discard-target" : ""
-      let source: String = requestedSnapshot.map { " --snapshot \(shellQuoted($0))" } ?? discard
-      let backup: String = requestedBackup.map { " --backup \(shellQuoted($0))" } ?? ""
-      return "helix-infra failover \(isHome ? "back" : "apply") \(target ?? destination)"
-        + (isPlanned == true ? " --planned" : "") + source + backup
+      let discard: [String] = isHome && primaryData == .selected ? ["--discard-target"] : []
+      let source: [String] = requestedSnapshot.map { ["--snapshot", $0] } ?? discard
+      let backup: [String] = requestedBackup.map { ["--backup", $0] } ?? []
+      let options: [String] =
+        (isPlanned == true ? ["--planned"] : []) + source + backup
+        + (skipsChecks ? ["--skip-checks"] : [])
+      let name = "\(target ?? destination)"
+      return isHome
+        ? .failback(from: name, options: options) : .failover(to: name, options: options)
     }
   }
 
@@ -176,10 +182,9 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   }
 
   /// The command that aborts a failover or failback and keeps the cluster at the active site.
-  package var abortCommand: String {
+  package var abortCommand: FixCommand {
     place == .home
-      ? "helix-infra failover back \(target ?? destination ?? "")"
-      : "helix-infra failover apply \(place)"
+      ? .failback(from: "\(target ?? destination ?? "")") : .failover(to: "\(place)")
   }
 
   /// The source of the data at the destination of a failover or failback.

@@ -198,14 +198,16 @@ struct ClusterRecordFile: ClusterRecordStore {
           "\(address) lists no failover or drill there, so it may be outdated"
         )
       }
-    let commands =
-      ["for the primary site: helix-infra failover back \(targets[0]) --place home"]
-      + targets.map { "for \($0): helix-infra failover apply \($0) --place \($0)" }
+    let home = FixCommand.failback(from: "\(targets[0])", options: ["--place", "home"])
+    let commands = targets.map { "\($0)" }.reduce("for the primary site: \(home)") {
+      (list: Remedy, name) in
+      "\(list); for \(name): \(.failover(to: name, options: ["--place", name]))"
+    }
     return Diagnostic(
       "the cluster record of \(cluster) \(summary)", reason: reason,
       remedy:
         "find out which site has the current data, then repair the record with that site's command; "
-        + commands.joined(separator: "; "))
+        + commands)
   }
 
   func unsupportedFormat(_ version: Int) -> Diagnostic {

@@ -106,6 +106,6 @@ package actor HeldRecord {
     return Diagnostic(
       "this run no longer holds the failover lock",
       reason: who ?? "the cluster record in S3 has changed since this run read it",
-      remedy: "check the active site: helix-infra failover status")
+      remedy: "check the active site: \(.failoverStatus)")
   }
 }

@@ -9,11 +9,10 @@ helix_json() { printf '"%s"' "$(printf '%s' "$1" | tr -s '[:cntrl:]' ' ' | sed '
 # `helix_is_denial TEXT` succeeds if the text reports a missing IAM permission; `AWSCommand` uses the same patterns.
 helix_is_denial() { case $1 in *AccessDenied* | *'not authorized'* | *UnauthorizedOperation*) ;; *) false ;; esac; }
 
-# `helix_report TEXT` prints an error on stderr, followed by the remedy if it is a denial.
+# `helix_report TEXT` prints an error on stderr, followed by the cause if it is a denial.
 helix_report() {
   [ -z "$1" ] || printf '%s\n' "$1" >&2
-  ! helix_is_denial "$1" ||
-    echo 'AWS denied the request; to print the required permissions, run: helix-infra failover policy' >&2
+  ! helix_is_denial "$1" || echo 'helix-cause: aws-denied' >&2
 }
 
 # `aws ARGUMENT…` runs the CLI, and passes its errors to `helix_report`.

@@ -45,7 +45,7 @@ apply_encrypted() {
   text=$("$program" secrets decrypt --inventory "$inventory" -- "$1") || exit
   printf '%s\n' "$text" | apply_patched -f - 2>/dev/null && return
   printf '%s\n' "kubectl failed to apply $1; its error is hidden, because it may contain secret values" \
-    "to see it, pipe helix-infra secrets decrypt into kubectl apply --server-side --dry-run=server -f -" >&2
+    "helix-cause: hidden-kubectl-error $1" >&2
   return 1
 }
 

@@ -40,9 +40,11 @@ extension ClusterChecks {
         "Velero location \(location.name) \(isCertain ? "is" : "appears to be") at the primary site",
         reason: "\(evidence); without the backups, \(target.name) cannot restore the volumes",
         remedy:
-          "set the location's s3Url, bucket and credentials to an object store outside the primary"
-          + " site, then take a backup: velero backup create --namespace \(shellQuoted(schedule.namespace))"
-          + " --from-schedule \(shellQuoted(schedule.name))",
+          "set the location's s3Url, bucket and credentials to an object store outside the"
+          + " primary site, then take a backup: "
+          + .shell(
+            "velero backup create --namespace \(shellQuoted(schedule.namespace))"
+              + " --from-schedule \(shellQuoted(schedule.name))"),
         at: target.target.name.location, severity: isCertain ? .error : .warning)
     ]
   }

@@ -72,7 +72,7 @@ extension ClusterChecks {
 
   private func placementRemedy(
     _ workload: WorkloadPlacement, _ unmet: [Requirement], hasClaims: Bool
-  ) -> String {
+  ) -> Remedy {
     var text = ""
     if unmet.allSatisfy(\.isAboutArchitecture) {
       text =
@@ -92,11 +92,13 @@ extension ClusterChecks {
       text += ", then save a snapshot"
       if workload.kind == "Pod", hasClaims { text += " and take a new backup" }
     }
-    guard workload.kind != "Pod" else { return text }
+    guard workload.kind != "Pod" else { return "\(text)" }
     let context: String = shellQuoted(target.template.cluster)
-    return text + "; this command removes it from the cluster, and restarts the pods: kubectl"
-      + " --context \(context) -n \(shellQuoted(workload.name.namespace)) patch \(workload.kind.lowercased())"
+    let command: String =
+      "kubectl --context \(context) -n \(shellQuoted(workload.name.namespace)) patch \(workload.kind.lowercased())"
       + " \(shellQuoted(workload.name.name)) --type json -p \(shellQuoted(Self.patch(removing: unmet)))"
+    return
+      "\(text); this command removes it from the cluster, and restarts the pods: \(.shell(command))"
   }
 
   private static func patch(removing requirements: [Requirement]) -> String {

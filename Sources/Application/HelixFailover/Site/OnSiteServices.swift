@@ -106,7 +106,7 @@ struct OnSiteServices {
   }
 
   private func warning(
-    _ service: String, _ url: String, effect: String, remedy: String, at location: SourceLocation?
+    _ service: String, _ url: String, effect: String, remedy: Remedy, at location: SourceLocation?
   ) -> Diagnostic? {
     guard let reason = evidence(for: url) else { return nil }
     let place: Diagnostic.Place? = location.map { .source($0) }

@@ -147,7 +147,7 @@ struct Site {
       throw Diagnostic(
         "no server at site \(inventory.site) is responding",
         reason: "volumes and workloads are listed through the Kubernetes API",
-        remedy: "find the cause: helix-infra status -i \(shellQuoted(path))")
+        remedy: "find the cause: \(.status.inventory(path))")
     }
     return try ClusterObjects.fact(through: KubernetesAPI(server: server)).value(
       in: observation, of: server)
@@ -176,10 +176,9 @@ struct Site {
   }
 
   /// Returns the command that saves a snapshot at a site; the receiver must be the primary site.
-  func saveSnapshotCommand(at site: SiteName) -> String {
+  func saveSnapshotCommand(at site: SiteName) -> FixCommand {
     let hasHostsFile = site != .home && platform(of: site).hasEtcd
-    return "helix-infra etcd save"
-      + (hasHostsFile ? " -i \(shellQuoted(hostsFile(of: site).path))" : "")
+    return hasHostsFile ? .etcdSave.inventory(hostsFile(of: site).path) : .etcdSave
   }
 
   /// Returns a target's site with these machines, without writing its hosts file.

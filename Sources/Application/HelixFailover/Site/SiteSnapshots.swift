@@ -68,7 +68,7 @@ struct SiteSnapshots {
           + " snapshot \(snapshot.name)",
         reason: "the snapshot was saved with a different token",
         remedy: "restore the cluster's token to the secret; or, if the token was rotated, save"
-          + " a new snapshot: helix-infra etcd save")
+          + " a new snapshot: \(.etcdSave)")
     case .unknown where bucket.hasKeys: nil
     case .unknown:
       Diagnostic(
@@ -118,7 +118,7 @@ struct SiteSnapshots {
     throw Diagnostic(
       "snapshot \"\(name)\" does not exist in bucket \(bucket.name)",
       remedy: suggestion(for: name, among: all)
-        ?? "list the snapshots: aws s3 ls --recursive s3://\(bucket.name)")
+        ?? "list the snapshots: \(.shell("aws s3 ls --recursive s3://\(bucket.name)"))")
   }
 
   /// Copies a snapshot to a directory that k3s does not prune.

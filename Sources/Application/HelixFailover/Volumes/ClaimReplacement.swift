@@ -58,7 +58,7 @@ extension ClusterObjects {
     return Diagnostic(
       "a pod of \(mount.controller) has mounted \(mount.claim) during the restore",
       reason: "it may have changed the restored files",
-      remedy: "list the operator that manages it under restore.pause in aws.yaml, or scale it to 0;"
-        + " then run the command again")
+      remedy: "list the operator that manages it under restore.pause in aws.yaml, or scale it"
+        + " to 0; then run \(.resume)")
   }
 }

@@ -107,7 +107,7 @@ struct ClusterObjects: Sendable {
         reason: FactLines(output)["failed"],
         remedy: api.isEKS
           ? EKSAPIAccess.unreachableRemedy
-          : "check the cluster: helix-infra status", at: .host(api.host, address: nil))
+          : "check the cluster: \(.status)", at: .host(api.host, address: nil))
     }
     self.api = api
     cilium = CiliumSettings(output)

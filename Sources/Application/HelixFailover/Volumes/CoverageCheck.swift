@@ -167,7 +167,8 @@ struct CoverageCheck {
       }
     return Diagnostic(
       summary, reason: "the volumes are restored from a completed backup",
-      remedy: "check the backups: velero backup get --namespace \(shellQuoted(schedule.namespace))",
+      remedy: "check the backups:"
+        + " \(.shell("velero backup get --namespace \(shellQuoted(schedule.namespace))"))",
       at: target.name.location)
   }
 
@@ -184,8 +185,10 @@ struct CoverageCheck {
         reason: missing.isEmpty
           ? "it has every claim to restore, but may lack other objects or volumes"
           : "it lacks \(missing.joined(separator: ", "))",
-        remedy: "find the cause: velero backup logs --namespace"
-          + " \(shellQuoted(partial.name.namespace)) \(shellQuoted(partial.name.name))",
+        remedy: "find the cause: "
+          + .shell(
+            "velero backup logs --namespace \(shellQuoted(partial.name.namespace))"
+              + " \(shellQuoted(partial.name.name))"),
         at: target.name.location, severity: .warning)
     }
   }

@@ -23,7 +23,8 @@ struct PauseCheck {
       warning(
         "the admission webhooks of \($0.configuration) are paused, and fail open",
         "a move or restore has not finished, or the cluster has a snapshot from such a time",
-        fix: "finish the move; if none is in progress, run: \($0.resumeCommand(using: kubectl))")
+        fix: "finish the move; if none is in progress, run:"
+          + " \(.shell($0.resumeCommand(using: kubectl)))")
     }.uniqued()
   }
 
@@ -87,7 +88,7 @@ struct PauseCheck {
     }
   }
 
-  private func warning(_ summary: String, _ reason: String, fix: String) -> Diagnostic {
+  private func warning(_ summary: String, _ reason: String, fix: Remedy) -> Diagnostic {
     Diagnostic(summary, reason: reason, remedy: fix, at: target.name.location, severity: .warning)
   }
 }

@@ -142,7 +142,7 @@ struct VeleroPhases {
     guard let name = restoreName else {
       throw Diagnostic(
         "a claim was deleted during the restore",
-        remedy: "list the controller that deleted it under restore.pause, and run the command again"
+        remedy: "list the controller that deleted it under restore.pause, and run \(.resume)"
       )
     }
     let restore = VeleroRestore(
@@ -178,8 +178,11 @@ struct VeleroPhases {
       "Velero did not restore \(missing.map { "\($0.claim)" }.joined(separator: ", "))",
       reason: "Restore \(restoreName ?? "") has the phase \"\(restore?.phase ?? "")\", and no"
         + " completed PodVolumeRestore for \(missing.count == 1 ? "this claim" : "these claims")",
-      remedy: "find the cause: velero restore describe --details --namespace"
-        + " \(shellQuoted(namespace)) \(restoreName ?? "")")
+      remedy: "find the cause: "
+        + .shell(
+          "velero restore describe --details --namespace \(shellQuoted(namespace)) \(restoreName ?? "")"
+        )
+    )
   }
 
   /// Returns the phase that deletes the pods and the ConfigMap of every Restore that helix-infra has created.

@@ -101,8 +101,8 @@ struct WebhookPause {
   /// command, because its copy of the cluster is temporary.
   func unavailableWarnings(_ scope: WorkloadPause.Scope, inventory: String) -> [Diagnostic] {
     resumable.filter { !objects.webhooks.isServing($0) }.map { webhook -> Diagnostic in
-      let command: String = FixCommand.kubectl(webhook.failOpenArguments, on: objects.api.host)
-        .replacing(" exec --become ", with: " exec --inventory \(shellQuoted(inventory)) --become ")
+      let command = FixCommand.kubectl(webhook.failOpenArguments, on: objects.api.host).inventory(
+        inventory)
       return Diagnostic(
         "admission webhook \(webhook.name) is unavailable, so the requests that it matches are rejected",
         reason: "Service \(webhook.service?.description ?? "") has no ready endpoint",

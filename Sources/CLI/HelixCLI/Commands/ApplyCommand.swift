@@ -23,6 +23,7 @@ struct ApplyCommand: AsyncParsableCommand {
     completion: .file())
   var plans: [String] = []
 
+  @OptionGroup var filters: FilterOptions
   @OptionGroup var options: ApplyOptions
 
   func validate() throws {
@@ -34,10 +35,10 @@ struct ApplyCommand: AsyncParsableCommand {
   func run() async throws {
     guard let path = plans.first, plans.count == 1, !ProjectOptions.isPlaybook(path) else {
       return try await options.apply("apply", nil) { run in
-        run.settings.request = options.project.request(playbooks: plans)
+        run.settings.request = options.request(playbooks: plans, filters: filters)
       }
     }
-    let saved = try await Console(options.common).reportingErrors { _ in
+    let saved = try await Console(options.cluster.common).reportingErrors { _ in
       try SavedPlan.read(path: path)
     }
     try await options.apply("apply", nil, saved: saved) { _ in try rejectPlanningOptions(for: saved)
@@ -46,9 +47,9 @@ struct ApplyCommand: AsyncParsableCommand {
 
   /// Rejects planning options, because a saved plan always uses the options it was created with.
   private func rejectPlanningOptions(for saved: SavedPlan) throws {
-    let given = options.project.request(playbooks: [])
+    let given = options.request(filters: filters)
     guard given.hasNoOptions,
-      options.project.inventory == nil || given.hasSameInventory(as: saved.request)
+      options.cluster.inventory.path == nil || given.hasSameInventory(as: saved.request)
     else {
       throw Failure(
         .invalidInput,

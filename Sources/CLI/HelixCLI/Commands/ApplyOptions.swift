@@ -4,35 +4,51 @@ import HelixCluster
 
 /// Options of every command that applies a plan.
 struct ApplyOptions: ParsableArguments {
-  @OptionGroup var project: ProjectOptions
+  @OptionGroup var cluster: ClusterOptions
+  @OptionGroup var run: RunOptions
+
+  /// Returns the request for some playbooks; without them and `filters`, for an operation.
+  func request(playbooks: [String] = [], filters: FilterOptions? = nil) -> PlanRequest {
+    PlanRequest(cluster.inventory, run.lost, filters, playbooks: playbooks)
+  }
+}
+
+/// The options that give a command access to the cluster, and select the format of its output.
+struct ClusterOptions: ParsableArguments {
+  @OptionGroup var inventory: InventoryOptions
   @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
-  @OptionGroup var parallelism: ParallelismOptions
   @OptionGroup var secrets: SecretsOptions
   @OptionGroup var common: CommonOptions
 
+  @Flag(help: "Print JSON lines; see `helix-infra schema events`.")
+  var json = false
+}
+
+/// The options that only matter if a command applies a plan.
+struct RunOptions: ParsableArguments {
+  @OptionGroup var lost: LostOptions
+  @OptionGroup(title: HelpSections.run) var parallelism: ParallelismOptions
+  @OptionGroup(title: HelpSections.run) var detail: PlanDetailOptions
+
   @Flag(help: "Apply without asking for approval.")
   var autoApprove = false
-
-  @OptionGroup var detail: PlanDetailOptions
-
-  @Flag(help: "Print each event as one line of JSON; see `helix-infra schema events`.")
-  var json = false
 }
 
 extension ApplyOptions {
   func settings() throws -> RunSettings {
     RunSettings(
-      request: project.request(playbooks: []), catalogue: .all,
-      vault: try project.vault.vault(), connection: try connection.settings(),
-      secretsDirectory: secrets.secrets, parallelism: parallelism.parallelism,
-      autoApprove: autoApprove)
+      request: request(), catalogue: .all, vault: try cluster.inventory.vault.vault(),
+      connection: try cluster.connection.settings(), secretsDirectory: cluster.secrets.secrets,
+      parallelism: run.parallelism.parallelism, autoApprove: run.autoApprove)
   }
 
   /// Runs `body` with the terminal interface, and reports any errors.
   func withInterface(for saved: SavedPlan? = nil, _ body: (TerminalInterface) async throws -> Void)
     async throws
   {
-    try await Console(common).selectingInventory(of: saved).reportingErrors { console in
+    let console = Console(cluster.common)
+    let commands = saved.map(console.commands.applying) ?? console.commands
+    try await console.suggesting(commands).reportingErrors { console in
       try await body(TerminalInterface(console: console, options: self))
     }
   }
@@ -47,17 +63,6 @@ extension ApplyOptions {
       run.saved = saved
       try configure(&run)
       try await run.run()
-    }
-  }
-
-  /// Rejects `--limit`, `--target` and tags for a command that must not run partially.
-  func rejectFilters(_ command: String) throws {
-    guard project.limit == nil, project.target.isEmpty, project.tags.isEmpty,
-      project.skipTags.isEmpty
-    else {
-      throw ValidationError(
-        "\(command) does not accept \(project.limit == nil ? "" : "--limit, ")--target, --tags or --skip-tags"
-      )
     }
   }
 }

@@ -44,8 +44,10 @@ struct ExecCommand: AsyncParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Timeout per host, in seconds.", valueName: "seconds"))
-  var timeout = 3600
+      "Timeout per host, in seconds or as a duration such as 5m.", valueName: "seconds"))
+  var timeout = "3600"
+
+  private var timeoutSeconds: Int { Int(timeout) ?? DurationSyntax.standard.seconds(timeout) ?? 0 }
 
   @Flag(
     help: "Send standard input (up to 16 MiB) to every host. By default the command gets no input.")
@@ -64,8 +66,8 @@ struct ExecCommand: AsyncParsableCommand {
       throw ValidationError(
         "missing command; specify it after --, for example: helix-infra exec all -- uptime")
     }
-    guard (1...1_000_000).contains(timeout) else {
-      throw ValidationError("--timeout must be between 1 and 1000000 seconds")
+    guard (1...1_000_000).contains(timeoutSeconds) else {
+      throw ValidationError("--timeout must be between 1 and 1000000 seconds, such as 90 or 5m")
     }
   }
 
@@ -88,7 +90,7 @@ struct ExecCommand: AsyncParsableCommand {
   private func remoteCommand(for host: Host?, _ input: CommandInput) -> Command {
     Command(
       command.joined(separator: " "), input: input, become: user(on: host), effect: .change,
-      timeout: .seconds(timeout))
+      timeout: .seconds(timeoutSeconds))
   }
 
   /// Returns the user that runs the command.
@@ -116,7 +118,7 @@ struct ExecCommand: AsyncParsableCommand {
     .run(commands, stop: stop) { answer in
       tally.count(answer)
       if json {
-        if let line = try? ExecLine(answer).jsonLine(console.remedies) { console.writeOutput(line) }
+        if let line = try? ExecLine(answer).jsonLine(console.commands) { console.writeOutput(line) }
       } else if case .ended(let output) = answer.outcome {
         console.writeOutput(text.output(output, of: answer.host))
         console.note(text.errors(output, of: answer.host))

@@ -42,7 +42,7 @@ struct FactsCommand: AsyncParsableCommand {
       let report = FactsReport(observation, of: selection.names)
       console.report(report.parseErrors + report.warnings)
       if json {
-        console.writeOutput(try report.jsonDocument(console.remedies))
+        console.writeOutput(try report.jsonDocument(console.commands))
       } else {
         console.writeOutput(FactsText(style: console.output).render(report))
       }

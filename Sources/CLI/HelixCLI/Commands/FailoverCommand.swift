@@ -47,10 +47,15 @@ struct FailoverStatusCommand: AsyncParsableCommand {
   @Argument(help: "Name of a target in aws.yaml (default: all targets).")
   var name: String?
 
-  @OptionGroup var options: ApplyOptions
+  @OptionGroup var cluster: ClusterOptions
+  /// Released versions accepted these options, although a status applies nothing.
+  @OptionGroup(visibility: .private) var unused: RunOptions
+  @OptionGroup(visibility: .private) var filters: FilterOptions
 
   func run() async throws {
-    try await options.withInterface { ui in
+    var options = ApplyOptions()
+    (options.cluster, options.run) = (cluster, unused)
+    try await options.withInterface { [options] ui in
       try await Failover.status(of: name.map { SiteName($0) }, options.settings(), ui)
     }
   }
@@ -103,8 +108,6 @@ struct FailoverPlanCommand: AsyncParsableCommand {
     discussion: """
       Changes nothing.
 
-      Does not accept --limit, --target, --tags or --skip-tags.
-
       Examples:
         helix-infra failover plan pilot-light
         helix-infra failover plan pilot-light --planned
@@ -118,8 +121,7 @@ struct FailoverPlanCommand: AsyncParsableCommand {
 
   @OptionGroup var failover: FailoverOptions
   @OptionGroup var options: ApplyOptions
-
-  func validate() throws { try options.rejectFilters("failover plan") }
+  @OptionGroup var filters: RejectedFilters
 
   func run() async throws {
     try await options.withInterface { ui in
@@ -146,8 +148,6 @@ struct FailoverApplyCommand: AsyncParsableCommand {
       Without --planned, the failover to an ec2 or eks target is refused while the cluster is \
       running at the primary site.
 
-      Does not accept --limit, --target, --tags or --skip-tags.
-
       Examples:
         helix-infra failover apply pilot-light
         helix-infra failover apply pilot-light --planned
@@ -166,8 +166,7 @@ struct FailoverApplyCommand: AsyncParsableCommand {
   @OptionGroup var traffic: TrafficOptions
   @OptionGroup var failover: FailoverOptions
   @OptionGroup var options: ApplyOptions
-
-  func validate() throws { try options.rejectFilters("failover apply") }
+  @OptionGroup var filters: RejectedFilters
 
   func run() async throws {
     try await options.withInterface { ui in
@@ -197,8 +196,6 @@ struct FailoverDrillCommand: AsyncParsableCommand {
       At an eks target, the drill restores and deletes only the listed namespaces. At an ecs \
       target, it starts the services, runs the checks and stops the services.
 
-      Does not accept --limit, --target, --tags or --skip-tags.
-
       Examples:
         helix-infra failover drill pilot-light
       """)
@@ -208,8 +205,7 @@ struct FailoverDrillCommand: AsyncParsableCommand {
 
   @OptionGroup var failover: FailoverOptions
   @OptionGroup var options: ApplyOptions
-
-  func validate() throws { try options.rejectFilters("failover drill") }
+  @OptionGroup var filters: RejectedFilters
 
   func run() async throws {
     try await options.withInterface { ui in
@@ -234,8 +230,6 @@ struct FailoverBackCommand: AsyncParsableCommand {
       All servers at the primary site must be reachable; they may be new hosts. If the failback \
       is interrupted or fails, run it again from any machine to resume.
 
-      Does not accept --limit, --target, --tags or --skip-tags.
-
       Examples:
         helix-infra failover back pilot-light
       """)
@@ -253,9 +247,9 @@ struct FailoverBackCommand: AsyncParsableCommand {
   @OptionGroup var traffic: TrafficOptions
   @OptionGroup var failover: FailoverOptions
   @OptionGroup var options: ApplyOptions
+  @OptionGroup var filters: RejectedFilters
 
   func validate() throws {
-    try options.rejectFilters("failover back")
     guard !discardTarget || failover.snapshot == nil && failover.backup == nil else {
       throw ValidationError("--discard-target restores nothing, so omit --snapshot and --backup")
     }
@@ -280,15 +274,12 @@ struct FailoverConnectCommand: AsyncParsableCommand {
       Use it on another machine after a failover or failback. Writes only local files: \
       inventory/hosts-TARGET.yaml, and the kubeconfig if cluster.yaml sets its path.
 
-      Does not accept --limit, --target, --tags or --skip-tags.
-
       Examples:
         helix-infra failover connect
       """)
 
   @OptionGroup var options: ApplyOptions
-
-  func validate() throws { try options.rejectFilters("failover connect") }
+  @OptionGroup var filters: RejectedFilters
 
   func run() async throws {
     try await options.withInterface { ui in try await Failover.connect(options.settings(), ui) }

@@ -21,7 +21,11 @@ package struct HelixInfra: AsyncParsableCommand {
       upgrade status), 3 partially applied, 4 refused as unsafe, 5 another run holds the lock, 64 \
       usage error or invalid input, 130 interrupted.
 
+      Messages refer to the manual as docs/…; it is installed in share/doc/helix-infra. For shell \
+      completion, use --generate-completion-script bash, zsh or fish.
+
       Examples:
+        helix-infra init --help
         helix-infra plan
         helix-infra apply
       """,
@@ -73,8 +77,11 @@ package struct HelixInfra: AsyncParsableCommand {
       }
     } catch {
       status = exitCode(for: error)
-      var text = HelpSections.movingSharedSectionsToEnd(in: fullMessage(for: error))
-      if status == .validationFailure, let hint = hints.unknownCommandHint {
+      var text = HelpSections.arranged(
+        fullMessage(for: error), inFull: hints.arguments.contains("--help-hidden"))
+      if status == .validationFailure,
+        let hint = hints.unknownCommandHint ?? hints.unknownOptionHint
+      {
         let unexpected = text.prefix { $0 != "\n" }
         text = "Error: \(hint)" + text.dropFirst(unexpected.count)
       }

@@ -9,8 +9,8 @@ struct HistoryCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "history", abstract: "List previous runs, or show the events of one run.",
     discussion: """
-      The list shows the start time, result, duration, command, user, hosts, Git commit and main \
-      changes of each run, and why it failed or was rolled back.
+      The list has one row for each run: its start time, result, duration, command with the first \
+      error or change, and user. The details of a run add its hosts, Git commit, changes and steps.
 
       Without --cluster, reads only the run records in the working directory, and ignores the \
       inventory and connection options.
@@ -91,7 +91,7 @@ struct HistoryCommand: AsyncParsableCommand {
     guard !found.isEmpty else {
       throw Diagnostic(
         "run \"\(name)\" is not stored on the servers",
-        remedy: "list the runs with: helix-infra history --cluster")
+        remedy: "list the runs with: \(.clusterHistory)")
     }
     for run in found { console.writeOutput(run.details) }
   }
@@ -104,7 +104,8 @@ struct HistoryCommand: AsyncParsableCommand {
     let reading = try RunHistory.read(entry.path)
     let lines = reading.lines
     let run = RunExcerpt(started: entry.started, events: lines.map(\.event))
-    let console = console.selectingInventory(ofRun: run.start?.overview?.arguments)
+    let console = console.suggesting(
+      console.commands.forRecord(arguments: run.start?.overview?.arguments))
     console.writeOutput(HistoryText(run: run, isRunning: isRunning).heading + "\n")
     var text = RunText(style: console.output)
     for line in lines {

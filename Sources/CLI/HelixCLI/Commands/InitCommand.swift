@@ -96,7 +96,7 @@ struct InitCommand: AsyncParsableCommand {
     if let warning = inventory.selection.clusterFileWarning(hostsFiles: hosts.hostsFiles) {
       console.report([warning])
     }
-    console.writeOutput("Next: \(planCommand(for: source))\n")
+    console.writeOutput("Next: \(console.commands.line(of: planCommand(for: source)))\n")
   }
 
   private func observe(_ hosts: Inventory, _ separation: ClusterSeparation?, _ console: Console)
@@ -143,8 +143,7 @@ struct InitCommand: AsyncParsableCommand {
     return InitInvocation(name: name, limit: limit, options: options + flags.filter(\.1).map(\.0))
   }
 
-  private func planCommand(for source: String) -> String {
-    let isDefault = InventorySelection(nil).source == source
-    return "helix-infra plan" + (isDefault ? "" : " -i \(shellQuoted(source))")
+  private func planCommand(for source: String) -> FixCommand {
+    .plan.inventory(InventorySelection(nil).source == source ? nil : source)
   }
 }

@@ -111,7 +111,7 @@ struct NewClusterOptions: ParsableArguments {
     let file = KubectlConfig.path == path ? "" : " --kubeconfig \(path)"
     return """
 
-      Next: helix-infra apply
+      Next: \(RunCommands.current.line(of: .apply))
         Add --ask-become-pass if sudo requires a password.
       Then: kubectl\(file) --context \(name) get nodes
       To deploy applications, see the comment in \(directory)/cluster.yaml.

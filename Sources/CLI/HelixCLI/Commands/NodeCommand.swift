@@ -28,8 +28,6 @@ struct NodeRemoveCommand: AsyncParsableCommand {
       Remove the hosts from the inventory afterwards, or the next apply joins them to the cluster \
       again.
 
-      Does not accept --limit, --target, --tags or --skip-tags.
-
       Examples:
         helix-infra node remove agent-3
         helix-infra node remove agent-3 agent-4 --auto-approve
@@ -41,8 +39,7 @@ struct NodeRemoveCommand: AsyncParsableCommand {
   var names: [String]
 
   @OptionGroup var options: ApplyOptions
-
-  func validate() throws { try options.rejectFilters("node remove") }
+  @OptionGroup var filters: RejectedFilters
 
   func run() async throws {
     try await options.apply("node remove", RemoveNodes(names: names, isLost: false))

@@ -13,8 +13,6 @@ struct NodeRejoinCommand: AsyncParsableCommand {
       The other servers must be healthy and have quorum without it. If the command is \
       interrupted, run it again.
 
-      Does not accept --limit, --target, --tags or --skip-tags.
-
       Examples:
         helix-infra node rejoin server-3
       """)
@@ -25,8 +23,7 @@ struct NodeRejoinCommand: AsyncParsableCommand {
   var server: String
 
   @OptionGroup var options: ApplyOptions
-
-  func validate() throws { try options.rejectFilters("node rejoin") }
+  @OptionGroup var filters: RejectedFilters
 
   func run() async throws { try await options.apply("node rejoin", RejoinServer(name: server)) }
 }

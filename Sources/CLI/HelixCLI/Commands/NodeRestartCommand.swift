@@ -16,8 +16,6 @@ struct NodeRestartCommand: AsyncParsableCommand {
 
       If the command is interrupted or defers a node, run it again within 24 hours to resume.
 
-      Does not accept --limit, --target, --tags or --skip-tags.
-
       Examples:
         helix-infra node restart agent-3
         helix-infra node restart all --reboot
@@ -32,8 +30,7 @@ struct NodeRestartCommand: AsyncParsableCommand {
   var reboot = false
 
   @OptionGroup var options: ApplyOptions
-
-  func validate() throws { try options.rejectFilters("node restart") }
+  @OptionGroup var filters: RejectedFilters
 
   func run() async throws {
     try await options.apply(

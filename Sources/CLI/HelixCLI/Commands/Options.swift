@@ -44,20 +44,17 @@ struct InventoryOptions: ParsableArguments {
   @Option(
     name: [.customShort("e"), .long],
     help: ArgumentHelp(
-      """
-      Extra variables as key=value, JSON or @FILE; repeatable. They override all other variables.
-      """, valueName: "vars"))
+      "Overriding variables: key=value, JSON or @FILE; repeatable.", valueName: "vars"))
   var extraVars: [String] = []
 
   @OptionGroup(title: HelpSections.vault) var vault: VaultOptions
 
   static var help: ArgumentHelp {
     ArgumentHelp(
-      "Inventory directory, or the hosts file in it.",
-      discussion: """
-        Defaults to inventory if inventory/cluster.yaml exists. Otherwise ANSIBLE_INVENTORY and \
-        ansible.cfg take precedence.
-        """, valueName: "path")
+      """
+      Inventory directory or hosts file (default: inventory, or as ANSIBLE_INVENTORY or ansible.cfg \
+      set it if inventory/cluster.yaml is missing).
+      """, valueName: "path")
   }
 
   var selection: InventorySelection { InventorySelection(path) }
@@ -75,74 +72,6 @@ struct InventoryOptions: ParsableArguments {
   }
 }
 
-/// The options that select the inventory, and filter its hosts, resources and tasks.
-struct ProjectOptions: ParsableArguments {
-  @Option(
-    name: .shortAndLong,
-    help: InventoryOptions.help)
-  var inventory: String?
-
-  @Option(
-    name: .shortAndLong,
-    help: ArgumentHelp(
-      "Limit the run to hosts that match this Ansible host pattern.", valueName: "pattern"),
-    completion: HostCompletion.patterns)
-  var limit: String?
-
-  @Option(
-    help: ArgumentHelp(
-      "Limit the run to resources whose address matches, such as 'agent-*/k3s-*'; repeatable.",
-      valueName: "address"))
-  var target: [String] = []
-
-  @Option(help: "Run only tasks and roles with one of these comma-separated tags; repeatable.")
-  var tags: [String] = []
-
-  @Option(
-    help: ArgumentHelp(
-      "Skip tasks and roles with one of these comma-separated tags; repeatable.", valueName: "tags")
-  )
-  var skipTags: [String] = []
-
-  @Option(
-    name: [.customShort("e"), .long],
-    help: ArgumentHelp(
-      """
-      Extra variables as key=value, JSON or @FILE; repeatable. They override all other variables.
-      """, valueName: "vars"))
-  var extraVars: [String] = []
-
-  @Option(
-    help: ArgumentHelp(
-      "Treat this node as permanently lost; repeatable.",
-      discussion: "The run does not wait for its host, and deletes the node from the cluster.",
-      valueName: "node"))
-  var lost: [String] = []
-
-  @OptionGroup(title: HelpSections.vault) var vault: VaultOptions
-
-  static let defaultPlaybookHelp =
-    "default: playbook in cluster.yaml, or \(PlanRequest.defaultPlaybook)"
-
-  func request(playbooks: [String]) -> PlanRequest {
-    let selection = InventorySelection(inventory)
-    return PlanRequest(
-      inventory: selection.source, playbooks: playbooks,
-      limit: limit, targets: target, tags: splitAtCommas(tags), skipTags: splitAtCommas(skipTags),
-      extraVariables: extraVars, lost: lost.isEmpty ? nil : lost,
-      inventoryWarnings: selection.warnings)
-  }
-
-  /// Whether an argument names a playbook rather than a saved plan.
-  static func isPlaybook(_ path: String) -> Bool {
-    path.hasSuffix(".yaml") || path.hasSuffix(".yml")
-  }
-
-  private func splitAtCommas(_ lists: [String]) -> [String] {
-    lists.flatMap { $0.split(separator: ",").map(String.init) }
-  }
-}
-
 /// The options of commands that create a plan.
 struct PlanOptions: ParsableArguments {
   @OptionGroup var project: ProjectOptions
@@ -153,7 +82,8 @@ struct PlanOptions: ParsableArguments {
   /// Reads the playbooks, and prepares the connections to their hosts.
   func context(playbooks: [String], events: any EventSink) async throws -> CommandContext {
     let loaded = try Project.load(
-      project.request(playbooks: playbooks), catalogue: .all, vault: project.vault.vault())
+      project.request(playbooks: playbooks), catalogue: .all, vault: project.inventory.vault.vault()
+    )
     return try await CommandContext(
       loaded, connection.settings(), secretsDirectory: secrets.secrets, events: events)
   }
@@ -189,7 +119,8 @@ struct PlanDetailOptions: ParsableArguments {
   ) -> String {
     let estimate = plan.refusals.isEmpty ? RunEstimate(plan, parallelism: parallelism) : nil
     guard !markdown else {
-      return PlanMarkdown().render(plan, hostCount: hostCount, estimate: estimate)
+      return PlanMarkdown(style: .plain(style.commands)).render(
+        plan, hostCount: hostCount, estimate: estimate)
     }
     var text = PlanText(style: style, detail: verbose ? .steps : summary ? .summary : .changes)
     if outputStreamsAreShared() {

@@ -63,13 +63,17 @@ struct PlanCommand: AsyncParsableCommand {
       console.report(plan.warnings)
       if json || out != nil, let warning = saved.storedPasswordWarning { console.report([warning]) }
       if json {
-        console.writeOutput(try saved.redactedDocument(console.remedies))
+        console.writeOutput(try saved.redactedDocument(console.commands))
       } else {
         console.writeOutput(
           detail.text(of: plan, hostCount: project.hosts.count, style: console.output))
       }
       // Only the owner may read the plan, because it contains host names and file contents.
-      if let out { try OwnerOnlyFile.write(try saved.redactedDocument(), to: out) }
+      if let out {
+        // The command that shows the file is not the one to resume.
+        let document = try saved.redactedDocument(CommandSubstitution(.resume, by: .apply))
+        try OwnerOnlyFile.write(document, to: out)
+      }
       guard plan.refusals.isEmpty else { throw Failure(.refused) }
       if let allUnreachableError = await reachability.allUnreachableError {
         throw Failure(.failed, allUnreachableError)
@@ -142,8 +146,8 @@ struct ShowCommand: AsyncParsableCommand {
   func run() async throws {
     try await Console(common).reportingErrors { console in
       let saved = try SavedPlan.read(path: plan)
-      let console = console.selectingInventory(of: saved)
-      guard !json else { return console.writeOutput(try saved.redactedDocument(console.remedies)) }
+      let console = console.suggesting(console.commands.applying(saved))
+      guard !json else { return console.writeOutput(try saved.redactedDocument(console.commands)) }
       console.report(saved.plan.warnings)
       console.writeOutput(
         detail.text(of: saved.plan, hostCount: saved.hosts.count, style: console.output))
@@ -236,7 +240,8 @@ struct ValidateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "validate", abstract: "Check the inventory and playbooks for errors.",
     discussion: """
-      Does not connect to any host. Exits with 64 if there are errors.
+      Does not connect to any host, and needs no key: it neither decrypts secrets nor verifies their \
+      integrity, which plan does. Exits with 64 if there are errors.
 
       Examples:
         helix-infra validate
@@ -251,13 +256,13 @@ struct ValidateCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await Console(common).reportingErrors { console in
-      let vault = try self.project.vault.vault(skipsDecryption: true)
+      let vault = try self.project.inventory.vault.vault(skipsDecryption: true)
       let project = try Project.load(
         self.project.request(playbooks: playbooks), catalogue: .all, vault: vault)
       try project.requireBuiltKustomizations()
       console.report(project.warnings + project.unknownSecretWarnings())
       // The syntax check needs a vault password only if the tasks themselves are encrypted.
-      let hasPassword = self.project.vault.isGiven
+      let hasPassword = self.project.inventory.vault.isGiven
       func environment() throws -> ExtraEnvironment {
         try hasPassword ? vault.environment() : ExtraEnvironment()
       }

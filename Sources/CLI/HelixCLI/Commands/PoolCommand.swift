@@ -59,7 +59,7 @@ struct PoolListCommand: AsyncParsableCommand {
       observation.hosts[.linode] = try await linode
       let report = try query.report(observation)
       if json {
-        console.writeOutput(try PoolsDocument(report).jsonDocument(console.remedies))
+        console.writeOutput(try PoolsDocument(report).jsonDocument(console.commands))
       } else {
         console.writeOutput(PoolsText.render(report))
       }
@@ -76,8 +76,6 @@ struct PoolScaleCommand: AsyncParsableCommand {
       When scaling down, drains nodes before deleting their Linodes. If cluster-autoscaler is \
       running, it continues from the new size and removes nodes that are not needed.
 
-      Does not accept --limit, --target, --tags or --skip-tags.
-
       Examples:
         helix-infra pool scale burst 3
       """)
@@ -89,8 +87,7 @@ struct PoolScaleCommand: AsyncParsableCommand {
   var count: Int
 
   @OptionGroup var options: ApplyOptions
-
-  func validate() throws { try options.rejectFilters("pool scale") }
+  @OptionGroup var filters: RejectedFilters
 
   func run() async throws {
     try await options.apply("pool scale", ScalePool(name: name, size: count))

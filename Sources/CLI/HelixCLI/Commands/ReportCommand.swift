@@ -25,6 +25,7 @@ struct ReportCommand: AsyncParsableCommand {
   var source = RunHistory.last
 
   @Option(
+    name: [.short, .long, .customLong("output")],
     help: ArgumentHelp("File to write.", valueName: "file"),
     completion: .file(extensions: ["html"]))
   var out = "report.html"
@@ -60,12 +61,11 @@ struct ReportCommand: AsyncParsableCommand {
 
   private func planPage(_ console: Console) throws -> (ReportPage, input: String) {
     let saved = try SavedPlan.read(path: source)
-    let plan: Plan = try saved.rewritingRemedies(console.selectingInventory(of: saved).remedies)
-      .plan
-    let estimate = RunEstimate(plan, parallelism: ParallelismOptions.standard)
-    return (
-      PlanReport(plan: plan, hostCount: saved.hosts.count, estimate: estimate).page, source
-    )
+    let report = PlanReport(
+      plan: saved.plan, hostCount: saved.hosts.count,
+      estimate: RunEstimate(saved.plan, parallelism: ParallelismOptions.standard),
+      style: .plain(console.commands.applying(saved)))
+    return (report.page, source)
   }
 
   private func runPage(_ console: Console) throws -> (ReportPage, input: String) {
@@ -74,10 +74,9 @@ struct ReportCommand: AsyncParsableCommand {
     // could appear aborted.
     let isRunning = RunHistory.activeRuns().contains(entry)
     let timeline = RunTimeline(try RunHistory.read(entry.path).lines)
-    let remedies = console.selectingInventory(ofRun: timeline.start?.overview?.arguments).remedies
-    return (
-      RunReport(timeline: timeline, isRunning: isRunning, remedies: remedies).page, entry.path
-    )
+    let style = Style.plain(
+      console.commands.forRecord(arguments: timeline.start?.overview?.arguments))
+    return (RunReport(timeline: timeline, isRunning: isRunning, style: style).page, entry.path)
   }
 
   private func resolvedPath(_ path: String) -> String {

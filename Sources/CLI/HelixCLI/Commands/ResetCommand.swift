@@ -12,9 +12,6 @@ struct ResetCommand: AsyncParsableCommand {
       agents and finally from the servers. All cluster data on the hosts is deleted, including \
       local volumes. To approve, type the name of the cluster.
 
-      With --limit, removes only the matching nodes, like node remove. Does not accept --target, \
-      --tags or --skip-tags.
-
       Examples:
         helix-infra reset
         helix-infra reset --copy /srv/backups
@@ -29,25 +26,31 @@ struct ResetCommand: AsyncParsableCommand {
   @Flag(help: "Skip the final snapshot. Without a snapshot, the cluster cannot be restored.")
   var noSnapshot = false
 
+  @Option(
+    name: .shortAndLong,
+    help: ArgumentHelp(
+      "Remove only the nodes that match this Ansible host pattern, like node remove.",
+      valueName: "pattern"), completion: HostCompletion.patterns)
+  var limit: String?
+
   @OptionGroup var options: ApplyOptions
+  @OptionGroup(visibility: .private) var tasks: TaskFilterOptions
 
   func validate() throws {
-    var withoutLimit = options
-    withoutLimit.project.limit = nil
-    try withoutLimit.rejectFilters("reset")
+    guard !tasks.isEmpty else { return }
+    throw ValidationError("reset does not accept --target, --tags or --skip-tags")
   }
 
   func run() async throws {
     let reset = ResetCluster(snapshotDirectory: noSnapshot ? nil : copy, pools: LinodePoolCleanup())
     try await options.apply("reset", reset) { run in
       run.asksForClusterName = true
-      guard let limit = options.project.limit else { return }
+      guard let limit else { return }
       let inventory = try Project.inventory(
-        run.settings.request.inventory, extraVariables: options.project.extraVars,
+        run.settings.request.inventory, extraVariables: options.cluster.inventory.extraVars,
         vault: run.settings.vault)
       let selection = try HostSelection.read(limit, in: inventory)
       run.operation = RemoveNodes(names: selection.names.map(\.rawValue), isLost: false)
-      run.settings.request.limit = nil
     }
   }
 }

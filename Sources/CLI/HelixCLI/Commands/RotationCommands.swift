@@ -28,15 +28,12 @@ struct TokenRotateCommand: AsyncParsableCommand {
       and saves an etcd snapshot. All servers must be running. If the rotation is interrupted, \
       run it again to resume.
 
-      Does not accept --limit, --target, --tags or --skip-tags.
-
       Examples:
         helix-infra token rotate
       """)
 
   @OptionGroup var options: ApplyOptions
-
-  func validate() throws { try options.rejectFilters("token rotate") }
+  @OptionGroup var filters: RejectedFilters
 
   func run() async throws {
     try await options.apply("token rotate", RotateToken())
@@ -66,15 +63,12 @@ struct SecretsEncryptRotateKeysCommand: AsyncParsableCommand {
       prepare, rotate and reencrypt, with a rolling restart of the servers after each stage. All \
       servers must be running. If the rotation is interrupted, run it again to resume.
 
-      Does not accept --limit, --target, --tags or --skip-tags.
-
       Examples:
         helix-infra secrets-encrypt rotate-keys
       """)
 
   @OptionGroup var options: ApplyOptions
-
-  func validate() throws { try options.rejectFilters("secrets-encrypt rotate-keys") }
+  @OptionGroup var filters: RejectedFilters
 
   func run() async throws {
     try await options.withInterface { ui in
@@ -108,15 +102,12 @@ struct CertificateRotateCommand: AsyncParsableCommand {
       within the last hour are skipped, so you can run the command again to resume an interrupted \
       rotation.
 
-      Does not accept --limit, --target, --tags or --skip-tags.
-
       Examples:
         helix-infra certificate rotate
       """)
 
   @OptionGroup var options: ApplyOptions
-
-  func validate() throws { try options.rejectFilters("certificate rotate") }
+  @OptionGroup var filters: RejectedFilters
 
   func run() async throws {
     try await options.apply("certificate rotate", RotateCertificates())
@@ -134,15 +125,12 @@ struct CertificateRotateCACommand: AsyncParsableCommand {
       the old CAs remain valid. All servers must be running. If the rotation is interrupted, run \
       it again to resume.
 
-      Does not accept --limit, --target, --tags or --skip-tags.
-
       Examples:
         helix-infra certificate rotate-ca
       """)
 
   @OptionGroup var options: ApplyOptions
-
-  func validate() throws { try options.rejectFilters("certificate rotate-ca") }
+  @OptionGroup var filters: RejectedFilters
 
   func run() async throws {
     try await options.apply("certificate rotate-ca", RotateAuthorities())

@@ -70,7 +70,7 @@ struct SimulateCommand: AsyncParsableCommand {
         runs: runs ?? (faults.isEmpty ? 1000 : 1))
       let report = batch.report
       if json {
-        console.writeOutput(try report.jsonDocument(console.remedies))
+        console.writeOutput(try report.jsonDocument(console.commands))
       } else {
         console.writeOutput(
           SimulationText(style: console.output, showsWorstRun: verbose).render(report))

@@ -56,7 +56,7 @@ struct StatusCommand: AsyncParsableCommand {
       let report = query.report(
         observation, now: Int(Date().timeIntervalSince1970), hasEnded: \.hasExited)
       if json {
-        console.writeOutput(try report.jsonDocument(console.remedies))
+        console.writeOutput(try report.jsonDocument(console.commands))
       } else {
         console.writeOutput(StatusText(style: console.output).render(report))
       }
@@ -68,7 +68,7 @@ struct StatusCommand: AsyncParsableCommand {
     Diagnostic(
       "no cluster is defined", reason: "the inventory has no cluster.yaml",
       remedy:
-        "create cluster.yaml with the keys cluster and k3s, or inspect the hosts with: helix-infra facts",
+        "create cluster.yaml with the keys cluster and k3s, or inspect the hosts with: \(.facts)",
       at: SourceLocation(file: "\(directory)/cluster.yaml", line: 1, column: 1))
   }
 }

@@ -24,7 +24,7 @@ struct SupportBundleCommand: AsyncParsableCommand {
       """)
 
   @Option(
-    name: .shortAndLong,
+    name: [.short, .long, .customLong("out")],
     help: ArgumentHelp(
       "The .tar.gz file to create (default: support-bundle-TIME.tar.gz).", valueName: "file"),
     completion: .file())

@@ -72,7 +72,7 @@ struct UnlockCommand: AsyncParsableCommand {
     console.report(problems)
     if json {
       console.writeOutput(
-        try LockDocument(cluster: cluster, report, removed: removed).jsonDocument(console.remedies))
+        try LockDocument(cluster: cluster, report, removed: removed).jsonDocument(console.commands))
     } else if !removed.isEmpty {
       console.writeOutput(text.removalMessage(removed))
     }

@@ -68,7 +68,7 @@ struct UpgradeStatusCommand: AsyncParsableCommand {
     case .answered(let status):
       console.writeOutput(
         json
-          ? try UpgradeStatusDocument(status).jsonDocument(console.remedies)
+          ? try UpgradeStatusDocument(status).jsonDocument(console.commands)
           : Data(UpgradeStatusText(style: console.output).render(status).utf8))
       console.report(status.problems)
       return status
@@ -142,7 +142,7 @@ struct UpgradeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "upgrade", abstract: "Monitor a cluster upgrade.",
     discussion: """
-      To start an upgrade, see docs/guides/upgrade.md.
+      To start an upgrade, change k3s.version in cluster.yaml and apply; see docs/guides/upgrade.md.
 
       Examples:
         helix-infra upgrade status --watch

@@ -22,6 +22,8 @@ struct PlanLine: Hashable {
   var text: String
   var colour: Style.Colour?
   var role = Role.plain
+  /// The remedy of a `command` line, which is rendered in place of `text`.
+  var remedy: Remedy?
 
   init(_ text: String, _ colour: Style.Colour? = nil, role: Role = .plain) {
     self.text = URLLogins.hidden(in: text)
@@ -37,7 +39,7 @@ struct ChangeText {
   private(set) var name: String
   private(set) var reason: String
   /// The changed fields and contents, or the reason that the change is deferred or refused.
-  private(set) var details: [PlanLine] = []
+  var details: [PlanLine] = []
 }
 
 extension ChangeText {
@@ -56,18 +58,25 @@ extension ChangeText {
       reason = "refused"
       details = Self.explanation(why)
     case .planned:
-      mark = Self.mark(change.action)
-      let origin = change.origin.map { "  (\(Self.description(of: $0)))" } ?? ""
-      reason = printable(change.reason) + origin
+      mark = change.isBookkeeping ? PlanLine(">", .faint) : Self.mark(change.action)
+      reason = printable(change.reason) + Self.originSuffix(of: change)
       let named = generated == .names ? change.fields.filter(\.isWholeGeneratedFile) : []
       details = Self.fields(
-        change.fields.filter { !named.contains($0) }, of: change.action,
-        prefersNotes: generated == .names)
-      if !named.isEmpty {
-        let files = named.map { printable($0.name.split(separator: "/").last ?? "") }
-        details.insert(PlanLine("writes \(files.joined(separator: ", "))", role: .field), at: 0)
-      }
+        change.fields.filter { !named.contains($0) && !$0.repeats(change.address) },
+        of: change.action, prefersNotes: generated == .names)
+      if !named.isEmpty { details.insert(Self.generatedFiles(named), at: 0) }
     }
+  }
+
+  private static func generatedFiles(_ fields: [FieldChange]) -> PlanLine {
+    let files = fields.map { printable($0.name.split(separator: "/").last ?? "") }
+    let list =
+      files.count > 3 ? "\(files[0]) and \(files.count - 1) more" : files.joined(separator: ", ")
+    return PlanLine("writes \(list)", role: .field)
+  }
+
+  static func originSuffix(of change: Change) -> String {
+    change.origin.map { "  (\(description(of: $0)))" } ?? ""
   }
 
   var title: String { reason.isEmpty ? name : "\(name)  \(reason)" }
@@ -98,10 +107,15 @@ extension ChangeText {
   }
 
   private static func explanation(_ why: Diagnostic) -> [PlanLine] {
-    let texts = [why.summary == "deferred" ? nil : why.summary, why.reason.map { "why: \($0)" }]
+    let texts = [why.isDeferredByDependency ? nil : why.summary, why.reason.map { "why: \($0)" }]
     let fix = why.remedy.map { remedy in
-      // Treat a remedy with a colon as a command, because the text after the colon is meant to be pasted.
-      PlanLine(printable("fix: \(remedy)"), role: remedy.contains(": ") ? .command : .plain)
+      var line = PlanLine(printable("fix: \(remedy.text)"))
+      // A stored remedy may have commands too.
+      guard !remedy.parts.allSatisfy({ if case .text = $0 { true } else { false } }) else {
+        return line
+      }
+      (line.role, line.remedy) = (.command, remedy.mapText(URLLogins.hidden))
+      return line
     }
     return texts.compactMap { $0.map { PlanLine(printable($0)) } } + [fix].compactMap(\.self)
   }
@@ -112,8 +126,15 @@ extension ChangeText {
     var texts: [PlanLine] = []
     var values: [PlanLine] = []
     let isNew = action == .create
-    for field in prefersNotes ? countingTrackedObjects(in: fields) : fields {
-      if let note = field.note, prefersNotes || field.before == nil && field.after == nil {
+    // Only count the newly tracked objects, because the plan already lists each object's change.
+    let others = fields.filter {
+      !prefersNotes || $0.name != FieldChange.trackedObject || $0.before != nil
+    }
+    if others.count < fields.count {
+      values.append(PlanLine("tracked objects: \(fields.count - others.count) added", role: .field))
+    }
+    for field in others {
+      if let note = field.note, prefersNotes || field.before == nil && field.diff == nil {
         texts.append(PlanLine(printable("\(field.name): \(note)")))
         continue
       }
@@ -131,13 +152,6 @@ extension ChangeText {
       texts += isNewText(diff) && field.isGenerated != true ? newText(diff) : diffLines(diff)
     }
     return values + texts
-  }
-
-  /// Replaces the list of newly tracked objects with a count, because the plan already lists each object's change.
-  private static func countingTrackedObjects(in fields: [FieldChange]) -> [FieldChange] {
-    let others = fields.filter { $0.name != FieldChange.trackedObject || $0.before != nil }
-    let added = fields.count - others.count
-    return added == 0 ? fields : others + [FieldChange("tracked objects", note: "\(added) added")]
   }
 
   /// The fields shown without a label, because the resource name already identifies the file or object.
@@ -177,6 +191,13 @@ extension FieldChange {
   ///
   /// A plan may omit the contents of such files.
   var isWholeGeneratedFile: Bool { isGenerated == true && diff.map(isNewText) != false }
+
+  /// Returns whether the field only restates that the resource is new, as `jq: installed` does for `package:jq`.
+  fileprivate func repeats(_ address: ResourceAddress) -> Bool {
+    guard before == nil, let after else { return false }
+    return after == address.name
+      || after == "installed" && address.name.split(separator: ",").contains(name[...])
+  }
 
   /// The diff between the old and new values, or nil if neither value is multiline.
   fileprivate var multilineDiff: String? {

@@ -9,6 +9,8 @@ struct DiagnosticText {
   ///
   /// The limit matters when an entire file is on one line.
   private static let maxLineLength = 160
+  /// The maximum number of output lines that are all shown even if one of them was diagnosed.
+  private static let maxUncutLines = 6
 
   /// Returns the lines of a source file, or no lines if the file is unavailable.
   var source: (String) -> [Substring] = { _ in [] }
@@ -20,11 +22,13 @@ struct DiagnosticText {
 
   /// Renders a diagnostic without a trailing newline.
   func render(_ diagnostic: Diagnostic) -> String {
-    var lines = [headline(diagnostic)] + diagnostic.items.map { "  \(printable($0))" }
+    var lines = fitted(headline(diagnostic)) + diagnostic.items.map { "  \(printable($0))" }
     if let location = diagnostic.location { lines += sourceSnippet(at: location) }
     if let evidence = diagnostic.evidence { lines += self.evidenceLines(evidence) }
-    if let reason = diagnostic.reason { lines.append(labelled("why", reason)) }
-    if let remedy = diagnostic.remedy { lines.append(labelled("fix", remedy)) }
+    if let reason = diagnostic.reason {
+      lines += fitted("\(style.paint("why:", .bold)) \(printable(reason))")
+    }
+    if let remedy = diagnostic.remedy { lines += style.fixLines(remedy) }
     return lines.joined(separator: "\n")
   }
 
@@ -120,15 +124,35 @@ struct DiagnosticText {
 
   private func evidenceLines(_ evidence: Diagnostic.Evidence) -> [String] {
     let status = evidence.status.map { "     exit \($0)" } ?? ""
-    var lines = ["  ran: \(printable(evidence.command))\(status)"]
-    if let first = evidence.lastLines.first {
-      lines.append("  last lines: \(printable(first))")
-      lines += evidence.lastLines.dropFirst().map { "              \(printable($0))" }
+    let ran = "  ran: \(printable(evidence.command))\(status)"
+    let diagnosed = diagnosedLines(of: evidence)
+    var lines = (diagnosed ?? evidence.lastLines).map(printable)
+    if let diagnosed, let command = evidence.logCommand {
+      let omitted = counted(evidence.lastLines.count - diagnosed.count, "line")
+      lines.append(
+        "… \(omitted) omitted; for more, run " + style.text(of: "\(command)"))
     }
-    return lines
+    let label = diagnosed == nil ? "  last lines: " : "  output: "
+    let indent = String(repeating: " ", count: label.count)
+    return [ran] + lines.enumerated().map { ($0 == 0 ? label : indent) + $1 }
   }
 
-  private func labelled(_ label: String, _ text: String) -> String {
-    "\(style.paint("\(label):", .bold)) \(printable(text))"
+  /// Returns the line of a known error, and what the script printed after the log; nil to show all lines.
+  private func diagnosedLines(of evidence: Diagnostic.Evidence) -> [String]? {
+    let lines = evidence.lastLines
+    guard lines.count > Self.maxUncutLines, evidence.logCommand != nil,
+      let text = evidence.diagnosedText,
+      let found = lines.lastIndex(where: { $0.contains(text) })
+    else { return nil }
+    // The formats of k3s, etcd, Kubernetes and systemd. Any other line may state the condition of the node.
+    let logLine = #/level=|^\{"level"|^[IWEF]\d{4} |^\S+\.service:/#
+    let conclusion = lines[(found + 1)...].reversed().prefix { !$0.contains(logLine) }.prefix(3)
+    return [lines[found]] + conclusion.reversed()
+  }
+
+  /// Wraps prose on a terminal.
+  private func fitted(_ text: String) -> [String] {
+    let lines = style.width.map { wrapped(text, width: $0, indent: 2) } ?? [text]
+    return lines.prefix(1) + lines.dropFirst().map { "  \($0)" }
   }
 }

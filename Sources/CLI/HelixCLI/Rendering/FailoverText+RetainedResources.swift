@@ -12,7 +12,9 @@ extension FailoverText {
         ", \(DurationText(seconds: max(0, now - $0)).oneUnit(upTo: .days)) old"
       }
       lines.append("- \(resource.title)\(age ?? "")")
-      if let command = resource.deleteCommand { lines.append("  \(command)") }
+      if let command = resource.deleteCommand {
+        lines.append("  \(style.commands.line(of: command))")
+      }
     }
     return lines
   }

@@ -65,7 +65,7 @@ struct FailoverText {
       lines[0] +=
         record.place == destination
         ? "; the move to it is incomplete" : "; a move to \(destination) is incomplete"
-      lines.append("  resume with: \(command)")
+      lines.append("  resume with: \(style.commands.line(of: command))")
     }
     if record.isRestorePending {
       let backup = record.restore?.backup.map { " from backup \(printable($0))" } ?? ""
@@ -174,10 +174,10 @@ struct FailoverText {
   private func connectedMessage(
     _ cluster: String, _ site: SiteName, hostsFile: String?, kubeconfig: String?
   ) -> String {
-    let inventory = hostsFile.map { " -i \(shellQuoted($0))" } ?? ""
+    let next: FixCommand = kubeconfig == nil ? .mergeKubeconfig : .status
     return [hostsFile, kubeconfig].compactMap(\.self).map { "Wrote \($0).\n" }.joined()
-      + "The active site of \(cluster) is \(site). Next: helix-infra "
-      + (kubeconfig == nil ? "kubeconfig --merge" : "status") + "\(inventory)\n"
+      + style.text(
+        of: "The active site of \(cluster) is \(site). Next: \(next.inventory(hostsFile))") + "\n"
   }
 }
 
@@ -215,9 +215,10 @@ extension FailoverText {
       summary("\(cluster) is now running at \(site). To manage it, pass -i \(hostsFile)", phases)
     case .failedBack(let cluster, let phases):
       summary(
-        "\(cluster) is running at the primary site again. Only k3s was set up there;"
-          + " to apply your playbooks, run: helix-infra apply", phases)
-    case .moveStopped(let command): "The move is incomplete. To resume it, run: \(command)\n"
+        "\(cluster) is running at the primary site again. Only k3s was set up there; to apply"
+          + " your playbooks, run: \(style.commands.line(of: .apply))", phases)
+    case .moveStopped(let command):
+      "The move is incomplete. To resume it, run: \(style.commands.line(of: command))\n"
     case .drillIsolation(let target): labelled(target.drillIsolationSummary)
     case .drillSnapshot(let restored): snapshot(restored)
     case .drilled(let target, let restored, let phases):

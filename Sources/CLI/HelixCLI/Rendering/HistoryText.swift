@@ -10,23 +10,31 @@ struct HistoryText {
   /// Whether the run is still active, or nil if unknown because the summary came from the servers.
   var isRunning: Bool?
 
-  /// Returns a table of runs, wrapped to `width`.
-  ///
-  /// If `width` is nil, each run takes one line.
+  /// The width of a table that is not printed to a terminal.
+  private static let defaultWidth = 160
+
+  /// Returns a table with one row per run, in which the description is cut to fit `width`.
   static func list(_ runs: [HistoryText], width: Int?) -> String {
-    zip(tableLines(runs.map(\.tableCells)), runs).map { row, run in
-      guard let width else { return ([row] + run.noteLines).joined(separator: "  ") + "\n" }
-      let noteLines = run.noteLines.map {
-        wrapped($0, width: width - 4, indent: 2).joined(separator: "\n      ")
-      }
-      return (wrapped(row, width: width, indent: 4) + noteLines).joined(separator: "\n    ") + "\n"
+    let width = width ?? defaultWidth
+    let starts = tableLines(runs.map { $0.resultCells + ["|"] }).map { String($0.dropLast()) }
+    let others = (starts.first?.columns ?? 0) + 2 + (runs.map(\.user.columns).max() ?? 0)
+    let longest = runs.map { $0.description(within: .max).columns }.max() ?? 0
+    // The description matters more than the user, which a narrow terminal cuts.
+    let room = min(longest, max(width - others, 30))
+    return zip(starts, runs).map { start, run in
+      let row = start + run.description(within: room).fitted(to: room) + "  " + run.user
+      return row.fitted(to: width).trimmingWhitespace + "\n"
     }.joined()
   }
 
-  /// The run's table row, followed by the run's inputs and all recorded changes.
+  /// The run's result and hosts, followed by its inputs and all recorded changes.
   var heading: String {
-    let row = tableCells.filter { !$0.isEmpty }.joined(separator: "  ")
-    return row + "\n" + indented(inputLines + changeLines(limit: .max))
+    let unapplied = RunText.unappliedSummary(
+      leftOut: run.end?.leftOut ?? [], rolledBackHosts: run.end?.rolledBackHosts ?? [])
+    let hosts = [run.start?.hosts.map { nameRanges($0, limit: 4) }, unapplied].compactMap(\.self)
+    let cells = [run.start?.command ?? "", user, hosts.joined(separator: "; ")].map(escaped)
+    let row = (resultCells + cells).filter { !$0.isEmpty }.joined(separator: "  ")
+    return row + "\n" + indented(inputLines + changeLines)
   }
 
   /// The heading and all recorded failures.
@@ -39,21 +47,22 @@ struct HistoryText {
     return run.end?.verdict.rawValue ?? (isRunning == nil ? "unfinished" : "aborted")
   }
 
-  private var tableCells: [String] {
-    let rest = RunText.unappliedSummary(
-      leftOut: run.end?.leftOut ?? [], rolledBackHosts: run.end?.rolledBackHosts ?? [])
-    let hosts = [run.start?.hosts.map { nameRanges($0, limit: 4) }, rest].compactMap(\.self)
-    let tableCells: [String] = [
-      run.started, result,
-      run.end == nil ? "" : DurationText(clamping: run.seconds.rounded()).inSeconds,
-      run.start?.command ?? "",
-      run.start?.user ?? "", hosts.joined(separator: "; "),
-    ]
-    return tableCells.map(escaped)
+  /// The start time, the result and the duration; scripts may read the first two.
+  private var resultCells: [String] {
+    let duration = run.end == nil ? "" : DurationText(clamping: run.seconds.rounded()).inSeconds
+    return [escaped(run.started), result, duration]
   }
 
-  private var noteLines: [String] {
-    (inputLines + changeLines(limit: 3) + run.failures.prefix(1).flatMap(lines)).map(escaped)
+  private var user: String { escaped(run.start?.user ?? "") }
+
+  /// Returns the command and its arguments, cut to leave half of `width` for the first error or else change.
+  private func description(within width: Int) -> String {
+    let others = (overview?.changeCount ?? 0) > 1 ? " and more" : ""
+    let change = overview?.changes.first.map { $0.text + others }
+    let command = escaped("\(run.start?.command ?? "") \(overview?.arguments ?? "")".trimmingWhitespace)
+    guard let result = (run.failures.first?.summary ?? change).map(escaped) else { return command }
+    let room = max(width / 2, width - result.columns - 2)
+    return "\(command.fitted(to: min(command.columns, room))): \(result)"
   }
 
   private var inputLines: [String] {
@@ -62,9 +71,9 @@ struct HistoryText {
     return parts.isEmpty ? [] : ["from: \(parts.joined(separator: ", "))"]
   }
 
-  private func changeLines(limit: Int) -> [String] {
+  private var changeLines: [String] {
     let label = run.end?.verdict == .done ? "applied" : "planned"
-    return (overview?.changeLines(limit: limit) ?? []).map { "\(label): \($0)" }
+    return (overview?.changeLines ?? []).map { "\(label): \($0)" }
   }
 
   private func lines(of failure: RunExcerpt.Failure) -> [String] {
@@ -87,9 +96,9 @@ struct HistoryText {
 }
 
 extension RunOverview {
-  /// Returns one line for each of the first `limit` changes, followed by the number of omitted changes.
-  func changeLines(limit: Int) -> [String] {
-    let lines = changes.prefix(limit).map { $0.text + $0.hostsSuffix }
+  /// One line for each recorded change, followed by the number of omitted changes.
+  var changeLines: [String] {
+    let lines = changes.map { $0.text + $0.hostsSuffix }
     guard changeCount > lines.count else { return lines }
     return lines + [counted(changeCount - lines.count, "more change")]
   }

@@ -30,7 +30,7 @@ func nameRanges(_ names: [String], limit: Int = .max) -> String {
 }
 
 /// Combines values by putting their differing parts in braces: `node-{1 … 4}`, `{0600, 0644}`.
-func variants(_ values: [String]) -> String {
+func variants(_ values: [String], limit: Int = 6) -> String {
   guard values.count > 1 else { return values.first ?? "" }
   let all = values.map { Array($0.unicodeScalars) }
   let scalars = all[0]
@@ -41,7 +41,7 @@ func variants(_ values: [String]) -> String {
   end = min(end, (all.map(\.count).min() ?? 0) - start)
   while end > 0, isAlphanumeric(scalars[scalars.count - end]) { end -= 1 }
   let middles = all.map { text($0.dropFirst(start).dropLast(end)) }
-  return text(scalars.prefix(start)) + "{\(nameRanges(middles, limit: 6))}"
+  return text(scalars.prefix(start)) + "{\(nameRanges(middles, limit: limit))}"
     + text(scalars.suffix(end))
 }
 

@@ -12,12 +12,16 @@ struct PlanMarkdown {
   private static let maxRows = 40
   private static let maxCellWidth = 200
 
+  var style = Style.plain
+
   func render(_ plan: Plan, hostCount: Int, estimate: RunEstimate? = nil) -> String {
     let heading = "**helix-infra** · \(PlanText().closingLine(plan, hostCount: hostCount))\n"
     let time = estimate.flatMap { EstimateText.line($0, of: plan) }.map { $0 + "\n" } ?? ""
-    let warnings = plan.warnings.isEmpty ? "" : DiagnosticText().render(plan.warnings) + "\n"
+    let warnings =
+      plan.warnings.isEmpty ? "" : DiagnosticText(style: style).render(plan.warnings) + "\n"
     let summary = codeBlock(warnings + body(plan, .summary), limit: Self.maxCharacters / 3)
-    let top = [heading, time, summaryTable(plan), summary].filter { !$0.isEmpty }.joined(
+    let first = PlanSummary(plan).essentialLines.map { "- \(escaped($0))\n" }.joined()
+    let top = [heading, first, time, summaryTable(plan), summary].filter { !$0.isEmpty }.joined(
       separator: "\n")
     let all = body(plan, .changes)
     guard !all.isEmpty else { return top }
@@ -27,7 +31,7 @@ struct PlanMarkdown {
   }
 
   private func body(_ plan: Plan, _ detail: PlanText.Detail) -> String {
-    var text = PlanText(detail: detail)
+    var text = PlanText(style: style, detail: detail)
     text.usesDiffSyntax = true
     return text.body(plan)
   }

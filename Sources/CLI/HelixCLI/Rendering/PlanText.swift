@@ -16,8 +16,10 @@ package struct PlanText {
 
   /// The column at which text wraps.
   static let width = 100
-  /// The maximum number of lines shown from the start of new content.
-  private static let maxNewLines = 4
+  /// The number of lines above which a plan begins with its totals.
+  private static let maxShortLines = 24
+  /// The number of lines above which more contents are cut.
+  private static let maxUncutLines = 80
   private static let truncationHint = "Use -v to show every change and step for each host."
 
   let style: Style
@@ -39,8 +41,13 @@ package struct PlanText {
   /// Renders the whole plan, including its closing line and a trailing newline.
   package func render(_ plan: Plan, hostCount: Int, estimate: RunEstimate? = nil) -> String {
     let time = estimate.flatMap { EstimateText.line($0, of: plan) }.map { $0 + "\n" } ?? ""
-    return body(plan) + time + closingLine(plan, hostCount: hostCount) + "\n"
+    let (body, summary) = (body(plan), PlanSummary(plan))
+    let first = lineCount(body) > Self.maxShortLines ? summary.lines : summary.essentialLines
+    return first.map { indented($0, by: 0, .bold) }.joined() + (first.isEmpty ? "" : "\n") + body
+      + time + closingLine(plan, hostCount: hostCount) + "\n"
   }
+
+  private func lineCount(_ text: String) -> Int { text.utf8.count { $0 == UInt8(ascii: "\n") } }
 
   /// Renders the changes and interruptions, without the closing line.
   func body(_ plan: Plan) -> String {
@@ -55,7 +62,8 @@ package struct PlanText {
 
   /// Returns `Plan: 12 to create, …` or `No changes. …`.
   func closingLine(_ plan: Plan, hostCount: Int) -> String {
-    let counts = plan.counts
+    let counts = Dictionary(grouping: plan.pendingChanges.countedChanges, by: \.action)
+      .mapValues(\.count)
     let (deferred, refused) = plan.blockedCounts
     var tail = ""
     if deferred > 0 { tail += " \(deferred) deferred." }
@@ -77,27 +85,27 @@ package struct PlanText {
 
 extension PlanText {
   private func changesText(_ plan: Plan) -> String {
-    let sections = sections(plan)
-    var refusals: Set<[PlanLine]> = []
-    let text = sections.map { section in
-      heading(section.title) + blockedChanges(section, &refusals)
-        + section.changes.filter { $0.change.status == .planned }.map { change in
-          var lines = shortenedDetails(change)
-          return entryHeading(change.text.mark, title(of: change, taking: &lines)) + render(lines)
-        }.joined() + "\n"
-    }.joined()
-    let isComplete = sections.allSatisfy { section in
-      section.scopes.count == 1
-        && section.changes.allSatisfy {
-          $0.change.bundle == nil && !isTruncated($0)
-            && !$0.change.fields.contains(where: \.isWholeGeneratedFile)
-        }
-    }
-    return isComplete ? text : text + style.paint(Self.truncationHint, .faint) + "\n\n"
+    let sections = SharedChanges.sections(of: plan)
+    let whole = changesText(sections, isLongPlan: false)
+    return lineCount(whole) > Self.maxUncutLines
+      ? changesText(sections, isLongPlan: true) : whole
   }
 
-  private func sections(_ plan: Plan) -> [SharedChanges.Section] {
-    SharedChanges.sections(plan.changes.filter(\.isDifference))
+  private func changesText(_ sections: [SharedChanges.Section], isLongPlan: Bool) -> String {
+    var refusals: Set<[PlanLine]> = []
+    var text = ""
+    var isComplete = true
+    for section in sections {
+      text += heading(section.title) + blockedChanges(section, &refusals)
+      for shared in section.changes where shared.change.status == .planned {
+        let excerpt = ChangeExcerpt(shared, isLongPlan: isLongPlan)
+        text += entryHeading(shared.text.mark, excerpt.title) + render(excerpt.lines)
+        isComplete = isComplete && !excerpt.isCut && !shared.omitsContents
+      }
+      isComplete = isComplete && section.scopes.count == 1
+      text += "\n"
+    }
+    return isComplete ? text : text + style.paint(Self.truncationHint, .faint) + "\n\n"
   }
 
   /// Renders the deferred and refused changes, grouped by reason.
@@ -138,84 +146,6 @@ extension PlanText {
   private func isDeferred(_ change: SharedChange) -> Bool {
     if case .deferred = change.change.status { true } else { false }
   }
-
-  /// Returns the title of a change.
-  ///
-  /// If `details` is a single short field, that field is moved into the title.
-  private func title(of change: SharedChange, taking details: inout [PlanLine]) -> String {
-    let title = change.text.title
-    guard details.count == 1, details[0].role == .field,
-      title.count + details[0].text.count + 7 <= Self.width
-    else { return title }
-    return "\(title) (\(details.removeLast().text))"
-  }
-
-  /// Returns the details with new content truncated and most context lines removed.
-  private func shortenedDetails(_ change: SharedChange) -> [PlanLine] {
-    var lines: [PlanLine] = []
-    var place = 0
-    let details = change.text.details
-    while place < details.count {
-      let block = details[place...].prefix { $0.role == details[place].role }
-      switch details[place].role {
-      case .plain, .label, .command: lines += block
-      case .field: lines += joined(Array(block), isNew: change.change.action == .create)
-      case .content: lines += excerpt(block, keeping: change.differingLineIndices)
-      }
-      place = block.endIndex
-    }
-    return lines
-  }
-
-  /// Joins fields into one line if they fit, or if the resource is new.
-  private func joined(_ fields: [PlanLine], isNew: Bool) -> [PlanLine] {
-    let text = fields.map(\.text).joined(separator: ", ")
-    return isNew || text.count <= Self.width - 6 ? [PlanLine(text, role: .field)] : fields
-  }
-
-  /// Returns the changed lines of a diff, with one line of context.
-  ///
-  /// For new content, returns the first lines and the lines that differ between hosts.
-  private func excerpt(_ block: ArraySlice<PlanLine>, keeping variants: Set<Int>) -> [PlanLine] {
-    let isNew = isNewText(block)
-    let changed = block.indices.filter { [.green, .red].contains(block[$0].colour) }
-    let kept =
-      isNew
-      ? Set(block.indices.prefix(isTruncated(block) ? Self.maxNewLines : .max)).union(variants)
-      : Set(changed.flatMap { [$0 - 1, $0, $0 + 1] })
-    var lines: [PlanLine] = []
-    var last = block.startIndex - 1
-    for place in block.indices where kept.contains(place) && block[place].colour != .cyan {
-      if last >= block.startIndex, place > last + 1 {
-        lines.append(PlanLine("…", .faint, role: .content))
-      }
-      var line = block[place]
-      if isNew, isLong(line) { line.text = line.text.prefix(Self.width - 9) + "…" }
-      lines.append(line)
-      last = place
-    }
-    let rest = block.endIndex - 1 - last
-    if isNew, rest > 0 { lines.append(PlanLine("… \(rest) more", .faint, role: .content)) }
-    return lines
-  }
-
-  private func isNewText(_ block: ArraySlice<PlanLine>) -> Bool {
-    block.allSatisfy { $0.colour == nil }
-  }
-
-  /// Returns whether new content is long enough to be truncated.
-  ///
-  /// Content that exceeds the limit by only one line is shown in full.
-  private func isTruncated(_ block: ArraySlice<PlanLine>) -> Bool {
-    isNewText(block) && block.count > Self.maxNewLines + 1
-  }
-
-  private func isLong(_ line: PlanLine) -> Bool { line.text.count > Self.width - 8 }
-
-  private func isTruncated(_ change: SharedChange) -> Bool {
-    let content = change.text.details.filter { $0.role == .content }[...]
-    return isTruncated(content) || isNewText(content) && content.contains(where: isLong)
-  }
 }
 
 // MARK: - Summary
@@ -223,10 +153,10 @@ extension PlanText {
 extension PlanText {
   private func summary(_ plan: Plan) -> String {
     var refusals: Set<[PlanLine]> = []
-    return sections(plan).map { section in
+    return SharedChanges.sections(of: plan).map { section in
       var lines = ""
       let planned = section.changes.filter { $0.change.status == .planned }
-      let created = planned.filter { $0.change.action == .create }
+      let created = planned.filter { $0.change.action == .create && !$0.change.isBookkeeping }
       if let mark = created.first?.text.mark {
         let types = created.groups(by: \.change.address.kind).map { type, all in
           all.count == 1 ? type : "\(all.count) \(type)"
@@ -319,7 +249,7 @@ extension PlanText {
       case .content where usesDiffSyntax && [.green, .red].contains(line.colour):
         "\(line.text.prefix(1))        \(line.text.dropFirst())\n"
       case .content: "        \(painted(line))\n"
-      case .command: "      \(painted(line))\n"
+      case .command: style.fixLines(line.remedy ?? "", indent: 6).map { "      \($0)\n" }.joined()
       case .plain, .field, .label: indented(line.text, by: 6, line.colour)
       }
     }.joined()

@@ -8,15 +8,19 @@ struct RunText {
   /// The titles of the running steps.
   private var titles: [StepID: String] = [:]
   private var sharedSteps = SharedSteps()
-  /// The bookkeeping steps, which are printed only if they fail or are interrupted.
-  private var bookkeepingSteps: Set<StepID> = []
+  /// The steps that are printed only if they fail or are interrupted.
+  private var quietSteps: Set<StepID> = []
+  /// Whether to print what a step is doing at the moment, which `heartbeatLines` otherwise summarizes.
+  private var showsStatus = true
 
   init(style: Style) { self.style = style }
 
   /// Switches to condensed output, with one line per resource or phase instead of one per step.
   mutating func enableCondensedOutput(_ plan: Plan) {
-    sharedSteps = SharedSteps(plan)
-    bookkeepingSteps = Set(plan.graph.steps.filter(\.isBookkeeping).map(\.id))
+    // A staged file is not done until the restart, which may roll it back.
+    quietSteps = plan.stagingSteps.union(plan.graph.steps.filter(\.isBookkeeping).map(\.id))
+    sharedSteps = SharedSteps(plan, excluding: quietSteps)
+    showsStatus = false
   }
 
   /// Returns the lines for an event.
@@ -29,12 +33,13 @@ struct RunText {
       if step.host != nil { titles[step.step] = step.title }
       return []
     case .note(let note):
+      guard showsStatus || note.isStatus != true else { return [] }
       return ["\(note.step.address.scope.name): \(printable(note.text))"]
     case .stepEnded(let end):
       let own = titles.removeValue(forKey: end.step).flatMap { stepEndedLine(end, $0) }
       let isHidden =
         end.outcome == .done
-        && (sharedSteps.contains(end.step) || bookkeepingSteps.contains(end.step))
+        && (sharedSteps.contains(end.step) || quietSteps.contains(end.step))
       let group = sharedSteps.recordEnd(end)
       return [isHidden ? nil : own, group.map(groupDoneLine)].compactMap(\.self)
     case .runStopping(let stopping):
@@ -60,11 +65,38 @@ struct RunText {
     let seconds = DurationText(clamping: end.seconds.rounded()).inSeconds
     return switch end.outcome {
     case .done: "\(step)  \(style.paint("done", .green)) after \(seconds)"
-    case .failed(let why):
-      "\(step)  \(style.paint("failed", .red)) after \(seconds): \(printable(why.summary))"
+    // The error follows at the end of the run.
+    case .failed:
+      "\(step)  \(style.paint(end.outcome.isRolledBack ? "rolled back" : "failed", .red)) after \(seconds)"
     case .interrupted: "\(step)  interrupted after \(seconds)"
     case .skipped, .notStarted: nil
     }
+  }
+}
+
+// MARK: - Slow steps
+
+extension RunText {
+  /// The seconds between two calls of `heartbeatLines`.
+  static let heartbeatInterval = 60.0
+  private static let maxSlowSteps = 3
+
+  /// Returns a line for each of the slowest steps that have run or waited for at least half the interval.
+  static func heartbeatLines(_ state: RunState, now: Double) -> [String] {
+    let slow = state.nodes.flatMap(\.activities)
+      .map { (activity: $0, seconds: now - ($0.start ?? $0.timeoutStart)) }
+      .filter { $0.seconds >= heartbeatInterval / 2 }.sorted {
+        // Steps that wait for quorum are older than the running step that delays them.
+        ($0.activity.start == nil ? 0 : 1, $0.seconds) > ($1.activity.start == nil ? 0 : 1, $1.seconds)
+      }
+    let lines = slow.prefix(maxSlowSteps).map { activity, seconds in
+      let time = DurationText(clamping: seconds.rounded()).inSeconds
+      return printable(
+        "\(activity.step.id.subject): \(activity.step.title)  not finished after \(time)"
+          + (activity.detail.isEmpty ? "" : ": \(activity.detail)"))
+    }
+    let rest = slow.count - lines.count
+    return lines + (rest > 0 ? ["and \(counted(rest, "more step"))"] : [])
   }
 }
 

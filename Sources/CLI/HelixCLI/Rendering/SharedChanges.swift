@@ -1,3 +1,4 @@
+import HelixCluster
 import HelixModel
 import HelixPlan
 
@@ -20,25 +21,24 @@ enum SharedChanges {
   }
 
   /// Groups changes by the hosts that share them; the cluster and providers come last.
-  static func sections(_ changes: [Change]) -> [Section] {
+  static func sections(of plan: Plan) -> [Section] {
+    let changes = plan.changes.filter(\.isDifference)
     var order: [ResourceAddress.Scope: Int] = [:]
     for change in changes where order[change.address.scope] == nil {
       order[change.address.scope] = order.count
     }
-    let sections = sharedChanges(changes).groups { change in
+    let sections = sharedChanges(changes, servers: plan.serversWithServiceSteps).groups { change in
       change.scopes.sorted { order[$0, default: 0] < order[$1, default: 0] }
     }.map { Section(scopes: $0.key, changes: $0.elements) }
     return sections.filter(\.isHostSection) + sections.filter { !$0.isHostSection }
   }
 
-  private static func sharedChanges(_ changes: [Change]) -> [SharedChange] {
+  private static func sharedChanges(_ changes: [Change], servers: Set<HostName>) -> [SharedChange] {
     // Most changes are identical on all hosts, so group them first and render one per group.
-    let equal = changes.groups(by: Content.init).map { content, changes in
-      SharedChange(scopes: changes.map(\.address.scope), change: changes[0])
-    }
+    let equal = changes.groups { Content($0, servers: servers) }.map { SharedChange($0.elements) }
     var patterns = LinePatterns()
     return equal.groups { $0.mergeKey(&patterns) }.flatMap { _, changes in
-      changes.count == 1 || changes.contains { $0.scopes.count > 1 } ? changes : merged(changes)
+      changes.contains { $0.scopes.count > 1 || $0.change.isNewConfig } ? changes : merged(changes)
     }
   }
 
@@ -64,9 +64,15 @@ enum SharedChanges {
   private struct Content: Hashable {
     private let change: Change
     private let scope: ResourceAddress.Scope?
+    private var isServerConfig = false
 
-    init(_ change: Change) {
+    init(_ change: Change, servers: Set<HostName>) {
       var content = change
+      // Show the new config.yaml once for each role.
+      if change.isNewConfig {
+        content.fields.removeAll { $0.diff != nil }
+        isServerConfig = change.address.host.map(servers.contains) ?? false
+      }
       // Show all objects of a manifest bundle as one change.
       if let bundle = change.bundle {
         content = Change(
@@ -93,14 +99,30 @@ struct SharedChange {
   /// The indices of the detail lines that differ between hosts.
   private(set) var differingLineIndices: Set<Int> = []
 
-  fileprivate init(scopes: [ResourceAddress.Scope], change: Change) {
-    var text = ChangeText(change)
-    if let bundle = change.bundle, scopes.count > 1 {
-      text = ChangeText(mark: text.mark, name: counted(scopes.count, "object"), reason: bundle)
+  /// Whether the text only names the objects of a bundle, or generated files.
+  var omitsContents: Bool {
+    change.bundle != nil || change.fields.contains(where: \.isWholeGeneratedFile)
+  }
+
+  /// Combines changes with the same `Content`.
+  fileprivate init(_ changes: [Change]) {
+    change = changes[0]
+    scopes = change.address.host == nil ? [change.address.scope] : changes.map(\.address.scope)
+    text = ChangeText(change)
+    if let bundle = change.bundle, changes.count > 1 {
+      let names = changes.map { printable($0.address.name) }.joined(separator: ", ")
+      text = ChangeText(
+        mark: text.mark, name: counted(changes.count, "object"), reason: bundle,
+        details: change.status == .planned ? [PlanLine(names)] : [])
+    } else if change.isNewConfig {
+      let files = changes.map { change in
+        let lines = ChangeText(change).details.filter { $0.role == .content }
+        return (host: change.address.scope.name, lines: lines.map(\.text))
+      }
+      text.details =
+        text.details.filter { $0.role != .content && $0.role != .label }
+        + NewConfigText(files: files).lines.map { PlanLine($0, role: .content) }
     }
-    self.scopes = change.address.host == nil ? [change.address.scope] : scopes
-    self.change = change
-    self.text = text
   }
 
   fileprivate init(merging changes: [SharedChange]) {
@@ -127,6 +149,12 @@ struct SharedChange {
     let lines: [String] = text.lines.dropFirst().map { patterns.pattern(of: $0, on: host) }
     return [text.mark.text, text.name.replacingName(host, with: "\0")] + lines
       + text.details.filter { $0.role == .command }.map(\.text)
+  }
+}
+
+extension Change {
+  fileprivate var isNewConfig: Bool {
+    address.kind == K3sResourceType.config && action == .create && status == .planned
   }
 }
 

@@ -20,11 +20,11 @@ struct SharedSteps {
 
   init() {}
 
-  init(_ plan: Plan) {
-    let phases = Set(
+  init(_ plan: Plan, excluding excluded: Set<StepID>) {
+    let ungrouped = excluded.union(
       plan.graph.steps.filter { $0.quorumCost != nil || $0.healthyVoterOnSuccess != nil }.map(\.id))
     let simple = plan.pendingChanges.filter {
-      $0.steps.count == 1 && $0.disruption == nil && !phases.contains($0.steps[0])
+      $0.steps.count == 1 && $0.disruption == nil && !ungrouped.contains($0.steps[0])
     }
     for (name, changes) in simple.groups(by: { $0.bundle ?? $0.address.localName })
     where changes.count > 1 {

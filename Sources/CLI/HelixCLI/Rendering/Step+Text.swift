@@ -1,4 +1,5 @@
 import HelixK3s
+import HelixManifests
 import HelixModel
 import HelixPlan
 
@@ -30,7 +31,28 @@ extension ResourceAddress {
   var localName: String { name.isEmpty ? kind : "\(kind):\(name)" }
 }
 
+extension Change {
+  /// Whether the change only tracks the objects of the manifests, or waits for them.
+  var isBookkeeping: Bool {
+    address.scope == .cluster && ManifestsRole.bookkeepingKinds.contains(address.kind)
+  }
+}
+
 extension Plan {
+  /// The servers on which k3s is started, restarted or checked.
+  var serversWithServiceSteps: Set<HostName> {
+    Set(graph.steps.compactMap(\.healthyVoterOnSuccess))
+  }
+
+  /// The steps that write files for a restart of k3s in the same run.
+  var stagingSteps: Set<StepID> {
+    let restarted = Set(graph.steps.filter(\.restartsK3s).map(\.id.address.scope))
+    let staged = pendingChanges.filter {
+      restarted.contains($0.address.scope) && K3sService.partKinds.contains($0.address.kind)
+    }
+    return Set(staged.flatMap(\.steps))
+  }
+
   /// The user-visible service interruptions, in dependency order.
   var interruptions: [(host: String, text: String)] {
     var byLastStep: [StepID: (host: String, text: String)] = [:]
@@ -65,9 +87,15 @@ extension Plan {
 }
 
 extension [Change] {
+  /// The changes without planned bookkeeping, unless nothing else changes.
+  var countedChanges: [Change] {
+    let others = filter { !$0.isBookkeeping || $0.status != .planned }
+    return others.isEmpty ? self : others
+  }
+
   /// The number of changes by action or status: `3 to create, 1 deferred`.
   var tally: String {
-    filter(\.isDifference).map { change in
+    filter(\.isDifference).countedChanges.map { change in
       switch change.status {
       case .planned: "to \(change.action.rawValue)"
       case .deferred: "deferred"

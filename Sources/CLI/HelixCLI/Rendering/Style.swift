@@ -1,4 +1,4 @@
-/// Whether output is coloured.
+/// The colours, width and suggested commands of an output stream.
 ///
 /// Renderers take the style as an input so that they remain pure functions.
 package struct Style: Sendable, Equatable {
@@ -12,9 +12,17 @@ package struct Style: Sendable, Equatable {
   }
 
   let isColoured: Bool
+  /// The number of columns; nil if the stream is not a terminal.
+  var width: Int?
+  var commands = RunCommands()
 
   package static let plain = Style(isColoured: false)
   package static let coloured = Style(isColoured: true)
+
+  /// Returns the style of a document, which has neither colours nor a width.
+  static func plain(_ commands: RunCommands) -> Style {
+    Style(isColoured: false, commands: commands)
+  }
 
   /// Wraps text in a colour code if colours are enabled.
   func paint(_ text: String, _ colour: Colour) -> String {

@@ -17,17 +17,6 @@ func wrapped(_ text: String, width: Int, indent: Int) -> [String] {
   return lines + [line]
 }
 
-/// Wraps rendered messages for a terminal.
-///
-/// Indented lines are not wrapped, because they quote a source file or command output.
-func wrappedMessages(_ text: String, width: Int) -> String {
-  text.split(separator: "\n", omittingEmptySubsequences: false).map { line in
-    guard line.count > width, !line.hasPrefix(" ") else { return String(line) }
-    return FixLayout.wrappedFix(line, width: width)
-      ?? wrapped(String(line), width: width, indent: 2).joined(separator: "\n  ")
-  }.joined(separator: "\n")
-}
-
 extension String {
   /// An upper bound on the text's width in terminal columns.
   var columns: Int { unicodeScalars.reduce(0) { $0 + $1.columns } }

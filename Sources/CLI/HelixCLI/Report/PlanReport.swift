@@ -2,16 +2,17 @@ import HelixModel
 import HelixPlan
 import HelixRun
 
-/// The HTML report of a plan, with a summary, the service interruptions and each host's changes.
+/// The HTML report of a plan, with a summary, the service interruptions and the changes of each group of hosts.
 ///
 /// The report omits step scripts and command-line options. Extra variables in the options may contain secrets.
 struct PlanReport {
-  /// The maximum number of hosts for which the changes are expanded by default.
-  private static let maxExpandedHosts = 4
+  /// The maximum number of sections that are all expanded by default.
+  private static let maxExpandedSections = 12
 
   let plan: Plan
   let hostCount: Int
   let estimate: RunEstimate
+  var style = Style.plain
 
   var page: ReportPage {
     let interruptions = plan.interruptionLines.map { line -> Markup in "<li>\(line)</li>\n" }
@@ -30,37 +31,44 @@ struct PlanReport {
 
   private var summary: Markup {
     let time = plan.refusals.isEmpty ? EstimateText.line(estimate, of: plan) : nil
-    let lines = [PlanText().closingLine(plan, hostCount: hostCount), time].compactMap(\.self)
+    let totals = [PlanText().closingLine(plan, hostCount: hostCount), time].compactMap(\.self)
+    let lines = PlanSummary(plan).essentialLines + totals
     return "<div id=\"summary\">\(html: lines.map { "<p>\($0)</p>" })</div>\n"
   }
 
   private func diagnosticBlock(_ diagnostic: Diagnostic) -> Markup {
-    .block(DiagnosticText().render(diagnostic))
+    .block(DiagnosticText(style: style).render(diagnostic))
   }
 
   private var changes: [Markup] {
-    let hosts = plan.changesByScope.filter { $0.elements.contains(where: \.isDifference) }
-    guard !hosts.isEmpty else { return [] }
-    let open: Markup = hosts.count <= Self.maxExpandedHosts ? " open" : ""
+    let sections = SharedChanges.sections(of: plan)
+    guard !sections.isEmpty else { return [] }
     return [ReportPage.filter]
-      + hosts.map { scope, changes in
-        """
-        <details class="group"\(html: open)>
-        <summary><span class="name">\(scope.name)</span> <span class="faint">\(changes.tally)</span></summary>
-        \(html: changes.filter(\.isDifference).map(changeItem))</details>
+      + sections.map { section in
+        let changes = section.changes.map(\.change)
+        let needsReview = changes.contains {
+          $0.status != .planned || [.delete, .replace].contains($0.action)
+        }
+        let open: Markup = needsReview || sections.count <= Self.maxExpandedSections ? " open" : ""
+        let hosts = section.scopes.map(\.name).joined(separator: " ")
+        return """
+          <details class="group" data-names="\(hosts)"\(html: open)>
+          <summary><span class="name">\(section.title)</span></summary>
+          \(html: section.changes.map(changeItem))</details>
 
-        """
+          """
       }
   }
 
-  private func changeItem(_ change: Change) -> Markup {
-    let text = ChangeText(change)
+  private func changeItem(_ shared: SharedChange) -> Markup {
+    let (change, text) = (shared.change, shared.text)
     var generated = change
     generated.fields = change.fields.filter(\.isWholeGeneratedFile)
     var files: Markup = ""
     if change.status == .planned, !generated.fields.isEmpty {
       let contents = lines(ChangeText(generated, generated: .contents).details)
-      files = "<details><summary>Generated files</summary>\(html: contents)</details>"
+      let title = "Generated files" + (change.address.host.map { " on \($0)" } ?? "")
+      files = "<details><summary>\(title)</summary>\(html: contents)</details>"
     }
     return """
       <div class="item"><p><b class="\(cssClass(of: text.mark))">\(text.mark.text)</b> <code>\(text.name)</code> \
@@ -72,7 +80,7 @@ struct PlanReport {
   private func lines(_ details: [PlanLine]) -> Markup {
     guard !details.isEmpty else { return "" }
     return
-      "<pre>\(html: details.map { "<span class=\"\(cssClass(of: $0))\">\($0.text)</span>" })</pre>"
+      "<pre>\(html: details.map { "<span class=\"\(cssClass(of: $0))\">\($0.remedy.map { "fix: " + style.text(of: $0) } ?? $0.text)</span>" })</pre>"
   }
 
   /// Returns the CSS class of a line; uncoloured file content has its own class.

@@ -9,7 +9,7 @@ struct RunReport {
   ///
   /// If this is false and the record has no end event, the run was killed.
   let isRunning: Bool
-  var remedies: RemedyRewrite?
+  var style = Style.plain
 
   var page: ReportPage {
     let command = timeline.start?.command ?? "apply"
@@ -62,7 +62,7 @@ struct RunReport {
   }
 
   private var changes: [Markup] {
-    let lines = timeline.start?.overview?.changeLines(limit: .max) ?? []
+    let lines = timeline.start?.overview?.changeLines ?? []
     let items = lines.map { line -> Markup in "<li>\(line)</li>\n" }
     return items.isEmpty ? [] : ["<ul>\n\(html: items)</ul>\n"]
   }
@@ -116,7 +116,7 @@ struct RunReport {
   private func explanation(_ why: Diagnostic) -> [Markup] {
     let parts: [(label: String, text: String?)] = [
       ("Error", why.summary), ("Why", why.reason), ("Output", why.evidence?.likelyCause),
-      ("Fix", why.remedy.map { remedies?.apply($0) ?? $0 }),
+      ("Fix", why.remedy.map(style.text)),
     ]
     return parts.compactMap { label, text in
       text.map { text -> Markup in "<p><b>\(label):</b> \(text)</p>\n" }

@@ -67,7 +67,28 @@ struct TimelineChart {
   }
 
   private func lane(_ name: String, _ spans: [Span]) -> Markup {
-    lane(name, track: spans.flatMap(bars), details: table(spans) { $0.action })
+    let rows = rows(of: spans)
+    let bars = rows.enumerated().flatMap { row, spans in
+      spans.flatMap { self.bars(of: $0, row: row) }
+    }
+    return lane(name, rows: rows.count, track: bars, details: table(spans) { $0.action })
+  }
+
+  /// Distributes a node's steps over rows, so that no bar covers the label of a parallel step.
+  private func rows(of spans: [Span]) -> [[Span]] {
+    let hasLabel = { (span: Span) in isLabelled(from: span.start, to: span.end) }
+    var rows: [[Span]] = []
+    for span in spans.filter(hasLabel) + spans.filter({ !hasLabel($0) }) {
+      let free = rows.firstIndex { row in
+        !row.prefix(while: hasLabel).contains { $0.start < span.end && span.start < $0.end }
+      }
+      if let free { rows[free].append(span) } else { rows.append([span]) }
+    }
+    return rows
+  }
+
+  private func isLabelled(from start: Double, to end: Double) -> Bool {
+    (end - start) / axisSeconds >= Self.minLabelledBarWidth
   }
 
   private func emptyLane(_ name: String) -> Markup {
@@ -76,12 +97,12 @@ struct TimelineChart {
       details: "<p class=\"item\">The plan had changes for this node, but no step ran on it.</p>")
   }
 
-  private func bars(of span: Span) -> [Markup] {
+  private func bars(of span: Span, row: Int) -> [Markup] {
     func bar(_ style: String, _ title: String, from start: Double, to end: Double) -> Markup {
-      let label = (end - start) / axisSeconds >= Self.minLabelledBarWidth ? title : ""
+      let label = isLabelled(from: start, to: end) ? title : ""
       return """
         <i class="\(style)\(span.isCritical ? " critical" : "")" \
-        style="\(html: positionStyle(from: start, to: end))" \
+        style="\(html: positionStyle(from: start, to: end));--row:\(String(row))" \
         title="\(title), \(formattedSeconds(end - start))">\(label)</i>
         """
     }
@@ -94,11 +115,11 @@ struct TimelineChart {
     ]
   }
 
-  private func lane(_ name: String, track: [Markup], details: Markup) -> Markup {
+  private func lane(_ name: String, rows: Int = 1, track: [Markup], details: Markup) -> Markup {
     """
     <details class="group lane">
     <summary><span class="name" title="\(name)">\(name)</span>\
-    <span class="track" aria-hidden="true">\(html: track)</span></summary>
+    <span class="track" style="--rows:\(String(rows))" aria-hidden="true">\(html: track)</span></summary>
     \(html: details)</details>
 
     """

@@ -8,7 +8,7 @@ struct FailoverStatusDocument: Encodable {
   struct BilledResource: Encodable {
     let title: String
     let created: Int?
-    let deleteCommand: String?
+    let deleteCommand: Remedy?
   }
 
   let format = "helix-infra/failover-status"
@@ -24,7 +24,8 @@ struct FailoverStatusDocument: Encodable {
     ready = status.isConfigured && !status.hasErrors
     clusterChecked = status.target.target.isSite ? volumes != nil : nil
     billed = status.retainedResources.map {
-      BilledResource(title: $0.title, created: $0.created, deleteCommand: $0.deleteCommand)
+      BilledResource(
+        title: $0.title, created: $0.created, deleteCommand: $0.deleteCommand.map { "\($0)" })
     }
     problems = status.problems
   }

@@ -5,7 +5,7 @@ const field = document.getElementById("filter");
 const groups = [...document.querySelectorAll(".group")].map((element) => ({
   element,
   startsOpen: element.open,
-  name: element.querySelector(".name").textContent.toLowerCase(),
+  name: (element.dataset.names ?? element.querySelector(".name").textContent).toLowerCase(),
   items: [...element.querySelectorAll(".item")].map((item) => [item, item.textContent.toLowerCase()]),
 }));
 const mostOpenGroups = 10;

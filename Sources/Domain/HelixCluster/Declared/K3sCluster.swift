@@ -82,7 +82,7 @@ package struct K3sCluster: Sendable {
     Diagnostic(
       "\(node) is deferred until etcd regains quorum",
       reason: "no server of the cluster is responding",
-      remedy: "apply this plan, then run apply again")
+      remedy: "apply this plan, then run \(.apply)")
   }
 
   package func url(_ server: Member) -> String { "https://\(hostAndPort(server.address))" }

@@ -54,7 +54,7 @@ extension K3sNode {
 
 extension K3sNodeRole {
   /// Instructions for uninstalling k3s, with a warning about the data that will be deleted.
-  package var uninstallAdvice: String {
+  package var uninstallAdvice: Remedy {
     let data =
       self == .server
       ? "cluster data, snapshots and local volumes" : "local volumes"

@@ -62,10 +62,3 @@ extension K3sNode {
     ]
   }
 }
-
-extension FixCommand {
-  /// Returns the command that restarts k3s on a node, with quorum and health checks.
-  package static func restart(_ host: HostName) -> String {
-    "helix-infra node restart \(shellQuoted(host.rawValue))"
-  }
-}

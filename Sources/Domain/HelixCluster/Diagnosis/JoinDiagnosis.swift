@@ -9,7 +9,7 @@ package enum JoinDiagnosis {
   package static let diagnosis = TimeoutDiagnosis(
     name: name, script: script,
     knownErrors: knownErrors + crashLoopErrors(CrashLoop.marker, fatal: false),
-    urgentPrefix: CrashLoop.marker)
+    urgentPrefix: CrashLoop.marker, logCommand: .logs(of: hostPlaceholder))
 
   /// The diagnosis to use after a restart, when a crash loop is fatal.
   ///
@@ -18,7 +18,7 @@ package enum JoinDiagnosis {
     name: "k3s-upgraded", script: script,
     knownErrors: knownErrors
       + [CrashLoop.marker, legacyMarker].flatMap { crashLoopErrors($0, fatal: true) },
-    urgentPrefix: CrashLoop.marker)
+    urgentPrefix: CrashLoop.marker, logCommand: .logs(of: hostPlaceholder))
 
   private static let script =
     "\(ScriptLibrary.hostSettings)\n\(ScriptLibrary.k3sJournal)\nhelix_k3s_evidence"
@@ -33,7 +33,7 @@ package enum JoinDiagnosis {
   {
     errors(
       marker, cause: "k3s is in a crash loop",
-      remedy: "check the logs: \(FixCommand.logs(of: hostPlaceholder))", fatal: fatal)
+      remedy: "check the logs: \(.logs(of: hostPlaceholder))", fatal: fatal)
   }
 
   // List specific patterns first, because a log line often matches a general pattern too.
@@ -47,7 +47,7 @@ package enum JoinDiagnosis {
 
   /// Returns one known error per pattern, all with the same cause.
   static func errors(
-    _ patterns: String..., cause: String, remedy: String, fatal: Bool = false
+    _ patterns: String..., cause: String, remedy: Remedy, fatal: Bool = false
   ) -> [TimeoutDiagnosis.KnownError] {
     patterns.map { TimeoutDiagnosis.KnownError($0, cause: cause, remedy: remedy, fatal: fatal) }
   }
@@ -58,7 +58,8 @@ package enum JoinDiagnosis {
       "token CA hash does not match the Cluster CA certificate hash",
       cause: "the token and the server belong to different clusters",
       remedy:
-        "check which cluster responds at the join address; if this cluster was rebuilt, run helix-infra plan",
+        "check which cluster responds at the join address; if this cluster was rebuilt, run"
+        + " \(.plan)",
       fatal: true),
     errors(
       "bootstrap data already found and encrypted with different token",
@@ -72,17 +73,18 @@ package enum JoinDiagnosis {
       "Node password rejected",
       cause: "a node with this name is registered with a different node password",
       remedy:
-        "if no other machine uses the name, run helix-infra apply to remove the old node and its password",
+        "if no other machine uses the name, run \(.apply) to remove the old node and its password",
       fatal: true),
     errors(
       "duplicate node name found", cause: "another etcd member has this node's name",
       remedy:
-        "give the host a unique name; if the host was reinstalled, run helix-infra apply to remove its old node",
+        "give the host a unique name; if the host was reinstalled, run \(.apply) to remove its"
+        + " old node",
       fatal: true),
     errors(
       "401 Unauthorized", "not authorized", cause: "the server rejected the token",
       remedy:
-        "check that k3s.token matches the cluster's token, then run helix-infra apply; if the servers"
+        "check that k3s.token matches the cluster's token, then run \(.apply); if the servers"
         + " set agent-token, agents need that token instead"
     ),
   ]
@@ -90,15 +92,15 @@ package enum JoinDiagnosis {
   /// The fix for a malformed token.
   ///
   /// `k3s token generate` is unsuitable because it prints a join token, which cannot initialize a server.
-  private static let tokenFormatRemedy =
+  private static let tokenFormatRemedy: Remedy =
     "set the secret to a single word without \"::\"; generate it with openssl rand -hex 32, not with k3s token generate"
 
   private static let dataDirectory = "the data-dir (by default \(K3sDataDirectory.standard.path))"
 
   /// Instructions for rejoining a server with unusable data, without changing the data on other servers.
-  private static let rejoinRemedy =
-    "replace its etcd member and data, which keeps its pods and volumes: "
-    + FixCommand.rejoin(hostPlaceholder)
+  private static let rejoinRemedy: Remedy =
+    "replace its etcd member and data, which keeps its pods and volumes:"
+    + " \(.rejoin(hostPlaceholder))"
 
   // k3s pkg/cluster/bootstrap.go, pkg/etcd/etcd.go, pkg/daemons/executor; etcd api and server/storage/wal.
   private static let datastoreErrors: [[TimeoutDiagnosis.KnownError]] = [
@@ -157,7 +159,8 @@ package enum JoinDiagnosis {
       "too many learner members in cluster",
       cause: "another server is joining at the same time",
       remedy:
-        "wait until that server is a voting member, or delete its node if it is permanently lost; then run helix-infra apply"
+        "wait until that server is a voting member, or delete its node if it is permanently"
+        + " lost; then run \(.apply)"
     ),
     errors(
       "flag provided but not defined",
@@ -199,12 +202,12 @@ package enum JoinDiagnosis {
       remedy: "synchronize the clock, or restart k3s on the server to renew its certificates"),
     errors(
       "no space left on device", cause: "the disk is full",
-      remedy: "free up space; to find the full file system, run: "
-        + FixCommand.asRoot("df -h", on: hostPlaceholder)),
+      remedy: "free up space; to find the full file system, run:"
+        + " \(.asRoot("df -h", on: hostPlaceholder))"),
     errors(
       "address already in use", cause: "another process is using a port that k3s requires",
       remedy:
-        "stop that process; to find it, run: \(FixCommand.asRoot("ss -ltnp", on: hostPlaceholder))"),
+        "stop that process; to find it, run: \(.asRoot("ss -ltnp", on: hostPlaceholder))"),
     errors(
       "failed to find memory cgroup", cause: "the kernel has no memory cgroup",
       remedy: "add cgroup_memory=1 cgroup_enable=memory to the kernel command line and reboot",
@@ -221,7 +224,7 @@ package enum JoinDiagnosis {
       remedy: "disable swap, or remove fail-swap-on from kubelet-arg", fatal: true),
     errors(
       "\(K3sPaths.binary): Exec format error", cause: "the binary is for another architecture",
-      remedy: "run helix-infra apply to replace the binary", fatal: true),
+      remedy: "run \(.apply) to replace the binary", fatal: true),
     errors(
       #"exec: \"k3s-"#, cause: "the binaries that k3s extracts at startup are missing",
       remedy: extractionRemedy, fatal: true),
@@ -232,16 +235,16 @@ package enum JoinDiagnosis {
       remedy: extractionRemedy, fatal: true),
   ]
 
-  private static let extractionRemedy =
+  private static let extractionRemedy: Remedy =
     "move the subdirectory data of \(dataDirectory) aside (it contains no cluster data)"
     + " and start k3s, which extracts them again"
 
-  private static let quorumRemedy =
+  private static let quorumRemedy: Remedy =
     "start the other servers; if most are permanently lost, recover with the --lost command"
-    + " that helix-infra status prints (writes that this server has not received are lost)"
+    + " that \(.status) prints (writes that this server has not received are lost)"
 
   private static let noDefaultRoute = "the host has no default route"
-  private static let defaultRouteRemedy =
+  private static let defaultRouteRemedy: Remedy =
     "add a default route on the host, or set flannel-iface in k3s.config"
 
   private static let networkErrors: [[TimeoutDiagnosis.KnownError]] = [
@@ -255,7 +258,7 @@ package enum JoinDiagnosis {
     // Not fatal: k3s recovers when the cloud controller of another server updates the Node.
     errors(
       CrashLoop.nodeAddressError, cause: "the Node has an address that this host does not have",
-      remedy: "correct the host's address and node-ip in the inventory, then run helix-infra apply,"
+      remedy: "correct the host's address and node-ip in the inventory, then run \(.apply),"
         + " which updates the Node"),
     errors("etcdserver: no leader", cause: "etcd has lost quorum", remedy: quorumRemedy),
     // Not fatal: an etcd member requests votes whenever it has no leader, including during a normal join.
@@ -303,7 +306,7 @@ package enum JoinDiagnosis {
       "CA cert validation failed",
       cause: "the server's certificate does not include the join address",
       remedy:
-        "add the address shown in the log to tls-san in k3s.server-config, then run helix-infra apply"
+        "add the address shown in the log to tls-san in k3s.server-config, then run \(.apply)"
     ),
     // Not fatal: this message also wraps temporary errors (k3s pkg/agent/run.go, `configureNode`).
     errors(

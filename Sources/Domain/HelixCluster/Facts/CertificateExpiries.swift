@@ -60,7 +60,8 @@ package struct CertificateExpiries: Sendable, Hashable {
     let lines = FactLines(answer.output)
     guard lines.has("asked") else {
       throw Diagnostic(
-        "cannot read the certificate expiry dates", reason: "the host's output is incomplete")
+        "cannot read the certificate expiry dates", reason: "the host's output is incomplete",
+        remedy: "check the host's load and disk, then run \(.resume)")
     }
     var expiries = CertificateExpiries(entries: [], unreadableFiles: [])
     for line in lines.all("certificate") {

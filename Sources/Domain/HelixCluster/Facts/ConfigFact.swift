@@ -53,7 +53,7 @@ package struct InstalledConfig: Sendable, Hashable {
       "cannot parse \(invalidLine ?? path) on \(host)",
       reason:
         "a config file of k3s must be a YAML mapping, with a scalar or a list of scalars for each setting",
-      remedy: "correct the file on the host, then run the command again", at: place)
+      remedy: "correct the file on the host, then run \(.resume)", at: place)
   }
 }
 

@@ -54,6 +54,8 @@ package struct K3sHostState: Sendable, Hashable {
   package var hasPendingComponentCheck = false
   /// Whether an upgrade was kept despite failing workloads, and still needs to pass its checks.
   package var hasKeptFailedUpgrade = false
+  /// Whether registries.yaml has settings, and was written by helix-infra.
+  package var hasGeneratedRegistries = false
   /// The latest change that was rolled back.
   package var rolledBackChange: RolledBackChange?
   /// The active site, if a failover has stopped k3s on this host.
@@ -162,6 +164,7 @@ extension K3sHostState {
       filesChangedSinceStart: lines.all("newer"), hasUnverifiedFiles: lines.has("on-trial"),
       hasPendingComponentCheck: lines.has("components-unchecked"),
       hasKeptFailedUpgrade: lines.has("upgrade-kept"),
+      hasGeneratedRegistries: lines.has("own-registries"),
       rolledBackChange: lines["taken-back"].flatMap(RolledBackChange.init),
       failoverSite: lines["moved"],
       settings: HostSettings(lines),

@@ -29,19 +29,12 @@ extension K3sCluster {
   }
 
   /// Returns the fix for a server whose address differs from that of its etcd member.
-  package func addressChangeRemedy(of server: Member, from old: String) -> String {
+  package func addressChangeRemedy(of server: Member, from old: String) -> Remedy {
     let keep = "keep \(old) as the host's address and node-ip"
     guard servers.count > 2 else {
       return "\(keep); to change it with fewer than three servers, see \(Self.addressChangeGuide)"
     }
-    return "\(keep); or replace the etcd member, which keeps the server's pods and volumes: "
-      + FixCommand.rejoin(server.host)
-  }
-}
-
-extension FixCommand {
-  /// Returns the command that replaces a server's etcd member and its data.
-  package static func rejoin(_ server: HostName) -> String {
-    "helix-infra node rejoin \(shellQuoted(server.rawValue))"
+    return "\(keep); or replace the etcd member, which keeps the server's pods and volumes:"
+      + " \(.rejoin(server.host))"
   }
 }

@@ -96,7 +96,7 @@ package struct ClusterState: Sendable {
     return Diagnostic(
       "a CA rotation is in progress in cluster \(cluster.name)",
       reason: "the new CA is not yet in use on \(names)",
-      remedy: "resume the rotation: helix-infra certificate rotate-ca")
+      remedy: "resume the rotation: \(.rotateCA)")
   }
 
   /// The error that blocks other rotations while the Secrets encryption key is being rotated.
@@ -111,7 +111,7 @@ package struct ClusterState: Sendable {
     return Diagnostic(
       "a rotation of the Secrets encryption key is in progress",
       reason: "the servers report these stages: \(stages.sorted().joined(separator: ", "))",
-      remedy: "resume the rotation: helix-infra secrets-encrypt rotate-keys")
+      remedy: "resume the rotation: \(.rotateSecretsKey)")
   }
 
   /// The hash of the first CA, which identifies the cluster across rotations.
@@ -218,7 +218,7 @@ extension ClusterState {
         "etcd on \(runningServers[0].host) does not list the member \(member), so it was"
         + " removed or the cluster was restored; starting k3s with this data could create a"
         + " second cluster",
-      remedy: "move that data aside and join the running cluster: \(FixCommand.rejoin(node.host))",
+      remedy: "move that data aside and join the running cluster: \(.rejoin(node.host))",
       at: node.place)
   }
 
@@ -328,7 +328,7 @@ extension ClusterState {
     Diagnostic(
       "\(node.host) cannot join until cluster \(cluster.name) is running again",
       reason: "no server is responding, so etcd members cannot be added or removed",
-      remedy: "apply this plan, then run apply again", at: node.place)
+      remedy: "apply this plan, then run \(.apply)", at: node.place)
   }
 
   /// Returns the error of `node restart` for a host that is not a member.
@@ -336,7 +336,7 @@ extension ClusterState {
     Diagnostic(
       "\(node.host) has not joined cluster \(cluster.name)",
       reason: "node restart does not install k3s",
-      remedy: "exclude the host from the pattern, or join it first: helix-infra apply",
+      remedy: "exclude the host from the pattern, or join it first: \(.apply)",
       at: node.place)
   }
 

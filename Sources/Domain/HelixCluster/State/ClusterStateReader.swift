@@ -156,9 +156,9 @@ extension ClusterStateReader {
         + " \(server.host) was stopped",
       reason: "starting k3s here would run a second cluster with stale data",
       remedy:
-        "to manage the active site, pass the inventory's hosts-\(site).yaml to -i; to start from the"
-        + " stale data anyway, delete \(K3sPaths.movedMarker) on all servers; to fail back, run:"
-        + " helix-infra failover back \(shellQuoted(site))", at: server.place)
+        "to manage the active site, pass the inventory's hosts-\(site).yaml to -i; to start"
+        + " from the stale data anyway, delete \(K3sPaths.movedMarker) on all servers; to fail"
+        + " back, run: \(.failback(from: site))", at: server.place)
   }
 
   /// The servers and URLs where a cluster CA was found, keyed by CA hash.
@@ -223,9 +223,9 @@ extension ClusterStateReader {
 // MARK: - Diagnostics
 
 extension ClusterStateReader {
-  private func moveDataRemedy(on server: K3sCluster.Member) -> String {
+  private func moveDataRemedy(on server: K3sCluster.Member) -> Remedy {
     let data = cluster.dataDirectory(of: server.host, .server)
-    return "stop k3s on that host, move \(data.server) aside and run apply again"
+    return "stop k3s on that host, move \(data.server) aside and run: \(.applyDefault)"
   }
 
   /// Returns the distinct values of a data directory path across all servers, joined by "or".
@@ -243,7 +243,7 @@ extension ClusterStateReader {
       reason: "the CA hashes differ: \(descriptions.joined(separator: "; "))",
       remedy:
         "choose the cluster to keep; on the servers of the others, stop k3s and move"
-        + " \(serverPaths { $0.server }) aside, then run apply again to join them; their old data is not"
+        + " \(serverPaths { $0.server }) aside, then join them: \(.applyDefault); their old data is not"
         + " migrated"
     )
   }
@@ -256,7 +256,7 @@ extension ClusterStateReader {
         "each has its own quorum; this happens if k3s server --cluster-reset is run"
         + " while other servers are running",
       remedy: "choose the etcd cluster to keep; on the servers of the other, stop k3s and move"
-        + " \(serverPaths { $0.database }) aside, then run apply again to rejoin them")
+        + " \(serverPaths { $0.database }) aside, then rejoin them: \(.applyDefault)")
   }
 
   /// The error if one server has restored a snapshot, and others still have the data that it replaces.
@@ -272,7 +272,7 @@ extension ClusterStateReader {
         "the restore of \(name) is incomplete",
         reason: "\(server.host) has or is restoring the snapshot, but the previous data is still on"
           + " \(shortList(stale.map(\.rawValue))); starting them would create two clusters",
-        remedy: "complete the restore: helix-infra etcd restore \(shellQuoted(name))",
+        remedy: "complete the restore: \(.etcdRestore(name))",
         at: server.place)
     }
     return nil
@@ -294,9 +294,9 @@ extension ClusterStateReader {
         + " \(shortList(etcd.map(\.host.rawValue)))",
       reason: "a server that starts without its etcd data and without a join address creates a"
         + " second, empty cluster",
-      remedy: "check that the cluster on \(member.host) has your workloads; then stop \(stray.host)"
-        + " and move its datastore aside, so that the next apply joins it to etcd without that data: "
-        + FixCommand.asRoot(script, on: stray.host),
+      remedy: "check that the cluster on \(member.host) has your workloads; then stop"
+        + " \(stray.host) and move its datastore aside, so that the next apply joins it to"
+        + " etcd without that data: \(.asRoot(script, on: stray.host))",
       at: stray.place)
   }
 

@@ -10,13 +10,13 @@ extension CrashLoop {
     on member: K3sCluster.Member, _ role: K3sNodeRole, in cluster: K3sCluster
   ) -> Diagnostic {
     let known = JoinDiagnosis.knownErrors.first { fatalLine.contains($0.pattern) }
-    let logs = "check the logs: \(FixCommand.logs(of: member.host))"
+    let logs: Remedy = "check the logs: \(.logs(of: member.host))"
     let advice = known?.remedy(on: member.host)
     return Diagnostic(
       "\(Self.marker) on \(member.host)",
       reason: (known.map { "\($0.cause); " } ?? "")
         + lastExitDescription(with: cluster.settings(of: member.host, role)),
-      remedy: advice.map { known?.endsWithCommand == true ? $0 : "\($0); \(logs)" } ?? logs,
+      remedy: advice.map { $0.commands.contains { $0 != .apply } ? $0 : "\($0); \(logs)" } ?? logs,
       at: member.place)
   }
 

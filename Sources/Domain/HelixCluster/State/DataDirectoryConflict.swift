@@ -25,8 +25,8 @@ extension K3sHostState {
     return Diagnostic(
       "\(declared.path) on \(member.host) contains k3s data, but the host does not set data-dir",
       reason: "helix-infra cannot identify this data, and must not install a new node over it",
-      remedy: "move the directories agent and server out of \(declared.path); or, to use the data,"
-        + " run: \(FixCommand.asRoot(script, on: member.host))", at: member.place)
+      remedy: "move the directories agent and server out of \(declared.path); or, to use the"
+        + " data, run: \(.asRoot(script, on: member.host))", at: member.place)
   }
 
   private func undeclaredDirectoryError(
@@ -43,14 +43,15 @@ extension K3sHostState {
     // Suggest an fstab entry, because k3s would otherwise start with an empty directory after a reboot.
     let standard = K3sDataDirectory.standard.path
     let fstab = "\(dataDirectory.path.replacing(" ", with: #"\040"#)) \(standard) none bind 0 0"
+    let mount: String =
+      "mkdir -p \(standard) && printf '%s\\n' \(shellQuoted(fstab)) >>/etc/fstab && mount \(standard)"
     return Diagnostic(
       "\(summary), which is not supported", reason: problem,
-      remedy: "bind-mount the directory at the default path permanently: mkdir -p \(standard) &&"
-        + " printf '%s\\n' \(shellQuoted(fstab)) >>/etc/fstab && mount \(standard)",
+      remedy: "bind-mount the directory at the default path permanently: \(.shell(mount))",
       at: member.place)
   }
 
-  private func dataDirectoryRemedy(_ member: K3sCluster.Member) -> String {
+  private func dataDirectoryRemedy(_ member: K3sCluster.Member) -> Remedy {
     "set data-dir: \(dataDirectory.path) in k3s.config of cluster.yaml, or in the k3s_config"
       + " variable of \(member.host)"
   }

@@ -3,7 +3,7 @@ package import HelixModel
 /// Messages about clusters that another tool upgrades.
 package enum ExternalUpgrades {
   /// The remedy for a conflict between such a tool and the other strategies.
-  package static let remedy =
+  package static let remedy: Remedy =
     "if another tool manages upgrades, set upgrade.strategy: external in cluster.yaml"
 
   /// Returns a warning if `k3s.version` is not the newest of the servers' versions.

@@ -10,18 +10,17 @@ extension K3sHostState {
         "\(member.host) has more than one k3s service",
         reason: "\(second).service is also running or enabled, and both would use the same ports",
         remedy:
-          "disable the one that you do not use; to list them: "
-          + FixCommand.asRoot(#"systemctl list-units --all "k3s*""#, on: member.host),
+          "disable the one that you do not use; to list them:"
+          + " \(.asRoot(#"systemctl list-units --all "k3s*""#, on: member.host))",
         at: member.place)
     }
     guard role == .server, name != role.service else { return nil }
     return Diagnostic(
       "the server on \(member.host) runs in \(name).service, which is not supported",
       reason: "helix-infra expects a server in \(role.service).service",
-      remedy: "on one server at a time: stop and disable the unit, rename its file and its drop-in"
-        + " directory, then start it under the new name: "
-        + FixCommand.asRoot(
-          "systemctl daemon-reload && systemctl enable --now \(role.service)", on: member.host),
+      remedy: "on one server at a time: stop and disable the unit, rename its file and its"
+        + " drop-in directory, then start it under the new name:"
+        + " \(.asRoot("systemctl daemon-reload && systemctl enable --now \(role.service)", on: member.host))",
       at: member.place)
   }
 }

@@ -1,12 +1,14 @@
 package import HelixModel
 
-/// The k3s resource type names that other modules use to declare dependencies.
+/// The k3s resource type names that other modules refer to.
 package enum K3sResourceType {
   package static let artifact: String = "k3s-artifact"
   package static let service: String = "k3s-service"
   package static let uncordon: String = "k3s-uncordon"
   package static let containers: String = "k3s-containers"
   package static let rejoin: String = "k3s-rejoin"
+  package static let config: String = "k3s-config"
+  package static let upgradePlan: String = "upgrade-plan"
 }
 
 extension ClusterState {

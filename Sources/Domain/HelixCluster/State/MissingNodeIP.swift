@@ -22,7 +22,7 @@ extension K3sHostState {
       reason: "\(setting.origin) sets it, so other nodes and pods connect to an address that is on"
         + " none of the host's interfaces",
       remedy: "assign \(missing) to the host again; or update the host's address and node-ip in"
-        + " the inventory, and run: helix-infra apply",
+        + " the inventory, and run: \(.applyDefault)",
       at: member.place, severity: isPrimary ? .error : .warning)
   }
 }

@@ -147,7 +147,7 @@ extension K3sNode {
           binary.mismatch(on: host),
           reason: "this change starts k3s again, which would downgrade the node",
           remedy:
-            "first reinstall \(reported) with the role \(RoleSpec.k3s.name): helix-infra apply",
+            "first reinstall \(reported) with the role \(RoleSpec.k3s.name): \(.applyDefault)",
           at: place))
     }
     var change = change

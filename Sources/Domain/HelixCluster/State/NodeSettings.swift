@@ -98,8 +98,8 @@ extension NodeSettings {
       "\(key) on \(node.host) is \(installedSettings[key]?.joinedText ?? "") instead of \(wanted)",
       reason: "other users on the host may be able to read the admin kubeconfig; helix-infra"
         + " corrects the setting the next time it restarts k3s there",
-      remedy: "until then, change the mode: "
-        + FixCommand.asRoot("chmod \(shellQuoted(wanted)) \(K3sPaths.kubeconfig)", on: node.host),
+      remedy: "until then, change the mode:"
+        + " \(.asRoot("chmod \(shellQuoted(wanted)) \(K3sPaths.kubeconfig)", on: node.host))",
       at: node.place,
       severity: .warning)
   }

@@ -27,7 +27,7 @@ extension ClusterState {
     guard let server = serversWithData.first(where: { states[$0.host]?.datastore == .sqlite })
     else { return nil }
     return SQLiteServer(
-      node: cluster.node(server, .server, at: cluster.version.location),
+      node: cluster.node(server, .server, at: cluster.version.location, for: operation),
       isRunning: states[server.host]?.unit(.server).isRunning == true)
   }
 

@@ -23,7 +23,7 @@ extension K3sHostState {
     guard let (key, setting) = settings.unsupportedSettings(role).first else { return nil }
     let reload = FixCommand.asRoot(
       "systemctl daemon-reload && systemctl restart \(role.service)", on: member.host)
-    let remedy =
+    let remedy: Remedy =
       switch key {
       case "config":
         "move \(setting.value) to \(K3sPaths.config), remove the setting from \(setting.origin),"

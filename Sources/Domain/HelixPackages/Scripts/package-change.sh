@@ -58,7 +58,7 @@ helix_apt_wait() {
     helix_process="process $helix_holder ($(cat "/proc/$helix_holder/comm" 2>/dev/null || :))"
     if [ "$helix_lock_waited" -ge "$helix_lock_timeout" ]; then
       echo "$helix_process still holds $helix_lock after $helix_lock_timeout s" >&2
-      echo "run apply again when it has finished; to inspect it, run on the host: ps -fp $helix_holder" >&2
+      echo "helix-cause: package-lock $helix_holder" >&2
       exit 75
     fi
     [ "$helix_reported" = "$helix_holder" ] || echo "waiting for $helix_process to release $helix_lock"

@@ -40,15 +40,15 @@ package struct PackagedComponents {
       "packaged components are not available after the upgrade of \(server)",
       reason: "they were available before, and a server replaces them with those of its version;"
         + " this check stops the rollout and rolls nothing back",
-      remedy: "fix the cause in the output (docs/guides/upgrade.md), then run apply again, which"
-        + " repeats the check; for the pods' events: "
-        + FixCommand.kubectl("-n kube-system get events", on: server))
+      remedy: "fix the cause in the output (docs/guides/upgrade.md), then repeat the check with"
+        + " \(.resume); for the pods' events:"
+        + " \(.kubectl("-n kube-system get events", on: server))")
   }
 
   private var apiUnavailableError: Diagnostic {
     Diagnostic(
       "cannot check the packaged components on \(server)",
       reason: "the Kubernetes API of this server is not responding",
-      remedy: "run apply again once the API responds; to check the servers: helix-infra status")
+      remedy: "once the API responds, run \(.resume); to check the servers: \(.status)")
   }
 }

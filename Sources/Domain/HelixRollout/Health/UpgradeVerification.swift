@@ -58,12 +58,12 @@ package struct UpgradeVerification {
       "\(node.host) failed its health check after the upgrade",
       reason: "system-upgrade-controller does not roll back, so the node keeps the new version;"
         + " no further node is released",
-      remedy: "fix the cause in the output, then run apply again, which repeats the check; for the"
-        + " k3s log: \(FixCommand.logs(of: node.host))")
+      remedy: "fix the cause in the output, then repeat the check with \(.resume); for the k3s"
+        + " log: \(.logs(of: node.host))")
     let unreadable = Diagnostic(
       "cannot verify the upgrade of \(node.host)",
       reason: "the Kubernetes API stopped responding; no further node is released",
-      remedy: "run apply again once the API responds; to check the servers: helix-infra status")
+      remedy: "once the API responds, run \(.resume); to check the servers: \(.status)")
     return [1: unhealthy, 2: unhealthy, 3: unreadable, 4: unhealthy]
   }
 }

@@ -85,7 +85,7 @@ struct DeferredUpgrade: Resource {
         "the upgrade to \(round.target) is deferred until a server of \(cluster.name) is responding",
         reason: "snapshots and drains need a running server, so the k3s version is unchanged on"
           + " \(shortList(round.deferredHosts.map(\.rawValue)))",
-        remedy: "apply this plan to start the cluster, then run apply again",
+        remedy: "apply this plan to start the cluster, then run \(.apply)",
         at: cluster.version.location))
   }
 }

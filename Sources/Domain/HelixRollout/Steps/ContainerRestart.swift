@@ -62,7 +62,7 @@ package struct ContainerRestart: Sendable {
   }
 
   private var failures: [Int: Diagnostic] {
-    let retry = "; the data is already restored, so continue with: helix-infra apply"
+    let retry: Remedy = "; the data is already restored, so continue with: \(.apply)"
     return [
       1: Diagnostic(
         "not all containers on \(node.host) were replaced after the restore",

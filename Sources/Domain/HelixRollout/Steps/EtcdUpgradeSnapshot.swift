@@ -30,7 +30,7 @@ package struct EtcdUpgradeSnapshot {
   }
 
   /// The snapshot's name and the servers that store it, as shown in the plan.
-  var summary: String {
+  package var summary: String {
     "\(name)-… on \(server)" + (secondServer.map { ", with a copy on \($0)" } ?? "")
   }
 

@@ -156,7 +156,7 @@ extension NodeDrain {
         "a PodDisruptionBudget that allows no disruptions blocks the drain until it times out",
       remedy:
         "add healthy replicas on other nodes, switch a database's primary over to one, or relax"
-        + " the budget, then run apply again; as a last resort, set disable-eviction: true, which"
+        + " the budget, then run \(.resume); as a last resort, set disable-eviction: true, which"
         + " ignores budgets and deletes even a primary or a sole replica",
       at: node.place)
   }

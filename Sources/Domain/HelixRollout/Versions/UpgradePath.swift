@@ -40,7 +40,7 @@ package enum UpgradePath {
         reason:
           "\(description): each run upgrades by at most one minor version, and the next run"
           + " first checks the version of every node",
-        remedy: "apply this plan, then run apply again", at: location)
+        remedy: "apply this plan, then run \(.apply)", at: location)
     }
   }
 
@@ -112,7 +112,7 @@ extension UpgradePath.Source {
   fileprivate func intermediateVersionsRemedy(
     through versions: [K3sVersion], from: K3sVersion, to: K3sVersion
   )
-    -> String
+    -> Remedy
   {
     let through = "through: [\(versions.map(\.description).joined(separator: ", "))]"
     guard case .inventory(nil) = self else {
@@ -184,7 +184,7 @@ extension UpgradePath {
     let start =
       version == node.version ? "\(node.node) runs" : "the previous version on the upgrade path is"
     let next = "v\(version.major).\(version.minor + 1)"
-    let remedy =
+    let remedy: Remedy =
       switch source {
       case .channel: "upgrade with a \(next) channel first"
       case .inventory where releases.isEmpty: "upgrade to a \(next) version first"
@@ -219,7 +219,7 @@ extension UpgradePath {
         let path =
           stops[..<number] + KnownReleases.intermediateVersions(from: version, to: wanted.value)
         let releases = path.map(\.description).joined(separator: ", ")
-        let remedy =
+        let remedy: Remedy =
           switch source {
           case .channel: "upgrade through \(releases) first"
           case .inventory:
@@ -260,7 +260,7 @@ extension UpgradePath.Hop {
     let position = isLast ? "" : " (\(description))"
     return Goal(
       resources: resources, reached: "Upgraded to \(to)\(position).",
-      next: remainingVersions.first.map { "Run apply again to upgrade to \($0)." },
+      next: remainingVersions.first.map { "To upgrade to \($0), run \(.resume)" },
       incomplete: "The upgrade to \(to)\(position) is incomplete.")
   }
 }

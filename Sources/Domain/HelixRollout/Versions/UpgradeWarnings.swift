@@ -68,7 +68,7 @@ package struct UpgradeWarnings {
     }
   }
 
-  private func warning(_ summary: String, reason: String, remedy: String) -> Diagnostic {
+  private func warning(_ summary: String, reason: String, remedy: Remedy) -> Diagnostic {
     Diagnostic(
       summary, reason: reason, remedy: remedy, at: cluster.version.location, severity: .warning)
   }

@@ -39,6 +39,11 @@ package struct FieldChange: Hashable, Sendable, Codable {
     self.note = note
   }
 
+  /// Creates a field whose current value, if it has one, never leaves the host.
+  package init(_ name: String, after: String, replacesUnreadValue: Bool) {
+    self.init(name, after: after, note: replacesUnreadValue ? "\(after) (old value not read)" : nil)
+  }
+
   /// A copy of the field, marked as a generated file.
   package var markedAsGenerated: FieldChange {
     var field = self

@@ -309,9 +309,9 @@ package struct Wait: Hashable, Sendable, Codable {
   /// Whether the output of a failed poll is reported during the wait; nil means false.
   package var showsOutput: Bool?
   /// The fix to suggest after a timeout without a diagnosed cause.
-  package var remedy: String?
+  package var remedy: Remedy?
   /// Fixes that replace those of the diagnosis, by the pattern of the known error.
-  package var knownRemedies: [String: String]?
+  package var knownRemedies: [String: Remedy]?
 
   package init(
     _ condition: String, script: String, timeout: Int, interval: Int = 1,
@@ -327,7 +327,7 @@ package struct Wait: Hashable, Sendable, Codable {
   }
 
   /// Returns a copy for a script whose output explains why the condition does not hold.
-  package func showingOutput(remedy: String) -> Wait {
+  package func showingOutput(remedy: Remedy) -> Wait {
     var wait = self
     wait.showsOutput = true
     wait.remedy = remedy
@@ -367,11 +367,11 @@ package struct TimeoutDiagnosis: Hashable, Sendable {
     /// The substring that a matching line contains.
     package var pattern: String
     package var cause: String
-    package var remedy: String
+    package var remedy: Remedy
     /// Whether the error is permanent, so that waiting longer cannot help.
     package var isFatal: Bool
 
-    package init(_ pattern: String, cause: String, remedy: String, fatal: Bool = false) {
+    package init(_ pattern: String, cause: String, remedy: Remedy, fatal: Bool = false) {
       self.pattern = pattern
       self.cause = cause
       self.remedy = remedy
@@ -382,12 +382,13 @@ package struct TimeoutDiagnosis: Hashable, Sendable {
     package static let hostPlaceholder = HostName("HELIX_DIAGNOSED_HOST")
 
     /// Returns the remedy with the host placeholder replaced by the given host name.
-    package func remedy(on host: HostName) -> String {
-      remedy.replacing(Self.hostPlaceholder.rawValue, with: shellQuoted(host.rawValue))
+    package func remedy(on host: HostName) -> Remedy {
+      remedy.mapText { Self.naming(host, in: $0) }
     }
 
-    /// Whether the remedy ends with a command to paste, in which case no text may be appended.
-    package var endsWithCommand: Bool { remedy.contains(": helix-infra ") }
+    fileprivate static func naming(_ host: HostName, in text: String) -> String {
+      text.replacing(hostPlaceholder.rawValue, with: shellQuoted(host.rawValue))
+    }
   }
 
   package var name: String
@@ -401,14 +402,22 @@ package struct TimeoutDiagnosis: Hashable, Sendable {
   ///
   /// Such lines, like a crash loop report, never occur during a normal service start.
   package var urgentPrefix: String?
+  /// If the script prints a log, the command that shows more of it, with `KnownError.hostPlaceholder` as its host.
+  private var logCommand: FixCommand?
 
   package init(
-    name: String, script: String, knownErrors: [KnownError], urgentPrefix: String? = nil
+    name: String, script: String, knownErrors: [KnownError], urgentPrefix: String? = nil,
+    logCommand: FixCommand? = nil
   ) {
     self.urgentPrefix = urgentPrefix
+    self.logCommand = logCommand
     self.name = name
     self.script = script
     self.knownErrors = knownErrors
+  }
+
+  package func logCommand(on host: HostName) -> FixCommand? {
+    logCommand?.mapText { KnownError.naming(host, in: $0) }
   }
 
   /// Returns the script with `subject` as its positional parameters.

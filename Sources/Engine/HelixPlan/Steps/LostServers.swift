@@ -1,24 +1,20 @@
-import HelixModel
+package import HelixModel
 
 /// The suggested fixes for servers that may be permanently lost.
 package enum LostServers {
   /// Returns the fix to suggest if the remaining servers have quorum.
-  package static func removalRemedy(of servers: [String]) -> String {
-    "\(permanentLossClause(servers)), remove \(servers.count == 1 ? "it" : "them") from the cluster: "
-      + removalCommand(servers)
+  package static func removalRemedy(of servers: [String]) -> Remedy {
+    "\(permanentLossClause(servers)), remove \(servers.count == 1 ? "it" : "them") from the cluster:"
+      + " \(.apply(lost: servers))"
   }
 
   /// Returns the fix to suggest if etcd has no quorum without the lost servers.
-  package static func recoveryRemedy(from servers: [String]) -> String {
+  package static func recoveryRemedy(from servers: [String]) -> Remedy {
     "\(permanentLossClause(servers)), recover etcd from a remaining server, which loses any writes that this server"
-      + " has not received: \(removalCommand(servers))"
+      + " has not received: \(.apply(lost: servers))"
   }
 
   private static func permanentLossClause(_ servers: [String]) -> String {
     "if \(servers.joined(separator: ", ")) \(servers.count == 1 ? "is" : "are") permanently lost"
-  }
-
-  private static func removalCommand(_ servers: [String]) -> String {
-    "helix-infra apply" + servers.map { " --lost \(shellQuoted($0))" }.joined()
   }
 }

@@ -1,4 +1,4 @@
-import HelixModel
+package import HelixModel
 
 extension QuorumTracker {
   /// Decides whether a claim can be granted now, in addition to the claims in `held`.
@@ -175,21 +175,21 @@ extension ClaimCheck {
 
 extension QuorumTracker {
   /// The suggested fix when an in-cluster upgrade job may restart a server.
-  package static let jobRemedy =
-    "wait for the job, or delete its UpgradePlan if it is no longer needed, then run apply again; to"
-    + " see what blocks it: helix-infra upgrade status"
+  package static let jobRemedy: Remedy =
+    "wait for the job, or delete its UpgradePlan if it is no longer needed, then run"
+    + " \(.resume); to see what blocks it: \(.upgradeStatus)"
 
   /// The suggested fix when etcd cannot tolerate the loss of another member.
   ///
   /// If an upgrade job is the cause, the server is still running, so the fix refers to the job instead of recovery.
-  package var remedy: String {
+  package var remedy: Remedy {
     if votes.isCorrupt {
       return
-        "find the inconsistent member in the k3s journals, then restore an earlier snapshot; to list them:"
-        + " helix-infra etcd list"
+        "find the inconsistent member in the k3s journals, then restore an earlier snapshot; to"
+        + " list them: \(.etcdList)"
     }
     return votes.upgradingVoters.isEmpty
-      ? "recover the unhealthy servers, then run apply again" : Self.jobRemedy
+      ? "recover the unhealthy servers, then run \(.resume)" : Self.jobRemedy
   }
 }
 

@@ -12,7 +12,7 @@ package struct QuorumForecast {
     ///
     /// Its member counts include members recovered by earlier steps in the plan.
     package let reason: String
-    fileprivate let remedy: String
+    fileprivate let remedy: Remedy
   }
 
   /// The refused steps in graph order, excluding steps that only depend on a refused step.

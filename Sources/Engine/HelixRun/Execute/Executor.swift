@@ -269,7 +269,9 @@ extension Executor {
     guard case .failed(let failure) = outcome else { return outcome }
     let results = walk.outcomes.map { RunSummary.StepResult($0.step, $0.outcome) }
     let progress = RunOutcome(plan: plan, summary: RunSummary(stepResults: results, seconds: 0))
-    return .failed(context.correctRemedy?(failure, progress) ?? failure)
+    var advised = progress.advising(failure)
+    advised.remedy = advised.remedy.map(context.render)
+    return .failed(advised)
   }
 
   private func summary(of walk: GraphWalk, _ plan: Plan, seconds: Double) -> RunSummary {

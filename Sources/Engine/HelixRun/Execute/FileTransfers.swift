@@ -115,7 +115,7 @@ extension InstructionRunner {
   private func incompleteDownloadError(_ path: String, at size: Int) -> Diagnostic {
     Diagnostic(
       "the download of \(path) is incomplete", reason: "received only \(size) bytes",
-      remedy: "check dmesg on \(host) for disk errors, then run the command again",
+      remedy: "check dmesg on \(host) for disk errors, then run \(.resume)",
       at: .host(host, address: nil))
   }
 
@@ -128,7 +128,7 @@ extension InstructionRunner {
     guard let bytes = Base64.decode(output.filter { !$0.isWhitespace }) else {
       throw Diagnostic(
         "the download of \(path) is corrupt", reason: "the host returned invalid Base64",
-        remedy: "run the command again", at: .host(host, address: nil))
+        remedy: "run \(.resume)", at: .host(host, address: nil))
     }
     return bytes
   }

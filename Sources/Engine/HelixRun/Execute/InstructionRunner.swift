@@ -212,7 +212,7 @@ extension InstructionRunner {
     Diagnostic(
       "cannot write \(path): the value \"\(name.rawValue)\" is not known yet",
       reason: "no earlier step of this run has read it",
-      remedy: "run apply again; if the error persists, the plan lacks the step that reads the value"
+      remedy: "run \(.resume); if the error persists, the plan lacks the step that reads the value"
     )
   }
 
@@ -228,11 +228,9 @@ extension InstructionRunner {
   func failure(_ summary: String, status: Int, _ lastLines: [String]) -> Diagnostic {
     let meaning =
       exitStatusExplanation(ofStatus: status, on: host) ?? FullDisk.diagnosis(lastLines, on: host)
-    // Add the logs command here. The script cannot print it, because the script lacks the inventory host name.
-    let advice =
-      lastLines.contains { $0.hasSuffix("see the k3s journal") }
-      ? "check the logs: \(FixCommand.logs(of: host))"
-      : "fix the reported error, then run apply again"
+    let advice: Remedy =
+      context.causes.remedy(for: lastLines, on: host)
+      ?? "fix the reported error, then run \(.resume)"
     return Diagnostic(
       summary, reason: meaning?.reason, remedy: meaning?.remedy ?? advice,
       evidence: evidence(status: status, lastLines))
@@ -241,7 +239,23 @@ extension InstructionRunner {
   func evidence(status: Int?, _ lastLines: [String]) -> Diagnostic.Evidence {
     Diagnostic.Evidence(
       command: instruction.summary, status: status,
-      lastLines: lastLines.filter { !$0.isNote && !$0.isLauncherLog })
+      lastLines: lastLines.filter {
+        !$0.isNote && !$0.isLauncherLog && !$0.isReportedCause
+      })
+  }
+
+  /// Returns the evidence with the mark of the error, if any, that a diagnosis found in a log.
+  func marking(
+    _ error: TimeoutDiagnosis.KnownError?, in evidence: Diagnostic.Evidence, by name: String?
+  ) -> Diagnostic.Evidence {
+    guard let error, let command = name.flatMap({ context.diagnoses[$0] })?.logCommand(on: host)
+    else {
+      return evidence
+    }
+    var marked = evidence
+    marked.diagnosedText = error.pattern
+    marked.logCommand = command
+    return marked
   }
 }
 
@@ -291,7 +305,7 @@ private func titleLines(of script: String) -> [String] {
 
 /// Returns the reason and the fix for a well-known exit status.
 private func exitStatusExplanation(ofStatus status: Int, on host: HostName) -> (
-  reason: String, remedy: String?
+  reason: String, remedy: Remedy?
 )? {
   switch status {
   case 126: ("a command is not executable", nil)
@@ -299,8 +313,7 @@ private func exitStatusExplanation(ofStatus status: Int, on host: HostName) -> (
   case 137:
     (
       "the process was killed (SIGKILL)",
-      "check whether the host ran out of memory: "
-        + FixCommand.asRoot("journalctl -k -n 50", on: host)
+      "check whether the host ran out of memory: \(.asRoot("journalctl -k -n 50", on: host))"
     )
   case 143: ("the process was terminated (SIGTERM)", nil)
   default: nil

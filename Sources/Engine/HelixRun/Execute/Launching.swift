@@ -40,7 +40,7 @@ extension InstructionRunner {
       if Task.isCancelled {
         await note(
           "\"\(launch.title)\" is still running on the host; check it with: "
-            + FixCommand.asRoot("systemctl status \(awaited.unit)", on: host)
+            + context.render("\(.asRoot("systemctl status \(awaited.unit)", on: host))").text
         )
       }
       throw error
@@ -164,7 +164,7 @@ extension InstructionRunner {
     throw Diagnostic(
       "timed out after \(step.timeout) s waiting for \"\(scripts.launch.title)\" to finish",
       reason: "it is still running on the host, and the next run will reattach to it",
-      remedy: "check it with: " + FixCommand.asRoot("systemctl status \(scripts.unit)", on: host))
+      remedy: "check it with: \(.asRoot("systemctl status \(scripts.unit)", on: host))")
   }
 
   /// Acknowledges a successful result, so that the next run executes the step instead of reusing the result.
@@ -190,8 +190,8 @@ extension InstructionRunner {
       return Diagnostic(
         "\"\(title)\" was stopped on the host before it finished",
         reason: "the process is no longer running and recorded no exit status",
-        remedy: "check its journal before you run apply again: "
-          + FixCommand.asRoot("journalctl -u \(scripts.unit)", on: host),
+        remedy: "check its journal before you retry:"
+          + " \(.asRoot("journalctl -u \(scripts.unit)", on: host))",
         evidence: evidence(status: nil, state.lines))
     }
     if var failure = scripts.launch.failures?[status] {
@@ -201,15 +201,19 @@ extension InstructionRunner {
       let lines = state.lines.dropFirst(heading ?? 0).filter {
         !$0.isNote && !$0.hasPrefix(BackgroundScript.quotePrefix)
       }
+      let evidence = evidence(status: status, state.lines)
+      failure.evidence = evidence
       if let known = knownError(in: Array(lines), of: scripts.launch) {
         failure.reason = [known.cause, failure.reason].compactMap(\.self).joined(separator: "; ")
         if heading == nil {
-          let isComplete = known.remedy.contains("helix-infra ")
-          failure.remedy =
-            known.remedy(on: host) + (isComplete ? "" : "; then run: helix-infra apply")
+          let isComplete = !known.remedy.commands.isEmpty
+          failure.remedy = known.remedy(on: host) + (isComplete ? "" : "; then run \(.resume)")
+          failure.evidence = marking(known, in: evidence, by: scripts.launch.diagnosis)
         }
       }
-      failure.evidence = evidence(status: status, state.lines)
+      if let reported = context.causes.remedy(for: state.lines, on: host) {
+        failure.remedy = failure.remedy.map { "\($0); \(reported)" } ?? reported
+      }
       return failure
     }
     let hasTimedOut = status == 124

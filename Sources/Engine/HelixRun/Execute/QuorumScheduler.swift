@@ -35,7 +35,7 @@ struct QuorumScheduler {
 
   var isChecking: Bool { claimsAtCheckStart != nil }
   /// The suggested fix for the result of the latest quorum check.
-  var remedy: String { tracker.remedy }
+  var remedy: Remedy { tracker.remedy }
 
   private var heldClaims: [QuorumTracker.GrantedClaim] {
     runningClaims.sorted { $0.key < $1.key }.map { QuorumTracker.GrantedClaim($0.value) }

@@ -14,7 +14,7 @@ extension InstructionRunner {
     guard !context.shells.runsLocally(host) else {
       throw Diagnostic(
         "cannot reboot the machine that helix-infra is running on",
-        remedy: "reboot it manually, then run apply again")
+        remedy: "reboot it manually, then run \(.resume)")
     }
     let end = min(context.clock.now + .seconds(reboot.timeout), deadline)
     guard let before = try await requestReboot() else { return }
@@ -38,7 +38,7 @@ extension InstructionRunner {
     }
     throw Diagnostic(
       "timed out after \(reboot.timeout) s waiting for the host to reboot", reason: last,
-      remedy: "check the host's console; when it is up, run apply again")
+      remedy: "check the host's console; when it is up, run \(.resume)")
   }
 
   /// Requests the reboot, at most once for each step and run.

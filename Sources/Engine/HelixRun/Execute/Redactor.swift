@@ -83,7 +83,7 @@ package struct Redactor: Sendable {
     var clean = diagnostic
     clean.summary = withoutLogins(diagnostic.summary)
     clean.reason = diagnostic.reason.map(withoutLogins)
-    clean.remedy = diagnostic.remedy.map(withoutLogins)
+    clean.remedy = diagnostic.remedy?.mapText(withoutLogins)
     if case .host(let name, let address?) = diagnostic.place, redacted(address) != address {
       clean.place = .host(name, address: nil)
     }

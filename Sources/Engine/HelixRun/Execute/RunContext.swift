@@ -28,8 +28,9 @@ package struct RunContext: Sendable {
   let beforeStepCheck: (@Sendable () async throws -> Void)?
   /// Prompts the user; returns nil if there is no answer.
   let ask: @Sendable (Question) async -> SecretValue?
-  /// Returns a step's failure with the remedy that suits the progress of the run.
-  package var correctRemedy: (@Sendable (Diagnostic, RunOutcome) -> Diagnostic)?
+  /// Completes the commands in failures and notes, which the run record stores as text.
+  package var commands: (any CommandRenderer)?
+  package var causes: [ReportedCause] = []
 
   /// Creates the context of a run.
   ///
@@ -59,6 +60,8 @@ package struct RunContext: Sendable {
     self.beforeStepCheck = permit
     self.ask = ask
   }
+
+  func render(_ remedy: Remedy) -> Remedy { commands?.render(remedy) ?? remedy }
 }
 
 /// Values read by earlier steps for use by later steps of the same run.

@@ -1,3 +1,4 @@
+package import HelixModel
 package import HelixPlan
 
 /// The result of applying a plan, used to determine which goals were reached.
@@ -25,14 +26,32 @@ package struct RunOutcome: Sendable {
   /// Returns the sentence that reports the result for a goal.
   package func resultMessage(for goal: Goal) -> String? {
     if isReached(goal) { return goal.successMessage }
-    guard let notStarted = goal.notStarted else { return goal.incompleteMessage }
-    // Count failed and interrupted steps as attempted, because they may still have taken effect.
-    let isAttempted = (summary?.stepResults ?? []).contains { end in
+    return isStarted(goal)
+      ? goal.incompleteMessage : goal.notStarted?.message ?? goal.incompleteMessage
+  }
+
+  /// The command that continues the run.
+  package var nextCommand: FixCommand {
+    plan.notes.goals.first { $0.successor != nil && (isReached($0) || isStarted($0)) }?.successor
+      ?? .resume
+  }
+
+  /// Returns a failure whose remedy continues the run with `nextCommand`; steps are shared by all commands.
+  package func advising(_ failure: Diagnostic) -> Diagnostic {
+    guard let successor = plan.notes.goals.compactMap(\.successor).first else { return failure }
+    var advised = failure
+    advised.remedy = failure.remedy?.replacing(successor, with: .resume)
+      .replacing(.resume, with: nextCommand)
+    return advised
+  }
+
+  /// Counts failed and interrupted steps as attempted, because they may still have taken effect.
+  private func isStarted(_ goal: Goal) -> Bool {
+    (summary?.stepResults ?? []).contains { end in
       switch end.outcome {
-      case .done, .failed, .interrupted: notStarted.isFirstStep(end.step)
+      case .done, .failed, .interrupted: goal.notStarted?.isFirstStep(end.step) == true
       case .skipped, .notStarted: false
       }
     }
-    return isAttempted ? goal.incompleteMessage : notStarted.message
   }
 }

@@ -43,7 +43,9 @@ extension InstructionRunner {
       await note(String(line.dropFirst(Command.notePrefix.count)))
       if let error = knownError(in: [line], of: launch) { await reportPossibleCause(error) }
     }
-    if state.phase == .running, let last = lines.last, !last.isNote { await report(status: last) }
+    if state.phase == .running, let last = lines.last, !last.isNote, !last.isReportedCause {
+      await report(status: last)
+    }
   }
 
   private func report(_ lines: [String], of hook: HookStep) async {

@@ -142,7 +142,7 @@ extension StepRunner {
   private func timeoutError(_ step: Step) -> Diagnostic {
     Diagnostic(
       "step \"\(step.title)\" timed out after \(step.timeout) s",
-      remedy: "check the host's load and logs, then run apply again")
+      remedy: "check the host's load and logs, then run \(.resume)")
   }
 
   /// Builds a redactor for the plan's secrets and apply-time values.
@@ -186,8 +186,8 @@ extension Diagnostic {
     let changes = rest.filter { if case .wait = $0 { false } else { true } }
     guard !changes.isEmpty || rest.isEmpty else {
       diagnostic.remedy =
-        "the rollback\(place) completed, but the health check still fails; find the"
-        + " cause, then run apply again"
+        "the rollback\(place) completed, but the health check still fails; find the cause, then"
+        + " run \(.resume)"
       return diagnostic
     }
     let summary = changes.map(\.summary).joined(separator: ", ")
@@ -199,7 +199,7 @@ extension Diagnostic {
   /// Returns the failure with a note that the rollback was skipped to protect etcd quorum.
   ///
   /// No manual rollback is suggested, because it would be just as unsafe.
-  func notRolledBack(lackingQuorum message: String, remedy: String) -> Diagnostic {
+  func notRolledBack(lackingQuorum message: String, remedy: Remedy) -> Diagnostic {
     var diagnostic = appendingReason(
       "the step was not rolled back because etcd could lose quorum: \(message)")
     diagnostic.remedy = remedy

@@ -52,9 +52,9 @@ extension InstructionRunner {
         }
       }
       if policy.wasUnreachable, wait.showsOutput != true {
-        await note(
+        let text: String =
           "host is unreachable; retrying in \(DurationText(pause).inSeconds) (\(DurationText(left).inSeconds) left)"
-        )
+        if policy.connectionFailures == 1 { await note(text) } else { await report(status: text) }
       } else if !hasReportedStatus, context.clock.now - start >= Self.statusDelay {
         hasReportedStatus = true
         await report(status: "waiting until \(wait.condition) (\(left.components.seconds) s left)")
@@ -68,7 +68,7 @@ extension InstructionRunner {
   }
 
   private func outputLines(of check: CommandOutput, _ wait: Wait) async -> [String] {
-    let lines = plainLines(check.output) + plainLines(check.errors)
+    let lines = (plainLines(check.output) + plainLines(check.errors)).filter { !$0.isReportedCause }
     let redacted: [String] = await redactor().redacted(lines: lines).lastLines
     return ["retrying until \(wait.condition); exit status \(check.status)"]
       + redacted.map { "  \($0)" }
@@ -81,7 +81,9 @@ extension InstructionRunner {
   }
 
   func reportPossibleCause(_ error: TimeoutDiagnosis.KnownError) async {
-    await note("possible cause: \(error.cause); fix: \(error.remedy(on: host))")
+    // An apply is unsafe while a restore is unfinished.
+    let remedy = context.render(error.remedy(on: host).replacing(.apply, with: .resume))
+    await note("possible cause: \(error.cause); fix: \(remedy.text)")
   }
 
   private func runCheck(_ script: String, until end: Duration) async throws -> CommandOutput {
@@ -127,9 +129,10 @@ extension InstructionRunner {
     let known = policy.finding?.knownError
     return Diagnostic(
       summary, reason: known?.cause,
-      remedy: known.map { wait.knownRemedies?[$0.pattern] ?? $0.remedy(on: host) } ?? wait.remedy
-        ?? "check the host's load and logs, then run apply again",
-      evidence: evidence(status: last.status, lines))
+      remedy: known.map { wait.knownRemedies?[$0.pattern] ?? $0.remedy(on: host) } ?? context.causes
+        .remedy(for: lines, on: host) ?? wait.remedy
+        ?? "check the host's load and logs, then run \(.resume)",
+      evidence: marking(known, in: evidence(status: last.status, lines), by: wait.diagnosis))
   }
 }
 
@@ -145,7 +148,7 @@ struct WaitPolicy {
   /// The total time spent pausing after failed checks.
   private var totalPause = Duration.zero
   private var totalPauseAtLastDiagnosis = Duration.zero
-  private var connectionFailures = 0
+  private(set) var connectionFailures = 0
   private(set) var finding: TimeoutDiagnosis.Finding?
   private(set) var evidence: [String] = []
   /// Whether the last two diagnoses found the same fatal error, so that further waiting cannot succeed.

@@ -138,7 +138,7 @@ package struct LocalShell: Shell {
     return Diagnostic(
       "\(transfer.destination) was corrupted during the copy",
       reason: "its SHA-256 does not match; the copy was removed",
-      remedy: "check \(transfer.source), the disk and memory, then run the command again",
+      remedy: "check \(transfer.source), the disk and memory, then run \(.resume)",
       at: .host(host, address: nil), evidence: evidence)
   }
 

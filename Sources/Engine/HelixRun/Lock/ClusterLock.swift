@@ -51,7 +51,7 @@ package struct ClusterLock: Sendable {
       throw AcquireError.taken(
         Diagnostic(
           "other runs are competing for the lock on cluster \(service.cluster)",
-          remedy: "run the command again"))
+          remedy: "run \(.resume)"))
     }
     return held
   }

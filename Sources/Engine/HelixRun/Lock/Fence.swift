@@ -52,7 +52,7 @@ package struct Fence: Hashable, Sendable {
       "a newer run (number \(seen)\(owner)) has taken over the lock",
       reason: "\(host) refused the command because this run has the older number \(number); the"
         + " command was not run",
-      remedy: "wait for that run to finish (helix-infra unlock shows the lock holder), then run"
-        + " apply again")
+      remedy: "wait for that run to finish, then run \(.resume); to see the lock holder: \(.unlock)"
+    )
   }
 }

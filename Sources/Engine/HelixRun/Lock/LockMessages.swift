@@ -13,8 +13,8 @@ extension LockService {
         reason:
           "\(holder.description) holds the lock\(place) and renewed it \(holder.renewedSeconds) s ago",
         remedy: "wait for that run to finish; if it was killed, the lock expires"
-          + " \(holder.timeToLive) s after its last renewal (helix-infra unlock shows the lock"
-          + " holder)"))
+          + " \(holder.timeToLive) s after its last renewal; to see the lock holder:"
+          + " \(.unlock)"))
   }
 
   /// Returns the error for too few reachable servers.
@@ -83,21 +83,21 @@ extension LockService {
         summary,
         reason:
           "\(newHolder.description) now holds the lock on \(commaSeparated(taken)); \(need), and \(left)",
-        remedy: "wait for that run to finish, then run apply again")
+        remedy: "wait for that run to finish, then run \(.resume)")
     }
     if let suspension, taken.isEmpty {
       return Diagnostic(
         summary,
         reason: "this machine or the process was suspended for \(suspension.components.seconds) s,"
           + " and the lock expires after \(LockService.timeToLive) s without renewal",
-        remedy: "run apply again, and keep the machine awake")
+        remedy: "keep the machine awake, and run \(.resume)")
     }
     return Diagnostic(
       summary,
       reason: taken.isEmpty
         ? "the servers were unreachable for renewal; \(need), and \(left)"
         : "the lock was removed on \(commaSeparated(taken)); \(need), and \(left)",
-      remedy: "run apply again when no other run holds the lock; to check it: helix-infra status")
+      remedy: "when no other run holds the lock, run \(.resume); to check it: \(.status)")
   }
 
   /// Returns a warning that the lock may still be held on `hosts` after the run.
@@ -107,7 +107,7 @@ extension LockService {
       reason:
         "\(commaSeparated(hosts)) did not confirm the release, so the lock may block other users"
         + " for up to \(Self.timeToLive) s",
-      remedy: "wait for the lock to expire; to show its state: helix-infra unlock",
+      remedy: "wait for the lock to expire; to show its state: \(.unlock)",
       severity: .warning)
   }
 

@@ -96,7 +96,7 @@ extension ClusterLock {
       let answer = try await service.runScript(server, script)
       guard answer.verdict == .changed else { return nil }
       return Diagnostic(
-        "the lock changed while it was being removed", remedy: "run the command again",
+        "the lock changed while it was being removed", remedy: "run \(.resume)",
         at: service.shells.place(of: server))
     } catch {
       return service.shells.connectionError(of: server, error)

@@ -17,7 +17,7 @@ extension ObservationScript {
     var error = Diagnostic(
       "timed out after \(DurationText(timeout).inSeconds) reading \(name(of: slowest.request))",
       reason: "the host responded, but did not return all its facts in time",
-      remedy: "check the host's load, disks and network mounts, then run the command again")
+      remedy: "check the host's load, disks and network mounts, then run \(.resume)")
     error.kind = HostFailure.slow
     return error
   }

@@ -83,7 +83,7 @@ extension ObservationScript {
     Diagnostic(
       "sha256sum is not installed on the host",
       reason: "helix-infra compares files and secrets by their SHA-256 checksums",
-      remedy: "install coreutils on the host, then run the command again")
+      remedy: "install coreutils on the host, then run \(.resume)")
   }
 
   private var truncatedScriptError: Diagnostic {

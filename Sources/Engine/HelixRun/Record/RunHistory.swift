@@ -67,7 +67,7 @@ package enum RunHistory {
       throw Diagnostic(
         "run record \"\(text)\" does not exist",
         remedy: suggestion(for: file, among: entries.map(\.name))
-          ?? "list the runs with: helix-infra history")
+          ?? "list the runs with: \(.history)")
     }
     return entries.first { $0.path == text } ?? Entry(path: text, started: "", pid: 0)
   }

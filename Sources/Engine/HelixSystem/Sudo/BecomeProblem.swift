@@ -83,7 +83,7 @@ extension BecomeProblem {
   private func explanation(_ escalation: PrivilegeEscalation, user: String) -> Diagnostic {
     let tool = escalation.method.rawValue
     let passwordlessFix = Self.passwordlessFix(user, with: escalation.method)
-    let passwordFix =
+    let passwordFix: Remedy =
       "correct ansible_become_password, or the password entered for --ask-become-pass"
     switch self {
     case .passwordNeeded:
@@ -102,7 +102,7 @@ extension BecomeProblem {
         reason: "the password is wrong or the account is locked; helix-infra does not try the"
           + " password again, to avoid locking the account",
         remedy: "\(passwordFix); if it is correct, check for a lock as root on the host:"
-          + " faillock --user \(shellQuoted(user))")
+          + " \(.shell("faillock --user \(shellQuoted(user))"))")
     case .passwordWithheld(let host):
       return Diagnostic(
         "the sudo password was not sent for \(user)",
@@ -130,12 +130,13 @@ extension BecomeProblem {
     case .other(let message):
       return Diagnostic(
         "\(tool) did not run the command", reason: message,
-        remedy: "test it on the host: \(tool) -u \(shellQuoted(escalation.user)) sh -c true")
+        remedy: "test it on the host:"
+          + " \(.shell("\(tool) -u \(shellQuoted(escalation.user)) sh -c true"))")
     }
   }
 
   /// The sudoers or doas.conf line for privilege escalation without a password.
-  private static func passwordlessFix(_ user: String, with method: BecomeMethod.Method) -> String {
+  private static func passwordlessFix(_ user: String, with method: BecomeMethod.Method) -> Remedy {
     switch method {
     case .sudo: "add \"\(user) ALL=(ALL) NOPASSWD:ALL\" to /etc/sudoers.d/\(user) on the host"
     case .doas: "add \"permit nopass \(user)\" to /etc/doas.conf on the host"

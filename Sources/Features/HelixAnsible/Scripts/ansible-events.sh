@@ -36,6 +36,6 @@ helix_follow() {
       *) printf '%s\n' "$line" ;;
     esac
   done
-  echo 'ansible-playbook has exited unexpectedly; run apply again' >&2
+  echo 'ansible-playbook has exited unexpectedly' >&2
   exit 1
 }

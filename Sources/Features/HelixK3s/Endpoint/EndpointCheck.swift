@@ -42,8 +42,8 @@ package struct EndpointCheck: Sendable {
       "nothing answers on the endpoint https://\(target)",
       reason: "the servers respond at their own addresses, but the kubeconfig uses the endpoint",
       remedy: cluster.usesVirtualIP
-        ? "read the log of keepalived on each server, for example: "
-          + FixCommand.asRoot("journalctl -u keepalived -n 50 --no-pager", on: server.host)
+        ? "read the log of keepalived on each server, for example:"
+          + " \(.asRoot("journalctl -u keepalived -n 50 --no-pager", on: server.host))"
         : "check the load balancer, DNS name or kube-vip that provides it; to let the servers hold"
           + " a virtual IP instead, set endpoint: { address: \(address) }",
       at: endpoint.location, severity: .warning)

@@ -71,12 +71,12 @@ struct UndeclaredVirtualIP: LeftoverResource {
 
 extension UndeclaredVirtualIP {
   /// The reason the virtual IP may still be in use, and the remedy.
-  private typealias ReasonToKeep = (reason: String, remedy: String)
+  private typealias ReasonToKeep = (reason: String, remedy: Remedy)
 
-  private var disableRemedy: String {
+  private var disableRemedy: Remedy {
     let servers = cluster.servers.map(\.host.rawValue).joined(separator: ",")
-    return "disable keepalived, and the next apply removes its configuration: "
-      + FixCommand.asRoot("systemctl disable --now keepalived", on: HostName(servers))
+    return "disable keepalived, and the next apply removes its configuration:"
+      + " \(.asRoot("systemctl disable --now keepalived", on: HostName(servers)))"
   }
 
   private func reasonToKeepIfUnsure(_ reason: String) -> ReasonToKeep {
@@ -147,7 +147,7 @@ extension UndeclaredVirtualIP {
     else { return nil }
     return (
       "the agent on \(node) falls back to \(name) until it restarts",
-      "restart the agent, which leaves its pods running: \(FixCommand.restart(node))"
+      "restart the agent, which leaves its pods running: \(.restart(node))"
     )
   }
 

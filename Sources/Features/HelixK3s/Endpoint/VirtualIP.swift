@@ -113,8 +113,8 @@ struct VirtualIP: Resource {
       return refusal(
         "virtual IP \(ipAddress) is already assigned to \(other.key)",
         "it is an address of that host, or kube-vip or another program manages it",
-        "\(unusedAddressAdvice); to replace such a program, stop it first; to inspect the address, run: "
-          + FixCommand.asRoot("ip address show to \(ipAddress)", on: other.key))
+        "\(unusedAddressAdvice); to replace such a program, stop it first; to inspect the"
+          + " address, run: \(.asRoot("ip address show to \(ipAddress)", on: other.key))")
     }
     // Report a conflict only if all servers are reachable. An unreachable server may be holding the address.
     guard state.isInUseElsewhere, !serverStates.values.contains(where: \.hasVirtualIP),
@@ -138,7 +138,7 @@ struct VirtualIP: Resource {
     }?.host
   }
 
-  private var unusedAddressAdvice: String {
+  private var unusedAddressAdvice: Remedy {
     "choose an unused address, or write \"endpoint: \(ipAddress)\" in cluster.yaml"
   }
 
@@ -173,7 +173,7 @@ struct VirtualIP: Resource {
       "cannot install keepalived and curl on \(member.host)",
       "virtual IP \(ipAddress) requires both, and the host has no apt, dnf or zypper that installs packages"
         + " without a reboot",
-      "install keepalived and curl on the host, then run apply again")
+      "install keepalived and curl on the host, then run \(.resume)")
   }
 
   private func splitBrainWarning(_ holders: [HostName]) -> Diagnostic {
@@ -184,7 +184,7 @@ struct VirtualIP: Resource {
     )
   }
 
-  private func refusal(_ summary: String, _ reason: String, _ remedy: String) -> Diagnostic {
+  private func refusal(_ summary: String, _ reason: String, _ remedy: Remedy) -> Diagnostic {
     Diagnostic(
       summary, reason: reason, remedy: remedy, at: member.place)
   }

@@ -51,7 +51,7 @@ struct CertificateNameCheck {
       "the certificate of \(node.host) does not include \(address)",
       reason: "kubectl and joining servers cannot connect to that address; helix-infra adds it"
         + " to tls-san the next time it restarts k3s on this host",
-      remedy: "to restart k3s now, run: \(FixCommand.restart(node.host))",
+      remedy: "to restart k3s now, run: \(.restart(node.host))",
       at: node.place, severity: .warning)
   }
 }

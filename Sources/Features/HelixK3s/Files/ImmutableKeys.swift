@@ -46,7 +46,7 @@ struct ImmutableKeys {
     if let renamed = nameChangeRefusal(from: installed) { return renamed }
     guard node.role == .server else { return nil }
     if let readdressed = addressChangeRefusal(from: installed, to: wanted) { return readdressed }
-    var changes: [(summary: String, remedy: String)] = []
+    var changes: [(summary: String, remedy: Remedy)] = []
     for flag in Self.flags {
       let before = installed[flag.name] ?? .text(flag.defaultValue)
       let after = wanted[flag.name] ?? .text(flag.defaultValue)
@@ -131,7 +131,7 @@ struct ImmutableKeys {
 }
 
 extension K3sFlag.ChangeProcedure {
-  var remedy: String {
+  var remedy: Remedy {
     switch self {
     case .rebuild:
       "build a new cluster, because existing addresses and certificates depend on the old value"
@@ -144,9 +144,9 @@ extension K3sFlag.ChangeProcedure {
     // file is newer than the datastore (k3s issue 8066; pkg/cluster/bootstrap.go). Rotating the server token saves the
     // file to the datastore (pkg/server/token.go, `tokenRotate`).
     case .tokenRotation:
-      "edit agent-token in \(K3sPaths.config) on every server and restart each exactly"
-        + " once, one at a time; then update cluster.yaml and its secrets, set k3s.token to a new"
-        + " value and run helix-infra token rotate, or the servers will fail at their next start"
+      "edit agent-token in \(K3sPaths.config) on every server and restart each exactly once,"
+        + " one at a time; then update cluster.yaml and its secrets, set k3s.token to a new value"
+        + " and run \(.rotateToken), or the servers will fail at their next start"
     }
   }
 }

@@ -5,8 +5,11 @@ import HelixSpec
 
 extension K3sCluster {
   /// Returns whether any node still has the old token, or any server still needs a restart to load the new token.
-  package func hasNodesWithFormerToken(_ facts: inout FactReader) throws(Diagnostic) -> Bool {
-    for node in nodes(at: version.location) where facts.isReachable(node.host) {
+  package func hasNodesWithFormerToken(in rotation: any KeyRotation, _ facts: inout FactReader)
+    throws(Diagnostic) -> Bool
+  {
+    let nodes: [K3sNode] = nodes(at: version.location, for: .rotate(rotation))
+    for node in nodes where facts.isReachable(node.host) {
       if case .change(let change) = try K3sToken(node: node).compare(&facts),
         change.action == .update, change.fields.contains(where: { $0.name == "token" })
       {

@@ -6,7 +6,7 @@ import HelixSpec
 
 /// The k3s config file, compared by its settings rather than by its text.
 struct K3sConfig: CorrectableResource {
-  static let kind = "k3s-config"
+  static let kind = K3sResourceType.config
   let node: K3sNode
 
   var dependencies: [Dependency] { dependencies(on: node.prerequisites) }

@@ -106,7 +106,7 @@ extension InstalledConfig {
       Diagnostic(
         "\(node.host) may have no pod network",
         reason: "k3s starts none if it was started with the comma in node-label \"\(item)\"",
-        remedy: "if its pods are not ready after this apply, run: \(FixCommand.restart(node.host))",
+        remedy: "if its pods are not ready after this apply, run: \(.restart(node.host))",
         at: node.place, severity: .warning)
     }
   }

@@ -55,7 +55,7 @@ struct K3sEnvironment: ServicePart {
         return PartOutcome(.unchanged(reason: "already up to date", warning: warnings.first))
       }
       let fields =
-        outdated.flatMap { self.fieldChanges($0, wanted) }
+        outdated.flatMap { self.fieldChanges($0, wanted, isNew: installed.mode == nil) }
         + (fixesMode ? [FieldChange("mode", before: installed.mode, after: "600 root")] : [])
       func change(_ placement: StartupFile.Placement) -> ResourceChange {
         let instructions =
@@ -86,13 +86,13 @@ struct K3sEnvironment: ServicePart {
   ///
   /// Previous values are not shown, because they never leave the host.
   private func fieldChanges(
-    _ file: FileWrite, _ wanted: EnvironmentFile
+    _ file: FileWrite, _ wanted: EnvironmentFile, isNew: Bool
   ) -> [FieldChange] {
     guard file.path == K3sPaths.declaredEnvironment else {
       return [FieldChange(file.path, after: "reads \(K3sPaths.declaredEnvironment)")]
     }
     return wanted.variables.sorted { $0.key < $1.key }.map {
-      FieldChange($0.key, after: $0.value.displayText)
+      FieldChange($0.key, after: $0.value.displayText, replacesUnreadValue: !isNew)
     }
   }
 }

@@ -109,7 +109,7 @@ struct K3sFiles: ServicePart {
       let text = file.content.displayText
       fields.append(
         file.isSecret
-          ? FieldChange(file.path, after: text)
+          ? FieldChange(file.path, after: text, replacesUnreadValue: current != nil)
           : FieldChange(file.path, from: current?.text, to: RedactedText(text)))
       let content = FileWrite(path: file.path, content: file.content, mode: "0600")
       let marker = FileMarker(file).write
@@ -161,7 +161,7 @@ extension K3sFiles {
   fileprivate func missingFilesWarning(_ paths: [String]) -> Diagnostic? {
     guard !paths.isEmpty else { return nil }
     let ofOtherRole = node.cluster.files(of: node.role == .server ? .agent : .server)
-    var remedy = "add them to k3s.files in cluster.yaml"
+    var remedy: Remedy = "add them to k3s.files in cluster.yaml"
     if let file = ofOtherRole.first(where: { paths.contains($0.path) }) {
       remedy = "set the role of \(file.path) in k3s.files to \(node.role.rawValue) or all"
     }

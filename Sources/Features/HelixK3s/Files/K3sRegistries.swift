@@ -35,6 +35,17 @@ struct K3sRegistries: ServicePart {
     }
   }
 
+  /// Warns that removing `k3s.registries` leaves the file, which the user may want to manage from now on.
+  static func removalWarning(_ node: K3sNode, _ context: NodeContext) -> Diagnostic? {
+    guard node.cluster.registries == nil, context.state.hasGeneratedRegistries else { return nil }
+    return Diagnostic(
+      "k3s.registries was removed, but registries.yaml remains on the nodes, with any passwords",
+      reason: "helix-infra does not delete \(K3sPaths.registries), and k3s still uses it",
+      remedy: "to empty the file, apply k3s.registries: {} once; to keep the file, delete its"
+        + " first line on each node",
+      severity: .warning)
+  }
+
   private func change(
     _ instruction: Instruction, _ installed: InstalledRegistries?, _ wanted: RegistriesFile,
     isSame: Bool

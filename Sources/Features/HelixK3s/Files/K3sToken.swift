@@ -110,12 +110,12 @@ package struct K3sToken: CorrectableResource {
       else {
         throw missingSecretError(error, user: user, clusterState.serversWithData.first)
       }
+      let path: String = shellQuoted("secrets/\(name.rawValue)")
+      let generate: String = "(umask 077; mkdir -p secrets; openssl rand -hex 32 > \(path))"
       var new = error
       new.remedy =
         "to restore a snapshot, use the token of the cluster that saved it; for a new cluster,"
-        + " generate it: (umask 077; mkdir -p secrets; openssl rand -hex 32 >"
-        + " \(shellQuoted("secrets/\(name.rawValue)"))), or with SOPS: helix-infra secrets generate"
-        + " \(shellQuoted(name.rawValue))"
+        + " generate it: \(.shell(generate)); or with SOPS: \(.generate(name.rawValue))"
       throw new
     }
   }
@@ -227,7 +227,7 @@ extension K3sToken {
       remedy: "\(copyTokenRemedy(user: user)) on \(server)", at: holder?.place)
   }
 
-  private func copyTokenRemedy(user: String) -> String {
+  private func copyTokenRemedy(user: String) -> Remedy {
     let server = node.cluster.servers.first?.host ?? node.host
     let data = node.cluster.dataDirectory(of: server, .server)
     let file = user == "server" ? data.serverToken : data.agentToken
@@ -268,7 +268,7 @@ extension K3sToken {
     Diagnostic(
       "the token of \(node.cluster.name) was rotated, but \(node.host) still has the old token",
       reason: "k3s fails to start with the old token",
-      remedy: "resume the rotation: helix-infra token rotate",
+      remedy: "resume the rotation: \(.rotateToken)",
       at: node.place)
   }
 
@@ -279,7 +279,7 @@ extension K3sToken {
         "\(holder.host) has a different token; the token encrypts the cluster's keys, so"
         + " replacing only the token file would lock servers out",
       remedy: copyTokenRemedy(user: "server")
-        + "; or rotate the cluster to the new token: helix-infra token rotate",
+        + "; or rotate the cluster to the new token: \(.rotateToken)",
       at: holder.place)
   }
 }

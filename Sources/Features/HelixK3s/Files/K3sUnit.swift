@@ -93,7 +93,7 @@ package struct K3sUnit: CorrectableResource {
     return Diagnostic(
       "\(node.host) still starts k3s with the token that another tool installed",
       reason: "if k3s restarted during the rotation, it would fail to start with that token",
-      remedy: "\(first) migrate all nodes with a rolling restart: helix-infra node restart all",
+      remedy: "\(first) migrate all nodes with a rolling restart: \(.restartAll)",
       at: node.place)
   }
 

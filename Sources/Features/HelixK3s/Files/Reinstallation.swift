@@ -80,8 +80,8 @@ struct Reinstallation {
     return Diagnostic(
       "cannot reinstall k3s \(version) on \(node.host)",
       reason: causes.compactMap(\.self).joined(separator: "; "),
-      remedy: "make \(version) available through k3s.artifacts in cluster.yaml, or copy its binary"
-        + " to \(K3sPaths.binary) on \(node.host); then run the command again",
+      remedy: "make \(version) available through k3s.artifacts in cluster.yaml, or copy its"
+        + " binary to \(K3sPaths.binary) on \(node.host); then run \(.resume)",
       at: node.place)
   }
 }

@@ -51,13 +51,13 @@ struct UnitMigration {
       ?? argumentMismatchRefusal(running)
   }
 
-  private func refusal(_ reason: String, _ remedy: String) -> Diagnostic {
+  private func refusal(_ reason: String, _ remedy: Remedy) -> Diagnostic {
     Diagnostic(
       "cannot migrate \(service) on \(node.host)", reason: reason, remedy: remedy, at: node.place)
   }
 
-  private var reloadRemedy: String {
-    "then reload systemd: \(FixCommand.asRoot("systemctl daemon-reload", on: node.host))"
+  private var reloadRemedy: Remedy {
+    "then reload systemd: \(.asRoot("systemctl daemon-reload", on: node.host))"
   }
 
   private var unknownCommandRefusal: Diagnostic? {

@@ -78,6 +78,24 @@ package struct ClusterKubeconfig: Resource {
     return .change(change)
   }
 
+  /// Reports how to use a new file, or the file of a new cluster.
+  package func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic)
+    -> Goal?
+  {
+    let isNewCluster: Bool = try ClusterState.read(cluster, &facts).isNew
+    guard case .apply = operation, case .change(let change) = outcome, change.action == .create || isNewCluster else {
+      return nil
+    }
+    let path = spec.path.value
+    // A quoted `~` would not be expanded.
+    let file =
+      path.hasPrefix("~/") ? "~/" + shellQuoted(String(path.dropFirst(2))) : shellQuoted(path)
+    let command = "kubectl --kubeconfig \(file) --context \(shellQuoted(cluster.name)) get nodes"
+    return Goal(
+      reached: "The kubeconfig is \(path), with the context \(cluster.name).",
+      next: "To use the cluster, run \(.shell(command))", incomplete: nil)
+  }
+
   /// Returns the change that fetches the file from a server that has restored a snapshot, whose CAs are not known yet.
   ///
   /// The file has that server's address if the endpoint leads there only after the next apply.
@@ -130,7 +148,7 @@ package struct ClusterKubeconfig: Resource {
     case .new:
       throw Diagnostic(
         "cluster \(cluster.name) has no kubeconfig yet", reason: "k3s has not run on any server",
-        remedy: "create the cluster: helix-infra apply")
+        remedy: "create the cluster: \(.apply)")
     }
   }
 

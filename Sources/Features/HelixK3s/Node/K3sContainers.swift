@@ -51,7 +51,9 @@ struct K3sContainers: Resource {
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    if case .unavailable(let diagnostic) = try ClusterAPI(cluster: node.cluster).availability(
+    if case .unavailable(let diagnostic) = try ClusterAPI(
+      cluster: node.cluster, operation: node.operation
+    ).availability(
       &facts)
     {
       return .deferred(diagnostic)

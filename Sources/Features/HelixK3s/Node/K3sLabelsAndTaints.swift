@@ -191,7 +191,7 @@ extension K3sLabelsAndTaints {
     Diagnostic(
       "cannot compare the labels and taints of \(node.name) until cluster \(node.cluster.name) is running",
       reason: "the current values must be read from the Kubernetes API",
-      remedy: "apply this plan, then run apply again",
+      remedy: "apply this plan, then run \(.apply)",
       at: .resource(address))
   }
 
@@ -202,8 +202,8 @@ extension K3sLabelsAndTaints {
       "node \(node.name) lacks the taint \(taints), which is not restored",
       reason:
         "the settings on its host already have the taint, so a controller may have removed it",
-      remedy: "to set it and evict the pods that do not tolerate it, run: "
-        + FixCommand.kubectl("taint node \(node.name) \(taints)", on: server),
+      remedy: "to set it and evict the pods that do not tolerate it, run:"
+        + " \(.kubectl("taint node \(node.name) \(taints)", on: server))",
       at: node.place, severity: .warning)
   }
 }

@@ -125,8 +125,8 @@ package enum NodeScripts {
     let stillMounted = Diagnostic(
       "k3s was stopped but not uninstalled",
       reason: "uninstalling would delete the contents of a mount under the k3s directories",
-      remedy: "unmount the listed paths on the host, then run the same command again; for"
-        + " reset, add --no-snapshot, because the first run already saved the final snapshot")
+      remedy: "unmount the listed paths on the host, then run \(.resume); for reset, add"
+        + " --no-snapshot, because the first run already saved the final snapshot")
     return .launch(
       BackgroundScript("uninstall k3s", script: script, timeout: 600, failures: [78: stillMounted]))
   }

@@ -28,6 +28,6 @@ helix_await_replacements() (
     [ "$(date +%s)" -lt "$deadline" ] || break
   done
   printf '%s\n' "pods that were evicted from $1 have no ready replacement, so no further node is tainted:" "$missing" \
-    'add tolerations, or remove the taint from node-taint; to continue regardless, run apply again' >&2
+    'helix-cause: evicted-pods' >&2
   exit 1
 )

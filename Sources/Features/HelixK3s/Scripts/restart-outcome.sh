@@ -46,11 +46,11 @@ repeat_outcome() {
   exit "$status"
 }
 
-# Prints the command that restores the etcd snapshot from before an upgrade, if this server has it.
+# Reports the etcd snapshot from before an upgrade, if this server has it.
 print_snapshot() {
   [ -n "$etcd_snapshot_prefix" ] || return 0
   snapshot=$(helix_newest_snapshot "$etcd_snapshot_prefix")
-  [ -z "$snapshot" ] || echo "to restore the snapshot from before the upgrade: helix-infra etcd restore ${snapshot##*/}"
+  [ -z "$snapshot" ] || echo "helix-cause: failed-upgrade ${snapshot##*/}"
 }
 
 # `excerpt LINES TEXT` prints the last known error in a text, unless it is among the last lines, and then those lines.
@@ -80,20 +80,16 @@ exit_unhealthy_after_rollback() {
 # A restore discards writes, so it is not suggested for a server that works.
 exit_without_rollback() { finish 84 "$(printf '%s\n' "$failure"; $has_failed_workloads || print_snapshot)"; }
 
-# Keeps a minor upgrade with SQLite, and prints how to continue it and how to roll it back.
+# Keeps a minor upgrade with SQLite, and reports what a manual rollback needs.
 exit_upgrade_kept() {
   read -r _ snapshot <"$helix_sqlite_note"
   previous=$("$binary.old" --version | awk 'NR == 1 { print $3 }')
   revert="sh $revert_script"
   # On a full disk, only the binary is kept.
-  save_revert_script || revert="'systemctl stop $unit && mv $binary.prev $binary'"
+  save_revert_script || revert="systemctl stop $unit && mv $binary.prev $binary"
   finish 88 "$(
     printf '%s\n' "$failure" | head -n 12
-    echo 'to keep the new version, repair the workloads and then run: helix-infra apply'
-    echo "to return to $previous, which discards all changes to Kubernetes objects since the upgrade began:"
-    echo "  1. set k3s.version to $previous, and revert the settings that you changed with it"
-    echo "  2. helix-infra exec --become $host -- $revert"
-    echo "  3. helix-infra etcd restore ${snapshot##*/}"
-    echo '  4. helix-infra apply'
+    echo "the previous version is $previous, and its data is in ${snapshot##*/}"
+    echo "helix-cause: kept-upgrade $previous ${snapshot##*/} $revert"
   )"
 }

@@ -61,9 +61,11 @@ helix_sqlite_roll_back() {
     "$@" || return
     # `K3sContainers` restarts those of the agents, and repeats a restart that fails here.
     helix_restart_containers "$helix_node" || helix_sqlite_outcome="$helix_sqlite_outcome
-containers on $helix_node must still restart; revert k3s.version, then run: helix-infra apply"
+containers on $helix_node must still restart
+helix-cause: stale-containers"
   else
-    helix_sqlite_outcome="cannot restore the SQLite datastore; to retry: helix-infra etcd restore ${helix_snapshot##*/}"
+    helix_sqlite_outcome="cannot restore the SQLite datastore
+helix-cause: unrestored-datastore ${helix_snapshot##*/}"
     "$@"
   fi
 }

@@ -142,7 +142,7 @@ extension K3sRestart {
       Failure.rolledBack.rawValue: Diagnostic(
         "\(node.host) failed its health check; the change was rolled back",
         reason: "the node is healthy again with its previous files",
-        remedy: "correct the change and run apply again; for the k3s log: \(logs)"),
+        remedy: "correct the change and run \(.resume); for the k3s log: \(logs)"),
       Failure.unhealthyAfterRollback.rawValue: Diagnostic(
         "\(node.host) failed its health check and is still unhealthy after the rollback",
         reason: "the previous files are restored, and the output shows both failures",
@@ -150,47 +150,45 @@ extension K3sRestart {
       Failure.notRolledBack.rawValue: Diagnostic(
         "\(node.host) failed its health check; the change was not rolled back",
         reason: "a rollback stops its etcd member, and etcd could lose quorum without it",
-        remedy: "run apply again once the other servers are healthy, which rolls the change back;"
-          + " to check them: helix-infra status"),
+        remedy: "once the other servers are healthy, roll the change back with \(.resume); to"
+          + " check them: \(.status)"),
       Failure.nothingToRollBack.rawValue: Diagnostic(
         "\(node.host) failed its health check after the restart", remedy: recoveryRemedy),
       Failure.unverified.rawValue: Diagnostic(
         "cannot verify the change on \(node.host); the change was not rolled back",
         reason: "k3s is running, but the Kubernetes API stopped responding",
-        remedy: "run apply again once the API responds; to check the servers: helix-infra status"),
+        remedy: "once the API responds, run \(.resume); to check the servers: \(.status)"),
       Failure.notRestarted.rawValue: Diagnostic(
         "k3s on \(node.host) was not restarted, because etcd would lose quorum",
         reason: "another server has failed since the quorum check",
-        remedy: "run apply again once the other servers are healthy; to check them:"
-          + " helix-infra status"),
+        remedy: "once the other servers are healthy, run \(.resume); to check them: \(.status)"),
     ]
     failures[Failure.damagedBinary.rawValue] = Diagnostic(
       "k3s on \(node.host) was not restarted, because its binary is damaged",
       reason: "\(K3sPaths.binary) no longer matches its recorded checksum",
       remedy: node.cluster.isUpgradedExternally || node.cluster.upgrade?.channel != nil
         ? "check the host's disk, then replace the file with a copy of the same version"
-        : "check the host's disk, then run apply to reinstall the file")
+        : "check the host's disk, then reinstall the file: \(.apply)")
     // Register this failure even if `snapshot` is nil, because a resumed upgrade saves no new snapshot.
     if node.role == .server {
       failures[Failure.upgradeKept.rawValue] = Diagnostic(
         "workloads on \(node.host) failed after the upgrade; the new version and its data were kept",
         reason: "k3s is running, and a rollback to the previous minor version would discard all"
           + " writes to the SQLite datastore since the upgrade began",
-        remedy: "repair the workloads and run apply again, or return to the previous version with"
-          + " the numbered steps in the output")
+        remedy: "to keep the new version, repair the workloads, then run \(.resume)")
     }
     guard snapshot != nil else { return failures }
     failures[Failure.notRolledBack.rawValue] = nil
     failures[Failure.snapshotFailed.rawValue] = Diagnostic(
       "cannot save the SQLite datastore on \(node.host), so k3s was not upgraded",
       reason: "a failed upgrade could not be rolled back without the snapshot",
-      remedy: "fix the error in the output, then run apply again")
+      remedy: "fix the error in the output, then run \(.resume)")
     return failures
   }
 
   /// The remedy for a node that stays unhealthy.
-  private var recoveryRemedy: String {
-    let logs = "find the cause in the k3s log: \(FixCommand.logs(of: node.host))"
+  private var recoveryRemedy: Remedy {
+    let logs: Remedy = "find the cause in the k3s log: \(.logs(of: node.host))"
     guard let etcdSnapshot else { return logs }
     return "if the server cannot be repaired, restore the etcd snapshot \(etcdSnapshot)-…, which"
       + " discards all later writes (docs/guides/backup-and-restore.md); first \(logs)"

@@ -7,8 +7,14 @@ import HelixSpec
 /// The k3s service: enabled, running with its current files, and joined to the cluster.
 package struct K3sService: K3sResource {
   package static let kind = K3sResourceType.service
-  /// The reason for a restart by `node restart`.
-  static let requestedReason = "requested"
+  /// The types of the parts that hold settings.
+  package static let settingKinds: Set<String> = [
+    K3sConfig.kind, K3sRegistries.kind, K3sEnvironment.kind,
+  ]
+  /// The types of all `parts`.
+  package static let partKinds: Set<String> = settingKinds.union([
+    K3sArtifact.kind, K3sToken.kind, K3sUnit.kind, K3sImages.kind, K3sFiles.kind,
+  ])
   package let node: K3sNode
 
   package init(node: K3sNode) {
@@ -64,7 +70,9 @@ package struct K3sService: K3sResource {
       guard let decision = RestartDecision(self.node, context, restartReasons: restartReasons)
       else {
         return .unchanged(
-          reason: "running and joined to the cluster", warning: self.failedUpgradeWarning(context))
+          reason: "running and joined to the cluster",
+          warning: self.failedUpgradeWarning(context)
+            ?? K3sRegistries.removalWarning(self.node, context))
       }
       if let diagnostic = self.stoppedClusterDeferral(context) { return .deferred(diagnostic) }
       if decision.isRestart,
@@ -92,7 +100,7 @@ package struct K3sService: K3sResource {
       if decision.isRestart {
         steps.overlap = try RestartOverlap(
           node: self.node, context: context, changedParts: changes.map(\.kind),
-          otherReasons: otherReasons
+          hasOtherReasons: otherReasons.count > (try self.node.isRestartRequested(&facts) ? 1 : 0)
         ).role(&facts)
       }
       var change = self.makeChange(steps)
@@ -114,7 +122,7 @@ package struct K3sService: K3sResource {
     var reasons =
       try certificateRenewalReasons(&facts)
       + [node.rotationRestartReason(&facts)].compactMap(\.self)
-    if try node.isRestartRequested(&facts) { reasons.append(Self.requestedReason) }
+    if try node.isRestartRequested(&facts) { reasons.append("requested") }
     reasons += try unappliedFiles(&facts).map { "\($0) was modified after k3s started" }
     reasons += try filesChangedByTasks(&facts).map { "an earlier task changes \($0)" }
     let state = try facts.read(K3sHostState.fact, on: node.host)
@@ -215,9 +223,8 @@ package struct K3sService: K3sResource {
       reason:
         "an interrupted run installed a different version, and k3s is still running the old one",
       remedy:
-        "start the servers, then run helix-infra apply; or restart k3s manually: "
-        + FixCommand.asRoot(
-          "systemctl restart --no-block \(context.state.unit(node.role).name)", on: node.host),
+        "start the servers, then run \(.apply); or restart k3s manually:"
+        + " \(.asRoot("systemctl restart --no-block \(context.state.unit(node.role).name)", on: node.host))",
       at: node.place)
   }
 
@@ -233,8 +240,9 @@ package struct K3sService: K3sResource {
     return Diagnostic(
       "workloads on \(node.host) failed after its upgrade in an earlier run",
       reason: "the new version was kept, and apply continues without checking them again",
-      remedy: "repair them first; to see the failure and the steps for a rollback, run: "
-        + FixCommand.asRoot("sed 1d /var/lib/helix-infra/k3s-trial.outcome", on: node.host),
+      remedy: "repair them first, or roll back as described in docs/guides/sqlite.md; to see"
+        + " the failure:"
+        + " \(.asRoot("sed -e 1d -e /^helix-cause:/d /var/lib/helix-infra/k3s-trial.outcome", on: node.host))",
       at: node.place, severity: .warning)
   }
 
@@ -246,7 +254,8 @@ package struct K3sService: K3sResource {
       "\(release.to) on \(node.host) cannot be rolled back automatically to \(release.from)",
       reason: "etcd converts its data once this last server runs the new etcd version",
       remedy:
-        "to roll back, restore the snapshot that this run saves before the upgrade; to find it, run: helix-infra etcd list",
+        "to roll back, restore the snapshot that this run saves before the upgrade; to find it,"
+        + " run: \(.etcdList)",
       severity: .warning)
   }
 
@@ -259,7 +268,10 @@ package struct K3sService: K3sResource {
       reason: decision.reason,
       disruption: decision.isRestart
         ? context.clusterState.restartDescription(node, release: context.versionChange) : nil,
-      warnings: [crashLoopWarning(context), irreversibleUpgradeWarning(context)].compactMap(\.self),
+      warnings: [
+        crashLoopWarning(context), irreversibleUpgradeWarning(context),
+        K3sRegistries.removalWarning(node, context),
+      ].compactMap(\.self),
       steps: steps.all)
     if decision.isRestart {
       steps.watchSeconds = node.cluster.rollout.watchSeconds

@@ -194,9 +194,9 @@ struct K3sStaleNode: K3sResource {
       reason:
         "\(data) or the cluster's CA is missing on the host, and rejoining would delete the Node"
         + " of a running host",
-      remedy: "if the data is in another directory, set data-dir in cluster.yaml; if it is lost,"
-        + " stop k3s before you run apply again: "
-        + FixCommand.asRoot("systemctl stop \(node.role.service)", on: node.host),
+      remedy: "if the data is in another directory, set data-dir in cluster.yaml; if it is"
+        + " lost, stop k3s before you retry:"
+        + " \(.asRoot("systemctl stop \(node.role.service)", on: node.host))",
       at: node.place)
   }
 

@@ -88,7 +88,7 @@ private struct RestartChecks: Resource {
       "\(node.host) has a pending k3s upgrade",
       reason: "node restart does not change the k3s version",
       remedy: "set k3s.version to the running version, or upgrade, which also restarts k3s:"
-        + " helix-infra apply", at: node.place)
+        + " \(.apply)", at: node.place)
   }
 
   /// Returns an error if k3s would start with a newer version, without the order and the checks of an upgrade.
@@ -100,8 +100,8 @@ private struct RestartChecks: Resource {
     else { return nil }
     let installed = try NodeBinary.read(node, &facts).startingVersion
     guard installed != running else { return nil }
-    let tool =
-      node.cluster.isUpgradedExternally ? "the tool that manages upgrades" : "helix-infra apply"
+    let tool: Remedy =
+      node.cluster.isUpgradedExternally ? "the tool that manages upgrades" : "\(.apply)"
     return Diagnostic(
       "the k3s binary on \(node.host) is not the running version \(running)",
       reason: installed.map { "the \(mode.rawValue) would start \($0)" }

@@ -12,8 +12,8 @@ struct RestartOverlap {
   let context: NodeContext
   /// The resource types of the parts that need the restart.
   let changedParts: [String]
-  /// The result of `K3sService.otherRestartReasons`.
-  let otherReasons: [String]
+  /// Whether k3s restarts for a reason other than those parts and `node restart`.
+  let hasOtherReasons: Bool
 
   /// The unit, the environment and `k3s.files` are omitted, because they can change any setting.
   private static let safeParts: Set<String> = [K3sConfig.kind, K3sRegistries.kind, K3sImages.kind]
@@ -51,7 +51,7 @@ struct RestartOverlap {
 
   private var isPlainRestart: Bool {
     Self.safeParts.isSuperset(of: changedParts)
-      && otherReasons.allSatisfy { $0 == K3sService.requestedReason }
+      && !hasOtherReasons
       && !context.state.hasUnverifiedFiles && context.clusterState.isHealthy(node, context.state)
   }
 

@@ -122,6 +122,6 @@ extension VersionInstallChecks {
       Diagnostic(
         "\(node.host) cannot join until cluster \(node.cluster.name) is running",
         reason: "\(holder.host) has \(version), and a new node must join with the same k3s version",
-        remedy: "apply this plan to start the cluster, then run apply again", at: node.place))
+        remedy: "apply this plan to start the cluster, then run \(.apply)", at: node.place))
   }
 }

@@ -6,8 +6,8 @@ import HelixSpec
 /// Preflight checks that the server will be able to rejoin, run before its data is moved aside.
 extension EtcdDataDiscard {
   /// The fix for a node that has no etcd member.
-  static let applyRemedy =
-    "if its address has changed, update it in the inventory; then run: helix-infra apply"
+  static let applyRemedy: Remedy =
+    "if its address has changed, update it in the inventory; then run: \(.apply)"
   private static let twoServerGuide =
     "docs/guides/rejoin-a-server.md#rejoin-one-of-two-servers"
 
@@ -29,14 +29,14 @@ extension EtcdDataDiscard {
     return try nodeIPRefusal(machine, &facts)
   }
 
-  private func refusal(_ reason: String, remedy: String) -> Diagnostic {
+  private func refusal(_ reason: String, remedy: Remedy) -> Diagnostic {
     Diagnostic("cannot rejoin \(node.host)", reason: reason, remedy: remedy, at: node.place)
   }
 
   private func datastoreRefusal(_ state: K3sHostState) -> Diagnostic? {
     if state.serverCA == nil {
       return refusal(
-        "k3s has not run as a server on this host", remedy: "join it: helix-infra apply")
+        "k3s has not run as a server on this host", remedy: "join it: \(.apply)")
     }
     if state.datastore == .sqlite {
       return refusal("its datastore is SQLite, so it has no etcd member", remedy: Self.applyRemedy)
@@ -45,7 +45,8 @@ extension EtcdDataDiscard {
     return refusal(
       "it is the only server, so its etcd data is the only copy",
       remedy: "if its address has changed, see \(K3sCluster.addressChangeGuide); if its data is"
-        + " corrupt, restore a snapshot, which loses all later writes; to list them: helix-infra etcd list"
+        + " corrupt, restore a snapshot, which loses all later writes; to list them:"
+        + " \(.etcdList)"
     )
   }
 
@@ -64,22 +65,21 @@ extension EtcdDataDiscard {
     guard let server = clusterState.apiServer(for: node) else {
       return refusal(
         "no other server has etcd quorum, so its data may be the newest copy",
-        remedy: "recover the other servers first; to see their problems: helix-infra status")
+        remedy: "recover the other servers first; to see their problems: \(.status)")
     }
     // k3s pkg/etcd/etcd.go, `manageLearners` and `learnerMaxStallTime`.
     if votes.learners.contains(node.name) {
       return refusal(
         "it is already joining etcd as a learner, which k3s removes after five minutes without"
-          + " progress", remedy: "wait until it has joined: helix-infra apply")
+          + " progress", remedy: "wait until it has joined: \(.apply)")
     }
     // etcd server/etcdserver/server.go, `mayAddMember`.
     guard let other = votes.unhealthyVoters.first(where: { $0 != node.name }) else { return nil }
-    let removal =
+    let removal: Remedy =
       clusterState.nodes[other] == nil
-      ? "remove its member: helix-infra node remove \(other)"
-      : "if it must also rejoin, stop k3s there and delete its Node, which removes its member and"
-        + " pods but keeps its volumes: "
-        + FixCommand.kubectl("delete node \(other)", on: server.host)
+      ? "remove its member: \(.remove([other]))"
+      : "if it must also rejoin, stop k3s there and delete its Node, which removes its member"
+        + " and pods but keeps its volumes: \(.kubectl("delete node \(other)", on: server.host))"
     return refusal(
       "\(other) is also unhealthy, and etcd adds no member while another is down",
       remedy: "recover \(other) first; \(removal)")
@@ -100,7 +100,7 @@ extension EtcdDataDiscard {
     }
     return refusal(
       "the etcd members could not be matched with the nodes",
-      remedy: "check the other servers: helix-infra status")
+      remedy: "check the other servers: \(.status)")
   }
 
   /// Returns an error if k3s would start with a `node-ip` that the host does not have.

@@ -52,7 +52,7 @@ struct EtcdDataDiscard: NodeResource {
           "k3s.endpoint is the former address of \(node.host)",
           reason: "nodes and the kubeconfig keep using that address",
           remedy:
-            "after the rejoin, change k3s.endpoint in cluster.yaml and run: helix-infra apply",
+            "after the rejoin, change k3s.endpoint in cluster.yaml and run: \(.apply)",
           severity: .warning))
     }
     if node.cluster.rollout.hasHooks, clusterState.runningServers.contains(node.member) {

@@ -27,7 +27,7 @@ struct JoinAddressUpdate: Resource {
     case .unchanged(let reason, var warning):
       warning?.summary =
         "\(node.host) keeps the former address of \(server.host) as its join address"
-      warning?.remedy = "migrate all nodes with a rolling restart: helix-infra node restart all"
+      warning?.remedy = "migrate all nodes with a rolling restart: \(.restartAll)"
       return .unchanged(reason: warning == nil ? unchanged : reason, warning: warning)
     case let outcome: return outcome
     }

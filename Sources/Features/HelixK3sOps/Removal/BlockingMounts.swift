@@ -36,18 +36,18 @@ struct BlockingMounts {
   var refusal: Diagnostic {
     diagnostic(
       remedy:
-        "stop what uses each path, such as its pods or k3s, and unmount it on the host; then run"
-        + " the same command again", severity: .error)
+        "stop what uses each path, such as its pods or k3s, and unmount it on the host; then"
+        + " run \(.resume)", severity: .error)
   }
 
   /// The warning for a removal that stops k3s, but does not uninstall it.
   var warning: Diagnostic {
     diagnostic(
-      remedy: "after this run has stopped k3s, unmount each path on the host; then run the same"
-        + " command again", severity: .warning)
+      remedy: "after this run has stopped k3s, unmount each path on the host; then run \(.resume)",
+      severity: .warning)
   }
 
-  private func diagnostic(remedy: String, severity: Diagnostic.Severity) -> Diagnostic {
+  private func diagnostic(remedy: Remedy, severity: Diagnostic.Severity) -> Diagnostic {
     Diagnostic(
       "cannot uninstall k3s on \(node.host): \(paths.joined(separator: ", "))"
         + " \(paths.count == 1 ? "is a mount point" : "are mount points")",

@@ -62,8 +62,8 @@ struct K3sServerURL: Resource {
       "\(node.host) keeps the join address of \(removed.host), which is being removed",
       reason:
         "another tool set it outside config.yaml, so k3s may not find the cluster after a restart",
-      remedy: "after the removal, migrate all nodes with a rolling restart: helix-infra node"
-        + " restart all", at: node.member.place, severity: .warning)
+      remedy: "after the removal, migrate all nodes with a rolling restart: \(.restartAll)",
+      at: node.member.place, severity: .warning)
   }
 
   /// Returns a script that replaces the `server` URL in config.yaml.

@@ -24,8 +24,8 @@ extension NodeRemoval {
     Diagnostic(
       "cannot remove \(name): etcd would not have quorum",
       reason: "etcd has two voting members and needs both, but they are not both healthy",
-      remedy: "restore both servers; or power off \(name) permanently, then run: helix-infra"
-        + " apply --lost \(name)", at: place)
+      remedy: "restore both servers; or power off \(name) permanently, then run:"
+        + " \(.apply(lost: [name]))", at: place)
   }
 
   var noRemainingServerError: Diagnostic {
@@ -39,7 +39,7 @@ extension NodeRemoval {
     Diagnostic(
       "node \"\(name)\" does not exist in cluster \(cluster.name)",
       reason: "it was already deleted, or the name is misspelt",
-      remedy: "omit --lost \(name); list the nodes with: helix-infra status")
+      remedy: "omit --lost \(name); list the nodes with: \(.status)")
   }
 
   /// Returns the error for a host name that is also the name of another node in the cluster.
@@ -58,7 +58,7 @@ extension NodeRemoval {
     let known = cluster.members.map(\.nodeName) + clusterState.nodes.keys.sorted()
     return Diagnostic(
       "node \"\(name)\" does not exist in cluster \(cluster.name)",
-      remedy: suggestion(for: name, among: known) ?? "list the nodes with: helix-infra status")
+      remedy: suggestion(for: name, among: known) ?? "list the nodes with: \(.status)")
   }
 }
 

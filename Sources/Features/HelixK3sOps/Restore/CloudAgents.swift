@@ -54,9 +54,8 @@ struct CloudAgents: Sendable {
         "\(autoscaler), if installed, stays stopped until you start it",
         reason: "its machines may have volumes that the restored cluster does not know, and it"
           + " would delete those machines with their disks",
-        remedy: "copy the data that you need from the autoscaled machines, then run: "
-          + FixCommand.kubectl(
-            "-n kube-system scale deployment \(autoscaler) --replicas=1", on: server),
+        remedy: "copy the data that you need from the autoscaled machines, then run:"
+          + " \(.kubectl("-n kube-system scale deployment \(autoscaler) --replicas=1", on: server))",
         severity: .warning))
   }
 }

@@ -103,8 +103,8 @@ struct QuorumRecovery: Resource {
     return Diagnostic(
       binary.mismatch(on: node.host),
       reason: "the recovery of etcd starts k3s again, which would downgrade the node",
-      remedy: "copy the binary of \(version) to \(K3sPaths.binary) on \(node.host), then run the"
-        + " command again", at: node.place)
+      remedy: "copy the binary of \(version) to \(K3sPaths.binary) on \(node.host), then run"
+        + " \(.resume)", at: node.place)
   }
 
   private func unknownRoleError(_ name: String) -> Diagnostic {
@@ -119,8 +119,8 @@ struct QuorumRecovery: Resource {
     Diagnostic(
       "cannot determine whether \(server.host) has newer etcd data than the other servers",
       reason: "its etcd does not report a revision, and recovery must use the newest data",
-      remedy: "start k3s, which need not become ready, and run apply again a minute later: "
-        + FixCommand.asRoot("systemctl --no-block start k3s", on: server.host), at: server.place)
+      remedy: "start k3s, which need not become ready, and retry a minute later:"
+        + " \(.asRoot("systemctl --no-block start k3s", on: server.host))", at: server.place)
   }
 }
 

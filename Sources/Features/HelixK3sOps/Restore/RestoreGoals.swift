@@ -13,27 +13,25 @@ extension SnapshotRestore {
     let reached = "The snapshot was restored."
     let failed = "The restore did not complete."
     let next = nextAction(onBareHost: (try? source(&facts))?.installsK3s == true)
-    guard restartsContainers else {
-      return Goal(resources: [address], reached: reached, next: next, incomplete: failed)
-    }
-    return Goal(
-      resources: [address], reached: reached, next: next,
-      // Suggest `apply`, because repeating the restore would discard all writes since the server started.
-      incomplete: "The snapshot was restored, but not all containers were restarted."
-        + " To continue, run: helix-infra apply",
-      notStarted: Goal.NotStartedMessage(failed) { $0.name == Self.readRestoreTimeStepName })
+    var goal = Goal(resources: [address], reached: reached, next: next, incomplete: failed)
+    // Before the restore, an apply on bare hosts creates an empty cluster. After it, a restore discards new writes.
+    goal.successor = .apply
+    guard restartsContainers else { return goal }
+    goal.incompleteMessage = "The snapshot was restored, but not all containers were restarted."
+    goal.notStarted = Goal.NotStartedMessage(failed) { $0.name == Self.readRestoreTimeStepName }
+    return goal
   }
 
-  private func nextAction(onBareHost: Bool) -> String? {
+  private func nextAction(onBareHost: Bool) -> Remedy? {
     if onBareHost {
       let join = cluster.members.count > 1 ? "join the other nodes and " : ""
-      return "To \(join)apply the rest of the project, run: helix-infra apply"
+      return "To \(join)apply the rest of the project, run: \(.apply)"
     }
     guard restartsContainers else {
-      return "The other servers are stopped. To rejoin them, run: helix-infra apply"
+      return "The other servers are stopped. To rejoin them, run: \(.apply)"
     }
     return cluster.agents.isEmpty
-      ? nil : "To restart the containers of any agent that was not reached, run: helix-infra apply"
+      ? nil : "To restart the containers of any agent that was not reached, run: \(.apply)"
   }
 }
 
@@ -44,8 +42,8 @@ extension QuorumRecovery {
     else { return nil }
     return Goal(
       resources: [address], reached: "Quorum is restored on \(server).",
-      next: "To remove the lost nodes and make the remaining changes, run: helix-infra apply"
-        + lostNodeNames.map { " --lost \(shellQuoted($0))" }.joined(),
+      next:
+        "To remove the lost nodes and make the remaining changes, run: \(.apply(lost: lostNodeNames))",
       incomplete: "The recovery of quorum did not complete.")
   }
 }
@@ -60,7 +58,7 @@ extension NodeRemoval {
     let removals = hosts.map { ResourceAddress(host: $0, kind: address.kind) }
       .filter { facts.changing($0) != nil }
     let declared = (cluster.lostNodes.servers + cluster.lostNodes.agents).map(\.rawValue)
-    let next =
+    let next: Remedy? =
       declared.isEmpty
       ? nil
       : "Before the next apply, remove or replace \(declared.joined(separator: ", ")) in the inventory."

@@ -71,6 +71,12 @@ package struct SnapshotCheck: Resource {
       "cannot download \"\(name)\" to check its token",
       reason: "cluster.yaml does not set the S3 bucket and credentials",
       remedy: "set etcd-s3, etcd-s3-bucket, etcd-s3-access-key and etcd-s3-secret-key in"
-        + " k3s.server-config, then run the command again", at: location.map { .source($0) })
+        + " k3s.server-config, then run \(.resume)", at: location.map { .source($0) })
+  }
+}
+
+extension ReportedCause {
+  package static let missingSnapshot = ReportedCause("missing-snapshot") { _, _ in
+    "list the snapshots: \(.etcdList)"
   }
 }

@@ -40,7 +40,7 @@ extension SnapshotRestore {
         binary.mismatch(on: host),
         reason: "a restart would downgrade the node, so the restore does not restart k3s or the"
           + " containers there",
-        remedy: "after the restore, reinstall the binary and restart them: helix-infra apply",
+        remedy: "after the restore, reinstall the binary and restart them: \(.apply)",
         severity: .warning)
     }
   }
@@ -49,7 +49,8 @@ extension SnapshotRestore {
   private func serverVersion(after source: Source, _ facts: inout FactReader) throws(Diagnostic)
     -> K3sVersion
   {
-    let installed: K3sVersion? = try ClusterState.read(cluster, &facts).versions[source.server.host]
+    let installed: K3sVersion? = try ClusterState.read(cluster, for: operation, &facts).versions[
+      source.server.host]
     return (source.installsK3s ? nil : installed) ?? cluster.version.value
   }
 }

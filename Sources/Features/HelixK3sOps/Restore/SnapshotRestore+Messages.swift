@@ -22,8 +22,8 @@ extension SnapshotRestore {
       reason: "a restore installs k3s only on the first server, and only if no server has"
         + " cluster data",
       remedy: clusterState.serversWithData.isEmpty
-        ? "list \(server.host) as the first server in the inventory, then run the command again"
-        : "install k3s first: helix-infra apply",
+        ? "list \(server.host) as the first server in the inventory, then run \(.resume)"
+        : "install k3s first: \(.apply)",
       at: server.place)
   }
 
@@ -34,10 +34,10 @@ extension SnapshotRestore {
       reason:
         "the restore would stop all servers for a snapshot that k3s may be unable to download",
       remedy: isServing
-        ? "\(download), or fix the error that this command reports: "
-          + FixCommand.asRoot("/usr/local/bin/k3s etcd-snapshot ls", on: server.host)
-        : "\(download); or, if the cluster is down, stop k3s on every server and restore without the"
-          + " check, starting with: " + FixCommand.asRoot("systemctl stop k3s", on: server.host),
+        ? "\(download), or fix the error that this command reports:"
+          + " \(.asRoot("/usr/local/bin/k3s etcd-snapshot ls", on: server.host))"
+        : "\(download); to skip this check instead, stop k3s on every server, starting with:"
+          + " \(.asRoot("systemctl stop k3s", on: server.host))",
       at: server.place)
   }
 
@@ -67,7 +67,7 @@ extension SnapshotRestore {
     Diagnostic(
       "snapshot \"\(name)\" does not exist",
       remedy: suggestion(for: name, among: names)
-        ?? "list the snapshots with: helix-infra etcd list")
+        ?? "list the snapshots with: \(.etcdList)")
   }
 }
 
@@ -96,7 +96,7 @@ extension SnapshotRestore {
     return Diagnostic(
       "the containers on unreachable nodes restart only at the next apply: \(shortList(hosts))",
       reason: ContainerRestart.reason,
-      remedy: "when the nodes are reachable again, run: helix-infra apply", severity: .warning)
+      remedy: "when the nodes are reachable again, run: \(.apply)", severity: .warning)
   }
 
   private var uncheckedSnapshotWarning: Diagnostic {
@@ -119,7 +119,7 @@ extension SnapshotRestore {
       remedy: isSQLite
         ? "if they were rotated, rotate them again after the restore with the k3s CLI; see https://docs.k3s.io/cli"
         : "if they were rotated, rotate them again after the restore:"
-          + " helix-infra certificate rotate-ca && helix-infra secrets-encrypt rotate-keys",
+          + " \(.all([.rotateCA, .rotateSecretsKey]))",
       severity: .warning)
   }
 
@@ -135,6 +135,6 @@ extension SnapshotRestore {
         + " next apply",
       reason: "until then, etcd has only one voting member, and no containers are restarted;"
         + " Kubernetes evicts the pods of stopped servers after five minutes",
-      remedy: "after the restore, run: helix-infra apply", severity: .warning)
+      remedy: "after the restore, run: \(.apply)", severity: .warning)
   }
 }

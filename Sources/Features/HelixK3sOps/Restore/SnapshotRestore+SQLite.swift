@@ -35,7 +35,7 @@ extension SnapshotRestore {
         reason: "only SQLite snapshots, whose names end in \(SQLiteServer.snapshotSuffix), can be"
           + " restored there",
         remedy: "to restore an etcd snapshot, first migrate to etcd as described in"
-          + " \(SQLiteServer.guide); or choose another snapshot: helix-infra etcd list",
+          + " \(SQLiteServer.guide); or choose another snapshot: \(.etcdList)",
         at: server.member.place)
     }
     let hasEtcd = clusterState.states.values.contains { $0.datastore == .etcd }
@@ -46,7 +46,7 @@ extension SnapshotRestore {
       reason: hasEtcd
         ? "k3s ignores a SQLite database on a server that has etcd data"
         : "a cluster with SQLite has exactly one server",
-      remedy: "restore onto a single server with SQLite as described in \(SQLiteServer.guide), or"
-        + " choose an etcd snapshot: helix-infra etcd list", at: source.server.place)
+      remedy: "restore onto a single server with SQLite as described in \(SQLiteServer.guide),"
+        + " or choose an etcd snapshot: \(.etcdList)", at: source.server.place)
   }
 }

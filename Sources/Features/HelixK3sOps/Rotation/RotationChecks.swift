@@ -23,8 +23,8 @@ struct RotationChecks {
         "cannot rotate \(subject.noun) unless all servers are running",
         reason:
           "\(others.map(\.host.rawValue).joined(separator: ", ")) would miss the rotation",
-        remedy: "start the missing servers, or remove them and their data: helix-infra node remove "
-          + others.map { shellQuoted($0.nodeName) }.joined(separator: " "), at: place)
+        remedy: "start the missing servers, or remove them and their data:"
+          + " \(.remove(others.map(\.nodeName)))", at: place)
     }
     return try conflictError(&facts)
   }
@@ -54,7 +54,7 @@ struct RotationChecks {
     Diagnostic(
       "cannot rotate \(subject.noun) now", reason: reason,
       remedy:
-        "first bring all servers to the configured k3s version: run helix-infra apply\(remedySuffix)",
+        "first bring all servers to the configured k3s version: run \(.apply)\(remedySuffix)",
       at: place)
   }
 

@@ -14,14 +14,14 @@ extension TokenRotation {
         reached: "The token was rotated.", incomplete: incomplete,
         notStarted: .init("The token was not rotated.") { $0 == Self.rotateStep })
     }
-    if try cluster.hasNodesWithFormerToken(&facts) {
+    if try cluster.hasNodesWithFormerToken(in: RotateToken(), &facts) {
       // Do not report a rotation here. A manually edited token file looks the same as an interrupted rotation.
       return Goal(
         reached: "All nodes now use the token in the secret \(cluster.token.rawValue), which the"
           + " cluster already had before this run.",
         incomplete: incomplete)
     }
-    let next =
+    let next: Remedy =
       "To rotate it, store a new value in the secret \(cluster.token.rawValue), then run the same"
       + " command again."
     // Succeed if the token was rotated recently. The user may be retrying because the first result was lost.

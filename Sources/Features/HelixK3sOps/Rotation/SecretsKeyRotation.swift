@@ -83,7 +83,7 @@ struct SecretsKeyRotation: Resource {
       "all servers restart once for each stage",
       reason: "every server must load the keys of one stage before the next starts: prepare,"
         + " rotate, reencrypt",
-      remedy: "if the rotation is interrupted, run the same command again", severity: .warning)
+      remedy: "if the rotation is interrupted, run \(.resume)", severity: .warning)
   }
 
   private var keyLossWarning: Diagnostic {
@@ -117,7 +117,7 @@ struct SecretsKeyRotation: Resource {
     Diagnostic(
       "\(node) is a server of cluster \(cluster.name) but is not in the inventory",
       reason: "k3s rotates the key only if every server completes each stage",
-      remedy: "remove it: helix-infra node remove \(node)")
+      remedy: "remove it: \(.remove([node]))")
   }
 
   private var secretboxUnsupportedError: Diagnostic {
@@ -233,7 +233,7 @@ extension SecretsKeyRotation {
       failures: [
         1: Diagnostic(
           "k3s on \(server) did not complete the \(command) stage",
-          remedy: "run the same command again to resume the rotation")
+          remedy: "to resume the rotation, run \(.resume)")
       ])
     return [
       step(

@@ -73,7 +73,9 @@ struct TokenRotation: Resource {
 
 extension K3sCluster {
   fileprivate var serverTokens: [K3sToken] {
-    servers.map { K3sToken(node: node($0, .server, at: version.location)) }
+    servers.map {
+      K3sToken(node: node($0, .server, at: version.location, for: .rotate(RotateToken())))
+    }
   }
 }
 

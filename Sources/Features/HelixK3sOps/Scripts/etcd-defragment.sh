@@ -7,22 +7,23 @@ is_last=${is_last?}
 . etcd-members.sh
 . etcd-alarms.sh
 
-fail() { echo "$1" >&2; exit 1; }
+fail() { printf '%s\n' "$@" >&2; exit 1; }
+fail_in_k3s() { fail "$1" 'helix-cause: k3s-log'; }
 size() {
   helix_http 127.0.0.1 2381 /metrics |
     awk -v name="etcd_mvcc_db_total_size_in_$1" '$1 == name { printf "%.0f\n", $2 }' | grep . ||
-    fail 'etcd did not report the size of its database; see the k3s journal'
+    fail_in_k3s 'etcd did not report the size of its database'
 }
 
-helix_members || fail 'cannot list the etcd members; see the k3s journal'
+helix_members || fail_in_k3s 'cannot list the etcd members'
 before=$(size bytes)
 used=$(size use_in_bytes)
 helix_etcd_api maintenance/defragment '{}' 600 >/dev/null ||
-  fail 'failed to defragment the etcd database; see the k3s journal'
+  fail_in_k3s 'failed to defragment the etcd database'
 after=$(size bytes)
 # New writes can immediately consume a small gain.
 if [ $((before - used)) -gt $((before / 4 + 1048576)) ] && [ "$after" -ge "$before" ]; then
-  fail "the etcd database did not shrink: $after bytes, of which $used were in use; see the k3s journal"
+  fail_in_k3s "the etcd database did not shrink: $after bytes, of which $used were in use"
 fi
 
 # No member accepts writes while any member has this alarm.
@@ -30,7 +31,7 @@ for member in $(helix_full_members); do
   helix_etcd_api maintenance/alarm \
     "{\"action\":\"DEACTIVATE\",\"memberID\":\"$member\",\"alarm\":\"NOSPACE\"}" >/dev/null || true
 done
-remaining=$(helix_full_members) || fail 'cannot list the etcd alarms; see the k3s journal'
+remaining=$(helix_full_members) || fail_in_k3s 'cannot list the etcd alarms'
 # A member that is still over its quota raises its alarm again at the next write (etcd server/etcdserver/apply),
 # so only the last step can require that no member has one.
 if $is_last; then cleared='[0-9]*'; else cleared=$own; fi

@@ -147,7 +147,7 @@ restore "$snapshot" "$@" ${s3_flag:+"$s3_flag"} || {
   esac
 } || {
   helix_write_atomically "$helix_restore_record" "$earlier_restore" || :
-  echo 'k3s failed to restore the data: fix the error above, then run the same command again.'
+  echo 'k3s failed to restore the data.'
   echo 'The old data is kept on each server; to roll back to it, see docs/guides/backup-and-restore.md.'
   exit 1
 } >&2

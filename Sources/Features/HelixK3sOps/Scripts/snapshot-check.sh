@@ -42,7 +42,7 @@ download() {
   case $download_fails:$status in
   always:*) printf 'cannot download %s\n%s\n' "$url" "$needs" >&2; exit 1 ;;
   if-missing:404)
-    printf '%s does not exist; list the snapshots with: helix-infra etcd list\n' "$url" >&2
+    printf '%s does not exist\nhelix-cause: missing-snapshot\n' "$url" >&2
     exit 1 ;;
   esac
   printf '%swarning: cannot download %s to check it, so k3s downloads it after all servers have stopped; %s\n' \
@@ -102,7 +102,7 @@ check_version() {
   if [ "$newer_version" = warn ]; then
     printf '%swarning: %s\n' "$note_prefix" "$problem"
   elif [ "$newer_version" = refuse-failover ]; then
-    echo "$problem: set k3s.version to $newest in cluster.yaml, then run the command again" >&2
+    echo "$problem: set k3s.version to $newest in cluster.yaml" >&2
     exit 1
   else
     echo "$problem: upgrade the servers first, or on new hosts set k3s.version to that version; if that upgrade was" \

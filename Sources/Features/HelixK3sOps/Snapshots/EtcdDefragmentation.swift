@@ -41,7 +41,7 @@ struct EtcdDefragmentation: Resource {
         Diagnostic(
           "no etcd member of cluster \(cluster.name) is responding",
           reason: "only a running member can be defragmented",
-          remedy: "start the servers; check them with: helix-infra status"))
+          remedy: "start the servers; check them with: \(.status)"))
     }
     members = members.filter { !$0.etcd.isLeader } + members.filter(\.etcd.isLeader)
     let steps = inOrder(

@@ -38,7 +38,7 @@ struct SnapshotSave: Resource {
           "cannot save a snapshot: no etcd member of cluster \(cluster.name) is responding",
           remedy: isFinalSnapshot
             ? "start the servers, or skip the final snapshot with --no-snapshot"
-            : "start the servers; list existing snapshots with: helix-infra etcd list"))
+            : "start the servers; list existing snapshots with: \(.etcdList)"))
     }
     let id = StepID(address, "save")
     var steps = [
@@ -69,6 +69,6 @@ struct SnapshotSave: Resource {
       "cannot upload a snapshot to S3, because \(server.host) uses SQLite as its datastore",
       reason: "etcd-s3 is set, but k3s uploads only etcd snapshots",
       remedy: "migrate to etcd as described in \(SQLiteServer.guide), or remove etcd-s3 from"
-        + " cluster.yaml and run: helix-infra etcd save --copy backups", at: server.member.place)
+        + " cluster.yaml and run: \(.etcdSaveCopy)", at: server.member.place)
   }
 }

@@ -20,7 +20,7 @@ struct FirewallFix {
   /// The maximum number of node addresses to list before allowing their whole subnet instead.
   private static let maximumListedNodes = 16
 
-  func remedy(on host: HostName) -> String {
+  func remedy(on host: HostName) -> Remedy {
     let pods = blockedTraffic.filter { $0.sender == nil }.map(\.source).uniqued()
     let commands = (groups.flatMap(commands) + pods.map(trustCommand)).joined(separator: "; ")
     let command = FixCommand.asRoot(commands, on: host)

@@ -72,7 +72,7 @@ extension K3sNode {
     return machine.diskProblem(to: purpose, threshold: threshold).map { obstacle in
       Diagnostic(
         "\(host) \(obstacle.summary)", reason: obstacle.reason,
-        remedy: "\(obstacle.advice): \(FixCommand.asRoot(obstacle.script, on: host))",
+        remedy: "\(obstacle.advice): \(.asRoot(obstacle.script, on: host))",
         at: .host(host, address: member.address))
     }
   }

@@ -35,7 +35,7 @@ struct HostProblem: Sendable {
     }
     guard mayBeFixed(by: facts) else { return .refused(diagnostic) }
     diagnostic.remedy =
-      "an earlier task may fix this: apply this plan, then run apply again"
+      "an earlier task may fix this: apply this plan, then run \(.apply)"
       + (diagnostic.remedy.map { ". If the problem remains, \($0)" } ?? "")
     return .deferred(diagnostic)
   }
@@ -74,7 +74,7 @@ struct PreflightResult: Resource {
 extension K3sNode {
   /// Creates a `HostProblem` for the node's own host.
   func problem(
-    _ name: String, _ summary: String, reason: String, remedy: String, fixedBy: [String],
+    _ name: String, _ summary: String, reason: String, remedy: Remedy, fixedBy: [String],
     blocks: HostProblem.Scope = .newNode
   ) -> HostProblem {
     HostProblem(

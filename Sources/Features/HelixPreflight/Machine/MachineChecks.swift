@@ -29,9 +29,9 @@ extension MachineChecks {
     guard !machine.hasMemoryController else { return nil }
     let parameters = "cgroup_memory=1 cgroup_enable=memory"
     // Append to the first line, because Raspberry Pi firmware ignores the rest (docs.k3s.io/installation/requirements).
-    let remedy = machine.kernelCommandLineFile.map { file in
-      "apply playbooks/raspberry-pi.yaml first (see docs/guides/raspberry-pi.md), or run: "
-        + FixCommand.asRoot("sed -i \"1s/\\$/ \(parameters)/\" \(file) && reboot", on: node.host)
+    let remedy: Remedy? = machine.kernelCommandLineFile.map { file in
+      "apply playbooks/raspberry-pi.yaml first (see docs/guides/raspberry-pi.md), or run:"
+        + " \(.asRoot("sed -i \"1s/\\$/ \(parameters)/\" \(file) && reboot", on: node.host))"
     }
     return node.problem(
       "memory-cgroup", "\(node.host) has no memory cgroup",
@@ -74,8 +74,8 @@ extension MachineChecks {
       return node.problem(
         "noexec", "\(space.path) on \(node.host) is on a file system that is mounted noexec",
         reason: "k3s runs programs from that directory",
-        remedy: "remove noexec from the entry of \(mount) in /etc/fstab, and remount it: "
-          + FixCommand.asRoot("mount -o remount,exec \(shellQuoted(mount))", on: node.host),
+        remedy: "remove noexec from the entry of \(mount) in /etc/fstab, and remount it:"
+          + " \(.asRoot("mount -o remount,exec \(shellQuoted(mount))", on: node.host))",
         fixedBy: Self.mountFiles)
     }
     return nil
@@ -117,10 +117,8 @@ extension MachineChecks {
     return node.problem(
       "default-route", "\(node.host) has no \(family.rawValue) default route", reason: reason,
       remedy: "add a default route to the host's network configuration. On a network without a"
-        + " gateway, this route is enough until the next boot: "
-        + FixCommand.asRoot(
-          "ip \(family == .ipv6 ? "-6 " : "")route add default dev \(shellQuoted(device)) metric 50000",
-          on: node.host),
+        + " gateway, this route is enough until the next boot:"
+        + " \(.asRoot("ip \(family == .ipv6 ? "-6 " : "")route add default dev \(shellQuoted(device)) metric 50000", on: node.host))",
       fixedBy: ["netplan", "network", "dhcp", "route"])
   }
 
@@ -135,9 +133,9 @@ extension SELinuxState {
   /// The upstream install.sh also fails in this case.
   func missingPolicyProblem(on node: K3sNode) -> HostProblem? {
     guard isEnforcing, !hasPolicy else { return nil }
-    let remedy = policyPackage.map { package in
-      "\(package.needsReboot ? "install the policy, then reboot" : "install the policy"): "
-        + FixCommand.asRoot(package.installCommand, on: node.host)
+    let remedy: Remedy? = policyPackage.map { package in
+      "\(package.needsReboot ? "install the policy, then reboot" : "install the policy"):"
+        + " \(.asRoot(package.installCommand, on: node.host))"
     }
     return node.problem(
       "selinux", "\(node.host) enforces SELinux, but the k3s-selinux policy is not installed",

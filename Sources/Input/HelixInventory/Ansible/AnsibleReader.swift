@@ -174,7 +174,8 @@ struct AnsibleReader {
         throw Diagnostic(
           "ansible-inventory returned no hosts",
           reason: "it read \(hostsFiles.joined(separator: ", "))",
-          remedy: "check the output of: \(inventoryOutput.source)", at: .source(firstFileLocation))
+          remedy: "check the output of: \(.shell(inventoryOutput.source))",
+          at: .source(firstFileLocation))
       }
       return inventory.draft
     } catch {

@@ -40,8 +40,7 @@ package enum EncryptedVariables {
           Diagnostic(
             "\(file) is not valid YAML",
             reason: "details are hidden because the file contains secrets",
-            remedy: "restore it from git, and edit it only with: helix-infra secrets edit"
-              + " \(shellQuoted(file))",
+            remedy: "restore it from git, and edit it only with: \(.edit(file))",
             at: $0.location ?? top)
         })
     }
@@ -55,7 +54,7 @@ package enum EncryptedVariables {
       throw Diagnostics(
         Diagnostic(
           "\(file) is not encrypted", reason: "it is named like a SOPS file but has no sops block",
-          remedy: "encrypt it: helix-infra secrets encrypt -i \(shellQuoted(file))", at: top))
+          remedy: "encrypt it: \(.encrypt(file))", at: top))
     }
     var reading = CiphertextReplacer()
     var variables = Mapping()
@@ -118,8 +117,7 @@ package enum EncryptedVariables {
           Diagnostic(
             "a secret cannot be an unquoted timestamp",
             reason: "a timestamp can be converted to a string in several ways",
-            remedy: "quote the value: helix-infra secrets edit "
-              + shellQuoted(node.location.file), at: node.location))
+            remedy: "quote the value: \(.edit(node.location.file))", at: node.location))
       default:
         problems.append(
           Diagnostic(

@@ -145,7 +145,7 @@ private struct HostLookup {
     if expression.hasPrefix("~") || Glob.isPattern(expression) {
       return Diagnostic(
         "no host or group matches \"\(expression)\"",
-        remedy: "list hosts and groups: helix-infra inventory --graph", at: term.location)
+        remedy: "list hosts and groups: \(.listHosts)", at: term.location)
     }
     let candidates = names.map(\.rawValue) + tree.names
     return Diagnostic(
@@ -154,7 +154,7 @@ private struct HostLookup {
         "numbers in brackets at the end select a group's hosts by position"
       },
       remedy: RoleNames.remedy(for: expression, among: Set(candidates).sorted())
-        ?? "list hosts and groups: helix-infra inventory --graph",
+        ?? "list hosts and groups: \(.listHosts)",
       at: term.location)
   }
 }

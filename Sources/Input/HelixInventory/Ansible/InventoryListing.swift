@@ -30,7 +30,7 @@ package enum InventoryListing {
       throw Diagnostic(
         "unknown host \"\(name)\"",
         remedy: RoleNames.remedy(for: name.rawValue, among: inventory.hosts.map(\.name.rawValue))
-          ?? "list hosts and groups: helix-infra inventory --graph")
+          ?? "list hosts and groups: \(.listHosts)")
     }
     return JSONText.write(.mapping(listedVariables(host)))
   }

@@ -6,7 +6,7 @@ internal import HelixModel
 enum RoleNames {
   private static let roleSynonyms: [[String]] = [["server", "master"], ["agent", "worker"]]
 
-  static func remedy(for name: String, among known: [String]) -> String? {
+  static func remedy(for name: String, among known: [String]) -> Remedy? {
     guard let word = roleSynonyms.joined().first(where: { name.contains($0) }),
       let synonyms = roleSynonyms.first(where: { $0.contains(word) })
     else { return suggestion(for: name, among: known) }

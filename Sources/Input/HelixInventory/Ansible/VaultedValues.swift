@@ -67,7 +67,7 @@ package final class VaultedValues: SecretStore {
       throw Diagnostic(
         "cannot parse the variables in \(file)\(line)",
         reason: "details are hidden because the file contains secrets",
-        remedy: "correct it: ansible-vault edit \(shellQuoted(file))", at: top)
+        remedy: "correct it: \(.shell("ansible-vault edit \(shellQuoted(file))"))", at: top)
     }
   }
 
@@ -97,7 +97,7 @@ extension VaultedValues {
     guard let file = name.vaultedFile, let content = try contents(of: file)[name] else {
       throw Diagnostic(
         "the secret \(name.rawValue) no longer exists", reason: "its file changed during this run",
-        remedy: "run the command again")
+        remedy: "run \(.resume)")
     }
     switch content {
     case .encrypted(let text, let place):

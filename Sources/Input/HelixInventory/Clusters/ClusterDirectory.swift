@@ -57,7 +57,7 @@ package struct ClusterDirectory: Sendable {
 
   /// Returns the remedy for a directory that is not a cluster; nil if the repository has no cluster elsewhere.
   package static func selectionRemedy(insteadOf directory: String, reader: any SourceReader)
-    -> String?
+    -> Remedy?
   {
     guard !reader.exists("\(directory)/cluster.yaml") else { return nil }
     let options = others(than: directory, reader: reader).map {

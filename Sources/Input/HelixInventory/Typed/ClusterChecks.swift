@@ -96,12 +96,12 @@ struct ClusterChecks {
         remedy: "try it on a test cluster first", at: tag.location, severity: .warning))
   }
 
-  /// Returns an example tag for an incomplete version, such as `1.29` or `v1.29.4`.
+  /// Returns an example tag for an incomplete version, such as `1.29`, `v1.29.4` or the image tag `v1.29.4-k3s1`.
   private static func exampleVersion(for text: String) -> String {
+    let text = text.replacing("-k3s", with: "+k3s")
     let numbers = text.drop { $0 == "v" }.split(separator: "+").first ?? ""
     let parts = numbers.split(separator: ".").compactMap { Int($0) }
-    let halves = text.split(separator: "+")
-    if parts.count == 3, halves.count == 2, K3sVersion("v\(text)") != nil { return "v\(text)" }
+    if let tag = [text, "v\(text)"].first(where: { K3sVersion($0) != nil }) { return tag }
     return parts.count == 3 ? "v\(numbers)+k3s1" : "v1.36.6+k3s1"
   }
 

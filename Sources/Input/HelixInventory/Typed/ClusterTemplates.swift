@@ -164,7 +164,7 @@ struct ClusterTemplates {
       } catch {
         var problem = error
         if let hint = K3sFilesReader.fields.first(where: { $0.key == key })?.hints.template {
-          problem.remedy = error.remedy.map { "\($0); \(hint)" } ?? hint
+          problem.remedy = error.remedy.map { "\($0); \(hint)" } ?? "\(hint)"
         }
         problems.append(problem)
       }

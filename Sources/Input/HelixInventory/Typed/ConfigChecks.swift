@@ -167,13 +167,15 @@ struct ConfigChecks {
       case .text: "a string"
       case .list: "a list of strings"
       }
-    let found = value.scalarText.map { "\"\($0)\"" } ?? value.value.typeName
+    let item = type == .list ? value.list?.first { $0.scalarText == nil && !isSecret($0) } : nil
+    let found = value.scalarText.map { "\"\($0)\"" } ?? (item ?? value).value.typeName
     problems.append(
       Diagnostic(
-        "\"\(key)\" must be \(wanted), but is \(value.value == .null ? "empty" : found)",
+        "\"\(key)\" must be \(wanted), but \(item == nil ? "" : "this item ")is "
+          + ((item ?? value).value == .null ? "empty" : found),
         remedy: type == .list && key.hasSuffix("-arg")
           ? "use a list such as [\"name=value\"]" : "set it to \(wanted), or remove the key",
-        at: value.value == .null ? entry.keyLocation : value.location))
+        at: value.value == .null ? entry.keyLocation : (item ?? value).location))
   }
 
   private mutating func checkValue(_ key: String, _ entry: Mapping.Entry) {

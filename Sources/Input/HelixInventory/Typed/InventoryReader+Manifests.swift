@@ -53,7 +53,7 @@ extension ClusterSpec {
   /// Reads the objects of `upgrade.controller.manifests`.
   mutating func readControllerManifests(with files: inout ManifestFiles) {
     guard let directory = upgrade?.controller.manifests else { return }
-    let emptyMessage = (
+    let emptyMessage: ManifestFiles.EmptyFolderMessage = (
       "upgrade.controller.manifests must contain the manifests that install the controller",
       "add system-upgrade-controller.yaml from the controller's release, or remove"
         + " upgrade.controller.manifests"

@@ -19,7 +19,7 @@ struct ManifestFiles {
   }
 
   /// The reason and fix to report for a directory without manifests.
-  typealias EmptyFolderMessage = (reason: String, remedy: String)
+  typealias EmptyFolderMessage = (reason: String, remedy: Remedy)
 
   private static let emptyMessage: EmptyFolderMessage = (
     "with no manifests, all previously applied objects would be deleted",
@@ -346,8 +346,8 @@ extension ManifestFiles {
     else { return object }
     throw Diagnostic(
       "this object is encrypted with SOPS", reason: "helix-infra decrypts only Secrets",
-      remedy: "open the file with helix-infra secrets edit, and move the \(object.kind) to an"
-        + " unencrypted file; keep its secret values in a Secret",
+      remedy: "move the \(object.kind) to an unencrypted file, and keep its secret values in a"
+        + " Secret; to open the file: \(.edit(object.location.file))",
       at: object.body["kind"]?.location ?? object.location)
   }
 
@@ -426,7 +426,7 @@ extension ManifestFiles {
   }
 
   private mutating func reportError(
-    _ summary: String, _ reason: String?, _ remedy: String, _ place: SourceLocation
+    _ summary: String, _ reason: String?, _ remedy: Remedy, _ place: SourceLocation
   ) {
     problems.append(Diagnostic(summary, reason: reason, remedy: remedy, at: place))
   }

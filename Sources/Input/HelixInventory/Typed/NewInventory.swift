@@ -79,7 +79,7 @@ package struct NewInventory: Sendable {
   private static func problem(ofAddress address: String) -> Diagnostic? {
     guard !isAddress(address) else { return nil }
     let bare = String(address.split(separator: "@").last ?? "").withoutSchemeAndPort
-    let remedy =
+    let remedy: Remedy =
       if address.contains(",") {
         "separate addresses with spaces"
       } else if isAddress(bare), !address.contains("/") {

@@ -40,7 +40,7 @@ struct RegistriesChecks {
   }
 
   private mutating func warn(
-    _ summary: String, _ reason: String, _ remedy: String?, at location: SourceLocation
+    _ summary: String, _ reason: String, _ remedy: Remedy?, at location: SourceLocation
   ) {
     warnings.append(
       Diagnostic(summary, reason: reason, remedy: remedy, at: location, severity: .warning))

@@ -31,7 +31,7 @@ package indirect enum Schema: Sendable {
   /// Advice for common mistakes in the value of a field.
   struct Hints: Sendable {
     /// The remedies for unsupported keys that users expect, by key.
-    var unknownKeys: [String: String] = [:]
+    var unknownKeys: [String: Remedy] = [:]
     /// Whether the value is the text of a file, which may have been pasted without `|`.
     var isFileText = false
     /// The remedy for a value that was not meant as a template.

@@ -19,7 +19,7 @@ struct SecretDocument {
 
   /// The location of `kind`, used for all diagnostics so that they never quote a line with a secret value.
   private var location: SourceLocation { top["kind"]?.location ?? top.location }
-  private var file: String { shellQuoted(location.file) }
+  private var file: String { location.file }
 
   /// A warning if the Secret has kubectl's last-applied annotation.
   ///
@@ -32,8 +32,8 @@ struct SecretDocument {
       Diagnostic(
         "an annotation of this Secret may contain its values in plain text",
         reason: "\(Self.lastAppliedAnnotation) is a copy of an earlier manifest; it is not applied",
-        remedy: "remove the annotation with helix-infra secrets edit, and change the values if the"
-          + " file was shared", at: location, severity: .warning)
+        remedy: "change the values if the file was shared, and remove the annotation:"
+          + " \(.edit(file))", at: location, severity: .warning)
     ]
   }
 
@@ -46,9 +46,9 @@ struct SecretDocument {
     guard nodes.compactMap({ $0 }).contains(where: EncryptedManifests.containsCiphertext) else {
       return
     }
-    let commands =
+    let commands: Remedy =
       origin == .kustomization
-      ? "" : ": helix-infra secrets decrypt -i \(file) && helix-infra secrets encrypt -i \(file)"
+      ? "" : ": \(.all([.decrypt(file), .encrypt(file)]))"
     // Suggest a separate SOPS creation rule. Adding `encrypted_regex` to a shared rule would leave other files, such as
     // the cluster token, unencrypted.
     throw Diagnostic(
@@ -136,12 +136,12 @@ struct SecretDocument {
       Diagnostic(
         "this Secret is not encrypted",
         reason: "anyone with access to the repository can read its values",
-        remedy: "encrypt it: helix-infra secrets encrypt -i \(file)", at: location)
+        remedy: "encrypt it: \(.encrypt(file))", at: location)
     case .encryptedFile:
       Diagnostic(
         "a value of this Secret is not encrypted",
         reason: "\(key) is in plain text, or was added after the file was encrypted",
-        remedy: "remove the value, then add it with: helix-infra secrets edit \(file)",
+        remedy: "remove the value, then add it with: \(.edit(file))",
         at: location)
     case .kustomization:
       Diagnostic(

@@ -86,7 +86,7 @@ extension PlaybookKeywords {
     "remote_user", "run_once", "throttle", "timeout",
   ]
 
-  private static let remedies: [String: String] = [
+  private static let remedies: [String: Remedy] = [
     "block": "move the tasks out of the block",
     "connection": "set ansible_connection in the inventory",
     "handlers": "remove them, and set the state of each service in a task",

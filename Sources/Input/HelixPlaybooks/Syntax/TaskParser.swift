@@ -100,11 +100,10 @@ struct TaskParser {
       : nearestName(
         to: entry.key, among: modules + keys, edits: min(2, entry.key.count / 4))
     let isTypo = near != nil || nearest != nil && entry.key.hasPrefix("ansible.builtin.")
-    let remedy =
+    let supported = context.catalogue.modules.compactMap(\.names.first).sorted()
+    let remedy: Remedy =
       nearest.map { "did you mean \"\($0)\"?" }
-      ?? "use a supported module: "
-      + context.catalogue.modules.compactMap(\.names.first).sorted()
-      .joined(separator: ", ")
+      ?? "use a supported module: \(supported.joined(separator: ", "))"
     return Diagnostic(
       "unknown module \"\(entry.key)\"",
       reason: "native plays support only modules whose changes can be shown in a plan",

@@ -1,3 +1,5 @@
+import HelixModel
+
 /// Well-known Ansible modules without native support, grouped by the reason they are unsupported.
 enum UnsupportedModules {
   /// Modules that run an action instead of declaring a state.
@@ -41,7 +43,7 @@ enum UnsupportedModules {
     return "it runs an action instead of declaring a state, so a plan cannot show its changes"
   }
 
-  static func remedy(for name: String) -> String {
+  static func remedy(for name: String) -> Remedy {
     switch name {
     case "package", "dnf", "yum": "use ansible.builtin.apt"
     case "lineinfile", "blockinfile", "replace", "ini_file", "get_url":

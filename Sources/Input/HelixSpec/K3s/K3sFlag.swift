@@ -1,3 +1,5 @@
+package import HelixModel
+
 /// The metadata of a k3s flag.
 ///
 /// Each flag is also a key in the k3s config.yaml.
@@ -55,7 +57,7 @@ package struct K3sFlag: Sendable {
   /// The reason that cluster.yaml may not set a key.
   package struct Refusal: Sendable {
     package let reason: String
-    package var remedy: String = "remove it"
+    package var remedy: Remedy = "remove it"
   }
 
   package let name: String

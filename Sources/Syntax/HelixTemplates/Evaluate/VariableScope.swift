@@ -27,7 +27,7 @@ package enum Member: Sendable {
   case unrendered(YAMLNode)
   case scope(any VariableScope)
   /// A name that only Ansible can resolve; using it is an error, even with `default`.
-  case refused(reason: String, remedy: String)
+  case refused(reason: String, remedy: Remedy)
   /// A name whose use cancels a speculative rendering.
   ///
   /// The error has no location, because finding one rereads the source file.

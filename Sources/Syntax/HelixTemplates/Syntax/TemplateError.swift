@@ -13,12 +13,12 @@ struct Span: Hashable, Sendable {
 struct TemplateError: Error {
   var summary: String
   var reason: String?
-  var remedy: String?
+  var remedy: Remedy?
   /// The position of the error; nil if the throwing code, such as a filter, has no access to the template.
   var span: Span?
   var delegation = Delegation.never
 
-  init(_ summary: String, reason: String? = nil, remedy: String? = nil, at span: Span? = nil) {
+  init(_ summary: String, reason: String? = nil, remedy: Remedy? = nil, at span: Span? = nil) {
     self.summary = summary
     self.reason = reason
     self.remedy = remedy

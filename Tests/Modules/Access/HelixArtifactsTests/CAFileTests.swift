@@ -50,7 +50,7 @@ struct CAFileTests {
   @Test("rejects an untrusted mirror and suggests SSL_CERT_FILE")
   func untrustedMirror() async throws {
     let problem = try await requireDownloadError { try await download([:]) }
-    #expect(problem.remedy?.hasPrefix("set SSL_CERT_FILE") == true, "\(problem)")
+    #expect(problem.remedy?.text.hasPrefix("set SSL_CERT_FILE") == true, "\(problem)")
   }
 
   @Test("names the environment variable when the CA file is missing")

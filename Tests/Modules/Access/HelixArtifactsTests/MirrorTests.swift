@@ -62,7 +62,7 @@ struct MirrorTests {
       failure, of: "k3s", from: file, into: "/cache/x")
     #expect(problem.summary.contains("https://mirror.example/k3s/v1/k3s"))
     #expect(problem.reason?.contains(words) == true)
-    #expect(problem.remedy?.contains("artifacts: { folder: DIR }") == true)
+    #expect(problem.remedy?.text.contains("artifacts: { folder: DIR }") == true)
   }
 }
 

@@ -124,7 +124,7 @@ struct ReleaseArtifactStoreTests {
       return reply
     }
     let problem = try await requireDownloadError { try await makeStore(server).file(of: k3s) }
-    #expect(problem.remedy?.contains("resume the download") == true)
+    #expect(problem.remedy?.text.contains("resume the download") == true)
     isHealthy.store(true, ordering: .relaxed)
     let path = try await makeStore(server).file(of: k3s)
     #expect(try String(contentsOfFile: path, encoding: .utf8) == binary)
@@ -221,7 +221,7 @@ struct ReleaseArtifactStoreTests {
     let problem = try await requireDownloadError { try await makeStore(server).checksum(of: k3s) }
     #expect(problem.summary == "cannot download \(server.address)\(listPath)")
     #expect(problem.reason == "the connection failed")
-    #expect(problem.remedy?.contains("artifacts: { folder: DIR }") == true)
+    #expect(problem.remedy?.text.contains("artifacts: { folder: DIR }") == true)
   }
 
   @Test("cancelling a download returns immediately and keeps the partial file")
@@ -272,7 +272,7 @@ struct ReleaseArtifactStoreTests {
     }
     #expect(scratch.files(below: "cache/sha256").isEmpty)
     let kept = try #require(scratch.files(below: "cache/releases").first)
-    #expect(problem.remedy?.contains(kept) == true)
+    #expect(problem.remedy?.text.contains(kept) == true)
   }
 
   @Test("a damaged cached file is downloaded again")

@@ -237,7 +237,7 @@ struct LinodeClientTests {
     try Data("linodes:read_write".utf8).write(to: linode.state.appending(path: "scopes"))
     let why = await #expect(throws: Diagnostic.self) { try await createMachine("burst-1") }
     #expect(why?.reason?.contains("required: firewall:read_only") == true)
-    #expect(why?.remedy?.contains("firewall:read_write") == true)
+    #expect(why?.remedy?.text.contains("firewall:read_write") == true)
   }
 
   @Test("replaces a machine that is still being deleted, instead of adopting it")

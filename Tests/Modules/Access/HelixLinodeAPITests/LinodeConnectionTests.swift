@@ -67,7 +67,7 @@ final class LinodeConnectionTests {
   func untrustedServer(variable: String, reason: String) async throws {
     let why = await #expect(throws: Diagnostic.self) { try await boot(variable, "missing.pem") }
     #expect(why?.reason?.contains(reason) == true)
-    #expect(why?.remedy?.hasPrefix("set SSL_CERT_FILE") == true)
+    #expect(why?.remedy?.text.hasPrefix("set SSL_CERT_FILE") == true)
     #expect(requests.isEmpty)
   }
 

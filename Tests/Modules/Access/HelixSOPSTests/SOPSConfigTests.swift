@@ -32,7 +32,7 @@ struct SOPSConfigTests {
 
   private func warnings(_ text: String) throws -> [String] {
     try SOPSConfig.read(text, file: ".sops.yaml").warnings.map {
-      "\($0.location?.line ?? 0):\($0.location?.column ?? 0) \($0.summary) - \($0.remedy ?? "")"
+      "\($0.location?.line ?? 0):\($0.location?.column ?? 0) \($0.summary) - \($0.remedy?.text ?? "")"
     }
   }
 

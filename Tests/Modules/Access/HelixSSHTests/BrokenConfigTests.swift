@@ -76,7 +76,8 @@ struct BrokenConfigTests {
     let reported = problems().map { problem in
       let place = problem.location
       #expect(place?.file == path)
-      let remedy = problem.remedy.flatMap { $0.hasPrefix("did you") ? " · \($0)" : nil } ?? ""
+      let remedy =
+        (problem.remedy?.text).flatMap { $0.hasPrefix("did you") ? " · \($0)" : nil } ?? ""
       return "\(place?.line ?? 0):\(place?.column ?? 0)-\(place?.length ?? 0):"
         + " \(problem.summary)\(remedy)"
     }

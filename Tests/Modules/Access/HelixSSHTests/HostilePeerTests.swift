@@ -143,7 +143,7 @@ struct HostilePeerTests {
   /// Expects that no control characters from the server appear in a diagnostic.
   private func expectNoControlCharacters(_ diagnostic: Diagnostic) {
     let words =
-      [diagnostic.summary, diagnostic.reason, diagnostic.remedy].compactMap(\.self)
+      [diagnostic.summary, diagnostic.reason, diagnostic.remedy?.text].compactMap(\.self)
       + (diagnostic.evidence?.lastLines ?? [])
     for text in words {
       let isClean = text.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }

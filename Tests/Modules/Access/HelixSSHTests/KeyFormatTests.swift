@@ -114,7 +114,7 @@ struct KeyFormatTests {
     #expect(throws: ParsedKeyFile.DecodingFailure.problem(problem)) {
       try parseKeyFile(path).key(passphrase: SecretValue("secret"))
     }
-    #expect(problem.message.remedy?.contains("ssh-keygen -p -Z aes256-ctr -f \(path)") == true)
+    #expect(problem.message.remedy?.text.contains("ssh-keygen -p -Z aes256-ctr -f \(path)") == true)
   }
 
   @Test(

@@ -142,7 +142,7 @@ struct LiveCertificateTests {
     let diagnostic = error?.diagnostic(pins)
     #expect(diagnostic?.reason?.contains(wrongKey.fingerprint) == true)
     #expect(diagnostic?.reason?.contains(shown.fingerprint) == true)
-    #expect(diagnostic?.remedy?.contains("inventory") == true)
+    #expect(diagnostic?.remedy?.text.contains("inventory") == true)
     let revoked = try settings(shown, "# old\n@revoked * \(server.publicKey())\n")
     #expect(
       try await LoginHarness(server).loginError(revoked)
@@ -176,7 +176,7 @@ struct LiveCertificateTests {
         Issue.record("libssh2 was not used")
         continue
       }
-      #expect(problem.message(settings).remedy?.contains("remove transport: libssh2") == true)
+      #expect(problem.message(settings).remedy?.text.contains("remove transport: libssh2") == true)
     }
   }
 }

@@ -78,7 +78,7 @@ struct LivePasswordTests {
       return
     }
     #expect(attempts.allowedMethods.sorted() == ["password", "publickey"])
-    #expect(error.diagnostic(settings).remedy?.contains("--ask-pass") == true)
+    #expect(error.diagnostic(settings).remedy?.text.contains("--ask-pass") == true)
   }
 
   @Test(

@@ -47,7 +47,7 @@ struct LiveTrustTests {
     let fingerprint = HostKey(line: server.publicKey()).fingerprint
     #expect(error.summary == "the host key of [127.0.0.1]:\(server.port) is unknown")
     #expect(error.reason?.contains("ED25519 \(fingerprint)") == true)
-    #expect(error.remedy?.contains("--accept-new-host-keys") == true)
+    #expect(error.remedy?.text.contains("--accept-new-host-keys") == true)
     #expect(
       error.place == .host("h1", address: "\(NSUserName())@[127.0.0.1]:\(server.port)"))
     #expect(

@@ -83,7 +83,7 @@ struct OpenSSHFallbackTests {
     let error = try await requireLoginError(server, host)
     #expect(error.summary == "no cipher algorithm in common with the server")
     #expect(error.reason == "the server offers aes256-cbc; the OpenSSH client accepts none of them")
-    #expect(error.remedy?.hasSuffix("or allow an offered algorithm in ssh_config") == true)
+    #expect(error.remedy?.text.hasSuffix("or allow an offered algorithm in ssh_config") == true)
   }
 
   @Test("falls back to OpenSSH for Kerberos only if GSSAPIAuthentication is enabled")
@@ -352,7 +352,7 @@ struct OpenSSHFallbackTests {
     let error = await #expect(throws: SSHError.self) { _ = try await session.logIn(KeyStore()) }
     let diagnostic = error?.diagnostic(settings)
     #expect(diagnostic?.summary == "cannot start ssh")
-    #expect(diagnostic?.remedy?.contains("openssh-client") == true)
+    #expect(diagnostic?.remedy?.text.contains("openssh-client") == true)
     await session.close()
   }
 

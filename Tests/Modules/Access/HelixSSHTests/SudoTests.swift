@@ -125,6 +125,6 @@ struct SudoTests {
     let settings = try SSHSettings(server.host(), local: server.local, policy: .strict)
     let diagnostic = SSHError.notSSH(serverMessage: "Not allowed at this time").diagnostic(settings)
     #expect(diagnostic.reason?.contains("PerSourcePenalties") == true)
-    #expect(diagnostic.remedy?.contains("ansible_port") == false)
+    #expect(diagnostic.remedy?.text.contains("ansible_port") == false)
   }
 }

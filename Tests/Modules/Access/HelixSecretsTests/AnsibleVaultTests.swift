@@ -104,7 +104,7 @@ struct AnsibleVaultTests {
           + "\(path)/empty (vault id \"a\"): the password is empty; "
           + "\(path)/broken (vault id \"default\"): the script exited with status 3; "
           + "\(path)/none (vault id \"b\"): no such file or directory")
-      #expect(error.remedy?.hasSuffix("--vault-id prod@FILE") == true)
+      #expect(error.remedy?.text.hasSuffix("--vault-id prod@FILE") == true)
     }
   }
 

@@ -81,8 +81,8 @@ struct CombinedSecretStoreTests {
     let nowhere = #expect(throws: Diagnostic.self) {
       try makeStore([file]).value(of: SecretName("none"))
     }
-    #expect(nowhere?.remedy?.hasSuffix("helix-infra secrets edit \(file)") == true)
-    #expect(nowhere?.remedy?.contains("generate") == false)
+    #expect(nowhere?.remedy?.text.hasSuffix("helix-infra secrets edit \(file)") == true)
+    #expect(nowhere?.remedy?.text.contains("generate") == false)
     let broken = "\(scratch.path)/broken.sops.yaml"
     try NewFile.write(Array("sops: [\n".utf8), to: broken)
     // The unreadable file may define the secret, so the lookup must not fall back to another source.

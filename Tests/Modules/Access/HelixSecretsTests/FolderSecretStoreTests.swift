@@ -46,7 +46,7 @@ struct FolderSecretStoreTests {
     try scratch.write(canary, to: "secrets/k3s-token")
     let problem = try lookupError(of: "k3s-tokn")
     #expect(problem.summary == "no secret named \"k3s-tokn\"")
-    let remedy = try #require(problem.remedy)
+    let remedy = try #require(problem.remedy?.text)
     #expect(remedy.contains("did you mean \"k3s-token\"?"))
     let folder = "\(scratch.path)/secrets"
     #expect(remedy.hasSuffix("(umask 077; cat > \(folder)/k3s-tokn)"))
@@ -57,7 +57,7 @@ struct FolderSecretStoreTests {
     arguments: ["none", "empty"])
   func advisesRecovery(name: String) throws {
     try scratch.write("", to: "secrets/empty")
-    let remedy = try #require(try lookupError(of: name).remedy)
+    let remedy = try #require(try lookupError(of: name).remedy?.text)
     #expect(remedy.contains("recover") && !remedy.contains("openssl"), "\(remedy)")
   }
 
@@ -65,7 +65,7 @@ struct FolderSecretStoreTests {
   func suggestedCommandWorks() throws {
     let store = FolderSecretStore(folder: "\(scratch.path)/new folder")
     let problem = try lookupError(of: "k3s-token", in: store)
-    let remedy = try #require(problem.remedy)
+    let remedy = try #require(problem.remedy?.text)
     let line = "echo \(canary) | " + remedy[try #require(remedy.range(of: "(umask")).lowerBound...]
     _ = try output(of: "/bin/sh", ["-c", line])
     #expect(try store.value(of: SecretName("k3s-token")).reveal() == Array(canary.utf8))
@@ -103,7 +103,7 @@ struct FolderSecretStoreTests {
   @Test("suggests a SOPS file for a value with several lines")
   func suggestsSOPSForSeveralLines() throws {
     try scratch.write("\(canary)\nmore", to: "secrets/token")
-    let remedy: String? = try lookupError(of: "token").remedy
+    let remedy: String? = try lookupError(of: "token").remedy?.text
     #expect(remedy?.contains("SOPS file") == true)
   }
 

@@ -288,7 +288,7 @@ struct RecordingTests {
     for knownError in JoinDiagnosis.afterRestart.knownErrors
       + UpgradeDiagnosis.diagnosis.knownErrors
     {
-      #expect(!knownError.remedy.contains("uninstall.sh"), "\(knownError.pattern)")
+      #expect(!knownError.remedy.text.contains("uninstall.sh"), "\(knownError.pattern)")
     }
   }
 
@@ -302,6 +302,7 @@ struct RecordingTests {
     ])
   func remedies(_ line: String, _ keyword: String) throws {
     let remedy = try #require(JoinDiagnosis.diagnosis.latestFinding(in: [line])).knownError.remedy
+      .text
     #expect(remedy.contains(keyword) && !remedy.contains("reset"))
   }
 }

@@ -90,7 +90,7 @@ struct DeniedRequestTests: AWSShell {
       throw Diagnostic("the wait was not refused")
     }
     #expect(why.summary == "AWS denied GetConsoleOutput for profile default")
-    #expect(why.remedy?.hasSuffix(Self.policyCommand) == true)
+    #expect(why.remedy?.text.hasSuffix(Self.policyCommand) == true)
     #expect(throws: why) { try machines.all[0].requiredHostKey() }
   }
 
@@ -125,8 +125,7 @@ struct DeniedRequestTests: AWSShell {
       try stubAWSError("change-resource-record-sets", "ChangeResourceRecordSets", code: code)
       let result = try shell(record.updateScript)
       #expect(result.status == 254 && result.errors.contains(code), "\(result.all)")
-      #expect(
-        result.errors.contains(Self.policyCommand) == (code == "AccessDenied"), "\(result.all)")
+      #expect(suggestsPolicy(after: result) == (code == "AccessDenied"), "\(result.all)")
     }
   }
 
@@ -141,6 +140,12 @@ struct DeniedRequestTests: AWSShell {
     }
     let result = try shell(feed.script)
     #expect(result.status == 1 && result.errors.contains("ec2:CreateVpc"), "\(result.all)")
-    #expect(result.errors.contains(Self.policyCommand), "\(result.all)")
+    #expect(suggestsPolicy(after: result), "\(result.all)")
+  }
+
+  private func suggestsPolicy(after result: ProcessResult) -> Bool {
+    let lines = result.errors.split(separator: "\n").map(String.init)
+    return [AWSCommand.deniedCause].remedy(for: lines, on: .controller)?.text
+      .contains(Self.policyCommand) == true
   }
 }

@@ -73,7 +73,7 @@ struct DiskSnapshotTests: AWSShell {
     let fact = batch.dryRunFact(of: batch.disks[0])
     let response = try answer(fact.request)
     let problem = #expect(throws: Diagnostic.self) { try fact.parse(response) }
-    let isDenial: Bool = problem.map { AWSCommand.isDenial($0) } ?? false
+    let isDenial: Bool = problem?.kind is AWSCommand.Denial
     #expect(isDenial == (code == "UnauthorizedOperation"))
   }
 

@@ -79,12 +79,12 @@ struct MoveDataLossTests {
     record.destination = .home
     record.target = "a"
     record.snapshot = ClusterRecord.Snapshot(name: "old-1", folder: "", saved: 1, from: "home")
-    #expect(record.resumeCommand == "helix-infra failover back a")
+    #expect(record.resumeCommand?.line == "helix-infra failover back a")
     record.requestedSnapshot = "daily-2"
     record.primaryData = .selected
-    #expect(record.resumeCommand == "helix-infra failover back a --snapshot daily-2")
+    #expect(record.resumeCommand?.line == "helix-infra failover back a --snapshot daily-2")
     record.requestedBackup = "weekly-1"
-    #expect(record.resumeCommand?.hasSuffix("--snapshot daily-2 --backup weekly-1") == true)
+    #expect(record.resumeCommand?.line.hasSuffix("--snapshot daily-2 --backup weekly-1") == true)
   }
 
   @Test(
@@ -96,7 +96,7 @@ struct MoveDataLossTests {
     await interrupt(simulation, at: "stop a") {
       try await simulation.move(to: .home, discardsTarget: true)
     }
-    #expect(await simulation.record?.resumeCommand?.hasSuffix(" --discard-target") == true)
+    #expect(await simulation.record?.resumeCommand?.line.hasSuffix(" --discard-target") == true)
     try await simulation.move(to: .home)
     #expect(await simulation.trace.allSatisfy { !$0.contains("replace claims at home") })
     #expect(await simulation.servingSites == [SiteName.home])

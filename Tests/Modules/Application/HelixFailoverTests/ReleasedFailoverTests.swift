@@ -123,7 +123,7 @@ struct ReleasedFailoverTests {
     }
     let moving = try record("record-moving")
     let snapshot = try #require(moving.snapshot)
-    #expect(moving.resumeCommand == "helix-infra failover apply pilot-light")
+    #expect(moving.resumeCommand?.line == "helix-infra failover apply pilot-light")
     #expect(
       moving.origin(for: "pilot-light", .down, newest: nil, fallbackHasData: false)
         == .snapshot(snapshot))

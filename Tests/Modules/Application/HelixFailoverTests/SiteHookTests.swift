@@ -36,7 +36,7 @@ struct SiteHookTests {
     await failHook(at: "a", in: simulation)
     await failHook(at: "b", in: simulation)
     let record = try #require(await simulation.record)
-    #expect(record.unfinishedHookError.remedy?.hasSuffix("failover back b") == true)
+    #expect(record.unfinishedHookError.remedy?.text.hasSuffix("failover back b") == true)
     try await simulation.move(to: .home)
     #expect(await count("to home from ownData", in: simulation) == 1)
     #expect(await count("run the hook at home", in: simulation) == 0)

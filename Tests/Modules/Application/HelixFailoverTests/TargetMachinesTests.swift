@@ -149,7 +149,7 @@ struct TargetMachinesTests: AWSShell {
     #expect(snapshots.count == 2)
     #expect(batch.failure(among: snapshots) == nil)
     for snapshot in snapshots {
-      let command = RetainedResource(snapshot, region: Self.region).deleteCommand
+      let command = RetainedResource(snapshot, region: Self.region).deleteCommand?.line
       try runSuccessfully(try #require(command))
     }
     #expect(try value(of: DiskSnapshot.fact(template())).isEmpty)
@@ -192,7 +192,7 @@ struct TargetMachinesTests: AWSShell {
     try poll(isRunning)
 
     let command = try #require(
-      kept.warning(stranded: [id]).remedy?.components(separatedBy: "data: ").last)
+      kept.warning(stranded: [id]).remedy?.text.components(separatedBy: "data: ").last)
     try runSuccessfully(command)
     #expect(try value(of: ElasticInstances.fact(target.template)).count == 0)
     try runSuccessfully(target.deleteInstancesCommand)
@@ -230,7 +230,7 @@ struct TargetMachinesTests: AWSShell {
       return
     }
     #expect(why.summary.hasPrefix("server \(lost) "))
-    try runSuccessfully(String(try #require(why.remedy?.split(separator: ": ").last)))
+    try runSuccessfully(String(try #require(why.remedy?.text.split(separator: ": ").last)))
     try apply(servers)
     #expect(try machines().all.map(\.id).count { $0 != lost } == 2)
   }

@@ -87,7 +87,7 @@ struct VeleroRestoreTests {
     #expect(newest.backup?.name == "tuesday" && newest.entries[0].status == .covered)
     #expect(
       newest.restoreProblem?.reason?.contains("/uploads (no completed PodVolumeBackup") == true)
-    #expect(newest.restoreProblem?.remedy?.contains("--backup monday") == true)
+    #expect(newest.restoreProblem?.remedy?.text.contains("--backup monday") == true)
     #expect(try coverage(restore, "monday").restoreProblem == nil)
     #expect(
       try coverage(restore, "wednesday").restoreProblem?.summary.contains("\"Failed\"") == true

@@ -71,10 +71,10 @@ struct WebhookPauseTests {
     #expect(try cluster.get("deployments shop vault", "{.items[*].spec.replicas}") == "0 1")
     let objects = try cluster.objects()
     let warnings = WebhookPause(objects: objects).unavailableWarnings(.all, inventory: "b.yaml")
-    let command = "run: helix-infra exec --inventory b.yaml --become master-1 -- "
-    #expect(warnings.first?.remedy?.contains(command) == true)
+    let command = "run: helix-infra exec -i b.yaml --become master-1 -- "
+    #expect(warnings.first?.remedy?.text.contains(command) == true)
     let inDrill = WebhookPause(objects: objects).unavailableWarnings(.drill, inventory: "b.yaml")
-    #expect(inDrill.first?.remedy?.contains("kubectl") == false)
+    #expect(inDrill.first?.remedy?.text.contains("kubectl") == false)
     #expect(warnings.map { $0.summary.contains("vault.example.org") } == [true])
     #expect(objects.webhooks.pausedSince == nil)
   }

@@ -37,7 +37,7 @@ struct UpgradeHintTests {
     guard case .refused(let diagnostic) = try nextHop(cluster) else {
       throw Diagnostic("not refused")
     }
-    let remedy = try #require(diagnostic.remedy)
+    let remedy = try #require(diagnostic.remedy?.text)
     return String(remedy[try #require(remedy.firstRange(of: key), "\(remedy)").lowerBound...])
   }
 

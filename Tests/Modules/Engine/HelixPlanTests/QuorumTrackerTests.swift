@@ -274,9 +274,10 @@ struct QuorumTrackerTests {
     }
     #expect(message.contains("m2, which an upgrade job may restart"))
     // The fix must refer to the upgrade job, because the server is running and needs no recovery.
-    #expect(tracker.remedy.hasSuffix(": helix-infra upgrade status"))
+    #expect(tracker.remedy.text.hasSuffix(": helix-infra upgrade status"))
     #expect(
-      self.tracker(3, self.etcdStatuses(3, down: [2])).remedy.hasPrefix("recover the unhealthy"))
+      self.tracker(3, self.etcdStatuses(3, down: [2])).remedy.text.hasPrefix(
+        "recover the unhealthy"))
     #expect(tracker.blockingReason(to: claim(1)) != nil)
     #expect(isGranted(tracker.decide(claim(2), held: [])))
     var five = self.etcdStatuses(5)

@@ -149,7 +149,7 @@ struct ClusterDescriptionTests {
     let refusal = #expect(throws: RunningCluster.Refusal.self) {
       try ObservedCluster(inventory: twoNodeInventory, [server, agent])
     }
-    #expect(refusal?.diagnostics.first?.remedy?.hasPrefix("bind-mount") == true)
+    #expect(refusal?.diagnostics.first?.remedy?.text.hasPrefix("bind-mount") == true)
     server.state.append("data-dir-at-default-path")
     #expect(
       try !ObservedCluster(inventory: twoNodeInventory, [server, agent]).clusterFile.contains(

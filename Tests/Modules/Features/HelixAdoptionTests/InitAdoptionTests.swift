@@ -112,8 +112,8 @@ struct InitAdoptionTests {
         diagnostic: Diagnostic("two"), clusters: [["localhost"], ["b"]]),
       in: try Project.inventory(path, reader: DiskSourceReader()))
     try #require(notes.count == 3)
-    #expect(notes[2].remedy?.hasSuffix("init stag -i clusters/stag --limit stag") == true)
-    try paste(notes[1].remedy ?? "", creating: "clusters/prod")
+    #expect(notes[2].remedy?.text.hasSuffix("init stag -i clusters/stag --limit stag") == true)
+    try paste(notes[1].remedy?.text ?? "", creating: "clusters/prod")
     #expect(scratch.text(of: "project/clusters/prod/cluster.yaml").contains("servers: prod\n"))
     #expect(scratch.text(of: "project/playbooks/helix-prod.yaml").hasPrefix("- hosts: prod\n"))
   }

@@ -143,6 +143,6 @@ extension AnsibleCheckTests {
     let error = try #require(throws: Diagnostic.self) {
       try check("- hosts: a1\n  gather_facts: false\n  \(use)\n")
     }
-    #expect(error.remedy?.contains("--vault-password-file") == true, "\(error)")
+    #expect(error.remedy?.text.contains("--vault-password-file") == true, "\(error)")
   }
 }

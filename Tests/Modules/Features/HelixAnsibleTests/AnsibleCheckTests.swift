@@ -160,7 +160,7 @@ struct AnsibleCheckTests {
     }
     #expect(refusal.summary.contains("delegated"))
     #expect(refusal.location?.line == 4)
-    #expect(refusal.remedy?.contains("helix_stops_servers") == true)
+    #expect(refusal.remedy?.text.contains("helix_stops_servers") == true)
     let agentReboot = "reboot:\n      delegate_to: \"{{ groups.worker[0] }}\"\n"
     for task in ["command: kubectl get service\n      delegate_to: s1\n", agentReboot] {
       let harmless = try check(play + task)

@@ -13,7 +13,7 @@ enum HostPlanText {
     diagnostics.map { diagnostic in
       var lines = [diagnostic.summary]
       if let reason = diagnostic.reason { lines.append("why: \(reason)") }
-      if let remedy = diagnostic.remedy { lines.append("fix: \(remedy)") }
+      if let remedy = diagnostic.remedy { lines.append("fix: \(remedy.text)") }
       return lines.joined(separator: "\n") + "\n"
     }.joined(separator: "\n")
   }

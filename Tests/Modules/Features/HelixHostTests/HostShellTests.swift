@@ -50,7 +50,7 @@ struct HostShellTests {
       "file", ["path": .text(folder("f")), "state": .text("file")])
     let encoder = JSONEncoder()
     let seen = [
-      String(decoding: try encoder.encode(plan), as: UTF8.self), HostPlanText.of(plan),
+      String(decoding: try encoder.encode(plan), as: UTF8.self), try HostPlanText.of(plan),
       String(decoding: try encoder.encode(observation), as: UTF8.self),
       String(decoding: try encoder.encode(attributes), as: UTF8.self),
       "\(await runner.recorder.events)",

@@ -36,13 +36,14 @@ struct RejoinTests {
   private func refusal(_ scenario: K3sScenario) throws -> String {
     let plan = try scenario.plan()
     #expect(plan.graph.steps.isEmpty)
-    return plan.refusals.map { "\($0.summary); \($0.reason ?? ""); \($0.remedy ?? "")" }.joined()
+    return plan.refusals.map { "\($0.summary); \($0.reason ?? ""); \($0.remedy?.text ?? "")" }
+      .joined()
   }
 
   @Test("plan refuses a server whose address has changed and suggests `node rejoin`")
   func planRefuses() throws {
     let refusals = try cluster(nodeIP: Self.oldAddress).plan().refusals
-    #expect(refusals.first?.remedy?.hasSuffix(": helix-infra node rejoin master-3") == true)
+    #expect(refusals.first?.remedy?.text.hasSuffix(": helix-infra node rejoin master-3") == true)
   }
 
   @Test("rejoins a server with its new address and keeps its Node object")

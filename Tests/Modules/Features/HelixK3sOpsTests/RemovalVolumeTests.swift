@@ -103,7 +103,7 @@ struct RemovalVolumeTests {
   func poolReplacement() throws {
     let fixture = try #require(K3sCase.all.first { $0.name == "rotate-ca-after-a-restore" })
     let warnings = try planCluster(fixture.cluster, fixture.observation()).warnings
-    #expect(warnings.contains { $0.remedy?.hasSuffix("deletes those volumes") == true })
+    #expect(warnings.contains { $0.remedy?.text.hasSuffix("deletes those volumes") == true })
   }
 
   @Test("the reset plan lists every volume claim exactly once")

@@ -46,7 +46,8 @@ struct RestorePlanTests {
       .replacing("k3s inactive", with: "k3s active")
     let plan = try scenario.plan()
     #expect(stepNames(plan).first == (keys.isEmpty ? nil : "check"))
-    #expect(plan.refusals.contains { $0.remedy?.hasSuffix("stop k3s") == true } == keys.isEmpty)
+    #expect(
+      plan.refusals.contains { $0.remedy?.text.hasSuffix("stop k3s") == true } == keys.isEmpty)
   }
 
   @Test(
@@ -103,7 +104,7 @@ struct RestorePlanTests {
   )
   func interruptedAfterReset() throws {
     let apply = try interruptedRestore(marker: "a-1").plan()
-    #expect(apply.refusals.first?.remedy?.hasSuffix("helix-infra etcd restore a-1") == true)
+    #expect(apply.refusals.first?.remedy?.text.hasSuffix("helix-infra etcd restore a-1") == true)
     #expect(apply.graph.steps.isEmpty)
     let rerun = try interruptedRestore(marker: "a-1", "restore a-1").plan()
     #expect(rerun.refusals.isEmpty && stepNames(rerun).contains("move-master-2"))
@@ -176,7 +177,7 @@ struct RestorePlanTests {
     let config = try #require(try scenario.writtenConfig(on: "master-1"))
     #expect(config["secrets-encryption"]?.texts == ["true"] && config["cluster-init"] != nil)
     #expect(!plan.warnings.contains { $0.summary.contains("old CAs") })
-    #expect(plan.notes.goals.first?.nextAction?.hasPrefix("To join the other nodes") == true)
+    #expect(plan.notes.goals.first?.nextAction?.text.hasPrefix("To join the other nodes") == true)
   }
 
   @Test(
@@ -298,6 +299,7 @@ struct RestorePlanTests {
     ).replacing("clusters 1", with: "clusters \(clusters)")
     let plan = try scenario.plan()
     #expect(plan.refusals.isEmpty && plan.notes.goals.first?.nextAction == nil)
+    #expect(plan.notes.goals.map(\.successor) == [.apply])
     #expect(plan.changedAddresses.contains("cluster/kubeconfig") == (clusters == 1))
     #expect(plan.warnings.contains { $0.summary.hasSuffix("other clusters") } == (clusters == 2))
   }

@@ -41,7 +41,7 @@ struct RunGoalTests {
     let outcome = RunOutcome(
       plan: plan, summary: ends.isEmpty ? nil : RunSummary(stepResults: ends, seconds: 1))
     return plan.notes.goals.flatMap { goal in
-      [outcome.resultMessage(for: goal), outcome.isReached(goal) ? goal.nextAction : nil]
+      [outcome.resultMessage(for: goal), outcome.isReached(goal) ? goal.nextAction?.text : nil]
         .compactMap(\.self)
     }.joined(separator: " ")
   }
@@ -138,7 +138,8 @@ struct RunGoalTests {
     let first = try planFixture("multi-hop-upgrade")
     #expect(
       goalMessages(first)
-        == "Upgraded to v1.30.8+k3s1 (hop 1 of 2). Run apply again to upgrade to v1.31.4+k3s1.")
+        == "Upgraded to v1.30.8+k3s1 (hop 1 of 2). To upgrade to v1.31.4+k3s1, run the same command again"
+    )
     #expect(
       goalMessages(first) { "\($0.address)" == "worker-1/k3s-service" }
         == "The upgrade to v1.30.8+k3s1 (hop 1 of 2) is incomplete.")
@@ -156,7 +157,7 @@ struct RunGoalTests {
     arguments: [
       (
         "multi-hop-first-hop",
-        "Upgraded to v1.29.15+k3s1 (hop 1 of 2). Run apply again to upgrade to v1.30.14+k3s2."
+        "Upgraded to v1.29.15+k3s1 (hop 1 of 2). To upgrade to v1.30.14+k3s2, run the same command again"
       ),
       ("multi-hop-agent-offline", "The upgrade to v1.29.15+k3s1 (hop 1 of 2) is incomplete."),
     ])

@@ -92,7 +92,7 @@ struct SQLitePlanTests {
   @Test("the suggested upgrade path omits versions required only for etcd")
   func skippedMinorVersion() throws {
     let refusals = try scenario("runs v1.33.5+k3s1", "version v1.35.10+k3s1").plan().refusals
-    #expect(refusals.first?.remedy?.contains("through: [v1.34.13+k3s1]") == true)
+    #expect(refusals.first?.remedy?.text.contains("through: [v1.34.13+k3s1]") == true)
   }
 
   @Test("the upgrade controller upgrades the server only after a snapshot is saved")

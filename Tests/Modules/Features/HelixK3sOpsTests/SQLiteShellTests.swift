@@ -200,10 +200,14 @@ struct SQLiteShellTests {
     #expect(result.status == 88 && result.output.contains("evicted: default/web"), "\(result.all)")
     #expect(try host.rows == "old stop new" && host.isRunning)
     let resumed = try host.apply([K3sRestart.resume(on: node, service: "k3s")])
-    #expect(resumed.status == 88 && resumed.output.contains("to keep the new version"))
+    #expect(resumed.status == 88)
 
-    let revert = try #require(result.output.firstMatch(of: /master-1 -- sh \S*(\/var\/lib\/\S+)/)).1
-    let snapshot = try #require(result.output.firstMatch(of: /etcd restore (\S+)/)).1
+    let advice = try #require(
+      ReportedCause.k3s.remedy(for: plainLines(resumed.output), on: node.host)
+    ).text
+    #expect(advice.contains("discards all changes") && advice.hasSuffix(" && helix-infra apply"))
+    let revert = try #require(advice.firstMatch(of: /master-1 -- sh \S*(\/var\/lib\/\S+)/)).1
+    let snapshot = try #require(advice.firstMatch(of: /etcd restore (\S+)/)).1
     for _ in 1...2 { try host.output(of: "sh \(revert)") }
     #expect(try !host.ask(K3sHostState.fact).hasKeptFailedUpgrade)
     #expect(try restore(String(snapshot)).status == 0)

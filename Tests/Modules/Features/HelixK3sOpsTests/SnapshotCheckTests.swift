@@ -115,7 +115,7 @@ struct SnapshotCheckTests {
     guard case .refused(let diagnostic) = try compare("plain", keys: "") else {
       throw Diagnostic("not refused")
     }
-    #expect(diagnostic.remedy?.contains("etcd-s3-access-key") == true)
+    #expect(diagnostic.remedy?.text.contains("etcd-s3-access-key") == true)
   }
 
   @Test(

@@ -15,7 +15,7 @@ struct PoolChecksTests {
       fact.rawValue == "cilium-settings" ? ciliumRows(routingMode: mode) : nil
     }
     let warnings = try planCluster(cluster, observation).warnings
-    let warns = warnings.contains { $0.remedy?.contains("routingMode=tunnel") == true }
+    let warns = warnings.contains { $0.remedy?.text.contains("routingMode=tunnel") == true }
     #expect(warns == (mode == "native"))
   }
 

@@ -28,7 +28,7 @@ struct ApplyFailureTests {
     let failure = ApplyFailure(
       object: object, live: live.mapping, message: "field is immutable", server: "master-1")
     guard case .refused(let why) = failure.outcome else { throw Diagnostic("not refused") }
-    #expect(why.remedy?.hasSuffix("delete \(resource) web") == true)
-    #expect(why.remedy?.contains("data") == losesData)
+    #expect(why.remedy?.text.hasSuffix("delete \(resource) web") == true)
+    #expect(why.remedy?.text.contains("data") == losesData)
   }
 }

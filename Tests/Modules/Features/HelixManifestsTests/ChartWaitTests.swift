@@ -164,7 +164,7 @@ struct ChartWaitTests {
     try cluster.answer("revisions", rows.joined(separator: "\n"))
     #expect(try cluster.outcome(of: updateInstructions()).state == expected)
     let remedy: String? = try cluster.diagnose(updateInstructions()).finding?.knownError
-      .remedy(on: "master-1")
+      .remedy(on: "master-1").text
     #expect((remedy?.contains("helm rollback") == true) == (expected == "waiting"))
   }
 

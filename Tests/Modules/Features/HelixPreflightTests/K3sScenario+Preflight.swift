@@ -34,7 +34,7 @@ extension Plan {
   /// The preflight results, formatted as `refused: …`, `deferred: …` or `warning: …`.
   var preflight: [String] { preflightDiagnostics.map { "\($0.status): \($0.diagnostic.summary)" } }
 
-  var preflightRemedy: String { preflightDiagnostics.first?.diagnostic.remedy ?? "" }
+  var preflightRemedy: String { preflightDiagnostics.first?.diagnostic.remedy?.text ?? "" }
 
   private var preflightDiagnostics: [(status: String, diagnostic: Diagnostic)] {
     changes.filter { $0.address.kind == K3sPreflight.kind }.compactMap { change in

@@ -51,7 +51,7 @@ struct SELinuxPolicyTests {
       refusals.map(\.summary) == [
         "master-1 enforces SELinux, but the k3s-selinux policy is not installed"
       ])
-    #expect(refusals.first?.remedy?.hasSuffix("&& dnf install -y k3s-selinux'") == true)
+    #expect(refusals.first?.remedy?.text.hasSuffix("&& dnf install -y k3s-selinux'") == true)
   }
 
   @Test("warns if a running node lacks the k3s SELinux policy")
@@ -124,6 +124,6 @@ struct SELinuxPolicyTests {
     let refusals = try makePlan(
       "fresh", selinux: selinuxStateOutput(system: "ID=debian\n", files: [])
     ).refusals
-    #expect(refusals.first?.remedy?.contains("github.com/k3s-io/k3s-selinux") == true)
+    #expect(refusals.first?.remedy?.text.contains("github.com/k3s-io/k3s-selinux") == true)
   }
 }

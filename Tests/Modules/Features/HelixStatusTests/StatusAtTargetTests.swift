@@ -16,7 +16,7 @@ struct StatusAtTargetTests {
     let found = try problems(saved: saved)
     #expect(found.map(\.summary) == [summary])
     let remedy = try #require(found.first?.remedy)
-    let printed = InventoryOptionInserter(path: "hosts-pilot-light.yaml").adding(toRemedy: remedy)
+    let printed = RunCommands(["status", "-i", "hosts-pilot-light.yaml"]).render(remedy).text
     #expect(printed.hasSuffix(": helix-infra etcd save --inventory hosts-pilot-light.yaml"))
     #expect(try problems(saved: "\(StatusCase.now)").isEmpty)
   }

@@ -23,7 +23,7 @@ struct StatusCrashLoopTests {
         #"apiserver failed to start; last exit: level=fatal msg="apiserver exited: unknown plugin""#,
         #"last exit: level=fatal msg="something new""#,
       ])
-    #expect(loops.first?.remedy?.contains("kube-apiserver-arg") == true)
+    #expect(loops.first?.remedy?.text.contains("kube-apiserver-arg") == true)
     #expect(loops.last?.remedy == "check the logs: helix-infra logs worker-1")
   }
 
@@ -40,14 +40,15 @@ struct StatusCrashLoopTests {
   @Test("suggests apply --lost if one of five servers is down")
   func suggestsLostFlag() throws {
     let folder = StatusCase.root.appending(path: "one-of-five-down")
-    let remedies = try StatusCase(folder: folder).report().problems.compactMap(\.remedy)
+    let remedies = try StatusCase(folder: folder).report().problems.compactMap(\.remedy?.text)
     #expect(
       remedies.contains { $0.hasSuffix(": helix-infra apply --lost master-2") }, "\(remedies)")
   }
 
   @Test("suggests running du on the k3s data file system if the disk is full")
   func fullDisk() throws {
-    let remedy = try #require(report.problems.first { $0.summary.hasPrefix("low disk") }?.remedy)
+    let remedy = try #require(
+      report.problems.first { $0.summary.hasPrefix("low disk") }?.remedy?.text)
     let script = shellQuoted("du -ahx -d 4 '/srv/k3s data' | sort -h | tail -n 20")
     #expect(remedy.hasSuffix(": helix-infra exec --become worker-1 -- \(script)"))
   }

@@ -109,7 +109,7 @@ struct ControllerFilesTests {
         == "the controller's manifests do not contain Deployment system-upgrade/system-upgrade-controller"
     )
     #expect(problem?.place == .source(Self.folderLocation))
-    #expect(problem?.remedy?.contains("system-upgrade-controller.yaml") == true)
+    #expect(problem?.remedy?.text.contains("system-upgrade-controller.yaml") == true)
   }
 
   @Test("rejects an UpgradePlan in the directory, and points to its manifest")

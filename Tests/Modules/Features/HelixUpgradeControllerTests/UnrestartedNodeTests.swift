@@ -72,7 +72,7 @@ struct UnrestartedNodeTests {
       let command =
         "helix-infra exec --become worker-1 --"
         + #" 'systemctl restart k3s-agent || systemctl try-restart "k3s*.service"'"#
-      #expect(status.problems.contains { $0.remedy?.hasSuffix(command) == true } == isStuck)
+      #expect(status.problems.contains { $0.remedy?.text.hasSuffix(command) == true } == isStuck)
     }
   }
 
@@ -85,11 +85,11 @@ struct UnrestartedNodeTests {
       fixture.desired(), observation: fixture.observation(), fingerprints: PlainFingerprints())
     var remedies: [String] = []
     for case .wait(let wait) in plan.graph.steps.flatMap(\.instructions) {
-      remedies += Array((wait.knownRemedies ?? [:]).values)
+      remedies += (wait.knownRemedies ?? [:]).values.map(\.text)
     }
     #expect(
       remedies == [
-        "restart k3s on worker-1, then run apply again:"
+        "restart k3s on worker-1, then retry:"
           + " helix-infra exec --become worker-1 -- systemctl restart k3s-node.service"
       ])
   }

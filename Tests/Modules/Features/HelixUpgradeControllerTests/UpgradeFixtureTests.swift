@@ -1,4 +1,5 @@
 import Foundation
+import HelixCLI
 import HelixModel
 import HelixPlan
 @testable import HelixUpgradeController
@@ -37,6 +38,17 @@ struct UpgradeFixtureTests {
       graph: plan.graph, warnings: plan.warnings)
     let text = goldenText(of: filtered) + (isUnchanged ? "no changes\n" : "")
     try expectGoldenFiles(of: plan, text: text, in: fixture.folder)
+  }
+
+  @Test("the plan begins with the versions, the number of nodes and the snapshot")
+  func summary() throws {
+    let fixture = try #require(
+      UpgradeCase.all.first { $0.folder.lastPathComponent == "patch-upgrade" })
+    #expect(
+      PlanText().render(try plan(fixture), hostCount: 5).split(separator: "\n").prefix(2) == [
+        "Upgrade the cluster from v1.29.1+k3s2 to v1.29.15+k3s1: 3 servers, then 2 agents.",
+        "The run first saves the snapshot before-v1.29.15-k3s1-… on master-1, with a copy on master-3.",
+      ])
   }
 
   @Test("each fixture produces its recorded status", arguments: UpgradeCase.all)

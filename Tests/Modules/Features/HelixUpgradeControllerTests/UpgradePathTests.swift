@@ -32,7 +32,7 @@ struct UpgradePathTests {
     switch next {
     case .upToDate: "arrived"
     case .hop(let hop): "\(hop.from) to \(hop.to), \(hop.description)"
-    case .refused(let why): "\(why.summary) | \(why.reason ?? "") | \(why.remedy ?? "")"
+    case .refused(let why): "\(why.summary) | \(why.reason ?? "") | \(why.remedy?.text ?? "")"
     }
   }
 
@@ -109,7 +109,7 @@ struct UpgradePathTests {
       Issue.record("\(next)")
       return
     }
-    #expect(try #require(why.remedy).contains(fix))
+    #expect(try #require(why.remedy?.text).contains(fix))
   }
 
   private static let intermediateVersions = [

@@ -147,7 +147,7 @@ struct EncryptedManifestsTests {
     ]
     for (text, section, fix) in cases {
       let found = problems(["m/a.yaml": text], section)
-      #expect(found.contains { $0.remedy?.contains(fix) == true }, "\(fix): \(found)")
+      #expect(found.contains { $0.remedy?.text.contains(fix) == true }, "\(fix): \(found)")
       #expect(!"\(found)".contains("canary") && !found.contains { $0.location?.line == 4 })
     }
   }

@@ -72,7 +72,7 @@ extension Diagnostic {
   var plainText: String {
     var lines = ["\(location?.description ?? "?"): \(severity.rawValue): \(summary)"]
     if let reason { lines.append("why: \(reason)") }
-    if let remedy { lines.append("fix: \(remedy)") }
+    if let remedy { lines.append("fix: \(remedy.text)") }
     return lines.joined(separator: "\n") + "\n"
   }
 }

@@ -66,7 +66,7 @@ struct HostConfigTests {
     let error = #expect(throws: Diagnostics.self) {
       try read(setting, version: "v1.\(minor).\(patch - 1)+k3s1")
     }
-    #expect(error?.all.first?.remedy?.contains("v1.\(minor).\(patch) or later") == true)
+    #expect(error?.all.first?.remedy?.text.contains("v1.\(minor).\(patch) or later") == true)
   }
 
   @Test("a custom flannel backend needs flannel-conf")

@@ -80,7 +80,7 @@ struct HostPatternTests {
       Issue.record("the pattern was accepted")
     } catch {
       #expect("\(error.location?.description ?? ""): \(error.summary)" == summary)
-      if let remedy { #expect(error.remedy == remedy) }
+      if let remedy { #expect(error.remedy?.text == remedy) }
     }
   }
 }

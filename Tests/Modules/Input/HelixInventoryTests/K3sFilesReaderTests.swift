@@ -53,7 +53,7 @@ struct K3sFilesReaderTests {
     let error = #expect(throws: Diagnostics.self) { try read("{ path: /a, role: all, \(entry) }") }
     let problem = try #require(error?.all.first)
     #expect(problem.location?.line == 2)
-    #expect(problem.remedy?.contains(remedy) == true)
+    #expect(problem.remedy?.text.contains(remedy) == true)
   }
 
   @Test(

@@ -28,7 +28,7 @@ func formatted(_ diagnostics: [Diagnostic]) -> String {
     let place = diagnostic.location.map { "\($0): " } ?? ""
     return "\(place)\(diagnostic.severity.rawValue): \(diagnostic.summary)\n"
       + (diagnostic.reason.map { "why: \($0)\n" } ?? "")
-      + (diagnostic.remedy.map { "fix: \($0)\n" } ?? "")
+      + (diagnostic.remedy.map { "fix: \($0.text)\n" } ?? "")
   }.joined()
 }
 

@@ -59,7 +59,7 @@ func fixtureText(of refusals: [Diagnostic]) -> String {
   refusals.map { diagnostic in
     var lines = [diagnostic.summary]
     lines += [diagnostic.reason].compactMap(\.self).map { "why: \($0)" }
-    lines += [diagnostic.remedy].compactMap(\.self).map { "fix: \($0)" }
+    lines += [diagnostic.remedy?.text].compactMap(\.self).map { "fix: \($0)" }
     return lines.joined(separator: "\n") + "\n"
   }.joined(separator: "\n")
 }

@@ -34,8 +34,6 @@ struct EtcdSaveCommand: AsyncParsableCommand {
       On a server with SQLite, k3s is stopped while its data is copied, so the API is briefly \
       unavailable. The snapshot contains the token.
 
-      Does not accept --limit, --target, --tags or --skip-tags.
-
       Examples:
         helix-infra etcd save
         helix-infra etcd save --name before-upgrade --copy backups
@@ -54,9 +52,9 @@ struct EtcdSaveCommand: AsyncParsableCommand {
   var copy: String?
 
   @OptionGroup var options: ApplyOptions
+  @OptionGroup var filters: RejectedFilters
 
   func validate() throws {
-    try options.rejectFilters("etcd save")
     guard EtcdPruneCommand.isValidName(name) else {
       throw ValidationError("--name must contain only letters, digits, dots and hyphens")
     }
@@ -83,8 +81,6 @@ struct EtcdRestoreCommand: AsyncParsableCommand {
       cluster.yaml. This also works for a SQLite snapshot. Every restore updates the kubeconfig \
       that cluster.yaml declares.
 
-      Does not accept --limit, --target, --tags or --skip-tags.
-
       Examples:
         helix-infra etcd restore on-demand-server-1-1795239932
         helix-infra etcd restore backups/on-demand-server-1-1795239932
@@ -102,8 +98,7 @@ struct EtcdRestoreCommand: AsyncParsableCommand {
   var anyRelease = false
 
   @OptionGroup var options: ApplyOptions
-
-  func validate() throws { try options.rejectFilters("etcd restore") }
+  @OptionGroup var filters: RejectedFilters
 
   func run() async throws {
     let restore = RestoreSnapshot(
@@ -133,15 +128,12 @@ struct EtcdDefragmentCommand: AsyncParsableCommand {
       Defragments one server at a time, and the etcd leader last, because a member does not serve \
       requests while it is being defragmented. k3s also defragments etcd at startup.
 
-      Does not accept --limit, --target, --tags or --skip-tags.
-
       Examples:
         helix-infra etcd defragment
       """)
 
   @OptionGroup var options: ApplyOptions
-
-  func validate() throws { try options.rejectFilters("etcd defragment") }
+  @OptionGroup var filters: RejectedFilters
 
   func run() async throws {
     try await options.apply("etcd defragment", DefragmentEtcd())
@@ -154,8 +146,6 @@ struct EtcdPruneCommand: AsyncParsableCommand {
     commandName: "prune", abstract: "Delete the oldest etcd snapshots on every server.",
     discussion: """
       k3s prunes only its scheduled snapshots automatically. Use this command for the others.
-
-      Does not accept --limit, --target, --tags or --skip-tags.
 
       Examples:
         helix-infra etcd prune --keep 5
@@ -173,9 +163,9 @@ struct EtcdPruneCommand: AsyncParsableCommand {
   var name = "on-demand"
 
   @OptionGroup var options: ApplyOptions
+  @OptionGroup var filters: RejectedFilters
 
   func validate() throws {
-    try options.rejectFilters("etcd prune")
     guard keep >= 0, Self.isValidName(name) else {
       throw ValidationError(
         "--keep must be 0 or more, and --name must contain only letters, digits, dots and hyphens")

@@ -57,7 +57,7 @@ struct EtcdListCommand: AsyncParsableCommand {
       }
       snapshots.sort { ($0.savedAt, $0.name) > ($1.savedAt, $1.name) }
       if json {
-        console.writeOutput(try SnapshotsDocument(snapshots).jsonDocument(console.remedies))
+        console.writeOutput(try SnapshotsDocument(snapshots).jsonDocument(console.commands))
       } else if !snapshots.isEmpty || failures.isEmpty {
         console.writeOutput(SnapshotsText.render(snapshots, now: Int(Date().timeIntervalSince1970)))
       }

@@ -18,15 +18,12 @@ struct BootstrapCommand: AsyncParsableCommand {
       encrypted file names. They replace its current ones, and the plan lists each key that is \
       added or removed.
 
-      Does not accept --limit, --target, --tags or --skip-tags.
-
       Examples:
         helix-infra secrets bootstrap
       """)
 
   @OptionGroup var options: ApplyOptions
-
-  func validate() throws { try options.rejectFilters("bootstrap") }
+  @OptionGroup var filters: RejectedFilters
 
   func run() async throws {
     try await options.apply("bootstrap", SecretsBootstrap())

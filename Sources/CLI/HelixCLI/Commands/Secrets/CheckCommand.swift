@@ -32,7 +32,7 @@ struct CheckCommand: AsyncParsableCommand {
   @OptionGroup var common: CommonOptions
 
   func run() async throws {
-    try await Console.forSecrets(common).withSecretsContext(inventory) { console, context in
+    try await Console.forSecrets(common).withSecretsContext(inventory.path) { console, context in
       let search = try context.config()
       console.report(search.warnings)
       for path in files { _ = try AtomicFile.readArgument(path) }

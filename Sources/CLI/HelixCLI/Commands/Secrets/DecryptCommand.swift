@@ -45,7 +45,7 @@ struct DecryptCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    try await Console.forSecrets(common).withSecretsContext(inventory) { console, context in
+    try await Console.forSecrets(common).withSecretsContext(inventory.path) { console, context in
       let file = try AtomicFile.readArgument(file)
       let document = try context.decryptor.open(file, format: format.format(of: file.path))
       if let path = extract.flatMap({ [PathStep](sopsPath: $0) }) {

@@ -1,5 +1,6 @@
 import ArgumentParser
 import HelixApp
+import HelixInventory
 import HelixManifests
 import HelixModel
 import HelixRun
@@ -34,7 +35,7 @@ struct DoctorCommand: AsyncParsableCommand {
   @OptionGroup var common: CommonOptions
 
   func run() async throws {
-    try await Console.forSecrets(common).withSecretsContext(inventory) { console, context in
+    try await Console.forSecrets(common).withSecretsContext(inventory.path) { console, context in
       let search = try context.config()
       for path in files { _ = try AtomicFile.readArgument(path) }
       let scan = context.scan(files, config: search.config)
@@ -55,7 +56,8 @@ struct DoctorCommand: AsyncParsableCommand {
     _ context: SecretsContext, _ progress: Progress
   ) async throws -> (ClusterKeys?, [Diagnostic]) {
     guard !offline, let bootstrap = context.spec?.bootstrap else { return (nil, []) }
-    let clusterInventory = try Project.inventory(inventory.source, vault: vault.vault())
+    let clusterInventory = try Project.inventory(
+      InventorySelection(inventory.path).source, vault: vault.vault())
     let servers = Set(clusterInventory.cluster?.k3s.servers ?? [])
     let fact = ClusterAgeKeys.fact(name: bootstrap.name.value)
     let fingerprints = KeyedFingerprinter(

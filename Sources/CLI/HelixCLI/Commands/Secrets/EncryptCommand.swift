@@ -36,7 +36,7 @@ struct EncryptCommand: AsyncParsableCommand {
   @OptionGroup var common: CommonOptions
 
   func run() async throws {
-    try await Console.forSecrets(common).withSecretsContext(inventory) { console, context in
+    try await Console.forSecrets(common).withSecretsContext(inventory.path) { console, context in
       let file = try AtomicFile.readArgument(file)
       let options = try context.options(for: file.path, recipients: recipients(in: age))
       var random = SystemRandomNumberGenerator()
@@ -64,6 +64,6 @@ struct EncryptCommand: AsyncParsableCommand {
   private var ignoredWarning: Diagnostic {
     Diagnostic(
       "git ignores \(file)", reason: "other clones will not have this encrypted file",
-      remedy: "git add --force \(shellQuoted(file))", severity: .warning)
+      remedy: "\(.shell("git add --force \(shellQuoted(file))"))", severity: .warning)
   }
 }

@@ -27,8 +27,10 @@ struct GenerateCommand: AsyncParsableCommand {
       """, completion: .file())
   var file: String?
 
+  @Option(name: .shortAndLong, help: InventoryOptions.help, completion: .file())
+  var inventory: String?
+
   @OptionGroup var plain: SecretsOptions
-  @OptionGroup var inventory: LongInventoryOptions
   @OptionGroup var common: CommonOptions
 
   func run() async throws {
@@ -74,13 +76,13 @@ struct GenerateCommand: AsyncParsableCommand {
   }
 
   private func alreadyExists(_ file: String) -> Diagnostic {
-    let path = shellQuoted([PathStep.key(name)].sopsPath)
+    let path = [PathStep.key(name)].sopsPath
     return alreadyExists(
       file,
-      remedy: "to replace the value, run: helix-infra secrets set \(shellQuoted(file)) \(path)")
+      remedy: "to replace the value, run: \(.set(path, in: file))")
   }
 
-  private func alreadyExists(_ place: String, remedy: String) -> Diagnostic {
+  private func alreadyExists(_ place: String, remedy: Remedy) -> Diagnostic {
     Diagnostic(
       "\(place) already contains the secret \"\(name)\"",
       reason: "a new value would lock out clients that use the current one",

@@ -24,7 +24,7 @@ struct KeygenCommand: AsyncParsableCommand {
       """)
 
   @Option(
-    name: [.customShort("o"), .long],
+    name: [.customShort("o"), .long, .customLong("out")],
     help: ArgumentHelp(
       "File to write (default: secrets.identity in cluster.yaml, otherwise .age.key).",
       valueName: "file"),
@@ -58,11 +58,11 @@ struct KeygenCommand: AsyncParsableCommand {
       guard hasSOPSRules else { return }
       // If the key was written to the project's key path, advise replacing it with a personal key. A project with SOPS
       // rules usually has a project key already, which the new key does not match.
-      let step =
+      let step: Remedy =
         output == nil || isProjectKey(path)
         ? "delete \(path), and " + AccessAdvice.keygenAdvice
         : AccessAdvice.request(for: pair.recipient)
-      console.note("To join this project as another operator, \(step)\n")
+      console.note("To join this project as another operator, \(console.errors.text(of: step))\n")
     }
   }
 
@@ -104,6 +104,6 @@ struct KeygenCommand: AsyncParsableCommand {
       "git would commit \(path)",
       reason:
         "anyone with a clone of the repository could use this private key to decrypt your secrets",
-      remedy: "echo \(shellQuoted(path)) >> .gitignore", severity: .warning)
+      remedy: "\(.shell("echo \(shellQuoted(path)) >> .gitignore"))", severity: .warning)
   }
 }

@@ -37,7 +37,7 @@ struct RotateCommand: AsyncParsableCommand {
   @OptionGroup var common: CommonOptions
 
   func run() async throws {
-    try await Console.forSecrets(common).withSecretsContext(inventory) { console, context in
+    try await Console.forSecrets(common).withSecretsContext(inventory.path) { console, context in
       let added = try recipients(in: addAge).map(context.ageKey)
       let removed = recipients(in: removeAge).map(MasterKey.age)
       var rotations: [RotatedFile] = []
@@ -81,8 +81,8 @@ struct RotateCommand: AsyncParsableCommand {
     Diagnostic(
       "none of the files has the recipient \(key.name)",
       reason: "--remove-age must name an existing recipient",
-      remedy: "list the recipients: grep recipient -- "
-        + files.map(shellQuoted).joined(separator: " "))
+      remedy: "list the recipients: "
+        + .shell("grep recipient -- " + files.map(shellQuoted).joined(separator: " ")))
   }
 
   private func noRecipientsError(_ path: String) -> Diagnostic {

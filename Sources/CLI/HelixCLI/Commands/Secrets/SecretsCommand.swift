@@ -45,8 +45,6 @@ struct LongInventoryOptions: ParsableArguments {
     name: .customLong("inventory"),
     help: InventoryOptions.help, completion: .file())
   var path: String?
-
-  var source: String { InventorySelection(path).source }
 }
 
 extension Console {
@@ -64,11 +62,11 @@ extension Console {
   ///
   /// On failure, the command uses the same exit codes as sops.
   func withSecretsContext(
-    _ clusterInventory: LongInventoryOptions,
+    _ inventoryPath: String?,
     _ body: (Console, SecretsContext) async throws -> Void
   ) async throws {
     try await reportingErrors { _ in
-      let context = try SecretsContext(inventory: clusterInventory.source)
+      let context = try SecretsContext(inventory: InventorySelection(inventoryPath).source)
       do {
         try await body(self, context)
       } catch let problem as SOPSProblem {

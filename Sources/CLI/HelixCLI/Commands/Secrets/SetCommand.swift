@@ -42,7 +42,7 @@ struct SetCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    try await Console.forSecrets(common).withSecretsContext(inventory) { console, context in
+    try await Console.forSecrets(common).withSecretsContext(inventory.path) { console, context in
       let steps = [PathStep](sopsPath: path) ?? []
       if try !AtomicFile.exists(file), format.inputType ?? .yaml == .yaml {
         try context.create(file, yaml: newDocument(steps))
@@ -105,7 +105,7 @@ struct SetCommand: AsyncParsableCommand {
           Diagnostic(
             "the value must be a scalar, but stdin contains a JSON object or array",
             remedy:
-              "set each value separately, or run: helix-infra secrets edit \(shellQuoted(file))"))
+              "set each value separately, or run: \(.edit(file))"))
       }
       throw Failure(
         .invalidInput,

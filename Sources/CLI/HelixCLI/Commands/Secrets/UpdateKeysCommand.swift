@@ -28,7 +28,9 @@ struct UpdateKeysCommand: AsyncParsableCommand {
       "Add this age recipient to the rules and files that have your key.", valueName: "recipient"))
   var addAge: String?
 
-  @Flag(name: .shortAndLong, help: "Write the files without asking for approval.")
+  @Flag(
+    name: [.short, .long, .customLong("auto-approve")],
+    help: "Write the files without asking for approval.")
   var yes = false
 
   @Flag(help: "Show the changes without writing any file.")
@@ -46,7 +48,7 @@ struct UpdateKeysCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    try await Console.forSecrets(common).withSecretsContext(inventory) { console, context in
+    try await Console.forSecrets(common).withSecretsContext(inventory.path) { console, context in
       let updates =
         try addAge.map { try updatesGrantingAccess(to: $0, context, console) }
         ?? updatesToMatchRules(context, console)
@@ -57,8 +59,8 @@ struct UpdateKeysCommand: AsyncParsableCommand {
       try AtomicFile.replaceAll(updates)
       guard addAge != nil else { return }
       console.writeOutput(
-        "Commit and push these files. After git pull, the new operator can run"
-          + ": helix-infra kubeconfig --merge && helix-infra plan\n")
+        "Commit and push these files. After git pull, the new operator can run:"
+          + " \(console.commands.line(of: .all([.mergeKubeconfig, .plan])))\n")
     }
   }
 

@@ -11,7 +11,7 @@ node_pattern=${node_pattern?}
 . etcd-members.sh
 . etcd-connections.sh
 
-list() { helix_members || { echo 'cannot list the etcd members; see the k3s journal' >&2; exit 1; }; }
+list() { helix_members || { printf '%s\n' 'cannot list the etcd members' 'helix-cause: k3s-log' >&2; exit 1; }; }
 named() { printf '%s\n' "$members" | grep "^[0-9]* $node_pattern-[0-9a-f]\{8\} "; }
 list
 peers=$(helix_http 127.0.0.1 2381 /metrics) || { echo 'cannot read the etcd peer metrics' >&2; exit 1; }
@@ -29,6 +29,6 @@ for member in $(named | cut -d ' ' -f 1); do
 done
 list
 if named >/dev/null; then
-  echo "$node is still an etcd member; see the k3s journal" >&2
+  printf '%s\n' "$node is still an etcd member" 'helix-cause: k3s-log' >&2
   exit 1
 fi

@@ -84,6 +84,8 @@ done
 for helix_file in /var/lib/helix-infra/k3s-files/*.path; do
   if [ -f "$helix_file" ] && read -r helix_line <"$helix_file"; then printf 'file-marker %s\n' "$helix_line"; fi
 done
+[ ! -r /etc/rancher/k3s/registries.yaml ] ||
+  sed -n '1{/^# written by helix-infra$/!q;};2s/.*:.*/own-registries/p' /etc/rancher/k3s/registries.yaml
 [ ! -s /var/lib/helix-infra/k3s-trial ] || echo on-trial
 [ ! -e /var/lib/helix-infra/k3s-components ] || echo components-unchecked
 # If the component check is still pending after status 88 of restart-k3s.sh, no run may have reported that status.

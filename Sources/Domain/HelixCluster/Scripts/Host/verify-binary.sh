@@ -17,6 +17,6 @@ helix_verify_binary() (
   { mkdir -p "${helix_binary_record%/*}" && echo "$expected $condition $identity" >"$helix_binary_record"; } 2>/dev/null || :
   [ "$condition" = damaged ] || exit 0
   echo '/usr/local/bin/k3s is damaged: its checksum has changed, but its size and timestamps have not' >&2
-  echo 'check the disk, then replace the file, or run apply to reinstall it' >&2
+  echo 'helix-cause: damaged-binary' >&2
   exit 1
 )

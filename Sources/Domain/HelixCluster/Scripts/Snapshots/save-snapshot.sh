@@ -73,7 +73,7 @@ if ! saved_in "$directory" >/dev/null; then
   # (pkg/etcd/snapshot_handler.go, `applySnapshotRestrictions`). That is the default one with `etcd-disable-snapshots`
   # (pkg/cli/server/server.go). Later steps and commands look in the declared directory.
   if ! file=$(saved_in "$(setting etcd-snapshot-dir=text)" || saved_in "$helix_data/server/db/snapshots"); then
-    echo 'k3s did not save a snapshot; see the k3s journal' >&2
+    printf '%s\n' 'k3s did not save a snapshot' 'helix-cause: k3s-log' >&2
     exit 1
   fi
   mv "$file" "$directory/.helix-part"

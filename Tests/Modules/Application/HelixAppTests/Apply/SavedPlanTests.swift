@@ -48,6 +48,25 @@ struct SavedPlanTests {
   }
 
   @Test(
+    "a saved plan gets the current advice, and is stale only if its work differs",
+    arguments: ["true", "false"])
+  func rewordedAdvice(script: String) throws {
+    func plan(_ script: String, _ remedy: Remedy) throws -> Plan {
+      let wait = Wait("ready", script: script, timeout: 1).showingOutput(remedy: remedy)
+      let step = Step(StepID(Self.address, "wait"), title: "", on: "master-1", [.wait(wait)])
+      let change = Change(address: Self.address, action: .update, reason: "", steps: [step.id])
+      return Plan(changes: [change], graph: try StepGraph([step]))
+    }
+    let now = try plan(script, "run \(.resume)")
+    let saved = try savedPlan(plan("true", "run apply again")).withAdvice(of: now)
+    #expect(saved.differingChanges(now: now) == (script == "true" ? [] : [Self.address]))
+    guard case .wait(let wait)? = saved.plan.graph.steps.first?.instructions.first else {
+      throw Diagnostic("no wait")
+    }
+    #expect(wait.remedy?.commands == (script == "true" ? [.resume] : []))
+  }
+
+  @Test(
     "reports a saved change that differs from the current plan or is already applied",
     arguments: ["bye", nil])
   func differingChange(_ text: String?) throws {
@@ -77,7 +96,7 @@ struct SavedPlanTests {
     #expect(saved.changedSources(now: ["a": "1"]) == [])
     #expect(saved.keyMismatchError(now: fingerprinter("a")) == nil)
     #expect(
-      saved.keyMismatchError(now: fingerprinter("b"))?.remedy?.contains(
+      saved.keyMismatchError(now: fingerprinter("b"))?.remedy?.text.contains(
         "HELIX_FINGERPRINT_KEY_FILE") == true)
     // Older saved plans have no identifier of the fingerprint key.
     saved.sources = ["a": "1"]

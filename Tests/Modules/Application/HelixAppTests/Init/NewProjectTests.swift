@@ -136,6 +136,14 @@ struct NewProjectTests {
     #expect(errors.contains(#"did you mean "k3s-token"?"#), "\(errors)")
   }
 
+  @Test("validate warns if the secrets file does not exist")
+  func missingSecretsFile() throws {
+    try runInit()
+    try tool("rm").require("secrets/cluster.sops.yaml")
+    let errors = try helix.require("validate").errors
+    #expect(errors.contains(#"the secrets file "secrets/cluster.sops.yaml" does not"#), "\(errors)")
+  }
+
   @Test("error suggestions and shell completion offer the generated host and group names")
   func suggestsAndCompletesNames() throws {
     try runInit()

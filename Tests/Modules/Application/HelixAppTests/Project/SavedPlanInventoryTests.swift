@@ -24,7 +24,7 @@ struct SavedPlanInventoryTests {
       #expect(result.errors.contains("saved plan is stale"), "\(result.all)")
     }
     let stale = try helix("apply", "next.plan")
-    #expect(stale.errors.contains("helix-infra plan --inventory a"), "\(stale.all)")
+    #expect(stale.errors.contains("helix-infra plan site.yaml --inventory a"), "\(stale.all)")
     #expect(try helix("apply", "next.plan", "-i", "b").status == 64)
   }
 }

@@ -34,15 +34,16 @@ struct HistoryTests {
     #expect(try output(helixInfra, "history").contains(/221 s .*\n.* 1000000000 s\b/))
   }
 
-  @Test("wraps rows at word boundaries in a narrow terminal")
-  func wrapping() throws {
+  @Test("prints one row for each run, within the width of a narrow terminal")
+  func narrowTerminal() throws {
     try storeRunRecord(record)
-    let command = "stty cols 60 rows 20; \(shellQuoted(helixInfra)) history"
-    let lines = try output("script", "-qec", command, "/dev/null").split(separator: "\r\n")
-    #expect(lines.count > 1 && lines.allSatisfy { $0.count <= 60 }, "\(lines)")
+    try storeRunRecord(record, second: 1)
+    let command = "stty cols 45 rows 20; \(shellQuoted(helixInfra)) history"
     #expect(
-      try lines.flatMap { $0.split(separator: " ") }
-        == output(helixInfra, "history").split(whereSeparator: \.isWhitespace))
+      try output("script", "-qec", command, "/dev/null").split(separator: "\r\n") == [
+        "20261121T054500Z  done  221 s  apply  alice …",
+        "20261121T054501Z  done  221 s  apply  alice …",
+      ])
   }
 
   @Test("a run's critical path includes a step that failed while waiting for etcd quorum")

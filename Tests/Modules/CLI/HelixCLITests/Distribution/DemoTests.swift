@@ -14,8 +14,18 @@ struct DemoTests {
     let ran = try run(script, [builtProgram("recorded-plan")])
     #expect(ran.status == 0, "\(script) describes how to update the facts\n\(ran.all)")
     #expect(ran.errors.contains("RECORDED facts"))
-    for text in ["(7 hosts)", "+ k3s-service", "sops-age", "\nPlan: "] {
-      #expect(ran.output.contains(text), "\(ran.output)")
+    try expectRecorded(
+      ran.output,
+      at: repository.appending(path: "Tests/Modules/CLI/HelixCLITests/Fixtures/plans/example.txt"))
+    // `plan` adds the estimate.
+    let lines = ran.output.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
+    #expect(lines.count + 1 <= 80 && lines.allSatisfy { $0.count <= 100 }, "\(ran.output)")
+    for setting in [
+      "image-gc-low-threshold=50", "servicelb",
+      "secrets-encryption: true  # cannot be changed later",
+      "etcd-snapshot-schedule-cron", "tls-san",
+    ] {
+      #expect(ran.output.contains(setting), "\(ran.output)")
     }
   }
 
@@ -24,7 +34,7 @@ struct DemoTests {
     let kept = """
       warning: master-1 has no snapshot
       master-1: warning: the disk is almost full
-      master-1: restart k3s  failed after 3 s: k3s exited
+      master-1: restart k3s  failed after 3 s
 
       """
     let ran = try run(

@@ -9,7 +9,7 @@ struct FixLineTests {
   @Test("keeps each host's suggested command on its own unwrapped line")
   func commandsStayWhole() throws {
     let hosts: [HostName] = ["worker-1", "worker-2", "worker-3"]
-    let remedies = hosts.map { host in
+    let remedies = hosts.map { host -> Remedy in
       "free or add disk space; to list the largest directories: "
         + FixCommand.asRoot("du -xh -d 3 / | sort -h | tail", on: host)
     }
@@ -19,7 +19,7 @@ struct FixLineTests {
         status: .refused(Diagnostic("the disk is full", remedy: remedy)))
     }
     let text = PlanText().render(Plan(changes: changes, graph: try StepGraph([])), hostCount: 3)
-    for remedy in remedies { #expect(text.contains("fix: \(remedy)\n"), "\(text)") }
+    for remedy in remedies { #expect(text.contains("fix: \(remedy.text)\n"), "\(text)") }
   }
 
   @Test(
@@ -44,19 +44,42 @@ struct FixLineTests {
   @Test(
     "wraps prose to the terminal width but never wraps a command",
     arguments: [
-      ["fix: check that the host is up", "  and that firewalls allow SSH"],
-      ["fix: remove transport: ssh, or", "  log in with a key"],
-      ["fix: first run", "  helix-infra secrets updatekeys secrets/a.sops.yaml"],
-      ["fix: echo 'a: long  file name.yaml' >> .gitignore"],
-      ["fix: test it:", "  nc 'a, or b' 192.0.2.1 22 --and-a-long-option"],
-      [
-        "      fix: check the log of", "        the server:",
-        "        helix-infra logs a --since 10m",
-      ],
-      ["        fix: this line is the content of a file"],
-    ])
-  func wrapping(lines: [String]) {
-    let line = ([lines[0]] + lines.dropFirst().map(\.trimmingWhitespace)).joined(separator: " ")
-    #expect(FixLayout.wrappingFixes(in: line, width: 30) == lines.joined(separator: "\n"))
+      (
+        "check that the host is up and that firewalls allow SSH",
+        ["fix: check that the host is up", "  and that firewalls allow", "  SSH"]
+      ),
+      ("run \(.status)", ["fix: run helix-infra status"]),
+      (
+        "first run \(.updateKeys(of: ["secrets/a.sops.yaml"]))",
+        ["fix: first run", "  helix-infra secrets updatekeys secrets/a.sops.yaml"]
+      ),
+      (
+        "\(.shell("echo 'a: long  file name.yaml' >> .gitignore"))",
+        ["fix: echo 'a: long  file name.yaml' >> .gitignore"]
+      ),
+      (
+        "run \(.apply); to check: \(.all([.status, .etcdList]))",
+        [
+          "fix: run", "  helix-infra apply", "  to check:",
+          "  helix-infra status && helix-infra etcd list",
+        ]
+      ),
+    ] as [(Remedy, [String])])
+  func wrapping(remedy: Remedy, lines: [String]) {
+    #expect(Style(isColoured: false, width: 30).fixLines(remedy) == lines)
+  }
+
+  @Test("adds the inventory to a fix in a plan, but not to a file that looks like one")
+  func fileContent() {
+    let line = "fix: helix-infra status"
+    let file = Change(
+      address: ResourceAddress(host: "a", kind: "file"), action: .create,
+      fields: [FieldChange("content", after: "\(line)\nend\n")], reason: "")
+    let refused = Change(
+      address: ResourceAddress(host: "a", kind: "other"), action: .none, reason: "",
+      status: .refused(Diagnostic("refused", remedy: "\(.status)")))
+    let text = PlanText(style: .plain(RunCommands(["plan", "-i", "b"])))
+      .body(Plan(changes: [file, refused], graph: .empty))
+    #expect(text.contains("\(line) --inventory b\n") && text.contains("\(line)\n"), "\(text)")
   }
 }

@@ -41,7 +41,8 @@ struct OutcomeTextTests {
   }
 
   private func text(_ outcome: RunOutcome, _ command: String = "apply") -> String {
-    OutcomeText(outcome: outcome, command: command).text
+    let commands = RunCommands(command.components(separatedBy: " "))
+    return OutcomeText(outcome: outcome, style: .plain(commands)).text
   }
 
   @Test("prints no outcome line after an ordinary apply succeeds")
@@ -66,8 +67,8 @@ struct OutcomeTextTests {
       command: "restart", status: BackgroundScript.rolledBackStatus, lastLines: [])
     let outcome = try run([.done, .failed(why)])
     #expect(
-      text(outcome) == "The change was rolled back on master-1. Fix the errors, then run apply"
-        + " again: it makes only the remaining changes.\n")
+      text(outcome) == "The change was rolled back on master-1. Fix the errors, then run"
+        + " helix-infra apply\n")
     #expect(outcome.status() == .partlyApplied)
   }
 
@@ -76,7 +77,7 @@ struct OutcomeTextTests {
     let outcome = try run([.done, .notStarted], goal: rotation)
     #expect(
       text(outcome, "token rotate")
-        == "The run was interrupted. Incomplete. Run the same command again.\n")
+        == "The run was interrupted. Incomplete. To continue, run helix-infra token rotate\n")
     #expect(outcome.status() == .interrupted)
   }
 
@@ -118,7 +119,8 @@ struct OutcomeTextTests {
     }
     let update = try outcome(.update)
     #expect(text(update).contains("master-1 (blocked)"))
-    #expect(text(update).hasSuffix("\nRun apply again when the deferred nodes can be drained.\n"))
+    #expect(
+      text(update).hasSuffix("\nWhen the deferred nodes can be drained, run helix-infra apply\n"))
     #expect(update.status() == .partlyApplied)
     #expect(update.status(skipsUnreachableHosts: true) == .success)
     #expect(try outcome(.delete).status() == .refused)
@@ -127,7 +129,7 @@ struct OutcomeTextTests {
   @Test("the last line of a run reports when no step succeeded")
   func noStepSucceeded() throws {
     let outcome = try run([.failed(Diagnostic("no room"))])
-    #expect(text(outcome) == "No step succeeded. Fix the errors, then run apply again.\n")
+    #expect(text(outcome) == "No step succeeded. Fix the errors, then run helix-infra apply\n")
     #expect(outcome.status() == .failed)
   }
 
@@ -136,7 +138,8 @@ struct OutcomeTextTests {
     let text = text(try run([.done], goal: rotation, deferring: true), "certificate rotate")
     #expect(
       text.hasSuffix(
-        "\nIncomplete. Run the same command again when the remaining nodes can be changed.\n"))
+        "\nIncomplete. When the remaining nodes can be changed, run helix-infra certificate rotate\n"
+      ))
   }
 
   @Test("a failed operation exits with a nonzero status even without a failed step")
@@ -155,26 +158,23 @@ struct OutcomeTextTests {
     #expect(!String(decoding: json, as: UTF8.self).contains("notes"))
   }
 
-  @Test("a failed step's error advises repeating the user's command")
-  func remedyOfFailedStep() throws {
-    let failure = Diagnostic("failed", remedy: "fix it, then run apply again")
-    let outcome = try run([.failed(failure)], goal: rotation)
-    #expect(outcome.correctingRemedy(of: failure, in: "apply").remedy == failure.remedy)
-    #expect(
-      outcome.correctingRemedy(of: failure, in: "etcd restore").remedy
-        == "fix it, then run the same command again")
+  @Test("names the playbook of an interrupted upgrade")
+  func interruptedUpgrade() throws {
+    let text = text(try run([.done, .notStarted]), "apply upgrade.yaml --auto-approve")
+    #expect(text == "The run was interrupted. To continue, run helix-infra apply upgrade.yaml\n")
   }
 
-  @Test("does not advise repeating a restore after the cluster has been restored")
+  @Test("advises repeating a restore only until the cluster has been restored")
   func failureAfterRestore() throws {
-    let failure = Diagnostic("failed", remedy: "fix it, then run apply again")
-    let goal = Goal(
-      reached: "Restored.", incomplete: "Run apply.",
+    let failure = Diagnostic("failed")
+    var goal = Goal(
+      reached: "Restored.", incomplete: "Not restarted.",
       notStarted: Goal.NotStartedMessage("Not restored.") { $0.name == "1" })
+    goal.successor = .apply
     let late = try run([.done, .failed(failure)], goal: goal)
-    #expect(text(late, "etcd restore") == "Run apply.\n")
-    #expect(late.correctingRemedy(of: failure, in: "etcd restore").remedy == failure.remedy)
+    #expect(
+      text(late, "etcd restore a") == "Not restarted. Fix the errors, then run helix-infra apply\n")
     let early = try run([.failed(failure)], goal: goal)
-    #expect(text(early, "etcd restore").hasSuffix("the same command again.\n"))
+    #expect(text(early, "etcd restore a").hasSuffix("then run helix-infra etcd restore a\n"))
   }
 }

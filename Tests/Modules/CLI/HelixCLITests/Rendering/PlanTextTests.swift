@@ -33,7 +33,7 @@ struct PlanTextTests {
   func newCluster(hosts: Int) throws {
     let text = PlanText().render(try plan(hosts: hosts), hostCount: hosts)
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
-    #expect(lines.count <= 110)
+    #expect(lines.count <= 80)
     #expect(lines.filter { $0.count > PlanText.width } == [])
     try expectRecorded(text, at: Self.fixtures.appending(path: "new-\(hosts).txt"))
   }
@@ -49,6 +49,87 @@ struct PlanTextTests {
       #expect((3...30).contains(sections.flatMap { $0.split(separator: "\n") }.count), "\(text)")
     }
     #expect(!text.contains(/[0-9a-f]{12}/) && !text.contains("\\u{"), "\(text)")
+  }
+
+  @Test("a saved plan has the same summary, and names every resource that changes")
+  func savedPlan() throws {
+    let plan = try plan(hosts: 7)
+    let saved = try JSONDecoder().decode(Plan.self, from: JSONEncoder().encode(plan))
+    let text = PlanText().render(saved, hostCount: 7)
+    #expect(text.hasPrefix("Create the cluster: k3s v1.29.1+k3s2, 3 servers, 4 agents.\n"))
+    #expect(
+      plan.pendingChanges.map(\.address.localName).filter { !text.contains(" \($0)  ") } == [])
+  }
+
+  @Test("a long plan cuts the diff of a file, but not the diff of the k3s settings")
+  func longDiffs() {
+    func text(files: Int) -> String {
+      let diff = "@@ -1 +1,6 @@\n-old\n" + (1...6).map { "+line \($0)" }.joined(separator: "\n")
+      let addresses =
+        [ResourceAddress(host: "a", kind: "k3s-config")]
+        + (1...files).map { ResourceAddress(host: "a", kind: "file", name: "/\($0)") }
+      let changes = addresses.map {
+        Change(address: $0, action: .update, fields: [.init("content", diff: diff)], reason: "")
+      }
+      return PlanText().render(Plan(changes: changes, graph: .empty), hostCount: 1)
+    }
+    #expect(text(files: 2).ranges(of: "+line 6").count == 3)
+    let long = text(files: 20)
+    #expect(long.ranges(of: "+line 6").count == 1 && long.ranges(of: "… 5 more").count == 20)
+    #expect(long.hasPrefix("Resources on 1 host: 21 to update.\n") && long.contains("Use -v"))
+  }
+
+  @Test("names the objects of a bundle, and does not count tracking or waiting as a change")
+  func objects() {
+    func change(_ kind: String, _ name: String, _ action: Action) -> Change {
+      var change = Change(
+        address: .init(.cluster, kind: kind, name: name), action: action, reason: "r")
+      change.bundle = kind == "object" ? "controller" : nil
+      return change
+    }
+    let gate = change("phase", "apps", .update)
+    let changes = [change("object", "a", .create), change("object", "b", .create), gate]
+    #expect(
+      PlanText().render(Plan(changes: changes, graph: .empty), hostCount: 1) == """
+        cluster
+          + 2 objects  controller
+              a, b
+          > phase:apps  r
+
+        Use -v to show every change and step for each host.
+
+        Plan: 2 to create, 0 to update, 0 to replace, 0 to delete.
+
+        """)
+    #expect(
+      PlanText().closingLine(Plan(changes: [gate], graph: .empty), hostCount: 1)
+        .hasPrefix("Plan: 0 to create, 1 to update"))
+  }
+
+  @Test("folds the per-node values of a new config, and keeps other differences apart")
+  func newConfig() {
+    let common = ["disable:", "  - traefik", "secrets-encryption: true", "x-arg:", "  - a=b,c"]
+    let text = NewConfigText(files: [
+      ("s1", ["cluster-init: true", "node-label:", "  - zone=a", "node-name: s1"] + common),
+      ("s2", ["node-label:", "  - zone=a", "node-name: s2", "server: u"] + common),
+      ("s3", ["node-label:", "  - zone=b", "node-name: s3", "server: u"] + common),
+    ])
+    #expect(
+      text.lines == [
+        "cluster-init: true  # on s1", "disable: [traefik]", "node-label: [zone=a]  # on s1, s2",
+        "node-label: [zone=b]  # on s3", "node-name: {s1 … s3}",
+        "secrets-encryption: true  # cannot be changed later", "server: u  # on s2, s3", "x-arg:",
+        "  - a=b,c",
+      ])
+  }
+
+  @Test("a new config shows the values of any number of nodes")
+  func manyValues() {
+    let files = "abcdefgh".map {
+      (host: "n\($0)", lines: ["node-taint:", "  - \($0)=1:NoSchedule"])
+    }
+    #expect(
+      NewConfigText(files: files).lines == ["node-taint: [{a, b, c, d, e, f, g, h}=1:NoSchedule]"])
   }
 
   @Test("Markdown lists nodes in restart order, and starts diff lines with + or -")
@@ -120,14 +201,16 @@ struct PlanTextTests {
 @Suite("grouping of equivalent changes on several hosts")
 struct SharedChangesTests {
   private func sections(_ texts: [(host: String, text: String)]) -> [String] {
-    SharedChanges.sections(
+    let changes =
       texts.map { host, text in
         Change(
           address: ResourceAddress(host: HostName(host), kind: "file", name: "/etc/motd"),
           action: .update,
           fields: [FieldChange("value", before: "x", after: text)], reason: "it differs")
       }
-    ).map { "\($0.title): \($0.changes[0].text.details[0].text)" }
+    return SharedChanges.sections(of: Plan(changes: changes, graph: .empty)).map {
+      "\($0.title): \($0.changes[0].text.details[0].text)"
+    }
   }
 
   @Test("hosts with different values share one plan entry only if each host's value is unique")

@@ -44,8 +44,7 @@ struct RenderingTests {
     #expect(
       text == """
         master-1
-          ~ file:/etc/motd  it differs
-              mode: 0600 -> 0644
+          ~ file:/etc/motd  it differs (mode: 0600 -> 0644)
                 -old
                 +new
               /etc/issue:
@@ -275,14 +274,15 @@ struct RenderingTests {
 
   @Test("wraps error messages but keeps suggested commands on one line")
   func wrapping() {
-    let text = DiagnosticText().render(
+    let text = DiagnosticText(style: Style(isColoured: false, width: 30)).render(
       Diagnostic(
         "the host key is unknown, so pass --accept-new-host-keys",
-        remedy: "check the log of the server first: helix-infra logs master-1 --since 10m",
+        remedy:
+          "check the log of the server first: \(.shell("helix-infra logs master-1 --since 10m"))",
         evidence: .init(
           command: "a long command that is quoted as it is", status: nil, lastLines: [])))
     #expect(
-      wrappedMessages(text, width: 30) == """
+      text == """
         error: the host key is
           unknown, so pass
           --accept-new-host-keys

@@ -28,20 +28,71 @@ struct RunTextTests {
       .stepEnded(.init(step: object, outcome: .skipped(blame: object), seconds: 0)),
     ]
     #expect(
-      events.flatMap { text.lines($0) } == ["cluster: apply Pod a  failed after 3 s: no room"])
+      events.flatMap { text.lines($0) } == ["cluster: apply Pod a  failed after 3 s"])
+  }
+
+  /// Returns a plan whose files need no restart to take effect.
+  private func withPlainFiles(_ plan: Plan) -> Plan {
+    var plan = plan
+    for index in plan.changes.indices where plan.changes[index].address.kind == "k3s-config" {
+      plan.changes[index].address = .init(plan.changes[index].address.scope, kind: "motd")
+    }
+    return plan
+  }
+
+  @Test("a rollback is one line, and its files are not reported as done")
+  func rollback() throws {
+    let rollout = try ExampleRollout(nodes: 5)
+    var text = RunText(style: .plain)
+    text.enableCondensedOutput(rollout.plan)
+    #expect(
+      rollout.events(.rollback).flatMap { text.lines($0.event) } == [
+        "master-1: restart k3s on master-1 and wait until it is healthy  rolled back after 80 s"
+      ])
+  }
+
+  @Test("a heartbeat names the slow steps, with what they are waiting for")
+  func heartbeat() throws {
+    let rollout = try ExampleRollout(nodes: 5)
+    var state = RunState(rollout.plan, estimate: RunEstimate(rollout.plan, parallelism: 10))
+    for (time, event) in rollout.events() where time < 10 { state.apply(event, now: time) }
+    #expect(RunText.heartbeatLines(state, now: 10) == [])
+    #expect(
+      RunText.heartbeatLines(state, now: 60) == [
+        "master-1: restart k3s on master-1 and wait until it is healthy  not finished after 59 s:"
+          + " waiting until the API on master-1 is ready and the kubelet has renewed its lease"
+      ])
+  }
+
+  @Test("an error shows the diagnosed line with the conclusion, or else the whole tail")
+  func diagnosedLines() {
+    let log = (1...14).map { $0 == 9 ? "fatal: bad flag" : "level=info \($0)" } + ["k3s exited"]
+    var error = Diagnostic(
+      "failed", evidence: .init(command: "restart", status: 81, lastLines: log))
+    #expect(DiagnosticText().render(error).split(separator: "\n").count == 17)
+    error.evidence?.diagnosedText = "bad flag"
+    error.evidence?.logCommand = .logs(of: "a")
+    #expect(
+      DiagnosticText().render(error) == """
+        error: failed
+          ran: restart     exit 81
+          output: fatal: bad flag
+                  k3s exited
+                  … 13 lines omitted; for more, run helix-infra logs a
+        """)
   }
 
   @Test("the default output has one line per resource, not per host, plus one line per restart")
   func resources() throws {
     let rollout = try ExampleRollout(nodes: 5)
     var (short, verbose) = (RunText(style: .plain), RunText(style: .plain))
-    short.enableCondensedOutput(rollout.plan)
+    short.enableCondensedOutput(withPlainFiles(rollout.plan))
     let events = rollout.events().map(\.event)
-    let lines = events.flatMap { short.lines($0) }.filter { $0.contains(" done ") }
+    let lines = events.flatMap { short.lines($0) }
     #expect(lines.count == 6)
     #expect(
       lines.prefix(2) == [
-        "master-1 … master-3, worker-1, worker-2: k3s-config  done after 1 s",
+        "master-1 … master-3, worker-1, worker-2: motd  done after 1 s",
         "master-1: restart k3s on master-1 and wait until it is healthy  done after 80 s",
       ])
     #expect(events.flatMap { verbose.lines($0) }.count { $0.contains(" done ") } == 10)
@@ -50,7 +101,7 @@ struct RunTextTests {
   @Test(
     "a resource's progress line lists only the hosts that succeeded, even after an interruption")
   func partlySuccessfulGroup() throws {
-    let plan = try ExampleRollout(nodes: 3).plan
+    let plan = withPlainFiles(try ExampleRollout(nodes: 3).plan)
     var text = RunText(style: .plain)
     text.enableCondensedOutput(plan)
     let outcomes = [StepOutcome.done, .failed(Diagnostic("no room"))]
@@ -63,7 +114,7 @@ struct RunTextTests {
     let end = Event.runEnded(.init(verdict: .interrupted, steps: [:], seconds: 1))
     #expect(
       (events + [end]).flatMap { text.lines($0) } == [
-        "master-2: write  failed after 1 s: no room", "master-1: k3s-config  done after 1 s",
+        "master-2: write  failed after 1 s", "master-1: motd  done after 1 s",
       ])
   }
 

@@ -1,4 +1,7 @@
 import Foundation
+import HelixModel
+import HelixPlan
+@testable import HelixRun
 import ResourceTestSupport
 import TestSupport
 import Testing
@@ -81,7 +84,7 @@ struct ReportTests {
       values == [
         "Plan: 0 to create, 6 to update, 0 to replace, 0 to delete."
           + "|Estimate: 3 restarts, 1 canary watch of 60 s, about 3 min (default step times).",
-        "restarts k3s on master-1 … master-3", "master-1|master-2|master-3",
+        "restarts k3s on master-1 … master-3", "master-1 … master-3 (3 hosts)",
         "-  - max-pods=110|+  - max-pods=200", "3",
       ])
   }
@@ -94,6 +97,10 @@ struct ReportTests {
     try folder.write(rollout.savedPlanText(), to: "next.plan")
     try folder.write(ExampleRollout.record(rollout.events()), to: "run.jsonl")
     let tabs = source == "run.jsonl" ? "key:Tab" : "width:1200"
+    // The plan has one open section for all hosts, and the run has a closed lane for each.
+    let (groups, open, name) =
+      source == "run.jsonl"
+      ? (200, 0, "worker-157") : (1, 1, "master-1 … master-3, worker-1 … worker-197 (200 hosts)")
     let values = try browse(
       source, countAction(".group"), countAction(".group[open]"), "key:Tab", "type:WORKER-157",
       visibleTextAction(".group .name"),
@@ -102,7 +109,7 @@ struct ReportTests {
       "eval:document.activeElement.querySelector('.name').textContent", "width:400",
       Self.overflowCheckAction)
     #expect(
-      values == ["200", "0", "worker-157", "1 of 200 match", "1", "0", "worker-157", "false"])
+      values == ["\(groups)", "\(open)", name, "1 of \(groups) match", "1", "0", name, "false"])
   }
 
   @Test("a run report shows a timeline per node, the critical path and etcd membership")
@@ -146,7 +153,8 @@ struct ReportTests {
         Self.overflowCheckAction,
         "scheme:light", page, Self.lowestContrastAction, "scheme:dark", page,
         Self.lowestContrastAction)
-      #expect(values[0].hasPrefix("master-1\(Self.htmlInjection)|master-2\(Self.htmlInjection)|"))
+      #expect(values[0].hasPrefix("master-1\(Self.htmlInjection)"))
+      #expect(values[0].contains("worker-1\(Self.htmlInjection)"))
       #expect(values[1].contains(Self.hostileContent) && !values[1].contains("\u{202E}"))
       #expect(values[2...3] == ["0", "false"])
       #expect(values[4] != values[6])
@@ -158,6 +166,25 @@ struct ReportTests {
         == [
           "rolled back at 1m21s", "1",
         ])
+  }
+
+  @Test("no bar covers the label of a parallel step")
+  func parallelSteps() throws {
+    let steps = ["a", "b", "c"].map { StepID(ResourceAddress(host: "web", kind: $0), "write") }
+    let starts = steps.map {
+      (0.0, Event.stepStarted(.init(step: $0, title: "write", host: "web")))
+    }
+    let ends = zip([0.1, 40, 50], steps).map {
+      ($0, Event.stepEnded(.init(step: $1, outcome: .done, seconds: $0)))
+    }
+    try folder.write(ExampleRollout.record(starts + ends), to: "run.jsonl")
+    let boxes = "[...document.querySelectorAll('.group i')].map((e) => e.getBoundingClientRect())"
+    let lane = "document.querySelector('.group summary').getBoundingClientRect()"
+    #expect(
+      try browse(
+        "run.jsonl",
+        "eval:\(boxes).filter((a, i, all) => i == 0 || a.top >= all[i - 1].bottom).length",
+        "eval:\(boxes).every((box) => box.bottom <= \(lane).bottom)") == ["3", "true"])
   }
 
   @Test("shows the unfinished step of a killed run")

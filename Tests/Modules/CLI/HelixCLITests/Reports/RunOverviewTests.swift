@@ -11,7 +11,7 @@ import Testing
 @Suite("the summary of a run")
 struct RunOverviewTests {
   /// Returns the events of a run that rolls back the first of three servers and never reaches the other two.
-  private func rollbackEvents(arguments: [String] = ["site.yaml"], remedy: String = "correct it")
+  private func rollbackEvents(arguments: [String] = ["site.yaml"], remedy: Remedy = "correct it")
     throws -> [(time: Double, event: Event)]
   {
     let plan = try ExampleRollout(nodes: 3).plan
@@ -41,11 +41,14 @@ struct RunOverviewTests {
     return String(try #require(script.firstMatch(of: /echo '(.*rolling back.*)'/)).1)
   }
 
-  @Test("lists the user, the commit, the change and the cause of a rollback")
+  @Test("lists a run on one row, and its commit, changes and errors as its details")
   func list() throws {
     let run = HistoryText(run: RunExcerpt(started: "T", events: try rollbackEvents().map(\.event)))
     #expect(
-      HistoryText.list([run], width: 120) == """
+      HistoryText.list([run], width: 120)
+        == "T  partly-done  40 s  apply site.yaml: unhealthy  alice\n")
+    #expect(
+      run.details == """
         T  partly-done  40 s  apply  alice  master-1 … master-3
             from: commit 0123456789 with uncommitted changes, site.yaml
             planned: update k3s-config (added max-pods=200, removed max-pods=110) on master-1 … master-3
@@ -55,7 +58,6 @@ struct RunOverviewTests {
             why: bad flag
 
         """)
-    #expect(HistoryText.list([run], width: nil).split(separator: "\n").count == 1)
   }
 
   @Test("history shows the full error details for a single run")
@@ -76,7 +78,8 @@ struct RunOverviewTests {
     for part in [
       #"class="rolled-back"><strong>The change failed on master-1 and was rolled back."#,
       "added max-pods=200", "No step ran on master-2, master-3.", "1 done, 1 rolled back",
-      "bad flag", #"class="cause">level=fatal no"#, #"left:75.0%;width:25.0%" title="rollback"#,
+      "bad flag", #"class="cause">level=fatal no"#,
+      #"left:75.0%;width:25.0%;--row:0" title="rollback"#,
       #"title="master-3""#,
     ] {
       rest = rest[try #require(rest.firstRange(of: part), "\(part)").upperBound...]
@@ -96,9 +99,9 @@ struct RunOverviewTests {
     ]
     let plan = Plan(changes: changes, graph: try StepGraph([]))
     #expect(
-      RunOverview(plan, arguments: [], git: nil).changeLines(limit: 3) == [
+      RunOverview(plan, arguments: [], git: nil).changeLines == [
         "delete c", "update b (v1.29.4+k3s1 -> v1.30.3+k3s1)", "update a (content, env)",
-        "1 more change",
+        "create e",
       ])
   }
 
@@ -113,15 +116,16 @@ struct RunOverviewTests {
       changes: [:], steps: 0, parallelism: 0, command: text, user: text,
       hosts: ["a\(Int.max)", "a1"], overview: overview)
     let run = HistoryText(run: RunExcerpt(started: text, events: [.runStarted(start)]))
-    for shown in [run.details, HistoryText.list([run], width: 999)] {
-      #expect(String(shown.unicodeScalars.filter { $0 < " " || $0 == "\u{202E}" }) == "\n\n\n")
+    for (shown, controls) in [(run.details, "\n\n\n"), (HistoryText.list([run], width: 999), "\n")]
+    {
+      #expect(String(shown.unicodeScalars.filter { $0 < " " || $0 == "\u{202E}" }) == controls)
     }
   }
 
   @Test("JSON, HTML and history add the recorded inventory to suggested commands")
   func recordedInventory() throws {
     let folder = try ScratchFolder()
-    let remedy = "run: helix-infra apply"
+    let remedy: Remedy = "run: \(.apply)"
     let events = try rollbackEvents(arguments: ["--inventory", "staging"], remedy: remedy)
     try folder.write(ExampleRollout.record(events), to: "run.jsonl")
     try folder.write(ExampleRollout(nodes: 3).savedPlanText(), to: "next.plan")
@@ -135,15 +139,18 @@ struct RunOverviewTests {
     ] {
       let ran = try run(
         "sh", ["-c", "\"$0\" \(command)", helixInfra], in: URL(filePath: folder.path))
-      #expect(ran.output.contains("\(remedy) --inventory staging"), "\(command): \(ran.errors)")
+      #expect(
+        ran.output.contains("\(remedy.text) --inventory staging"), "\(command): \(ran.errors)")
     }
   }
 
-  @Test("rewriting remedies leaves the steps of a saved plan unchanged")
+  @Test("JSON has the commands of the run, except in the steps, which a later run applies")
   func stepsKeepRemedies() throws {
-    let problem = Diagnostic("problem", remedy: "old")
-    let json = try ["graph": problem, "warnings": problem].jsonLine(RemedyRewrite { _ in "new" })
+    let problem = Diagnostic("problem", remedy: "\(.resume)")
+    let json = try ["graph": problem, "warnings": problem].jsonLine(
+      RunCommands(["plan", "-i", "b"]))
     let decoded = try JSONDecoder().decode([String: Diagnostic].self, from: json)
-    #expect(decoded.mapValues(\.remedy) == ["graph": "old", "warnings": "new"])
+    #expect(decoded["graph"]?.remedy == "the same command again")
+    #expect(decoded["warnings"]?.remedy == "helix-infra plan --inventory b")
   }
 }

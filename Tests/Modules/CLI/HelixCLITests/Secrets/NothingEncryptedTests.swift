@@ -110,8 +110,8 @@ struct NothingEncryptedTests {
 
     try fixture.write("creation_rules: [{ age: \(recipient) }]\n", to: ".sops.yaml")
     for command in ["decrypt", "encrypt"] {
-      #expect(result.errors.contains("secrets \(command) -i \(path) --input-type \(format)"))
-      #expect(try fixture.secrets(command, "-i", path, "--input-type", format).status == 0)
+      #expect(result.errors.contains("secrets \(command) -i --input-type \(format) \(path)"))
+      #expect(try fixture.secrets(command, "-i", "--input-type", format, path).status == 0)
     }
     #expect(try fixture.secrets("check").status == 0)
   }

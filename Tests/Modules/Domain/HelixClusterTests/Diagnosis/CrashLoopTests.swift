@@ -186,7 +186,7 @@ struct CrashLoopTests {
     policy.recordDiagnosis(output, by: JoinDiagnosis.diagnosis)
     let finding = policy.takeUrgentFinding()
     #expect(finding?.line == "k3s is in a crash loop: \(line)")
-    #expect(finding?.knownError.remedy(on: "master-1").contains(remedy) == true)
+    #expect(finding?.knownError.remedy(on: "master-1").text.contains(remedy) == true)
     policy.recordDiagnosis(output, by: JoinDiagnosis.diagnosis)
     let repeated = policy.takeUrgentFinding()
     #expect(policy.hasPermanentError == isFatal && repeated == nil)
@@ -259,7 +259,7 @@ struct CrashLoopTests {
     let result = try planWithLoopingAgent()
     let warning = result.warnings.first { $0.summary == "k3s is in a crash loop on worker-1" }
     #expect(warning?.reason == "kubelet failed to start; last exit: kubelet exited: oops")
-    #expect(warning?.remedy?.hasSuffix(": helix-infra logs worker-1") == true)
+    #expect(warning?.remedy?.text.hasSuffix(": helix-infra logs worker-1") == true)
     #expect(result.changes.contains { $0.reason == "k3s-agent is in a crash loop" })
     #expect(
       diagnosedWaits(of: result).last == "k3s-agent on worker-1 has recovered from its crash loop")

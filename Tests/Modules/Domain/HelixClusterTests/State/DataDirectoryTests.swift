@@ -95,7 +95,8 @@ struct DataDirectoryTests {
     arguments: [("", "/var/lib/rancher/k3s"), ("data-dir /mnt/k3s\n", "/mnt/k3s")], ["", "reset"])
   func changedDirectory(host: (state: String, path: String), command: String) throws {
     let plan = try scenario("server", state: host.state, command).plan()
-    #expect(plan.refusals.contains { $0.remedy?.hasPrefix("set data-dir: \(host.path) ") == true })
+    #expect(
+      plan.refusals.contains { $0.remedy?.text.hasPrefix("set data-dir: \(host.path) ") == true })
     #expect(!plan.graph.steps.contains { ["restart", "uninstall"].contains($0.id.name) })
   }
 

@@ -32,6 +32,6 @@ struct DeniedAccessTests {
     let name = "ssh-upgrade-while-a-server-is-unreachable"
     let fixture = try #require(K3sCase.all.first { $0.name == name })
     let refusals = try planCluster(fixture.cluster, fixture.observation()).refusals
-    #expect(refusals.map { $0.remedy?.hasSuffix("apply --lost master-3") } == [true])
+    #expect(refusals.map { $0.remedy?.text.hasSuffix("apply --lost master-3") } == [true])
   }
 }

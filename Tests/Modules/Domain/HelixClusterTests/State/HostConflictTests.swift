@@ -30,7 +30,7 @@ struct HostConflictTests {
     let plan = try scenario.plan()
     let refusal = try #require(plan.refusals.first)
     #expect(refusal.summary.contains("has split: the datastore is SQLite on \(host),"))
-    #expect(refusal.remedy?.contains("mv /var/lib/rancher/k3s/server/db ") == true)
+    #expect(refusal.remedy?.text.contains("mv /var/lib/rancher/k3s/server/db ") == true)
     #expect(plan.graph.steps.count == 0)
     #expect(try statusProblems(scenario).first?.summary == refusal.summary)
   }
@@ -60,7 +60,7 @@ struct HostConflictTests {
       $0.severity == .error && $0.place == .host("master-3", address: "192.0.2.13")
     }
     #expect(found.map(\.summary) == ["the address of master-3 has changed"])
-    #expect(found.first?.remedy?.hasSuffix(": helix-infra node rejoin master-3") == true)
+    #expect(found.first?.remedy?.text.hasSuffix(": helix-infra node rejoin master-3") == true)
   }
 
   @Test(
@@ -74,7 +74,7 @@ struct HostConflictTests {
       .replacing("k3s-agent active", with: "k3s-agent \(agent)")
     let refusal = try #require(try scenario.plan().refusals.first)
     #expect(refusal.summary.hasPrefix("worker-1 has a second k3s unit, k3s.service"))
-    #expect(refusal.remedy?.contains("systemctl disable k3s.service") == true)
-    #expect(refusal.remedy?.contains("--now") == (server == "activating"))
+    #expect(refusal.remedy?.text.contains("systemctl disable k3s.service") == true)
+    #expect(refusal.remedy?.text.contains("--now") == (server == "activating"))
   }
 }

@@ -56,7 +56,7 @@ struct NodeNameTests {
   @Test("suggests setting node-name instead of removing a misnamed node")
   func missingName() throws {
     let plan = try scenario().plan()
-    let remedies = (plan.refusals + plan.warnings).compactMap(\.remedy)
+    let remedies = (plan.refusals + plan.warnings).compactMap(\.remedy?.text)
     #expect(remedies.contains("set node-name: a in the k3s_config variable of 192.0.2.11"))
     #expect(!remedies.contains { $0.contains("node remove") })
   }

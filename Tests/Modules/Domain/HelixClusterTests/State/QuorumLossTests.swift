@@ -17,7 +17,7 @@ struct QuorumLossTests {
   func suggestsRecoveryCommand(_ state: String) throws {
     let fixture = try #require(K3sCase.all.first { $0.name == "quorum-lost-servers-\(state)" })
     let result = try planCluster(fixture.cluster, fixture.observation())
-    let remedies = result.refusals.compactMap(\.remedy)
+    let remedies = result.refusals.compactMap(\.remedy?.text)
     #expect(result.graph.steps.map(\.id) == [])
     #expect(remedies.contains { $0.hasSuffix("helix-infra apply --lost master-2 --lost master-3") })
     #expect(!remedies.contains { $0.contains("from the inventory") })

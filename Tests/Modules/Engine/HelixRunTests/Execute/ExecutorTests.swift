@@ -50,7 +50,7 @@ struct ExecutorTests {
       failure(summary, "b")
         == Diagnostic(
           "step \"do b\" failed with exit status 7",
-          remedy: "fix the reported error, then run apply again",
+          remedy: "fix the reported error, then run the same command again",
           at: .host("web-1", address: "10.0.0.7"),
           evidence: .init(command: "run do-b;", status: 7, lastLines: ["one", "no space left"])))
   }

@@ -95,6 +95,27 @@ struct LaunchTests {
     #expect(error?.summary == "pods were evicted" && error?.reason == nil)
   }
 
+  @Test("a failed background step marks the known error in its output, and keeps the whole tail")
+  func knownError() async throws {
+    let scratch = try ScratchFolder()
+    let diagnosis = TimeoutDiagnosis(
+      name: "joining", script: "",
+      knownErrors: [.init("refused", cause: "down", remedy: "start it")],
+      logCommand: .logs(of: TimeoutDiagnosis.KnownError.hostPlaceholder))
+    let run = TestRun(
+      shells: [try FakeHost("web-1", in: scratch)], diagnoses: ["joining": diagnosis],
+      clock: SystemClock())
+    let script = BackgroundScript(
+      "restart", script: "seq 8; echo it refused; exit 7", timeout: 60,
+      failures: [7: Diagnostic("failed")], diagnosis: "joining")
+    let evidence = await #expect(throws: Diagnostic.self) {
+      try await run.perform(.launch(script))
+    }?
+    .evidence
+    #expect(evidence?.diagnosedText == "refused" && evidence?.logCommand == .logs(of: "web-1"))
+    #expect(evidence?.lastLines.count == 9)
+  }
+
   @Test("starts a step only once for two concurrent runs")
   func concurrentRuns() async throws {
     let scratch = try ScratchFolder()

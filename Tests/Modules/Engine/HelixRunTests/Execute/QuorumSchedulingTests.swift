@@ -230,7 +230,7 @@ struct QuorumSchedulingTests {
     let diagnostic = failure(summary, "m1")
     let why = "the step was not rolled back because etcd could lose quorum: "
     #expect(diagnostic?.reason?.hasPrefix(why) == true)
-    #expect(diagnostic?.remedy == "recover the unhealthy servers, then run apply again")
+    #expect(diagnostic?.remedy == "recover the unhealthy servers, then run the same command again")
     #expect(failing.commands.count == 1)
   }
 

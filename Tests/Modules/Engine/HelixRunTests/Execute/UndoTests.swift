@@ -60,7 +60,7 @@ struct UndoTests {
         == "the rollback also failed: step \"do a\" failed with exit status 7")
     #expect(
       diagnostic?.remedy
-        == "roll back manually on web-1: run undo-2;, run undo-3;; then fix the reported error, then run apply again"
+        == "roll back manually on web-1: run undo-2;, run undo-3;; then fix the reported error, then run the same command again"
     )
   }
 
@@ -83,7 +83,7 @@ struct UndoTests {
     let failure = Diagnostic("it failed", remedy: "mend it")
     #expect(
       failure.notRolledBack([wait], "", on: "web-1").remedy
-        == "the rollback on web-1 completed, but the health check still fails; find the cause, then run apply again"
+        == "the rollback on web-1 completed, but the health check still fails; find the cause, then run the same command again"
     )
     #expect(
       failure.notRolledBack([.run(script: "undo;"), wait], "", on: "web-1").remedy

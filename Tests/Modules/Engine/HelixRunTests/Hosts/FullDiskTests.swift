@@ -16,7 +16,7 @@ struct FullDiskTests {
 
   private func expectFullDisk(_ diagnostic: Diagnostic?) {
     #expect(diagnostic?.reason == "a disk on web-1 is full")
-    #expect(diagnostic?.remedy?.hasSuffix("helix-infra exec web-1 -- 'df -h; df -i'") == true)
+    #expect(diagnostic?.remedy?.text.hasSuffix("helix-infra exec web-1 -- 'df -h; df -i'") == true)
   }
 
   @Test(

@@ -172,7 +172,8 @@ struct ClusterLockTests {
       refused?.diagnostic?.reason
         == "the lock requires a quorum of servers (2 of 3), but master-1, master-2 are unreachable")
     #expect(
-      refused?.diagnostic?.remedy?.hasSuffix("helix-infra apply --lost master-1 --lost master-2")
+      refused?.diagnostic?.remedy?.text.hasSuffix(
+        "helix-infra apply --lost master-1 --lost master-2")
         == true)
     #expect(servers.holders() == [nil, nil, nil])
   }
@@ -186,7 +187,7 @@ struct ClusterLockTests {
     }
     #expect(
       refused?.diagnostic?.reason?.hasSuffix("but helix-infra has no access to master-1") == true)
-    #expect(refused?.diagnostic?.remedy?.hasPrefix("correct ansible_become_password") == true)
+    #expect(refused?.diagnostic?.remedy?.text.hasPrefix("correct ansible_become_password") == true)
   }
 
   @Test("warns about the servers on which the cluster lock could not be released")

@@ -27,7 +27,7 @@ struct EndpointCheckTests {
   func unreachableEndpoint() throws {
     let found = try #require(try endpointWarning(["nothing", "nothing"]))
     #expect(found.severity == .warning)
-    #expect(found.remedy?.hasSuffix("endpoint: { address: 192.0.2.10 }") == true)
+    #expect(found.remedy?.text.hasSuffix("endpoint: { address: 192.0.2.10 }") == true)
   }
 
   @Test("does not warn if at least one server reaches the endpoint")

@@ -73,7 +73,7 @@ struct VirtualIPTests {
     let refusal = try #require(refusals.first { $0.summary.contains("virtual IP") })
     #expect(refusal.summary == "virtual IP \(Self.address) is the address of the server master-4")
     #expect(
-      refusal.remedy
+      refusal.remedy?.text
         == #"choose an unused address, or write "endpoint: \#(Self.address)" in cluster.yaml"#)
   }
 

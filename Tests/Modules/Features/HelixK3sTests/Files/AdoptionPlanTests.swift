@@ -341,6 +341,8 @@ struct AdoptionPlanTests {
     var scenario = try scenario("rotate token")
     scenario.secrets["k3s-token"] = "new"
     #expect(
-      try scenario.plan().refusals.contains { $0.remedy?.hasSuffix("node restart all") == true })
+      try scenario.plan().refusals.contains {
+        $0.remedy?.text.hasSuffix("node restart all") == true
+      })
   }
 }

@@ -75,12 +75,12 @@ struct ComponentArgumentsTests {
       "server-config kube-apiserver-arg [encryption-provider-config=/etc/keys.yaml]")
     #expect(
       try encrypted.unsafeRollingChangeError(from: K3sSettings(), PlainFingerprints())?.remedy?
-        .contains(
+        .text.contains(
           "encrypt-data") == true)
     let pinned = try componentArguments("config kubelet-arg [cpu-manager-policy=static]", .agent)
     #expect(try pinned.unsafeRollingChangeError(from: K3sSettings(), PlainFingerprints()) == nil)
     #expect(
-      try pinned.warnings(from: K3sSettings(), PlainFingerprints()).first?.remedy?.contains(
+      try pinned.warnings(from: K3sSettings(), PlainFingerprints()).first?.remedy?.text.contains(
         "cpu_manager_state") == true)
     let same = K3sSettings(["kubelet-arg": .list(["cpu-manager-policy=static"])])
     #expect(try pinned.warnings(from: same, PlainFingerprints()).isEmpty)

@@ -51,6 +51,6 @@ struct ComponentFlagTests {
   func warnsAboutUnknownFlag() throws {
     let plan = try plan(["max-podz"])
     #expect(plan.refusals == [] && plan.restartedHosts == ["master-1"])
-    #expect(plan.warnings.first?.remedy?.contains("max-pods") == true)
+    #expect(plan.warnings.first?.remedy?.text.contains("max-pods") == true)
   }
 }

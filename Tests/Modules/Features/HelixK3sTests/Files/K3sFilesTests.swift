@@ -197,7 +197,7 @@ struct K3sFilesTests {
     let warnings = try scenario().plan().warnings
     let warning = try #require(warnings.first { $0.summary.contains(Self.path) })
     #expect(warning.reason?.contains("the cluster's API is down") == true)
-    #expect(warning.remedy?.contains("k3s.files") == true)
+    #expect(warning.remedy?.text.contains("k3s.files") == true)
     #expect(try !scenario("file \(Self.path) server newer").plan().warnings.contains(warning))
   }
 
@@ -217,7 +217,7 @@ struct K3sFilesTests {
     #expect(plan.changedAddresses == [])
     #expect(plan.warnings.contains { $0.summary.hasSuffix("on master-1: \(Self.path)") })
     let wrongRole = try scenario("file \(Self.path) agent x").plan()
-    #expect(wrongRole.warnings.contains { $0.remedy?.contains("to server or all") == true })
+    #expect(wrongRole.warnings.contains { $0.remedy?.text.contains("to server or all") == true })
   }
 
   @Test(

@@ -28,7 +28,7 @@ struct MissingTokenTests {
       cluster.desired(hosts: ["master-1"]), observation: cluster.observation { _, _ in nil },
       fingerprints: NoSecrets())
     let refusal = try #require(plan.refusals.first { $0.summary.contains("k3s-token") })
-    #expect(refusal.remedy?.contains(remedy) == true, "\(refusal)")
+    #expect(refusal.remedy?.text.contains(remedy) == true, "\(refusal)")
   }
 
   @Test(
@@ -52,7 +52,7 @@ struct MissingTokenTests {
     let refusals = plan.refusals.filter { $0.summary.contains("k3s-token") }
     #expect(!refusals.isEmpty)
     #expect(
-      refusals.allSatisfy { $0.remedy?.hasPrefix("set the secret to the text after") == true },
+      refusals.allSatisfy { $0.remedy?.text.hasPrefix("set the secret to the text after") == true },
       "\(refusals)")
   }
 }

@@ -55,7 +55,7 @@ struct TokenFileTests {
     for scenario in [changed, added, removed] {
       let refusal = try scenario.plan().refusals.first
       #expect(refusal?.summary.contains("cannot change agent-token") == true)
-      #expect(refusal?.remedy?.contains("helix-infra token rotate") == true)
+      #expect(refusal?.remedy?.text.contains("helix-infra token rotate") == true)
     }
   }
 
@@ -100,7 +100,7 @@ struct TokenFileTests {
     scenario.secrets["agent-secret"] = "pasted "
     let refusal = try scenario.plan().refusals.first
     #expect(refusal?.summary.contains("whitespace") == true)
-    #expect(refusal?.remedy?.contains("helix-infra token rotate") == true)
+    #expect(refusal?.remedy?.text.contains("helix-infra token rotate") == true)
   }
 
   @Test("a new cluster gets the token without surrounding whitespace")

@@ -20,7 +20,7 @@ struct NodeLabelTests {
     let plan = try scenario.plan()
     #expect(plan.restartedHosts == [])
     for host in hosts {
-      #expect(plan.warnings.contains { $0.remedy?.hasSuffix("node restart \(host)") == true })
+      #expect(plan.warnings.contains { $0.remedy?.text.hasSuffix("node restart \(host)") == true })
       #expect(
         try scenario.writtenConfig(on: host)?["node-label"]?.texts == ["rack=a1", "disk=ssd"])
       let text = try #require(try scenario.writtenContent(K3sPaths.config, on: host))
@@ -81,6 +81,6 @@ struct NodeLabelTests {
   func diagnosis() {
     let line = #"Failed to set annotations and labels on node a: Invalid value: "ssd,zone=a""#
     let known = JoinDiagnosis.knownErrors.first { line.contains($0.pattern) }
-    #expect(known?.remedy(on: "a").contains("one label per item") == true)
+    #expect(known?.remedy(on: "a").text.contains("one label per item") == true)
   }
 }

@@ -103,7 +103,8 @@ struct ServiceFilesTests {
       + "watches \(Self.file)\nwatches \(Self.directory)/*.conf\n"
     let plan = try plan(scenario, after: Copy(path: path, field: field))
     #expect(plan.restartedHosts == (restarts ? ["master-1"] : []))
-    #expect(plan.warnings.contains { $0.remedy?.contains("k3s.environment") == true } == restarts)
+    #expect(
+      plan.warnings.contains { $0.remedy?.text.contains("k3s.environment") == true } == restarts)
   }
 
   @Test("restarts k3s if a task writes a file that a setting names")

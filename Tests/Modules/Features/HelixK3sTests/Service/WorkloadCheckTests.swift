@@ -364,10 +364,11 @@ extension WorkloadCheckTests {
     let evidence =
       /(?s)with the change:.*--fail-cgroupv1.*after the rollback:.*invalid downgrade/
     #expect(result.status == 82 && shown.contains(evidence), "\(result.all)")
-    #expect(shown.hasSuffix("helix-infra etcd restore \(snapshot)"), "\(result.all)")
+    let advice = ReportedCause.k3s.remedy(for: plainLines(shown), on: "master-1")
+    #expect(advice?.commands == [.etcdRestore(snapshot)], "\(result.all)")
     guard case .launch(let launch) = restart.instruction else { throw Diagnostic("no launch") }
     let failure = try #require(launch.failures?[82])
     #expect(failure.reason?.contains("cause") == false)
-    #expect(failure.remedy?.contains("before-v1.35.10-k3s1-") == true)
+    #expect(failure.remedy?.text.contains("before-v1.35.10-k3s1-") == true)
   }
 }

@@ -137,7 +137,7 @@ struct OlderBinaryTests {
     let plan = try scenario.plan()
     #expect(
       plan.refusals.map(\.remedy) == [
-        "copy the binary of \(reported) to /usr/local/bin/k3s on \(host), then run the command again"
+        "copy the binary of \(reported) to /usr/local/bin/k3s on \(host), then run the same command again"
       ])
     #expect(!plan.graph.steps.contains { $0.id.address.kind == "restore" })
   }
