@@ -50,23 +50,42 @@ package struct InventorySelection: Sendable {
     let configured = paths.joined(separator: ",")
     let own = Self.hostsFiles(of: source, reader: reader)
     let selected = Self.hostsFiles(of: configured, reader: reader)
+    let finder = HostsFileFinder(reader: reader)
     guard reader.exists("\(Self.defaultDirectory)/cluster.yaml") else {
       source = configured
       warnings = paths.flatMap { Self.subdirectoryWarnings(of: $0, reader: reader) }
-      if let first = selected.first, own.contains(first), selected != own {
+      if let first = selected.first, own.contains(first),
+        selected != own.filter({ selected.contains($0) || finder.mayAddHosts($0) })
+      {
         clusterFileConflict = Self.clusterFileConflictError(selected, own, at: setting.location)
       }
       return
     }
     guard selected != own else { return }
-    warnings = [
+    // Skip only files with which the directory could not be read at all.
+    let readable = own.filter { selected.contains($0) || !finder.isUnrelated($0) }
+    if readable != own, selected.contains(where: own.contains) {
+      source = readable.joined(separator: ",")
+      warnings = own.filter { !readable.contains($0) }.compactMap(Self.skippedFileWarning)
+      guard selected != readable else { return }
+    }
+    warnings += [
       Diagnostic(
-        "Ansible selects the inventory \(configured), but helix-infra uses \(source)/",
-        reason: "\(source)/cluster.yaml exists, so the hosts come from "
+        "Ansible selects the inventory \(configured), but helix-infra uses \(Self.defaultDirectory)/",
+        reason: "\(Self.defaultDirectory)/cluster.yaml exists, so the hosts come from "
           + (own.isEmpty ? "its directory" : own.joined(separator: ", ")),
         remedy: "select one explicitly: -i \(shellQuoted(configured)) or -i \(source)",
         at: setting.location, severity: .warning)
     ]
+  }
+
+  /// Returns a warning unless the name shows that the file is an example or holds variables.
+  private static func skippedFileWarning(_ path: String) -> Diagnostic? {
+    guard !HostsFileFinder.isTemplate(path), !HostsFileFinder.isYAML(path) else { return nil }
+    return Diagnostic(
+      "\(path) is ignored", reason: "it is not a valid hosts file, and Ansible does not select it",
+      remedy: "correct it, or move it out of \(defaultDirectory)/", at: SourceLocation(file: path),
+      severity: .warning)
   }
 
   /// Returns a warning if Ansible would mistake cluster.yaml for a hosts file.

@@ -63,6 +63,11 @@ package struct GitWorkingTree: Sendable {
       && isInsideRepository(path)
   }
 
+  /// Whether a pattern keeps the file out of commits.
+  package func ignores(_ path: String) -> Bool {
+    isRepository && Self.run(["check-ignore", "-q", "--", absolutePath(path)])?.status == 0
+  }
+
   private func isInsideRepository(_ path: String) -> Bool {
     guard let root = Self.git("rev-parse", "--show-toplevel") else { return false }
     return absolutePath(path).hasPrefix(root.trimming(while: \.isNewline) + "/")

@@ -110,7 +110,7 @@ package struct AdoptedProject {
   /// Writes the project files and returns their paths.
   ///
   /// If any write fails, the new files are removed.
-  package func write() throws -> [String] {
+  package func write() throws -> (paths: [String], warnings: [Diagnostic]) {
     try ProjectWriter.write(
       files, appending: additions, secrets: secrets,
       ignoring: [key?.file].compactMap(ProjectWriter.gitignorePattern))

@@ -127,8 +127,8 @@ package struct NewProject {
       files.append((Self.upgradePlaybookPath, Self.upgradePlaybook))
     }
     if let key { files.append((ProjectSOPSRules.file, ProjectSOPSRules.text(for: key.recipient))) }
-    let paths = try ProjectWriter.write(files, secrets: secrets, ignoring: ignoredPatterns)
-    return (paths, secrets.warnings + warnings)
+    let written = try ProjectWriter.write(files, secrets: secrets, ignoring: ignoredPatterns)
+    return (written.paths, secrets.warnings + warnings + written.warnings)
   }
 
   private var ignoredPatterns: [String] {

@@ -1,5 +1,5 @@
 import Glibc
-import HelixModel
+package import HelixModel
 import HelixSecrets
 import HelixSystem
 
@@ -21,13 +21,13 @@ package enum ProjectWriter {
   ///
   /// The state directory, the plaintext secrets and `patterns` are added to `.gitignore` first.
   ///
-  /// - Returns: The paths that were created or extended.
+  /// - Returns: The paths that were created or extended, and a warning if git ignores the encrypted secrets.
   /// - Throws: if a file exists or cannot be written. The files created so far are removed.
   package static func write(
     _ files: [(path: String, text: String)],
     appending additions: [(path: String, text: String)] = [],
     secrets: NewSecrets, ignoring patterns: [String] = []
-  ) throws -> [String] {
+  ) throws -> (paths: [String], warnings: [Diagnostic]) {
     try refuseExisting(files.map(\.path) + secrets.plaintextFiles.map(\.path))
     var extended = try additions.map { try AtomicFile(reading: $0.path).appending($0.text) }
     let unencrypted = secrets.existingPlaintextPaths + secrets.plaintextFiles.map(\.path)
@@ -52,7 +52,7 @@ package enum ProjectWriter {
         }
       }
       try AtomicFile.replaceAll(extended)
-      return created + extended.map(\.file.path) + ignored
+      return (created + extended.map(\.file.path) + ignored, ignoredFileWarnings(secrets))
     } catch {
       for path in created { try? LocalFile.remove(path) }
       throw error
@@ -82,6 +82,18 @@ package enum ProjectWriter {
       try NewFile.write(Array(added.utf8), to: gitignore, mode: 0o644)
     }
     return [gitignore]
+  }
+
+  private static func ignoredFileWarnings(_ secrets: NewSecrets) -> [Diagnostic] {
+    let path = secrets.sopsFile
+    guard secrets.encryptedFile != nil, GitWorkingTree().ignores(path) else { return [] }
+    return [
+      Diagnostic(
+        "git ignores \(path)",
+        reason: "the file is encrypted, and other clones of the project need its secrets",
+        remedy: "add it anyway: \(.shell("git add --force \(shellQuoted(path))"))",
+        severity: .warning)
+    ]
   }
 
   private static func refuseIfGitWouldCommit(_ path: String) throws {

@@ -7,6 +7,9 @@ internal import Synchronization
 
 /// Reads the user's files from disk and records their checksums.
 package final class DiskSourceReader: SourceReader {
+  /// The size limit of a file that is parsed; the largest bundles of CRDs have about 10 MiB.
+  private static let maximumTextMiB = 64
+
   private let checksums = Mutex<[String: String]>([:])
   let vault: AnsibleVault?
   /// The contents of files that are not written yet, keyed by the components of their resolved paths.
@@ -104,6 +107,13 @@ package final class DiskSourceReader: SourceReader {
   package func text(of path: String) throws(Diagnostic) -> String? {
     if path.hasPrefix("\(InventoryOutput.program) "), let answer = Self.cachedOutput(of: path) {
       return answer.text
+    }
+    var status = stat()
+    if stat(path, &status) == 0, status.st_size > Self.maximumTextMiB << 20 {
+      throw Diagnostic(
+        "\"\(path)\" is larger than \(Self.maximumTextMiB) MiB",
+        reason: "helix-infra does not parse files of that size",
+        remedy: "split the file, or move it away if it is not part of the project")
     }
     guard let bytes = try bytes(of: path) else { return nil }
     guard let text = String(validating: bytes, as: UTF8.self) else {

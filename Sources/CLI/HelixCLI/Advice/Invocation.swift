@@ -35,5 +35,22 @@ struct Invocation {
     operands += rest
   }
 
-  var inventory: String? { options.last { $0.name == "--inventory" }?.value }
+  private var inventories: [String] {
+    options.filter { $0.name == "--inventory" }.compactMap(\.value)
+  }
+
+  var inventory: String? { inventories.last }
+
+  /// A warning if `--inventory` has several values, of which only the last is read.
+  ///
+  /// Ansible merges them, but here that could mix the hosts of two clusters.
+  var repeatedInventoryWarning: Diagnostic? {
+    let all = inventories.uniqued()
+    guard all.count > 1, let inventory else { return nil }
+    return Diagnostic(
+      "--inventory is repeated, and only \(inventory) is read",
+      reason: "unlike Ansible, helix-infra uses the last value",
+      remedy: "to merge the sources of one cluster, separate them with commas:"
+        + " -i \(shellQuoted(all.joined(separator: ",")))", severity: .warning)
+  }
 }

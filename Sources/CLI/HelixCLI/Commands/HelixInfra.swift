@@ -70,6 +70,12 @@ package struct HelixInfra: AsyncParsableCommand {
     do {
       if let mistake = hints.versionOptionError { throw ValidationError(mistake) }
       var command = try await asyncParseAsRoot()
+      // Parsing the words again loads the syntax of all commands, so do it only if the option may be repeated.
+      if hints.arguments.count(where: { $0.hasPrefix("-i") || $0.hasPrefix("--inventory") }) > 1,
+        let warning = Invocation(hints.arguments)?.repeatedInventoryWarning
+      {
+        Console().report([warning])
+      }
       if var command = command as? any AsyncParsableCommand {
         try await command.run()
       } else {

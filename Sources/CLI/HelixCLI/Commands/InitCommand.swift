@@ -92,7 +92,9 @@ struct InitCommand: AsyncParsableCommand {
     if let key = project.key { console.writeOutput(NewClusterOptions.text(about: key)) }
     console.report(inventory.selection.warnings + project.notes)
     try project.validate(extraVariables: inventory.extraVars, catalogue: .all, vault: vault)
-    for path in try project.write() { console.writeOutput("Wrote \(path).\n") }
+    let (paths, warnings) = try project.write()
+    console.writeOutput(paths.map { "Wrote \($0).\n" }.joined())
+    console.report(warnings)
     if let warning = inventory.selection.clusterFileWarning(hostsFiles: hosts.hostsFiles) {
       console.report([warning])
     }

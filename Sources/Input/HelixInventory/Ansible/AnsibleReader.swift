@@ -198,7 +198,7 @@ struct AnsibleReader {
     from text: String, of path: String, after draft: InventoryDraft
   ) -> InventoryDraft? {
     do {
-      guard [".yaml", ".yml", ".json"].contains(where: path.hasSuffix) else {
+      guard HostsFileFinder.isYAML(path) else {
         var inventory = INIInventory(file: path, draft)
         inventory.read(text)
         return inventory.draft
@@ -230,7 +230,8 @@ struct AnsibleReader {
         var problem = Diagnostic(
           "invalid host name \"\(host.name)\"",
           reason: "a host name can contain only letters, digits, dots, dashes and underscores",
-          remedy: "correct the name, and set the host's address in ansible_host", at: host.location)
+          remedy: host.name.missingColonsRemedy
+            ?? "correct the name, and set the host's address in ansible_host", at: host.location)
         problem = attributedDiagnostic(problem, at: host.name)
         hostProblems[host.name, default: []].append(problem)
         // An invalid name may be a mistyped line, so warn even if no play uses the host.

@@ -12,9 +12,8 @@ struct DynamicInventory {
 
   /// Returns whether a file is an executable script or a plugin configuration.
   func isDynamic(_ path: String) -> Bool {
-    guard let bytes = bytes(of: path) else { return false }
-    return isScript(bytes, path) && reader.isExecutable(path)
-      || pluginConfiguration(bytes, path)?["plugin"]?.text != nil
+    reader.isExecutable(path) && bytes(of: path).map { isScript($0, path) } == true
+      || pluginConfiguration(path)?["plugin"]?.text != nil
   }
 
   private func bytes(of path: String) -> [UInt8]? { (try? reader.bytes(of: path)) ?? nil }
@@ -24,18 +23,19 @@ struct DynamicInventory {
       || bytes.starts(with: "#!".utf8) && !Self.dataExtensions.contains(where: path.hasSuffix)
   }
 
-  private func pluginConfiguration(_ bytes: [UInt8], _ path: String) -> Mapping? {
-    guard Self.dataExtensions.contains(where: path.hasSuffix) else { return nil }
-    let text = String(decoding: bytes, as: UTF8.self)
-    guard text.contains("plugin") else { return nil }
+  private func pluginConfiguration(_ path: String) -> Mapping? {
+    guard Self.dataExtensions.contains(where: path.hasSuffix),
+      let text = try? reader.text(of: path), text.contains("plugin")
+    else { return nil }
     return ((try? YAMLReader.readOne(text, file: path)) ?? nil)?.mapping
   }
 
   /// Returns an error if a hosts file is vault-encrypted or is a script without execute permission.
   func unreadableSourceProblem(in path: String) -> Diagnostic? {
-    guard let bytes = bytes(of: path) else { return nil }
+    guard let text = try? reader.text(of: path) else { return nil }
+    let bytes = Array(text.utf8.prefix(20))
     let top = SourceLocation(file: path)
-    if VaultedValues.isEncrypted(String(decoding: bytes.prefix(20), as: UTF8.self)) {
+    if VaultedValues.isEncrypted(String(decoding: bytes, as: UTF8.self)) {
       return Diagnostic(
         "cannot read \(path): the whole file is encrypted with ansible-vault",
         reason: "any hosts that it lists would be missing from the inventory",
@@ -59,7 +59,7 @@ extension DynamicInventory {
   /// - Throws: a diagnostic on any failure, so that missing hosts are never mistaken for removed hosts.
   func output(of files: [String]) throws(Diagnostic) -> InventoryOutput {
     for file in files {
-      let options = bytes(of: file).flatMap { pluginConfiguration($0, file) }
+      let options = pluginConfiguration(file)
       guard let option = options?.entry("use_vars_plugins"), option.value.value == .bool(true)
       else { continue }
       throw Diagnostic(

@@ -14,6 +14,10 @@ struct HostsFileFinder {
     ".bak", ".cfg", ".md", ".orig", ".pyc", ".pyo", ".retry", ".rpm", ".rst", ".swp", ".txt", "~",
   ]
 
+  private static let templateSuffixes = [
+    ".dist", ".example", ".j2", ".sample", ".template", ".tftpl", ".tmpl", ".tpl",
+  ]
+
   private let reader: any SourceReader
   private(set) var problems: [Diagnostic] = []
   private(set) var warnings: [Diagnostic] = []
@@ -39,6 +43,32 @@ struct HostsFileFinder {
     !TypedDocumentReader.names.contains(name) && !["group_vars", "host_vars"].contains(name)
       && !name.hasPrefix(".") && !name.hasPrefix("hosts-")
       && !ignoredSuffixes.contains(where: name.hasSuffix)
+  }
+
+  static func isTemplate(_ name: String) -> Bool {
+    templateSuffixes.contains(where: name.hasSuffix)
+  }
+
+  static func isYAML(_ name: String) -> Bool {
+    [".yaml", ".yml", ".json"].contains(where: name.hasSuffix)
+  }
+
+  /// Returns whether a file is invalid as an inventory, and shows no sign of being a hosts file with a mistake.
+  func isUnrelated(_ path: String) -> Bool {
+    guard !isHostsFile(path), let text = try? reader.text(of: path),
+      DynamicInventory(reader: reader).unreadableSourceProblem(in: path) == nil,
+      let draft = StaticHostsFile.draft(of: text, in: path), !draft.problems.isEmpty
+    else { return false }
+    return Self.isTemplate(path) || !text.contains(#/(?m)^\[|\b(?:hosts|children)"?:/#)
+  }
+
+  /// Returns whether reading a file could add hosts to the inventory.
+  func mayAddHosts(_ path: String) -> Bool {
+    guard !isHostsFile(path) else { return true }
+    guard !isUnrelated(path) else { return false }
+    guard let text = try? reader.text(of: path) else { return true }
+    let draft = StaticHostsFile.draft(of: text, in: path)
+    return draft?.problems.isEmpty != true || draft?.hostNames.isEmpty == false
   }
 
   private mutating func names(in folder: String) -> [String] {
@@ -86,9 +116,7 @@ struct HostsFileFinder {
   private func listsHosts(_ path: String) -> Bool {
     guard !DynamicInventory(reader: reader).isDynamic(path) else { return true }
     guard let text = (try? reader.text(of: path)) ?? nil else { return false }
-    guard [".yaml", ".yml", ".json"].contains(where: path.hasSuffix) else {
-      return path.hasSuffix(".ini")
-    }
+    guard Self.isYAML(path) else { return path.hasSuffix(".ini") }
     let groups = (try? YAMLReader.readOne(text, file: path))?.mapping?.entries ?? []
     return groups.contains { group in
       ["hosts", "children"].contains { group.value.mapping?[$0]?.mapping != nil }

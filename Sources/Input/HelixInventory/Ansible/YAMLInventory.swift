@@ -129,3 +129,13 @@ struct YAMLInventory {
       remedy: "use indented lines such as \"\(example)\"", at: node.location)
   }
 }
+
+extension HostName {
+  /// The fix for a name with spaces, which YAML makes from consecutive lines that have no colon.
+  var missingColonsRemedy: Remedy? {
+    let names = rawValue.split(whereSeparator: \.isWhitespace)
+    guard names.count > 1, !rawValue.contains("=") else { return nil }
+    return "if these are several hosts, end each line with a colon, as in \"\(names[0]):\";"
+      + " otherwise correct the name, and set the host's address in ansible_host"
+  }
+}

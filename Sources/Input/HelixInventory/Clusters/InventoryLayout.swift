@@ -39,7 +39,9 @@ package struct InventoryLayout: Sendable {
     guard directory == InventorySelection.defaultDirectory else { return alternatives }
     // With inventory/cluster.yaml, a command without --inventory merges the whole directory.
     let merged = InventorySelection.hostsFiles(of: directory, reader: reader)
-    return (alternatives + merged.filter { !hostsFiles.contains($0) }).uniqued()
+    let finder = HostsFileFinder(reader: reader)
+    let added = merged.filter { !hostsFiles.contains($0) && finder.mayAddHosts($0) }
+    return (alternatives + added).uniqued()
   }
 
   /// A warning if the directory's cluster.yaml may describe the hosts of another file.

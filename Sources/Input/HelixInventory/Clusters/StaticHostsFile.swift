@@ -17,8 +17,24 @@ struct StaticHostsFile {
     guard !DynamicInventory(reader: reader).isDynamic(path), let text = try? reader.text(of: path),
       !text.contains("helix_place:")
     else { return nil }
+    guard let draft = Self.draft(of: text, in: path), draft.problems.isEmpty,
+      !draft.hostNames.isEmpty
+    else { return nil }
+    self.path = path
+    hosts = Set(
+      draft.hosts.values.map { host in
+        Entry(
+          name: host.name.rawValue,
+          address: host.variables["ansible_host"]?.text ?? host.name.rawValue,
+          groups: Set(draft.groupsByPrecedence(of: host.name))
+            .subtracting([InventoryDraft.all, InventoryDraft.ungrouped]))
+      })
+  }
+
+  /// Parses a file in the format of its extension; nil if it is not valid YAML.
+  static func draft(of text: String, in path: String) -> InventoryDraft? {
     var draft: InventoryDraft
-    if [".yaml", ".yml", ".json"].contains(where: path.hasSuffix) {
+    if HostsFileFinder.isYAML(path) {
       guard let document = try? YAMLReader.readOne(text, file: path) else { return nil }
       var inventory = YAMLInventory(InventoryDraft())
       inventory.read(document)
@@ -29,16 +45,7 @@ struct StaticHostsFile {
       draft = inventory.draft
     }
     draft.reconcile()
-    guard draft.problems.isEmpty, !draft.hostNames.isEmpty else { return nil }
-    self.path = path
-    hosts = Set(
-      draft.hosts.values.map { host in
-        Entry(
-          name: host.name.rawValue,
-          address: host.variables["ansible_host"]?.text ?? host.name.rawValue,
-          groups: Set(draft.groupsByPrecedence(of: host.name))
-            .subtracting([InventoryDraft.all, InventoryDraft.ungrouped]))
-      })
+    return draft
   }
 
   /// Returns the hosts files in a directory, except for samples such as inventory-sample.yml of k3s-ansible.

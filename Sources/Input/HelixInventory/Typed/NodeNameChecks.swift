@@ -33,7 +33,8 @@ enum NodeNameChecks {
       guard !DNSName.isSubdomain(hostName.lowercased()) else { return nil }
       return Diagnostic(
         "invalid node name \"\(hostName)\"", reason: DNSName.rule,
-        remedy: "set node-name in the host's k3s_config variable, or rename the host, for example"
+        remedy: host.name.missingColonsRemedy
+          ?? "set node-name in the host's k3s_config variable, or rename the host, for example"
           + " to \(DNSName.suggestion(for: hostName))", at: host.location)
     }
     guard let name = declared.scalarText, declared.value != .null else {

@@ -45,6 +45,42 @@ struct InventorySelectionTests {
     try InventoryReader.read(folder: select(reader).source, reader: reader)
   }
 
+  @Test(
+    "a file that lists no hosts is no conflict, and is still read if it is valid",
+    arguments: [
+      ("passwords.yml.example", "k3s_token: change me\n", false),
+      ("nodes.ini.j2", "[server]\n{% for node in nodes %}\n", false),
+      ("notes", "ask the team first\n", false), ("settings.yml", "user: ops\n", false),
+      ("vars.yml", "all: { vars: { a: 1 } }", true),
+    ])
+  func filesWithoutHosts(name: String, text: String, isRead: Bool) throws {
+    var reader = ConfiguredReader(files: Self.environments)
+    reader.files["inventory/production.yml"] = nil
+    reader.files["inventory/\(name)"] = text
+    #expect(select(reader).clusterFileConflict == nil)
+    let layout = InventoryLayout(select(reader).source, workingDirectory: "/srv", reader: reader)
+    #expect(layout?.conflictingFiles == [])
+    reader.files["inventory/cluster.yaml"] = Self.cluster
+    #expect(try read(reader).hostsFiles.contains("inventory/\(name)") == isRead)
+    let skipped = select(reader).warnings.filter { $0.summary.hasSuffix("is ignored") }
+    #expect(skipped.count == (name == "notes" ? 1 : 0))
+  }
+
+  @Test(
+    "a hosts file with a mistake is still reported",
+    arguments: [
+      ("agents.yml", "agent: { hosts: {"), ("agents.yml", "agent: { hosts: [a1] }"),
+      ("agents", "[agent]\na1 port\n"), ("agents", "$ANSIBLE_VAULT;1.1;AES256\n6162\n"),
+    ])
+  func invalidHostsFile(name: String, text: String) {
+    var reader = ConfiguredReader(files: Self.environments)
+    reader.files["inventory/production.yml"] = nil
+    reader.files["inventory/\(name)"] = text
+    #expect(select(reader).clusterFileConflict != nil)
+    reader.files["inventory/cluster.yaml"] = Self.cluster
+    #expect(throws: Diagnostics.self) { try read(reader) }
+  }
+
   @Test("--inventory overrides ANSIBLE_INVENTORY, which overrides ansible.cfg")
   func precedence() throws {
     #expect(select(ConfiguredReader(files: [:])).source == "inventory")

@@ -182,6 +182,14 @@ struct NewProjectTests {
     try helix.require("secrets", "check")
   }
 
+  @Test("warns if git ignores the encrypted token", arguments: ["secrets/\n", "build/\n"])
+  func ignoredToken(patterns: String) throws {
+    try tool("git").require("init", "-q")
+    try scratch.write(patterns, to: "project/.gitignore")
+    let warns = try runInit().errors.contains("warning: git ignores \(Self.secretsFile)")
+    #expect(warns == (patterns == "secrets/\n"))
+  }
+
   @Test("git stages neither the key nor the kubeconfig if the project is the home directory")
   func projectIsHome() throws {
     let variables = ["HOME": scratch.file("project")]

@@ -1,3 +1,4 @@
+import Foundation
 import HelixApp
 import HelixModel
 import TestSupport
@@ -5,6 +6,15 @@ import Testing
 
 @Suite("reading a project's files from disk")
 struct DiskSourceReaderTests {
+  @Test("refuses to parse a file above the size limit")
+  func sizeLimit() throws {
+    let scratch = try ScratchFolder()
+    let path = try scratch.write("", to: "all.yaml")
+    try #require(truncate(path, 65 << 20) == 0)
+    let error = #expect(throws: Diagnostic.self) { try DiskSourceReader().text(of: path) }
+    #expect(error?.summary.hasSuffix("is larger than 64 MiB") == true)
+  }
+
   @Test("ignores an unreadable directory if the file name filter excludes it")
   func skipsUnlistableDirectory() throws {
     let folder = try ScratchFolder()

@@ -48,6 +48,9 @@ struct PlainSecretsTests {
   @Test("check accepts non-secret files in the secrets directory")
   func acceptsNonSecretFiles() throws {
     try fixture.write("One line.\n", to: "secrets/README.md")
+    let recipient = "age1nm9a72e9w5nmpwcj2cd244jt8v8kdd2h6h62kph5qnfzzsd7sezsa7q2sv"
+    try fixture.write("\(recipient)\r\n", to: "secrets/recipients.txt")
+    try fixture.write("ssh-ed25519 AAAAC3NzaC1lZDI1NTE5 ops@home\n", to: "secrets/authorized_keys")
     try fixture.write("", to: "secrets/.gitkeep")
     try fixture.write("resources:\n  - a.yaml\n", to: "secrets/kustomization.yaml")
     try fixture.write("ssh-ed25519 AAAA\n", to: "secrets/deploy.pub")
