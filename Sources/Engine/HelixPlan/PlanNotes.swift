@@ -34,9 +34,9 @@ package struct PlanNotes: Sendable {
     if case .change(let change) = outcome, change.hasAdjustableConcurrency {
       adjustableConcurrency = change.rollout?.concurrency
     }
-    if let host = address.host, case .unreachable(let why) = facts.observation.hosts[host] {
-      unreachableHosts[host] = why
-    }
+    // A resource without a host, such as the kubeconfig, may read facts on this machine.
+    let host = address.host ?? .controller
+    if case .unreachable(let why) = facts.observation.hosts[host] { unreachableHosts[host] = why }
     guard case .change(let change) = outcome else { return }
     for (step, work) in change.batchableWork { batchableWork[step] = work }
     if let declaration = change.declaration { declarations[address] = declaration }

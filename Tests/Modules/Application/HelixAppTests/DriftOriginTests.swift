@@ -46,6 +46,17 @@ struct DriftOriginTests {
     #expect(Array(notes.unreachableHosts.keys) == ["master-2"])
   }
 
+  @Test("the notes list this machine if its facts cannot be read, so its error is printed once")
+  func unreachableController() throws {
+    let cluster = try K3sCaseCluster("server master-1 fresh\nkubeconfig kubeconfig")
+    var observation = try cluster.observation { _, _ in nil }
+    observation.hosts[.controller] = .unreachable(Diagnostic("sh is missing"))
+    let plan = try Planner.plan(
+      try cluster.desired(hosts: ["master-1"]), observation: observation,
+      fingerprints: PlainFingerprints())
+    #expect(Array(plan.notes.unreachableHosts.keys) == [.controller])
+  }
+
   // MARK: - Records
 
   /// Returns the applied state for a host whose state file contains `records`.
