@@ -135,7 +135,8 @@ let package = Package(
         "HelixAdoption", "HelixAge", "HelixAnsible", "HelixArtifacts", "HelixCluster", "HelixHost",
         "HelixInventory", "HelixK3s", "HelixK3sOps", "HelixLinode", "HelixLinodeAPI",
         "HelixManifests", "HelixModel", "HelixOSUpdate", "HelixPlan", "HelixPlaybooks",
-        "HelixRollout", "HelixRun", "HelixSOPS", "HelixSSH", "HelixSecrets", "HelixSpec",
+        "HelixPreflight", "HelixRollout", "HelixRun", "HelixSOPS", "HelixSSH", "HelixSecrets",
+        "HelixSpec",
         "HelixSystem", "HelixTemplates", "HelixUpgradeController", "HelixYAML", logging,
       ]),
 

@@ -6,4 +6,5 @@
   gather_facts: false
   tags: k3s
   roles:
+    - helix.infra.raspberry_pi # changes only a Raspberry Pi without the memory cgroup
     - helix.infra.k3s

@@ -6,6 +6,7 @@ import HelixManifests
 package import HelixModel
 import HelixOSUpdate
 package import HelixPlan
+import HelixPreflight
 import HelixRollout
 package import HelixSpec
 import HelixUpgradeController
@@ -32,7 +33,7 @@ package struct Catalogue: Sendable {
   package static let core = Catalogue(
     roles: [
       K3sRole.self, RolloutUpdateRole.self, SOPSAgeRole.self, ManifestsRole.self,
-      SystemUpgradeRole.self, LinodePoolRole.self,
+      SystemUpgradeRole.self, LinodePoolRole.self, RaspberryPiRole.self,
     ],
     diagnoses: [
       JoinDiagnosis.diagnosis, JoinDiagnosis.afterRestart, PodDiagnosis.diagnosis,

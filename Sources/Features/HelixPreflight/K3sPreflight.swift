@@ -76,19 +76,22 @@ package struct K3sPreflight: NodeResource {
     if case .inconsistent(let diagnostic) = clusterState.status {
       return refusedResults(diagnostic)
     }
+    let peers = try ClusterPeers.read(node.cluster, &facts)
     let refusals = [
       membershipConflict(state, clusterState), unsupportedMachineError(machine),
-      duplicateMachineIDError(machine, try ClusterPeers.read(node.cluster, &facts)),
+      duplicateMachineIDError(machine, peers),
       try clockSkew(&facts),
       try portConflictError(&facts),
     ]
     if let refusal = refusals.compactMap(\.self).first { return refusedResults(refusal) }
     let isNewNode = !clusterState.isMember(node.role, state) && !state.unit(node.role).isActive
+    if MemoryCgroup.reboots(node.host, facts) { machine.hasMemoryController = true }
     let problems: [[HostProblem]] = [
       MachineChecks(
         node: node, machine: machine, state: state, isNewNode: isNewNode,
         version: clusterState.effectiveVersion
       ).problems,
+      try SettingChecks(node, &facts).problems(isNewNode: isNewNode, peers),
       try FirewallCheck.problems(of: node, isNewNode: isNewNode, &facts),
     ]
     return problems.joined().map { problem in

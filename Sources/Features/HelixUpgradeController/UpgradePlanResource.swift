@@ -78,7 +78,7 @@ struct UpgradePlanResource: Resource {
         rollout, voterCount: clusterState.tracker.votes.voters.count, processes: processes)
       if let error = lints.errors(role).first { return .refused(error) }
       if let obstacle = blockedOutcome(rollout, clusterState) { return obstacle }
-      if let obstacle = try checkDiskSpace(rollout, &facts) { return obstacle }
+      if let obstacle = try checkHosts(rollout, &facts) { return obstacle }
       let steps = UpgradePlanSteps(
         resource: self, rollout: rollout, clusterState: clusterState, apiServer: host,
         hosts: try hosts(processes, &facts))
@@ -120,10 +120,10 @@ struct UpgradePlanResource: Resource {
     return processes
   }
 
-  /// Refuses a server upgrade, or defers an agent upgrade, if a node has too little disk space.
+  /// Refuses the upgrade if k3s would not start again on a node, or if a server has too little disk space.
   ///
-  /// The controller would otherwise drain the node regardless.
-  private func checkDiskSpace(
+  /// A full agent only defers it. The controller would otherwise drain the node regardless.
+  private func checkHosts(
     _ rollout: UpgradeRollout, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome? {
     let pending = Set(rollout.pendingNodes(role).map(\.name))
@@ -131,6 +131,7 @@ struct UpgradePlanResource: Resource {
     for member in members where pending.contains(member.nodeName) && facts.isReachable(member.host)
     {
       let node = api.cluster.node(member, role, at: plan.location)
+      if let error = try SettingChecks(node, &facts).restartError { return .refused(error) }
       let machine = try facts.read(MachineFacts.fact, on: member.host)
       if let diagnostic = node.diskError(to: .upgrade, on: machine) {
         full.append((node.name, diagnostic))

@@ -54,7 +54,7 @@ package enum CronSchedule {
   }
 
   /// Parses a duration like Go's `time.ParseDuration`, and returns it in seconds with a minimum of 1.
-  private static func durationSeconds(_ text: String) -> Int? {
+  static func durationSeconds(_ text: String) -> Int? {
     var rest = text.unicodeScalars[...]
     if rest.first == "+" || rest.first == "-" { rest.removeFirst() }
     if String(rest) == "0" { return 1 }

@@ -158,6 +158,28 @@ extension EndToEndTests {
       #expect(planned.status == 0 && planned.mentions("deferred"), "\(planned.all)")
     }
 
+    @Test("an installation on Raspberry Pis converges if apply is killed before and after a reboot")
+    func interruptedRaspberryPi() throws {
+      try installHosts()
+      for host in workingCopy.hosts { try lab.applyProfile("raspberry-pi", to: host) }
+      try workingCopy.write(
+        "- { hosts: k3s_cluster, become: true, roles: [helix.infra.raspberry_pi, helix.infra.k3s] }",
+        to: Self.playbook)
+      let step = "master-1/memory-cgroup:cmdline.txt"
+      try workingCopy.kill("apply", Self.playbook, at: "\(step)#write")
+      let before = try lab.bootID("master-1")
+      try workingCopy.apply(Self.playbook, killedAt: "\(step)#reboot") {
+        (try? lab.bootID("master-1")).map { !$0.isEmpty && $0 != before } ?? false
+      }
+      for host in workingCopy.hosts {
+        #expect(try pollBlocking { try lab.shell(host, "systemctl is-active ssh").status == 0 })
+      }
+      try workingCopy.apply(Self.playbook)
+      try workingCopy.expectAllNodesRun(Lab.release)
+      let line = try lab.shell("master-1", "head -n 1 /boot/firmware/cmdline.txt").output
+      #expect(line.hasSuffix("rootwait cgroup_memory=1 cgroup_enable=memory\n"))
+    }
+
     @Test("plan reports a firewall that blocks the API")
     func reportsBlockingFirewall() throws {
       try installHosts()

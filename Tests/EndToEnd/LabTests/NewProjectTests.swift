@@ -94,6 +94,67 @@ extension EndToEndTests {
     }
 
     @Test(
+      "goes from init to a Ready node in one apply on a simulated Raspberry Pi, without Ansible",
+      .needsKubectl, .disabled(if: Lab.isOfficialK3s, "needs the lab's images and snapshotter"))
+    func raspberryPi() throws {
+      try lab.install(["master-1"])
+      try lab.applyProfile("raspberry-pi", to: "master-1")
+      let file = "/boot/firmware/cmdline.txt"
+      let original = try lab.shell("master-1", "cat \(file)").output
+      try runChecked([helixInfra, "init", "home", "--server", "10.77.0.11", "--user", "ops"])
+      try useMirror()
+      for name in ["ansible", "ansible-inventory", "ansible-playbook", "python3"] {
+        try scratch.program("#!/bin/sh\nexit 127\n", "bin/\(name)")
+      }
+      let applied = try runChecked(
+        [
+          "PATH=\(scratch.file("bin")):/usr/bin:/bin", helixInfra, "apply", "--auto-approve",
+          "--accept-new-host-keys",
+        ]
+          + sshOptions)
+      #expect(applied.contains("reboots server-1"), "\(applied)")
+      #expect(try runChecked(["kubectl", "get", "nodes"]).contains(" Ready "))
+      #expect(
+        try lab.shell("master-1", "cat \(file)").output
+          == original.replacing("rootwait", with: "rootwait cgroup_memory=1 cgroup_enable=memory"))
+      #expect(try lab.shell("master-1", "cat \(file).before-helix-infra").output == original)
+      try runChecked([helixInfra, "plan", "--detailed-exitcode"] + sshOptions)
+    }
+
+    @Test(
+      "the printed commands let a first server that never served start with another fixed setting",
+      .needsKubectl, .disabled(if: Lab.isOfficialK3s, "needs the lab's images and snapshotter"))
+    func serverThatNeverServed() throws {
+      try lab.install(["master-1"])
+      try runChecked([helixInfra, "init", "home", "--server", "10.77.0.11", "--user", "ops"])
+      try useMirror()
+      let path = "project/inventory/cluster.yaml"
+      let original = scratch.text(of: path)
+      func apply(_ setting: String) throws -> ProcessResult {
+        try scratch.write(
+          original.replacing("  server-config:", with: "  server-config:\n    \(setting)"), to: path
+        )
+        return try execute(
+          [helixInfra, "apply", "--auto-approve", "--accept-new-host-keys"] + sshOptions)
+      }
+      // The plan would refuse the same range in service-cidr, as earlier versions did not.
+      let failed = try apply("kube-apiserver-arg: [service-cluster-ip-range=10.96.0.0/11]")
+      try #require(failed.status == 3, "\(failed.all)")
+      let corrected = "service-cidr: 10.96.0.0/12"
+      let refused = try apply(corrected)
+      let command = try #require(
+        refused.all.firstMatch(of: /helix-infra (exec .*) -- ('.*'); then/), "\(refused.all)")
+      #expect(refused.status == 4 && !refused.all.contains("running cluster"), "\(refused.all)")
+      let options = sshOptions.map { "'\($0)'" }.joined(separator: " ")
+      let target = command.1.replacing(/-e \S+|--extra-vars \S+/, with: "")
+      try runChecked(["sh", "-c", "\(helixInfra) \(target) \(options) -- \(command.2)"])
+      let applied = try apply(corrected)
+      try #require(applied.status == 0, "\(applied.all)")
+      #expect(try runChecked(["kubectl", "get", "services"]).contains(" 10.96.0.1 "))
+      #expect(try lab.shell("master-1", "ls /var/lib/rancher/k3s/server.unused-*/db").status == 0)
+    }
+
+    @Test(
       "creates staging and production from one repository, and each has an empty plan",
       .needsKubectl, .disabled(if: Lab.isOfficialK3s, "needs the lab's images and snapshotter"))
     func stagingAndProduction() throws {

@@ -186,6 +186,7 @@ package struct NewProject {
       become: true
       gather_facts: false
       roles:
+        - \(RoleSpec.raspberryPi.name)
         - \(RoleSpec.k3s.name)
 
     """

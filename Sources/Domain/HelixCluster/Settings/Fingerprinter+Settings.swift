@@ -1,4 +1,5 @@
 package import HelixModel
+import HelixSpec
 
 /// Compares installed settings with declared settings, using fingerprints for redacted values.
 extension Fingerprinter {

@@ -18,7 +18,7 @@ extension K3sCluster {
   /// cluster.yaml cannot set this key.
   package mutating func useSQLite() { serverSettings["cluster-init"] = .text("false") }
 
-  var startsWithSQLite: Bool { serverSettings["cluster-init"]?.texts == ["false"] }
+  package var startsWithSQLite: Bool { serverSettings["cluster-init"]?.texts == ["false"] }
 }
 
 extension ClusterState {

@@ -51,8 +51,9 @@ case " $kept " in *" group "*) group=$(stat -c %g "$part") ;; esac
     group) group=$(stat -c %g "$path") ;;
   esac
 done
-chown "$owner:$group" "$part"
-for change in $mode; do chmod "$change" "$part"; done
+# FAT rejects both commands, but gives the new file the same attributes as the old one.
+chown "$owner:$group" "$part" || [ "$(stat -c %u:%g "$part")" = "$owner:$group" ]
+for change in $mode; do chmod "$change" "$part" || [ "$(stat -c %a "$part")" = "$change" ]; done
 # As with Ansible, an ACL is kept; without it, the group would get the permissions of the mask. It passes through an
 # empty file, so that the old mode never applies to the new content.
 case $(ls -ld "$path" 2>/dev/null) in -?????????+*)

@@ -15,6 +15,10 @@ struct ImmutableKeys {
   /// The fingerprint of the token in the declared `agent-token-file`.
   private var agentTokenFileFingerprint: String?
 
+  /// Whether the datastore shows that this first server never served.
+  private let isUnused: Bool
+  private let isRunning: Bool
+
   private static let flags: [K3sFlag] = K3sFlags.all.filter { $0.procedure != nil }
 
   init(
@@ -24,6 +28,10 @@ struct ImmutableKeys {
     machine = try facts.read(MachineFacts.fact, on: node.host)
     liveNode = clusterState.nodes[node.name]
     self.state = state
+    isRunning = !clusterState.runningServers.isEmpty
+    isUnused =
+      Self.unusedDatastoreFact(of: node, &facts).flatMap { try? facts.read($0, on: node.host) }
+      ?? false
     if let fact = Self.agentTokenFileFact(of: node) {
       agentTokenFileFingerprint = try facts.read(fact, on: node.host)
     }
@@ -37,6 +45,23 @@ struct ImmutableKeys {
         parse: { FactLines($0.output)["token-password"] },
         summary: { $0.map(abbreviatedHash) ?? "absent" })
     }
+  }
+
+  /// Returns the fact that examines the datastore, if a fixed setting changes on the only server with data.
+  ///
+  /// An API that is down is no evidence by itself; it is only the reason to look.
+  static func unusedDatastoreFact(of node: K3sNode, _ facts: inout FactReader) -> Fact<Bool>? {
+    guard let cluster = try? ClusterState.read(node, &facts), cluster.unreachableServers.isEmpty,
+      cluster.serversWithData.map(\.host) == [node.host],
+      cluster.runningServers.isEmpty || cluster.states[node.host]?.unit(.server).crashLoop != nil,
+      let installed = try? EffectiveSettings.read(node, &facts)?.all,
+      case let declared = node.cluster.settings(of: node.host, .server),
+      flags.contains(where: { installed[$0.name]?.joinedText != declared[$0.name]?.joinedText })
+    else { return nil }
+    return Fact(
+      "k3s-unused-datastore",
+      command: renderScript(.unusedDatastoreFact, ["database": node.dataDirectory.database]),
+      parse: { FactLines($0.output).has("unused") }, summary: { $0 ? "unused" : "used" })
   }
 
   /// Returns the reason to refuse the change, or nil if it is allowed.
@@ -65,14 +90,28 @@ struct ImmutableKeys {
         ))
     }
     guard !changes.isEmpty else { return nil }
+    let summary = changes.map(\.summary).joined(separator: ", ")
+    guard !isUnused else { return unusedServerRefusal(summary) }
     return Diagnostic(
-      "cannot change \(changes.map(\.summary).joined(separator: ", ")) on the running"
-        + " cluster \(node.cluster.name)",
+      "cannot change \(summary) on the \(isRunning ? "running" : "existing") cluster \(node.cluster.name)",
       reason:
         "servers fail to start with values that differ from those the cluster was created with",
       remedy: "restore the old value in k3s.server-config; to change it anyway, "
         + changes.map(\.remedy).uniqued().joined(separator: "; and "),
       at: node.location)
+  }
+
+  /// The `server` directory is moved rather than the whole data directory, which may be a mount point.
+  private func unusedServerRefusal(_ changes: String) -> Diagnostic {
+    let directory = shellQuoted(node.dataDirectory.server)
+    let script =
+      "systemctl stop \(shellQuoted(state.unit(.server).name))"
+      + " && mv \(directory) \(directory).unused-$(date +%s)"
+    return Diagnostic(
+      "cannot change \(changes) while \(node.host) has the data of a failed first start",
+      reason: "the server has never run a workload, but its data records the old value",
+      remedy: "move that data aside, which deletes nothing: \(.asRoot(script, on: node.host));"
+        + " then run \(.apply)", at: node.location)
   }
 
   /// Returns an error if the server's etcd member address would change.

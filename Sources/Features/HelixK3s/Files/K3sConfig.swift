@@ -19,6 +19,10 @@ struct K3sConfig: CorrectableResource {
       + FlannelNetwork.facts(of: node.cluster)
   }
 
+  func followUpFacts(_ facts: inout FactReader) -> [FactQuery] {
+    ImmutableKeys.unusedDatastoreFact(of: node, &facts).map { [FactQuery($0, on: node.host)] } ?? []
+  }
+
   /// The inputs of one comparison.
   private struct Inputs {
     let corrections: Corrections

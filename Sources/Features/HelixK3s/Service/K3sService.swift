@@ -1,6 +1,7 @@
 package import HelixCluster
 package import HelixModel
 package import HelixPlan
+import HelixPreflight
 import HelixRollout
 import HelixSpec
 
@@ -79,6 +80,9 @@ package struct K3sService: K3sResource {
         let diagnostic = context.clusterState.runningUpgradeJobError(on: self.node)
       {
         return .deferred(diagnostic)
+      }
+      if decision.isRestart, let error = try SettingChecks(self.node, &facts).restartError {
+        return .refused(error)
       }
       let removed = self.obsoleteFiles(context.state).map(StagedFile.removal)
       var steps = ServiceSteps(

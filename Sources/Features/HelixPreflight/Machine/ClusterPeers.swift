@@ -1,13 +1,16 @@
 import HelixCluster
 import HelixModel
 import HelixPlan
+import HelixSpec
 
-/// The machine IDs and the median clock offset of the cluster's hosts.
+/// The machine IDs, the node addresses and the median clock offset of the cluster's hosts.
 ///
 /// Facts are read directly from the observation, without recording dependencies. Otherwise every host would depend on
 /// every other host's facts, and the plan would grow quadratically.
 struct ClusterPeers: Sendable {
   var hostsByMachineID: [String: [HostName]] = [:]
+  /// The hosts by their declared `node-ip`, or else by their inventory address.
+  var hostsByAddress: [IPAddress: [HostName]] = [:]
   var medianClockOffset: Int?
 
   static func read(
@@ -28,6 +31,14 @@ struct ClusterPeers: Sendable {
       }
       if let clock = observation.value(of: ClockReading.fact, on: host) {
         clocks.append(clock)
+      }
+    }
+    for role in K3sNodeRole.allCases {
+      for member in cluster.members(role) {
+        let declared = cluster.inventorySettings(of: member.host, role)["node-ip"]?.items
+        for address in (declared ?? [member.address]).compactMap({ IPAddress($0) }) {
+          hostsByAddress[address, default: []].append(member.host)
+        }
       }
     }
     medianClockOffset = ClockReading.medianOffset(of: clocks)

@@ -1,5 +1,6 @@
 package import HelixCluster
 package import HelixModel
+import HelixSpec
 
 /// The free disk space below which a node's kubelet evicts pods.
 struct EvictionThreshold {

@@ -23,8 +23,9 @@ struct HostProblem: Sendable {
   var host: HostName
   /// Lowercase keywords that identify native tasks that may fix the problem.
   ///
-  /// The keywords are matched as substrings of file paths, package names and service names.
-  var fixKeywords: [String]
+  /// The keywords are matched as substrings of file paths, package names and service names. They are nil if
+  /// only the inventory can fix the problem.
+  var fixKeywords: [String]?
   var blockedNodes = Scope.newNode
 
   func outcome(isNewNode: Bool, _ facts: FactReader) -> ComparisonOutcome {
@@ -33,21 +34,26 @@ struct HostProblem: Sendable {
       diagnostic.severity = .warning
       return .unchanged(reason: diagnostic.summary, warning: diagnostic)
     }
-    guard mayBeFixed(by: facts) else { return .refused(diagnostic) }
+    guard let fixKeywords, facts.mayChange(fixKeywords, on: host) else {
+      return .refused(diagnostic)
+    }
     diagnostic.remedy =
       "an earlier task may fix this: apply this plan, then run \(.apply)"
       + (diagnostic.remedy.map { ". If the problem remains, \($0)" } ?? "")
     return .deferred(diagnostic)
   }
+}
 
-  /// Returns whether an earlier task in the plan may fix the problem.
+extension FactReader {
+  /// Returns whether an earlier task in the plan may change the part of a host that `keywords` identify.
   ///
   /// Any task run by Ansible qualifies, because it can change anything. A native task must match a keyword.
-  private func mayBeFixed(by facts: FactReader) -> Bool {
-    !facts.changing("task", on: host).isEmpty
-      || ["file", "package", "service"].flatMap { facts.changing($0, on: host) }.contains {
+  func mayChange(_ keywords: [String], on host: HostName) -> Bool {
+    let kinds = ["file", "package", "service", MemoryCgroup.kind]
+    return !changing("task", on: host).isEmpty
+      || kinds.flatMap { changing($0, on: host) }.contains {
         let name = $0.resource.address.name.lowercased()
-        return fixKeywords.contains { name.contains($0) }
+        return keywords.contains { name.contains($0) }
       }
   }
 }

@@ -1,5 +1,6 @@
 import HelixCluster
 import HelixModel
+import HelixSpec
 
 /// The preflight checks of a machine's kernel, disks and routes.
 struct MachineChecks {
@@ -23,20 +24,19 @@ struct MachineChecks {
 // MARK: - Cgroups
 
 extension MachineChecks {
-  private static let bootFiles = ["/boot/", "grub"]
+  private static let bootFiles = ["/boot/", "cmdline.txt", "grub"]
 
   private var memoryCgroupProblem: HostProblem? {
     guard !machine.hasMemoryController else { return nil }
-    let parameters = "cgroup_memory=1 cgroup_enable=memory"
-    // Append to the first line, because Raspberry Pi firmware ignores the rest (docs.k3s.io/installation/requirements).
-    let remedy: Remedy? = machine.kernelCommandLineFile.map { file in
-      "apply playbooks/raspberry-pi.yaml first (see docs/guides/raspberry-pi.md), or run:"
-        + " \(.asRoot("sed -i \"1s/\\$/ \(parameters)/\" \(file) && reboot", on: node.host))"
-    }
+    let role = RoleSpec.raspberryPi.name
+    let parameters = KernelCommandLine.parameters.joined(separator: " ")
+    let lacksRole = machine.kernelCommandLineFile != nil && !node.cluster.rolesInRun.contains(role)
     return node.problem(
       "memory-cgroup", "\(node.host) has no memory cgroup",
       reason: "the kubelet cannot limit memory without it",
-      remedy: remedy ?? "add \(parameters) to the kernel command line and reboot",
+      remedy: lacksRole
+        ? "add this line to the roles of the play, before \(RoleSpec.k3s.name): - \(role)"
+        : "add \(parameters) to the kernel command line and reboot",
       fixedBy: Self.bootFiles, blocks: .everyNode)
   }
 

@@ -98,6 +98,7 @@ struct TypedDocumentReader {
       }
       problems += files.problems
     }
+    if checkingHosts { inventory.warnings += StartupChecks(inventory)?.warnings ?? [] }
   }
 
   /// Returns the `helix_cluster` variable.
@@ -183,7 +184,9 @@ struct TypedDocumentReader {
     }
     let expected = Self.names + HostsFileFinder.names + ["group_vars", "host_vars"] + read
     for name in found
-    where !expected.contains(name) && !name.hasPrefix(".") && !name.hasPrefix("hosts-") {
+    where !expected.contains(name) && !name.hasPrefix(".") && !name.hasPrefix("hosts-")
+      && !HostsFileFinder.isTemplate(name)
+    {
       let place = SourceLocation(file: "\(folder)/\(name)")
       if name.hasSuffix(".yml"), Self.names.contains(name.dropLast(4) + ".yaml") {
         guard !isPlaybook(place.file) else { continue }

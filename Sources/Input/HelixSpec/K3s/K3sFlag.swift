@@ -54,6 +54,17 @@ package struct K3sFlag: Sendable {
       schedule, taints
   }
 
+  /// The values with which k3s starts; see `K3sStartup`.
+  enum Constraint: Sendable, Equatable {
+    case oneOf([String])
+    case duration, portRange, hostAddress, hostInterface
+  }
+
+  /// A feature without which k3s ignores a flag; see `K3sStartup`.
+  enum Prerequisite: Sendable {
+    case containerd, flannel, helmController, s3, scheduledSnapshots, secretsEncryption, serviceLB
+  }
+
   /// The reason that cluster.yaml may not set a key.
   package struct Refusal: Sendable {
     package let reason: String
@@ -76,6 +87,8 @@ package struct K3sFlag: Sendable {
   package let procedure: ChangeProcedure?
   package let form: ValueFormat?
   package let check: Check?
+  let constraint: Constraint?
+  let prerequisite: Prerequisite?
   package let refusal: Refusal?
   /// Whether the flag disables a node component or moves data to a location unknown to helix-infra.
   package let changesLayout: Bool
@@ -94,7 +107,7 @@ package struct K3sFlag: Sendable {
     variable: String? = nil,
     default defaultValue: String? = nil, secret: Secrecy = .never, shared: ServerConsistency? = nil,
     fixed: ChangeProcedure? = nil, form: ValueFormat? = nil, check: Check? = nil,
-    refusal: Refusal? = nil,
+    accepts: Constraint? = nil, needs: Prerequisite? = nil, refusal: Refusal? = nil,
     changesLayout: Bool = false, wasUnknown: Bool = false, since: [Int?] = [],
     sinceOnAgents: [Int?]? = nil
   ) {
@@ -109,6 +122,8 @@ package struct K3sFlag: Sendable {
     procedure = fixed
     self.form = form
     self.check = check
+    constraint = accepts
+    prerequisite = needs
     self.refusal = refusal
     self.changesLayout = changesLayout
     self.wasUnknown = wasUnknown

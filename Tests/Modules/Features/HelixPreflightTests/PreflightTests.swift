@@ -63,8 +63,7 @@ struct PreflightTests {
       afterChanging: ResourceAddress(host: HostName(host), kind: kind, name: name))
     #expect(plan.preflight == ["\(status): master-1 has no memory cgroup"])
     #expect(plan.refusals.isEmpty == (status == "deferred"))
-    #expect(plan.preflightRemedy.contains("playbooks/raspberry-pi.yaml"))
-    #expect(plan.preflightRemedy.hasSuffix("/boot/firmware/cmdline.txt && reboot'"))
+    #expect(plan.preflightRemedy.hasSuffix("before helix.infra.k3s: - helix.infra.raspberry_pi"))
     #expect(!plan.pendingChanges.contains { $0.address.kind == "k3s-service" })
   }
 

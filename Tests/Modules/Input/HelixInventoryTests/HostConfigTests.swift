@@ -6,6 +6,8 @@ import Testing
 
 @Suite("k3s_config and the variables of other installers")
 struct HostConfigTests {
+  private static let s3 = "etcd-s3: true, etcd-s3-bucket: backups"
+
   private func read(
     _ variables: String, hosts: String = "s1: { ansible_host: 192.0.2.11 }",
     version: String = "v1.31.12+k3s1"
@@ -115,7 +117,9 @@ struct HostConfigTests {
       "node-label: [gpu, 'a,b=1']", "node-label: [node-role.kubernetes.io/worker=true]",
       "node-taint: ['a=1:NoSchedule,b:NoExecute']",
     ]
-      + ["s3.example.org", "minio:9000/", "[fd00::1]:9000"].map { "etcd-s3-endpoint: '\($0)'" }
+      + ["s3.example.org", "minio:9000/", "[fd00::1]:9000"].map {
+        "\(s3), etcd-s3-endpoint: '\($0)'"
+      }
       + ["0 */6 * * ?", "@daily", "@every 1.5h", "@every 1h500ms", "CRON_TZ=UTC 0 3 * * SUN"]
       .map { "etcd-snapshot-schedule-cron: '\($0)'" })
   func acceptsValidSettings(setting: String) throws {
@@ -139,9 +143,10 @@ struct HostConfigTests {
     arguments: ["https://s3.example.org", "http://minio:9000", "s3.example.org/etcd", "minio:port"])
   func s3Endpoint(text: String) throws {
     #expect(
-      try read("k3s_config: { etcd-s3-endpoint: '\(text)' }").warnings.map(\.summary) == [
-        "\"etcd-s3-endpoint\" must be a host with an optional port"
-      ])
+      try read("k3s_config: { \(Self.s3), etcd-s3-endpoint: '\(text)' }").warnings.map(\.summary)
+        == [
+          "\"etcd-s3-endpoint\" must be a host with an optional port"
+        ])
   }
 
   @Test("rejects a cluster-cidr in k3s_config that overlaps the Service network")

@@ -28,11 +28,12 @@ struct BundledPlaybooksTests {
   }
 
   @Test(
-    "raspberry-pi.yaml disables swap natively, and delegates its boot parameter play to Ansible")
+    "a copy of the released raspberry-pi.yaml disables swap natively, and delegates its second play"
+  )
   func raspberryPi() throws {
     let plays = try PlaybookReader(
       inventory: Self.inventory(), catalogue: .sample, sources: FolderReader(root: repository)
-    ).read(["playbooks/raspberry-pi.yaml"]).plays
+    ).read(["Tests/Released/0.2-ab208e9d/playbooks/raspberry-pi.yaml"]).plays
     let text = dump(plays)
     #expect(text.contains("worker-1 ansible.posix.mount \"Disable swap\""), "\(text)")
     #expect(text.contains("ansible-playbook, play 1:"), "\(text)")
@@ -41,7 +42,7 @@ struct BundledPlaybooksTests {
   @Test(
     "the Ansible-compatible playbooks pass ansible-playbook --syntax-check",
     .enabled(if: Ansible.isUsable, Ansible.reason),
-    arguments: ["prepare.yaml", "raspberry-pi.yaml"])
+    arguments: ["prepare.yaml"])
   func syntax(playbook: String) throws {
     let path = repository.appending(path: "playbooks/\(playbook)").path
     let check = try run(

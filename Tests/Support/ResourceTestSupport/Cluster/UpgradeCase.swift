@@ -17,6 +17,7 @@ import Testing
 ///     agents concurrency=2 drain=300
 ///     node master-1 v1.29.1+k3s2 server cordoned ours before=open off held disabled done taint=K:E
 ///     strategy ssh
+///     config flannel-iface wg0
 ///     plan server-plan v1.29.1+k3s2  applying=master-1 noted unasked unpolled for=v0.13.4
 ///     job apply-1 agent-plan worker-1 failed DeadlineExceeded
 ///     job apply-1 server-plan master-1 running failures=70
@@ -86,6 +87,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
       for node in nodes(true) { text += "server \(node[0]) \(isFresh ? "fresh" : "server")\n" }
       for node in nodes(false) { text += "agent \(node[0]) \(isFresh ? "fresh" : "agent")\n" }
       for taint in rows("node-taint") { text += "server-config node-taint [\(taint[0])]\n" }
+      for setting in rows("config") { text += "config \(setting.joined(separator: " "))\n" }
       for hooks in rows("turns") { text += "turns \(hooks.joined(separator: " "))\n" }
       return try K3sCaseCluster(text)
     }

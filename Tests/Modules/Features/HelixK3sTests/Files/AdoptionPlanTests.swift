@@ -205,10 +205,11 @@ struct AdoptionPlanTests {
     var server = Self.server
     server.command += " --node-ip 192.0.2.111"
     server.files["\(Self.config).d/names.yaml"] = "tls-san: [k3s.example.org]\n"
-    let plan = try scenario(
+    var scenario = try scenario(
       "runs v1.28.5+k3s1\nserver-config tls-san [k3s.example.org]\nserver-config node-ip 192.0.2.111",
-      server: server
-    ).plan()
+      server: server)
+    scenario.cluster.hosts[0].otherAddresses = ["192.0.2.111"]
+    let plan = try scenario.plan()
     #expect(plan.refusals == [] && plan.restartedHosts == ["master-1", "worker-1"])
   }
 

@@ -1,9 +1,7 @@
-import HelixModel
-
 /// An argument that k3s passes to a Kubernetes component, such as an item of `kubelet-arg`.
 package enum ComponentArgument {
   /// The names of the arguments whose installed values are checked by `ComponentArguments`.
-  static let inspectedNames: [String] =
+  package static let inspectedNames: [String] =
     ["service-account-issuer", "encryption-provider-config"] + policyStateFiles.keys.sorted()
 
   /// The kubelet's state file for each policy argument.
