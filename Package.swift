@@ -407,7 +407,8 @@ let package = Package(
     tests(
       "HelixUpgradeControllerTests", in: "Modules/Features",
       [
-        "HelixCluster", "HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixRollout",
+        "HelixCLI", "HelixCluster", "HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan",
+        "HelixRollout",
         "HelixSpec", "HelixUpgradeController", "ResourceTestSupport", "TestSupport",
       ], exclude: ["Fixtures"]),
     tests(

@@ -82,7 +82,9 @@ extension Diagnostic {
   }
 }
 
-/// A cause that code can test for. The module that detects or handles a cause declares it.
+/// A cause that code can test for.
+///
+/// The module that detects or handles a cause declares it.
 package protocol DiagnosticKind: Hashable, Sendable {}
 
 /// A kind that can be compared, which an existential cannot.

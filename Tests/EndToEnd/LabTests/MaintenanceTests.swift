@@ -79,7 +79,8 @@ extension EndToEndTests {
 
       let history = try workingCopy.helix("history")
       let last = history.output.split(separator: "\n").last.map(String.init) ?? ""
-      #expect(last.contains(/^\d{8}T\d{6}Z  done  \d+ s +apply.*: .* \S+ on \S+$/), "\(history.all)")
+      let row = /^\d{8}T\d{6}Z  done  \d+ s +apply.*: .* \S+ on \S+$/
+      #expect(last.contains(row), "\(history.all)")
       let shared = try workingCopy.helix("history", "--cluster")
       for part in ["--lost master-3", "etcd restore", String(last.prefix(16))] {
         #expect(shared.output.contains(part), "\(shared.all)")

@@ -88,7 +88,9 @@ struct ChangeExcerpt {
   private mutating func addDiff(_ block: ArraySlice<PlanLine>, mayCut: Bool) {
     let changed = block.indices.filter { [.green, .red].contains(block[$0].colour) }
     if mayCut, changed.count > Self.maxNewLines {
-      let first = [Style.Colour.red, .green].compactMap { colour in block.first { $0.colour == colour } }
+      let first = [Style.Colour.red, .green].compactMap { colour in
+        block.first { $0.colour == colour }
+      }
       lines += first
       return addCount(ofOmitted: changed.count - first.count)
     }

@@ -59,7 +59,8 @@ struct HistoryText {
   private func description(within width: Int) -> String {
     let others = (overview?.changeCount ?? 0) > 1 ? " and more" : ""
     let change = overview?.changes.first.map { $0.text + others }
-    let command = escaped("\(run.start?.command ?? "") \(overview?.arguments ?? "")".trimmingWhitespace)
+    let command = escaped(
+      "\(run.start?.command ?? "") \(overview?.arguments ?? "")".trimmingWhitespace)
     guard let result = (run.failures.first?.summary ?? change).map(escaped) else { return command }
     let room = max(width / 2, width - result.columns - 2)
     return "\(command.fitted(to: min(command.columns, room))): \(result)"

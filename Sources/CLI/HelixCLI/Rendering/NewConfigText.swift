@@ -15,7 +15,9 @@ struct NewConfigText {
         Self.folded(settings.map(\.lines)).map { [(lines: $0, hosts: settings.map(\.host))] }
         ?? settings.groups(by: \.lines).map { (lines: $0.key, hosts: $0.elements.map(\.host)) }
       let isPlain = settings.flatMap(\.lines).allSatisfy { !$0.contains(",") && !$0.contains("#") }
-      return shown.flatMap { annotated(isPlain ? Self.inFlowStyle($0.lines) : $0.lines, key, $0.hosts) }
+      return shown.flatMap {
+        annotated(isPlain ? Self.inFlowStyle($0.lines) : $0.lines, key, $0.hosts)
+      }
     }
   }
 

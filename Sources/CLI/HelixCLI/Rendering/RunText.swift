@@ -87,7 +87,9 @@ extension RunText {
       .map { (activity: $0, seconds: now - ($0.start ?? $0.timeoutStart)) }
       .filter { $0.seconds >= heartbeatInterval / 2 }.sorted {
         // Steps that wait for quorum are older than the running step that delays them.
-        ($0.activity.start == nil ? 0 : 1, $0.seconds) > ($1.activity.start == nil ? 0 : 1, $1.seconds)
+        ($0.activity.start == nil ? 0 : 1, $0.seconds) > (
+          $1.activity.start == nil ? 0 : 1, $1.seconds
+        )
       }
     let lines = slow.prefix(maxSlowSteps).map { activity, seconds in
       let time = DurationText(clamping: seconds.rounded()).inSeconds

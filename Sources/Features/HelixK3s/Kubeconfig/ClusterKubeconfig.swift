@@ -83,7 +83,9 @@ package struct ClusterKubeconfig: Resource {
     -> Goal?
   {
     let isNewCluster: Bool = try ClusterState.read(cluster, &facts).isNew
-    guard case .apply = operation, case .change(let change) = outcome, change.action == .create || isNewCluster else {
+    guard case .apply = operation, case .change(let change) = outcome,
+      change.action == .create || isNewCluster
+    else {
       return nil
     }
     let path = spec.path.value

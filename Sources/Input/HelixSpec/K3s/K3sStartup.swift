@@ -25,7 +25,7 @@ package struct K3sStartup: Sendable {
   private let servers: Settings?
   let version: K3sVersion
 
-  /// - Parameter servers: For an agent, the settings of a server, because agents get some settings from servers.
+  /// For an agent, `servers` holds the settings of a server, because agents get some settings from servers.
   package init(_ own: Settings, servers: Settings? = nil, version: K3sVersion) {
     self.own = own
     self.servers = servers
