@@ -49,7 +49,7 @@ struct ImmutableKeys {
 
   /// Returns the fact that examines the datastore, if a fixed setting changes on the only server with data.
   ///
-  /// An API that is down is no evidence by itself; it is only the reason to look.
+  /// An unavailable API only triggers the check; it does not prove that the server is unused.
   static func unusedDatastoreFact(of node: K3sNode, _ facts: inout FactReader) -> Fact<Bool>? {
     guard let cluster = try? ClusterState.read(node, &facts), cluster.unreachableServers.isEmpty,
       cluster.serversWithData.map(\.host) == [node.host],
