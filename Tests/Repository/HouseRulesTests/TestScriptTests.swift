@@ -17,6 +17,13 @@ struct TestScriptTests {
     #expect(result.status == expected, "\(result.all)")
   }
 
+  @Test("without apt, the scripts list the required packages and continue")
+  func withoutApt() throws {
+    let script = ". scripts/common && PATH=/nonexistent && need_packages libssh2-1-dev git"
+    let result = try run("bash", ["-c", script], in: repository)
+    #expect(result.status == 0 && result.errors.contains("libssh2-1-dev git"), "\(result.all)")
+  }
+
   @Test("a failed installation of the reference programs is not recorded as complete")
   func failedInstallation() throws {
     let scratch = try ScratchFolder()
