@@ -22,6 +22,14 @@ struct ManualTests {
     }
   }
 
+  @Test(
+    "a page has one title, and no heading twice",
+    arguments: Page.all.filter { $0.path.hasPrefix("docs/") })
+  func headings(page: Page) {
+    #expect(page.prose.split(separator: "\n").count { $0.hasPrefix("# ") } == 1)
+    #expect(Set(page.anchors).count == page.anchors.count)
+  }
+
   @Test("the installed manual links only to installed files")
   func installedLinks() throws {
     let listed = try run(

@@ -10,7 +10,7 @@ struct SchemaCommand: AsyncParsableCommand {
       To validate cluster.yaml in an editor, save its schema as .schemas/cluster.json and make \
       this the first line of cluster.yaml:
 
-      # yaml-language-server: $schema=../.schemas/cluster.json
+        # yaml-language-server: $schema=../.schemas/cluster.json
 
       Examples:
         helix-infra schema cluster
