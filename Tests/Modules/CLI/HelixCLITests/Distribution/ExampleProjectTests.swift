@@ -94,7 +94,7 @@ struct ExampleProjectTests {
     #expect(try runTask("inventory").output.contains("worker-4"))
   }
 
-  /// Copies the files listed in docs/getting-started/first-cluster.md#start-from-the-example-project, without adapting them to the test lab.
+  /// Copies the files listed in docs/getting-started/example-project.md, without adapting them to the test lab.
   private func copyExample() throws {
     let parts = ["inventory", "playbooks", "manifests", "Taskfile.yml", ".gitignore"]
     try #require(try run("cp", ["-r"] + parts + [project.path], in: repository).status == 0)
