@@ -22,13 +22,26 @@ struct K3sStaleNode: K3sResource {
 
   var ownFacts: [FactQuery] { [FactQuery(MachineFacts.fact, on: node.host)] }
 
-  /// Lists the volumes only if the host has a Node but no cluster data.
+  /// The host's state, read again after etcd's member list.
+  ///
+  /// Hosts are read concurrently, so a joining server can report no data just before another lists it as a voter.
+  private static let laterState = Fact<K3sHostState>(
+    "k3s-state-later", command: K3sHostState.fact.request.command,
+    setup: K3sHostState.fact.request.setup, parse: K3sHostState.fact.parse,
+    summary: K3sHostState.fact.summary)
+
+  /// Requests more facts only if the cluster knows the host, although the host has no cluster data.
   func followUpFacts(_ facts: inout FactReader) -> [FactQuery] {
     guard let clusterState = try? ClusterState.read(node, &facts),
-      clusterState.nodes[node.name] != nil, let state = try? node.plannedState(&facts),
+      let state = try? node.plannedState(&facts),
       let membership = try? clusterState.membership(of: node, state), !membership.isMember
     else { return [] }
-    return clusterState.runningServers.map { FactQuery(ClusterVolumes.fact, on: $0.host) }
+    if clusterState.nodes[node.name] != nil {
+      return clusterState.runningServers.map { FactQuery(ClusterVolumes.fact, on: $0.host) }
+    }
+    let mayHaveJoined =
+      state.unit(.server).isRunning && clusterState.orphanedMembers.contains(node.name)
+    return mayHaveJoined ? [FactQuery(Self.laterState, on: node.host)] : []
   }
 
   func compareUncached(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -36,10 +49,7 @@ struct K3sStaleNode: K3sResource {
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
       if context.membership.isMember { return self.compareMember(context, machine) }
       guard let stale = context.clusterState.nodes[self.node.name] else {
-        guard context.clusterState.orphanedMembers.contains(self.node.name),
-          let apiServer = context.clusterState.apiServer(for: self.node)
-        else { return .unchanged(reason: "the cluster has no node with this name") }
-        return .change(self.orphanedMemberRemoval(apiServer, context))
+        return try self.compareWithoutNode(context, &facts)
       }
       if stale.isReporting, !stale.machineID.isEmpty, stale.machineID != machine.machineID {
         return .refused(self.nameConflictError(stale))
@@ -67,6 +77,21 @@ struct K3sStaleNode: K3sResource {
       }
       return .change(change)
     }
+  }
+
+  /// Plans to remove the etcd member with this node's name, unless it belongs to the k3s that is starting on the host.
+  private func compareWithoutNode(
+    _ context: NodeContext, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ComparisonOutcome {
+    guard context.clusterState.orphanedMembers.contains(node.name),
+      let apiServer = context.clusterState.apiServer(for: node)
+    else { return .unchanged(reason: "the cluster has no node with this name") }
+    if context.state.unit(.server).isRunning,
+      context.clusterState.isMember(.server, try facts.read(Self.laterState, on: node.host))
+    {
+      return .unchanged(reason: "the server has just joined etcd")
+    }
+    return .change(orphanedMemberRemoval(apiServer, context))
   }
 
   /// Plans to delete a member's node password if the stored password belongs to an earlier machine.
