@@ -26,8 +26,9 @@ struct ManualTests {
     "a page has one title, and no heading twice",
     arguments: Page.all.filter { $0.path.hasPrefix("docs/") })
   func headings(page: Page) {
-    #expect(page.prose.split(separator: "\n").count { $0.hasPrefix("# ") } == 1)
-    #expect(Set(page.anchors).count == page.anchors.count)
+    let headings = page.prose.split(separator: "\n").filter { $0.hasPrefix("#") }
+    #expect(headings.count { $0.hasPrefix("# ") } == 1)
+    #expect(Set(headings).count == headings.count)
   }
 
   @Test("the installed manual links only to installed files")

@@ -40,7 +40,16 @@ struct InterruptedJoinTests {
   private func planWithVoterWithoutNode(laterProfile: String) throws -> Plan {
     var scenario = try K3sScenario(
       "server master-1 server", "server master-2 stopped-server", "server master-3 fresh")
-    for host in ["master-1", "master-2"] { try scenario.setConfig(of: host) }
+    try scenario.setConfig(of: "master-1")
+    try scenario.setConfigFile(
+      of: "master-2",
+      to: """
+        node-ip: 192.0.2.12
+        node-name: master-2
+        server: https://192.0.2.11:6443
+        token-file: /etc/rancher/k3s/token
+
+        """)
     scenario.answers["master-1/k3s-state"] =
       try K3sScenario.profile("server", "k3s-state")
       + "self master-1-11111111\nmember master-1-11111111 voter\nmember master-2-22222222 voter\n"
