@@ -6,8 +6,9 @@ import Glibc
 #if compiler(>=6.3)
   @section(".init_array") @used
   private let limitParallelTests: @convention(c) () -> Void = {
-    // Run two tests per processor, because many tests wait for a server or a child process.
-    let width = 2 * sysconf(Int32(_SC_NPROCESSORS_ONLN))
+    // The cooperative pool has one thread per processor, and many tests block theirs while a child process runs.
+    // With more tests than threads, an async test waits for one of those after each suspension, and can time out.
+    let width = sysconf(Int32(_SC_NPROCESSORS_ONLN))
     setenv("SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH", String(width), 0)
   }
 #endif
