@@ -27,7 +27,9 @@ struct CommandSyntax: Decodable {
     let command: CommandSyntax
   }
 
-  /// The commands that were looked up, by name. Describing all of them at once takes seconds in a debug build.
+  /// The commands that were looked up, by name.
+  ///
+  /// Describing all of them at once takes seconds in a debug build.
   private static let cache = Mutex<[[String]: CommandSyntax]>([:])
 
   /// Returns the command that the first words name, and those words; nil unless it can be run.
