@@ -75,7 +75,8 @@ class ClusterTest(unittest.TestCase):
         self.wait_for_stage(FIRST, "start")
         self.refuses_stage("rotate", "incorrect stage: start found on node master-1")
         self.shell(FIRST, "k3s secrets-encrypt prepare && k3s secrets-encrypt rotate")
-        self.start_first()
+        # A server publishes its stage after it is up, which would overwrite a stage that finished in the meantime.
+        self.start_first("Labels and annotations have been set successfully")
         self.shell(FIRST, "k3s secrets-encrypt reencrypt")
         self.wait_for_stage(FIRST, "reencrypt_finished")
         self.assertIn("k8s:enc:aescbc:v1:aescbckey-2", self.shell(FIRST, f"{ETCD_GET} /registry/secrets/kube-system/canary"))

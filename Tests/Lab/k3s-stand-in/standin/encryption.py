@@ -67,7 +67,9 @@ def start(runtime):
     while runtime.settings["secrets-encryption"]:
         time.sleep(1)
         try:
-            return _annotate(runtime, paths.read(os.path.join(runtime.layout.cred, STATE)))
+            _annotate(runtime, paths.read(os.path.join(runtime.layout.cred, STATE)))
+            log.info(f"Labels and annotations have been set successfully on node: {runtime.node_name}")
+            return
         except commands.FAILURES as problem:
             log.info(f"Waiting for control-plane node {runtime.node_name} startup: {problem}")
 
