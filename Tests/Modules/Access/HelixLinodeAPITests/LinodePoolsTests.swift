@@ -237,6 +237,8 @@ struct LinodePoolsTests {
 
   @Test("keeps a powered-off machine until it has had time to rejoin", arguments: [true, false])
   func keepsPoweredOffMachine(hasNode: Bool) async throws {
+    // A machine that had joined would be replaced, and `expired` would delete its replacement.
+    try Data("burst-1".utf8).write(to: linode.state.appending(path: "silent"))
     let pools = try makePools()
     try await pools.increase("burst", by: 1)
     let id = try #require(try await waitForTargetSize(pools).first).id
