@@ -37,8 +37,13 @@ package final class RunningProcess {
     // Change the directory in a shell, because posix_spawn has no portable way to do so. `exec` preserves the PID.
     let changeDirectory =
       workingFolder.map { ["/bin/sh", "-c", #"cd "$0" && exec "$@""#, $0.path] } ?? []
-    pid = try Self.spawn(
-      changeDirectory + [program] + arguments, environment: environment, streams: folder)
+    do {
+      pid = try Self.spawn(
+        changeDirectory + [program] + arguments, environment: environment, streams: folder)
+    } catch {
+      try? FileManager.default.removeItem(at: folder)
+      throw error
+    }
   }
 
   package var isRunning: Bool {

@@ -4,11 +4,13 @@ usage: hostile_server.py FOLDER PID
 
 Reads FOLDER/host (a private key) and FOLDER/user.pub (who may come in), listens on a port of its
 own for every scenario, writes lines of name and port to FOLDER/ports, and ends with process PID.
+It then removes FOLDER.
 """
 
 import asyncio
 import base64
 import os
+import shutil
 import sys
 
 from cryptography.hazmat.primitives import serialization
@@ -392,6 +394,7 @@ async def main(folder, parent):
     os.rename(f"{folder}/ports.new", f"{folder}/ports")
     while os.path.exists(f"/proc/{parent}"):
         await asyncio.sleep(0.5)
+    shutil.rmtree(folder)
 
 
 if __name__ == "__main__":

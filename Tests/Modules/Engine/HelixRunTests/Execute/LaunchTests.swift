@@ -230,11 +230,13 @@ struct LaunchTests {
   func rebootDuringStep() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
+    // The first script has no timeout and can outlive the test, so it must also end when the folder is removed.
+    let hold = try scratch.write("", to: "hold")
     let script = """
       echo x >>\(scratch.file("count"))
       if [ ! -e \(scratch.file("again")) ]; then
       : >\(scratch.file("again"))
-      while [ ! -e \(scratch.file("go")) ]; do sleep 0.1; done
+      while [ -e \(hold) ]; do sleep 0.1; done
       kill -9 $PPID
       fi
       """
@@ -244,7 +246,7 @@ struct LaunchTests {
     #expect(await eventually { (try? scratch.textIfPresent(of: "again")) == "" })
     // Simulate a reboot: the boot ID changes, and the step's processes exit.
     try machine.simulateBoot("boot-2", uptime: 20)
-    try scratch.write("", to: "go")
+    unlink(hold)
     try await performing.value
     #expect(run.log.notes.contains("the host rebooted during the step; restarting the step"))
     #expect(try scratch.textIfPresent(of: "count") == "x\nx\n")
