@@ -15,7 +15,7 @@ tasks:
 
   # The setup tasks manage only the directory inventory/.
   setup:
-    desc: Create the age key, the SOPS rules and the encrypted cluster token, unless they exist
+    desc: Create the age key, the SOPS rules and the encrypted tokens, unless they exist
     silent: true
     preconditions:
       - sh: test -e .age.key || { test ! -e .sops.yaml && test ! -e {{.SECRETS}}; }
@@ -38,6 +38,7 @@ tasks:
             "    age: $recipient"
         fi
       - test -e {{.SECRETS}} || {{.HELIX}} secrets generate k3s-token
+      - grep -q '^agent-token:' {{.SECRETS}} || {{.HELIX}} secrets generate agent-token
 
   setup:clouds:
     desc: Run setup:linode and setup:aws

@@ -12,6 +12,7 @@ k3s:
       - image-gc-high-threshold=55
       - image-gc-low-threshold=50
   server-config:
+    agent-token: { secret: agent-token }   # agents do not get the token of the servers
     disable: [traefik, servicelb]
     secrets-encryption: true
     etcd-snapshot-schedule-cron: "0 */6 * * *"

@@ -30,6 +30,7 @@ jobs:
           - rollbacks-workloads
           - secrets
           - recovery
+          - safe-defaults
           - current-k3s
           - released
           - released-0.2

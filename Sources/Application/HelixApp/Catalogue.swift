@@ -19,13 +19,18 @@ package struct Catalogue: Sendable {
   package typealias Preflight =
     @Sendable (Inventory, any SecretStore, Observation?) async throws -> [Diagnostic]
 
+  /// Returns the facts that name the resources which a cloud has for a cluster name.
+  package typealias CloudResources =
+    @Sendable (Inventory, String) -> [(host: HostName, fact: Fact<[String]>)]
+
   package var roles: [any BuiltInRole.Type]
   /// The diagnoses that explain why a wait timed out.
   package var diagnoses: [TimeoutDiagnosis]
   /// The causes that scripts report.
-  package var causes: [ReportedCause] = ReportedCause.k3s + [.missingSnapshot]
+  package var causes: [ReportedCause] = ReportedCause.k3s + [.missingSnapshot, .unverifiedSnapshot]
   package var nodeAddOns: [any NodeAddOn.Type] = []
   package var preflights: [Preflight] = []
+  package var cloudResources: [CloudResources] = [LinodePoolRole.resources(in:ofCluster:)]
   /// Reserved host names, such as `aws`, whose commands run on this machine instead of over SSH.
   package var localHosts: Set<HostName> = []
 

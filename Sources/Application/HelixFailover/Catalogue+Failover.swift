@@ -1,3 +1,4 @@
+import HelixSpec
 package import HelixApp
 import HelixModel
 import HelixPlan
@@ -11,6 +12,14 @@ extension Catalogue {
     catalogue.causes += [AWSCommand.deniedCause, .hiddenKubectlError]
     catalogue.localHosts.insert(.aws)
     catalogue.nodeAddOns.append(SiteCheck.self)
+    catalogue.cloudResources.append { inventory, cluster in
+      let regions =
+        (inventory.aws?.targets.map(\.region) ?? []) + [inventory.aws?.region].compactMap(\.self)
+      return regions.map(\.value).uniqued().map { region in
+        let stacks = StackUsage.fact(cluster: cluster, region: region)
+        return (.aws, stacks.map { $0.filter(\.isOwned).map { "the stack \($0.name)" } })
+      }
+    }
     catalogue.preflights.append { inventory, secrets, observation in
       try await ClusterRecordFile(inventory, secrets)?
         .checkActiveSite(inventory.site, seen: observation.flatMap(SeenGeneration.highest)) ?? []

@@ -310,7 +310,7 @@ extension Site {
     let context = try await CommandContext(
       project, settings.connection, secretsDirectory: settings.secretsDirectory,
       events: ui.makeProgress())
-    let plan = try await context.plan(checksOwnership: false).plan
+    let plan = try await context.plan(checksIdentity: false).plan
     await context.close()
     return plan
   }

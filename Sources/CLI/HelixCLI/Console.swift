@@ -212,10 +212,8 @@ extension Console {
 
   /// Prints a notice, and returns whether the user answers the question with "yes".
   func confirm(_ question: String, after notice: Diagnostic) async -> Bool {
-    // Discard input that was typed before the prompt.
-    tcflush(STDIN_FILENO, TCIFLUSH)
     report([notice])
-    note("\n\(question) Only \"yes\" is accepted: ")
+    prompt(question, typing: "yes")
     defer { note("\n") }
     return await readTerminalLine() == "yes"
   }
@@ -229,6 +227,12 @@ extension Console {
           reason: "standard input is not a terminal",
           remedy: "\(otherwise), or run the command in a terminal"))
     }
+    prompt(question, typing: word)
+  }
+
+  /// Discards input that was typed before the prompt, because it cannot be an answer to what the user has yet to read.
+  private func prompt(_ question: String, typing word: String) {
+    tcflush(STDIN_FILENO, TCIFLUSH)
     note("\n\(question) Only \"\(word)\" is accepted: ")
   }
 }

@@ -8,6 +8,8 @@ package protocol ClusterOperation: Sendable {
   var connectsToHosts: Bool { get }
   /// Whether the operation may leave hosts in a state that differs from the inventory.
   var leavesDrift: Bool { get }
+  var purpose: OperationPurpose { get }
+
   /// Returns the operation's resources in dependency order.
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
@@ -16,4 +18,14 @@ package protocol ClusterOperation: Sendable {
 extension ClusterOperation {
   package var connectsToHosts: Bool { true }
   package var leavesDrift: Bool { false }
+  package var purpose: OperationPurpose { .change }
+}
+
+/// What an operation is for, which decides how certain it must be that the hosts are this project's cluster.
+package enum OperationPurpose: Sendable {
+  case change
+  /// Deletes data on the hosts, and so needs proof that they belong to the cluster.
+  case removal
+  /// Saves or repairs a cluster, and so is not blocked by doubts.
+  case recovery
 }

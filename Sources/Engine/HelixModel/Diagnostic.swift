@@ -76,6 +76,12 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
 }
 
 extension Diagnostic {
+  package var asWarning: Diagnostic {
+    var warning = self
+    warning.severity = .warning
+    return warning
+  }
+
   /// The source location; nil if the diagnostic does not refer to a file.
   package var location: SourceLocation? {
     if case .source(let location) = place { location } else { nil }

@@ -2,6 +2,8 @@
 package enum FixCommand: Hashable, Sendable {
   /// The command that the user ran, with its playbooks and filters.
   case resume
+  /// The same command with additional flags.
+  case resumeWith([String])
   /// `apply` with the default playbook, for advice that needs a role which the run may lack.
   case applyDefault
   /// A subcommand and its quoted arguments. Build it with the members below, which a test parses.
@@ -15,6 +17,7 @@ package enum FixCommand: Hashable, Sendable {
   package var line: String {
     switch self {
     case .resume: "the same command again"
+    case .resumeWith(let flags): "the same command with \(flags.joined(separator: " "))"
     case .applyDefault: Self.apply.line
     case .helix(let name, let arguments):
       "helix-infra \(name)" + (arguments.isEmpty ? "" : " \(arguments)")
@@ -31,7 +34,7 @@ package enum FixCommand: Hashable, Sendable {
 
   package func mapText(_ transform: (String) -> String) -> FixCommand {
     switch self {
-    case .resume, .applyDefault: self
+    case .resume, .resumeWith, .applyDefault: self
     case .helix(let name, let arguments): .helix(name, arguments: transform(arguments))
     case .shell(let line): .shell(transform(line))
     case .all(let commands): .all(commands.map { $0.mapText(transform) })
@@ -53,6 +56,9 @@ extension FixCommand {
   package static let clusterHistory = Self("history", ["--cluster"])
   package static let unlock = Self("unlock")
   package static let listHosts = Self("inventory", ["--graph"])
+  package static let allowDataLoss = Self.resumeWith(["--auto-approve", "--allow-data-loss"])
+  package static let applyNewCluster = Self("apply", ["--new-cluster"])
+  package static let applyOutdated = Self("apply", ["--allow-outdated-checkout"])
 
   package static func apply(lost: [String]) -> Self {
     Self("apply", lost.flatMap { ["--lost", $0] })

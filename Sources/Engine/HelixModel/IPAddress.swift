@@ -10,6 +10,7 @@ package struct IPAddress: Hashable, Sendable {
   package let bytes: [UInt8]
 
   package var family: IPFamily { bytes.count == 4 ? .ipv4 : .ipv6 }
+  package var isPublic: Bool { !CIDR.localNetworks.contains { $0.contains(self) } }
 
   package init?(_ text: some StringProtocol) {
     if text.contains(":") {
@@ -109,7 +110,7 @@ package struct CIDR: Hashable, Sendable, CustomStringConvertible {
 
 /// Returns whether an address or a lower-case DNS name cannot be reached from the internet.
 package func isPrivateHost(_ host: String) -> Bool {
-  if let address = IPAddress(host) { return CIDR.localNetworks.contains { $0.contains(address) } }
+  if let address = IPAddress(host) { return !address.isPublic }
   let domains = [".local", ".localhost", ".lan", ".internal", ".home.arpa", ".svc"]
   return !host.contains(".") || domains.contains { host.hasSuffix($0) }
 }

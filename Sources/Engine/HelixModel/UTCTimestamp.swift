@@ -1,5 +1,15 @@
-/// The parser for timestamps in UTC, as Kubernetes and cloud APIs write them.
+/// Timestamps in UTC, as Kubernetes and cloud APIs write them.
 package enum UTCTimestamp {
+  /// Formats the seconds since 1970 as a time such as `2026-03-02T09:14:07Z`.
+  package static func text(seconds: Int) -> String {
+    let date = CalendarDate(daysSince1970: seconds / 86_400)
+    let parts: [String] = [
+      date.month, date.day, seconds / 3600 % 24, seconds / 60 % 60, seconds % 60,
+    ]
+    .map { String($0).zeroPadded(to: 2) }
+    return "\(date.year)-\(parts[0])-\(parts[1])T\(parts[2]):\(parts[3]):\(parts[4])Z"
+  }
+
   /// Returns the seconds since 1970 of a time such as `2026-03-02T09:14:07Z`; nil for any other text or time zone.
   ///
   /// The `Z` is optional, and a fraction of a second is dropped.

@@ -145,6 +145,7 @@ extension PlanBuilder {
       change.fields = proposed.fields
       change.reason = proposed.reason
       change.disruption = proposed.disruption
+      change.losses = proposed.losses.isEmpty ? nil : proposed.losses
       change.bundle = proposed.bundle
       let added = validatedDependencies(
         proposed.dependencies.targets(.succeeded), for: comparison.resource)

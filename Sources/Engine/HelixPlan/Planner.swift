@@ -6,27 +6,31 @@ package import HelixModel
 /// never run without losing quorum, its change is refused and the plan is rebuilt.
 package struct Planner {
   private var facts: FactReader
+  private let approval: Approval
   /// The etcd quorum, loaded from the first resource whose steps affect quorum.
   private var quorum: Quorum?
   private var notes = PlanNotes()
 
-  private init(facts: FactReader) { self.facts = facts }
+  private init(facts: FactReader, approval: Approval) {
+    self.facts = facts
+    self.approval = approval
+  }
 
   /// Returns the plan; in an unattended run, changes that need interactive approval are deferred.
   ///
   /// - Throws: diagnostics for duplicate resources, unknown dependencies and dependency cycles.
   package static func plan(
     _ desired: DesiredState, observation: Observation, fingerprints: any Fingerprinter,
-    warnings: [Diagnostic] = [], isUnattended: Bool = false
+    warnings: [Diagnostic] = [], approval: Approval = .reviewed
   ) throws(Diagnostics) -> Plan {
     var planner = Planner(
-      facts: FactReader(observation: observation, fingerprints: fingerprints))
+      facts: FactReader(observation: observation, fingerprints: fingerprints), approval: approval)
     let stages = desired.stages.map { stage in
       ComparedStage(title: stage.title, items: stage.items.map { planner.compare($0) })
     }
     var refusals: [ResourceAddress: Diagnostic] = [:]
     while true {
-      let builder = PlanBuilder(stages, refusals: refusals, isUnattended: isUnattended)
+      let builder = PlanBuilder(stages, refusals: refusals, isUnattended: approval != .reviewed)
       guard builder.problems.isEmpty else { throw Diagnostics(builder.problems) }
       let graph = try StepGraph(builder.steps)
       let found = planner.refusals(in: graph, of: builder.changes)
@@ -75,7 +79,8 @@ extension Planner {
 
   private mutating func compare(_ resource: any Resource, isDiscovered: Bool) -> ResourceComparison
   {
-    let outcome = loadQuorumIfNeeded(outcome(of: resource), of: resource)
+    let outcome = approval.requiringConsent(
+      for: loadQuorumIfNeeded(outcome(of: resource), of: resource))
     if case .change(let change) = outcome { facts.recordPlannedChange(change, of: resource) }
     notes.add(resource, outcome, facts)
     return ResourceComparison(

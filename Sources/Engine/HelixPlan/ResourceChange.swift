@@ -38,6 +38,10 @@ package struct ResourceChange: Sendable {
   package var isDetached = false
   /// The reason this change needs interactive approval.
   package var confirmationReason: Diagnostic?
+  /// The data that the change destroys; `Approval` asks for consent to it.
+  package var losses: [DataLoss] = []
+  /// Whether the user's command names this change, as `node remove` does, so that any approval is consent to `losses`.
+  package var isLossRequested = false
   package var warnings: [Diagnostic]
   /// Whether the change takes effect only after its service restarts.
   package var needsRestart: Bool

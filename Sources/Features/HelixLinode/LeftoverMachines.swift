@@ -64,16 +64,18 @@ struct LeftoverMachines: Resource {
         "delete-\(name)", "delete node \(name), whose instance no longer exists", on: server,
         NodeDeletion(name: name).instructions(machineID: node.machineID))
     }
-    return .change(
-      ResourceChange(
-        .delete, fields: [FieldChange(names, before: "Linode instance")] + volumes.fields,
-        reason: areChecks ? "left by an earlier pool check" : "pool was removed from linode.yaml",
-        disruption: volumes.disruption(after: "drains \(names)"), warnings: volumes.warnings,
-        steps: nodeSteps
-          + leftovers.map { machine in
-            MachineRemoval(machine, in: clusterState, volumes: listed)
-              .step(of: address, on: server, after: [])
-          }))
+    var change = ResourceChange(
+      .delete, fields: [FieldChange(names, before: "Linode instance")] + volumes.fields,
+      reason: areChecks ? "left by an earlier pool check" : "pool was removed from linode.yaml",
+      disruption: volumes.disruption(after: "drains \(names)"), warnings: volumes.warnings,
+      steps: nodeSteps
+        + leftovers.map { machine in
+          MachineRemoval(machine, in: clusterState, volumes: listed)
+            .step(of: address, on: server, after: [])
+        })
+    // The machine of a check runs none of the user's pods.
+    if !areChecks { change.losses = volumes.dataLosses }
+    return .change(change)
   }
 
   private func isSelected(_ machine: LinodeMachine, now: Int) -> Bool {

@@ -65,7 +65,7 @@ package struct LinodePool: Resource {
     joinArtifacts(&facts) + upcomingArtifacts(&facts)
   }
 
-  /// Returns the replacement of the machines with local volumes, which needs its own approval.
+  /// Returns the removal of the machines with local volumes, which needs its own approval.
   package func discoveredResources(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
     guard approvalStage == .main else { return [] }
     var replacement = self

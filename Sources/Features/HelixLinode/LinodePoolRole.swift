@@ -29,6 +29,24 @@ package enum LinodePoolRole: BuiltInRole {
       + (try autoscalerResources(autoscaled, inventory))
   }
 
+  /// Returns the facts that name the instances and the firewall which Linode has for a cluster name.
+  @Sendable
+  package static func resources(in inventory: Inventory, ofCluster name: String) -> [(
+    host: HostName, fact: Fact<[String]>
+  )] {
+    guard inventory.linode != nil else { return [] }
+    let label: String = PoolFirewall.label(of: name)
+    return [
+      (
+        .linode,
+        PoolMachines.fact(cluster: name, pools: []).map {
+          $0.machines.map { "the instance \($0.name)" }
+        }
+      ),
+      (.linode, FirewallState.fact(label).map { $0 == nil ? [] : ["the firewall \(label)"] }),
+    ]
+  }
+
   /// Returns the resources that linode.yaml declares.
   private static func declaredResources(
     _ clusterSpec: ClusterSpec, in inventory: Inventory, managed: Set<HostName>,

@@ -25,7 +25,7 @@ struct PoolState: Sendable {
   /// A part of a pool's change that is approved separately.
   enum ApprovalStage: Sendable {
     case main
-    /// The replacement of the machines that have local volumes, and are outdated or have no node, after the main stage.
+    /// The removal or replacement of the machines that have local volumes, after the main stage.
     case machinesWithVolumes
   }
 
@@ -146,7 +146,7 @@ struct PoolState: Sendable {
   /// A machine and its replacement are in the same stage. Otherwise each run that defers the machine would grow the pool.
   mutating func restrictToStage(_ stage: ApprovalStage, withVolumes names: Set<String>) {
     let names = names.union(machinesWithUnknownVolumes)
-    let later = removals.filter { $0.reason != .surplus && names.contains($0.machine.name) }
+    let later = removals.filter { names.contains($0.machine.name) }
     // A machine without a node does not count towards the size, so its replacement does not wait for the approval.
     let replaced = later.count { $0.reason == .outdated }
     switch stage {
@@ -157,7 +157,7 @@ struct PoolState: Sendable {
       let finalSize = size
       removals = later
       namesToCreate = Array(namesToCreate.suffix(replaced))
-      memberCount = finalSize - namesToCreate.count + replaced
+      memberCount = finalSize - namesToCreate.count + later.count { $0.reason != .withoutNode }
       (lostNodes, unconfirmedNodes) = ([], [])
     }
   }

@@ -35,19 +35,13 @@ extension LinodePool {
     change.fields += impact.fields
     change.disruption = impact.disruption(after: change.disruption)
     change.warnings += impact.warnings
+    // The main stage removes no machine with a local volume.
     guard approvalStage == .machinesWithVolumes else { return }
-    let unrecorded = state.machinesWithUnknownVolumes.joined(separator: ", ")
-    let reasons = [
-      impact.localClaimsDescription,
-      unrecorded.isEmpty
-        ? "" : "if a snapshot was restored, the cluster does not list the volumes of \(unrecorded)",
-    ]
-    let verb = volumes == nil || !unrecorded.isEmpty ? "can delete" : "deletes"
-    change.confirmationReason = Diagnostic(
-      "replacing \(nodes.joined(separator: ", ")) \(verb) local volumes",
-      reason: reasons.filter { !$0.isEmpty }.joined(separator: "; "),
-      remedy: "copy or back up the data, then approve the plan in a terminal or apply a saved plan",
-      at: pool.name.location, severity: .warning)
+    change.losses =
+      impact.dataLosses
+      + state.machinesWithUnknownVolumes.map {
+        DataLoss(of: "the volumes of \($0), which a restored cluster does not list", .atRisk)
+      }
   }
 
   private func action(_ state: PoolState) -> Action {

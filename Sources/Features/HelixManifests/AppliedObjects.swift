@@ -109,14 +109,12 @@ extension AppliedObjects {
       }
       applied.stale[cells[0]] = ownership
     }
-    let volumes = try ClusterVolumes(answer.output)
+    let volumes = lines.has("volumes-unlisted") ? nil : try ClusterVolumes(answer.output)
+    let contents: [[String]] = lines.all("content").map { words(of: $0) }.filter { $0.count == 2 }
     for (key, ownership) in applied.stale where ownership == .ours {
       applied.losses[key] = applied.entries[key].flatMap(object).map {
-        PruningLosses(of: $0, volumes)
+        PruningLosses(of: $0, containing: contents.filter { $0[0] == key }.map { $0[1] }, volumes)
       }
-    }
-    for cells in lines.all("content").map({ words(of: $0) }) where cells.count == 2 {
-      applied.losses[cells[0], default: PruningLosses()].contents.append(cells[1])
     }
     return applied
   }

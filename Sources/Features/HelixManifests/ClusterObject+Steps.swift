@@ -141,6 +141,10 @@ extension ClusterObject {
     return live.flatMap(ObjectAdoption.lastAppliedRemoval) == nil ? .nothing : .removeAnnotation
   }
 
+  func updateInstruction(from live: Mapping) -> Instruction {
+    applyInstruction(json, skippedIfHandedOver: false, preparation(for: live, isUnknown: false))
+  }
+
   private func applyInstruction(
     _ json: String, skippedIfHandedOver: Bool, _ preparation: Preparation,
     strategyPatch: String? = nil,

@@ -24,6 +24,8 @@ package struct ClusterObject: Resource {
   let json: String
   /// Whether the object is created but never updated, because its controller overwrites it.
   let isCreateOnly: Bool
+  /// The HelmChartConfig of a HelmChart, if it is in the project's manifests.
+  var configManifest: ManifestObject?
 
   package init(
     api: ClusterAPI, manifest: ManifestObject, after: [ResourceAddress] = [],
@@ -100,6 +102,10 @@ package struct ClusterObject: Resource {
     definition.map { LiveObject.fact(ClusterObject(api: api, manifest: $0)) }
   }
 
+  var chartConfig: ClusterObject? {
+    configManifest.map { ClusterObject(api: api, manifest: $0, phase: phase) }
+  }
+
   package var requiredFacts: [FactQuery] { api.requiredFacts }
 
   package func followUpFacts(_ facts: inout FactReader) -> [FactQuery] {
@@ -107,8 +113,10 @@ package struct ClusterObject: Resource {
     let volumes =
       HelmReleaseTarget(of: manifest) == nil ? nil : HelmReleaseTarget.volumesFact.request
     let releases = HelmChartSpec.isHelmChart(manifest) ? HelmReleases.fact.request : nil
+    let config = chartConfig.map { LiveObject.fact($0).request }
     return api.queries(
-      [fact.request, definitionFact?.request, record, volumes, releases].compactMap(\.self), &facts)
+      [fact.request, definitionFact?.request, record, volumes, releases, config].compactMap(\.self),
+      &facts)
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -128,10 +136,14 @@ package struct ClusterObject: Resource {
       let outcome = try compare(&facts, on: host)
       guard case .change(var change) = outcome, !change.fields.isEmpty || change.action == .create
       else { return outcome }
-      if let release = HelmReleaseTarget(of: manifest),
-        case .present(let live, let after, _) = try facts.read(fact, on: host)
-      {
-        change.disruption = try release.disruption(from: live, to: after, &facts, on: host)
+      if case .present(let live, let after, _) = try facts.read(fact, on: host) {
+        change.losses = StatefulSetScaleDown.losses(of: manifest, from: live, to: after)
+        try HelmReleaseTarget(of: manifest)?
+          .addReinstallation(to: &change, from: live, to: after, &facts, on: host)
+      }
+      // A change that only waits for the Job writes nothing.
+      if change.fields.contains(where: { $0.name.hasPrefix("spec.") }) {
+        try applyConfigFirst(in: &change, &facts, on: host)
       }
       change.warnings += warnings(facts.observation.answer(fact.request.id, on: host))
       return .change(change)
@@ -275,18 +287,20 @@ package struct ClusterObject: Resource {
       return .deferred(obstacle)
     }
     let isAdopted = isOurs && ObjectAdoption.sharedFields(of: live).isEmpty
-    guard !fields.isEmpty || !isAdopted else { return planUnchangedObject(unfinished, on: host) }
+    let differs =
+      !fields.isEmpty && !HelmFailurePolicy.isPostponed(fields, of: manifest, live: live)
+    guard differs || !isAdopted else { return planUnchangedObject(unfinished, on: host) }
     // Do not report the kubectl command that created the object as a manual change.
     let creators = ["kubectl-create"] + (isOurs ? [] : ["kubectl-client-side-apply"])
     let commands = LiveObject.revertedKubectlCommands(on: live, after: after).filter {
       !creators.contains($0)
     }
     .joined(separator: " and ")
-    let differs =
+    let cause =
       commands.isEmpty ? "object differs from the manifest" : "object was changed with \(commands)"
     let reason =
       !fields.isEmpty
-      ? differs
+      ? cause
       : isOurs
         ? "kubectl still owns some of its fields" : "object is not managed by helix-infra yet"
     fields += [ObjectAdoption.lastAppliedRemoval(from: live)].compactMap(\.self)

@@ -29,10 +29,11 @@ struct HelmReleaseTarget {
     return owner.map { "\(entry.title) of \($0), reclaim policy \(entry.volume.reclaimPolicy)" }
   }
 
-  /// Describes the reinstallation and the claims that it affects; nil if Flux upgrades the release in place.
-  func disruption(
-    from live: Mapping, to after: Mapping, _ facts: inout FactReader, on host: HostName
-  ) throws(Diagnostic) -> String? {
+  /// Adds the reinstallation and the claims that it affects, unless Flux upgrades the release in place.
+  func addReinstallation(
+    to change: inout ResourceChange, from live: Mapping, to after: Mapping,
+    _ facts: inout FactReader, on host: HostName
+  ) throws(Diagnostic) {
     let (old, new) = (live["spec"]?.mapping ?? Mapping(), after["spec"]?.mapping ?? Mapping())
     let strategy: String? = new["upgrade"]?.mapping?["chartNameChangeStrategy"]?.text
     let effect: String
@@ -42,11 +43,13 @@ struct HelmReleaseTarget {
       // Flux compares the names in Chart.yaml, which a path or a reference does not reveal.
       effect = "uninstalls the release of \(manifest.title) first if the chart has another name"
     } else {
-      return nil
+      return
     }
     let volumes: ClusterVolumes? = try facts.read(Self.volumesFact, on: host)
-    let effects: [String]? = volumes.map { losses(of: names(in: old).release, $0).volumeEffects }
-    return ([effect] + (effects ?? ["can delete its volumes"])).joined(separator: "; ")
+    let losses: PruningLosses? = volumes.map { self.losses(of: names(in: old).release, $0) }
+    change.disruption = ([effect] + (losses?.volumeEffects ?? ["can delete its volumes"]))
+      .joined(separator: "; ")
+    change.losses = losses?.dataLosses ?? [.unlistedVolumes]
   }
 
   private func losses(of release: ObjectName, _ volumes: ClusterVolumes) -> PruningLosses {

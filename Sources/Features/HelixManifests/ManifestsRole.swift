@@ -18,6 +18,7 @@ package enum ManifestsRole: BuiltInRole {
       spec, inventory: inventory, managed: Set(call.earlierHostsByRole[RoleSpec.k3s.name] ?? []))
     let api = ClusterAPI(cluster: cluster)
     let overallOrder = ApplyOrder(manifests.phases.flatMap(applicableObjects))
+    let charts = overallOrder.objects.filter { $0.group == "helm.cattle.io" }
     let record = AppliedObjectsConfigMap(
       api: api, objects: overallOrder.objects, prune: manifests.prune, location: manifests.location,
       bootstrap: spec.secrets?.bootstrap?.allSecrets ?? [], isPartial: !manifests.unbuilt.isEmpty)
@@ -30,9 +31,15 @@ package enum ManifestsRole: BuiltInRole {
         if let secret = ManifestSecret(api: api, object: object, after: after, phase: phase) {
           return secret
         }
-        return ClusterObject(
-          api: api, manifest: object, after: after, definition: overallOrder.definition(of: object),
-          phase: phase)
+        var resource = ClusterObject(
+          api: api, manifest: HelmFailurePolicy.addingDefault(to: object, among: charts),
+          after: after, definition: overallOrder.definition(of: object), phase: phase)
+        if HelmChartSpec.isHelmChart(object) {
+          resource.configManifest = HelmFailurePolicy.counterpart(of: object, among: charts).map {
+            HelmFailurePolicy.addingDefault(to: $0, among: charts)
+          }
+        }
+        return resource
       }
       for kustomization in phase.unbuilt {
         objects.append(FailedKustomization(api: api, kustomization: kustomization, phase: phase))

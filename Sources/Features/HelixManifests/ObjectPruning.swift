@@ -136,6 +136,7 @@ struct ObjectRemoval: Resource {
       .delete, reason: "object was removed from the manifests",
       disruption: disruption(losses ?? PruningLosses()), dependencies: record.api.writeDependencies,
       steps: steps)
+    change.losses = losses?.dataLosses ?? []
     // The object's replacement may still be rolling out, so wait for every rollout, even those marked `isDetached`.
     change.dependencies += Dependency.on(
       record.objects.map(ClusterObject.address), .succeededIfDetached)

@@ -61,6 +61,8 @@ package struct ObjectRollout {
   let subject: ManifestObject
   /// The arguments of `helix_chart`; empty unless the object is a chart.
   var chartArguments: [String] = []
+  /// The `Wait.knownRemedies` of a chart.
+  var remedies: [String: Remedy]?
   /// The resource type of a readiness check's subject.
   var resourceType: String?
   /// The phase that a readiness check belongs to.
@@ -75,12 +77,13 @@ package struct ObjectRollout {
   ) -> [Instruction] {
     let endsOnFailure = check.detectsFailure && !(resuming && check.canRecover)
     let reading = stateLibrary
-    let wait = Wait(
+    var wait = Wait(
       "\(title) \(check.awaitedState)",
       script: renderScript(
         .awaitObjectRollout(readRollout: reading), ["ends_on_failure": endsOnFailure],
         arguments: chartArguments),
       timeout: timeout, interval: 2, diagnosis: diagnosis?.name, of: diagnosis?.subject ?? [])
+    wait.knownRemedies = remedies
     guard endsOnFailure else { return [.wait(wait)] }
     let verification = renderScript(
       .verifyObjectRollout(readRollout: reading), arguments: chartArguments)

@@ -1,3 +1,4 @@
+import HelixPlan
 import HelixKubernetes
 import HelixModel
 import HelixSpec
@@ -18,6 +19,12 @@ struct PruningLosses: Sendable, Hashable {
     var entry: ClusterVolumes.Entry
     var cause: Cause
 
+    fileprivate var dataLoss: DataLoss {
+      let isRetained = entry.volume.reclaimPolicy == "Retain"
+      return DataLoss(
+        of: entry.title, cause != .claimDeleted ? .atRisk : isRetained ? .stranded : .deleted)
+    }
+
     fileprivate func effect(adding details: [String]) -> String {
       let volume = entry.volume
       let isRetained = volume.reclaimPolicy == "Retain"
@@ -36,13 +43,23 @@ struct PruningLosses: Sendable, Hashable {
   private static let maxListedContents: Int = 10
 
   var volumes: [Volume] = []
-  /// The workloads and Secrets of a namespace, as `TYPE/NAME`.
+  /// Whether the object may own claims, and the volumes could not be listed.
+  var mayAffectUnlistedVolumes = false
+  /// The HelmCharts, workloads and Secrets of a namespace, as `TYPE/NAME`.
   var contents: [String] = []
 
   /// A description of what happens to each volume's data.
   ///
   /// Unlike `contents`, this list is always shown in full.
-  var volumeEffects: [String] { volumes.map { $0.effect(adding: [$0.entry.backupDescription]) } }
+  var volumeEffects: [String] {
+    mayAffectUnlistedVolumes
+      ? ["may affect volumes that could not be listed"]
+      : volumes.map { $0.effect(adding: [$0.entry.backupDescription]) }
+  }
+
+  var dataLosses: [DataLoss] {
+    mayAffectUnlistedVolumes ? [.unlistedVolumes] : volumes.map(\.dataLoss)
+  }
 
   /// The effects on each volume, without backup ages.
   ///
@@ -62,18 +79,37 @@ struct PruningLosses: Sendable, Hashable {
 }
 
 extension PruningLosses {
-  /// Finds the PersistentVolumeClaims that are deleted with an object.
-  init(of object: ManifestObject, _ all: ClusterVolumes) {
+  /// Finds the PersistentVolumeClaims that are deleted with an object; `all` is nil if the API did not list them.
+  init(of object: ManifestObject, containing contents: [String] = [], _ all: ClusterVolumes?) {
+    self.contents = contents
+    guard let all else {
+      mayAffectUnlistedVolumes = object.mayOwnClaims
+      return
+    }
     volumes = all.entries.filter { !$0.volume.isReleased }.compactMap { entry in
       if object.deletes(entry) { return Volume(entry: entry, cause: .claimDeleted) }
       if object.isPart(of: entry.storage) { return Volume(entry: entry, cause: .storageRemoved) }
-      return object.mayDelete(entry) ? Volume(entry: entry, cause: .claimMayBeDeleted) : nil
+      // A HelmChart in a namespace may have installed its release in another one.
+      let hasChart: Bool =
+        entry.owners.helmRelease.map { contents.contains("helmchart.helm.cattle.io/\($0)") } == true
+      return hasChart || object.mayDelete(entry)
+        ? Volume(entry: entry, cause: .claimMayBeDeleted) : nil
     }
   }
 }
 
 extension ManifestObject {
   private var objectName: ObjectName { ObjectName(namespace: namespace ?? "", name: name) }
+
+  /// Whether the kind is not one of the built-in kinds whose deletion leaves all claims in place.
+  fileprivate var mayOwnClaims: Bool {
+    let owners = ["Namespace", "PersistentVolume", "PersistentVolumeClaim", "StatefulSet"]
+    let builtIn = [
+      "", "apps", "autoscaling", "batch", "networking.k8s.io", "policy",
+      "rbac.authorization.k8s.io",
+    ]
+    return owners.contains(kind) || !builtIn.contains(group)
+  }
 
   fileprivate func deletes(_ entry: ClusterVolumes.Entry) -> Bool {
     let claim = entry.volume.claim
@@ -105,6 +141,20 @@ extension ManifestObject {
     let owners = entry.owners
     return switch (group, kind) {
     case ("", "PersistentVolume"): entry.volume.name == name
+    // A Flux object in the namespace may have applied a claim in another one.
+    case ("", "Namespace"):
+      [owners.fluxHelmRelease, owners.fluxKustomization, owners.fluxResourceSet].contains {
+        $0?.namespace == name
+      }
+    // Deleting these CRDs deletes their objects, whose controllers then uninstall what they have applied.
+    case (_, "CustomResourceDefinition") where name == "helmcharts.helm.cattle.io":
+      owners.helmRelease != nil
+    case (_, "CustomResourceDefinition") where name == "helmreleases.helm.toolkit.fluxcd.io":
+      owners.fluxHelmRelease != nil
+    case (_, "CustomResourceDefinition") where name == "kustomizations.kustomize.toolkit.fluxcd.io":
+      owners.fluxKustomization != nil
+    case (_, "CustomResourceDefinition") where name == "resourcesets.fluxcd.controlplane.io":
+      owners.fluxResourceSet != nil
     // The name of a CRD is the plural of its kind, a dot and its group.
     case ("apiextensions.k8s.io", "CustomResourceDefinition"):
       owners.references.contains {

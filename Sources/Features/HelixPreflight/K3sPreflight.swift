@@ -93,6 +93,7 @@ package struct K3sPreflight: NodeResource {
       ).problems,
       try SettingChecks(node, &facts).problems(isNewNode: isNewNode, peers),
       try FirewallCheck.problems(of: node, isNewNode: isNewNode, &facts),
+      BackupSettings(node, clusterState, facts.observation).problems,
     ]
     return problems.joined().map { problem in
       PreflightResult(
@@ -203,9 +204,11 @@ extension K3sPreflight {
         "its CA hash is \(abbreviatedHash(own)), but cluster \(node.cluster.name) has \(abbreviatedHash(ca))"
       )
     case .new, .inconsistent:
-      return foreignClusterRefusal(
-        "its CA hash is \(abbreviatedHash(own)), and cluster \(node.cluster.name) does not exist yet"
-      )
+      return refusal(
+        "\(node.host) belongs to another cluster",
+        "its CA hash is \(abbreviatedHash(own)), and no server of cluster \(node.cluster.name) has data",
+        "if its servers were lost, restore a snapshot: \(.etcdRestore("SNAPSHOT")); otherwise check"
+          + " the inventory, or \(K3sNodeRole.agent.uninstallAdvice)")
     }
   }
 

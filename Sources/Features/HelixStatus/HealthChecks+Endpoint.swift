@@ -21,6 +21,25 @@ extension HealthChecks {
     }
   }
 
+  /// The warning for nodes that exchange pod traffic over VXLAN on public addresses.
+  var publicVXLANWarnings: [Diagnostic] {
+    let nodes = statusFacts.apiFacts?.conditions ?? [:]
+    let exposed: [String] = nodes.filter { $0.value.flannelAddresses.first?.isPublic == true }.keys
+      .sorted()
+    guard statusFacts.cluster.serverSettings["flannel-backend"]?.texts ?? ["vxlan"] == ["vxlan"],
+      nodes.count > 1,
+      !exposed.isEmpty
+    else { return [] }
+    return [
+      Diagnostic(
+        "flannel uses VXLAN on the public addresses of \(shortList(exposed))",
+        reason:
+          "VXLAN is neither authenticated nor encrypted, so any host that reaches the port can reach the pods",
+        remedy: "in a firewall, allow 8472/udp only from the addresses of the nodes",
+        severity: .warning)
+    ]
+  }
+
   /// Returns an error for an endpoint that accepts connections but fails API requests.
   ///
   /// Returns nil if no server is ready. In that case the servers are the cause, and other checks report them.

@@ -9,6 +9,24 @@ extension HealthChecks {
   /// allows for saving the snapshot.
   private static let snapshotGracePeriod = 90 * 60
 
+  /// The errors for installed settings with which an etcd member saves or uploads no scheduled snapshot.
+  var stoppedBackupErrors: [Diagnostic] {
+    statusFacts.cluster.servers.flatMap { (server: K3sCluster.Member) -> [Diagnostic] in
+      guard let host = statusFacts.hosts[server.host], host.state?.datastore == .etcd,
+        let schedule = host.snapshotSchedule
+      else { return [] }
+      var settings: K3sStartup.Settings = schedule.s3Settings.mapValues { [$0] }
+      settings["etcd-snapshot-schedule-cron"] = schedule.expression.map { [$0] }
+      let problems = K3sStartup(settings, version: statusFacts.cluster.version.value).backupProblems
+      return problems.filter(\.stopsBackups).map { problem in
+        var error: Diagnostic = problem.diagnostic
+        error.severity = .error
+        error.remedy = error.remedy.map { "in cluster.yaml, \($0); then run: \(.apply)" }
+        return error
+      }
+    }.uniqued()
+  }
+
   /// At most one warning that the scheduled snapshots are missing.
   ///
   /// Every etcd member follows its own schedule (k3s pkg/etcd/etcd.go, `Start`), so one running server is enough to
@@ -23,13 +41,7 @@ extension HealthChecks {
       host.state?.unit(.server).isActive == true, let expression = host.snapshotSchedule?.expression
     else { return nil }
     let schedule = "\"\(expression.prefix(100))\""
-    guard let interval = CronSchedule.longestInterval(of: expression) else {
-      return Diagnostic(
-        "k3s saves no scheduled snapshots on \(server.host)",
-        reason: "etcd-snapshot-schedule-cron \(schedule) is invalid or matches no date",
-        remedy: "correct the schedule in cluster.yaml, then run: \(.apply)",
-        at: .host(server.host, address: server.address), severity: .warning)
-    }
+    guard let interval = CronSchedule.longestInterval(of: expression) else { return nil }
     // Give a new or restored etcd member one full schedule interval to save its first snapshot.
     let memberAge = host.snapshotSchedule?.memberSince.map {
       statusFacts.time(on: server.host, now: now) - $0

@@ -1,6 +1,6 @@
 import HelixCluster
 import HelixLinode
-package import HelixModel
+import HelixModel
 import HelixPlan
 
 /// Finds a cluster's problems and suggests fixes.
@@ -25,7 +25,7 @@ struct HealthChecks {
     all +=
       [quorumProblem].compactMap(\.self) + unfinishedWorkWarnings + clusterProblems
       + componentProblems + failedListRequestProblems
-    all += flannelAddressProblems
+    all += flannelAddressProblems + publicVXLANWarnings + stoppedBackupErrors
     all += snapshotScheduleWarnings + backupWarnings + poolWarnings + parseErrors
     return all.filter { $0.severity == .error } + all.filter { $0.severity != .error }
   }
@@ -300,13 +300,5 @@ extension HealthChecks {
 
   private func pluralize(_ number: Int, _ word: String) -> String {
     "\(number) \(word)\(number == 1 ? "" : "s")"
-  }
-}
-
-extension Diagnostic {
-  package var asWarning: Diagnostic {
-    var warning = self
-    warning.severity = .warning
-    return warning
   }
 }

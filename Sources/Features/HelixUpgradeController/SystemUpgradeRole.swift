@@ -7,6 +7,8 @@ package import HelixSpec
 /// The built-in role that upgrades a running cluster through system-upgrade-controller.
 package enum SystemUpgradeRole: BuiltInRole {
   package static let role = RoleSpec.systemUpgrade
+  /// The `bundle` of the changes that install the controller.
+  package static let bundle: String = ControllerObjects.name
 
   package static func resources(
     for call: RoleCall, inventory: Inventory

@@ -235,6 +235,25 @@ extension WorkingCopy {
     try #require(isKilled, "\(step) never started: \(result.all)")
   }
 
+  /// Runs a command with `--auto-approve`, and presses Ctrl-C once as soon as `step` starts.
+  func interrupt(_ command: String..., at step: String) throws -> ProcessResult {
+    try runObservingSteps(command) { started, _, running in
+      if started == step { running.signal(SIGINT) }
+    }
+  }
+
+  /// Runs the command in the last line of a run's output that has `marker`, with further arguments.
+  func follow(
+    adviceOf result: ProcessResult, in marker: String = "helix-infra ",
+    adding arguments: String = ""
+  ) throws -> ProcessResult {
+    let line = try #require(
+      result.all.split(separator: "\n").last { $0.contains(marker) }, "\(result.all)")
+    let command = line[try #require(line.firstRange(of: "helix-infra ")).lowerBound...]
+    return try runInLab(
+      "bash", ["-c", "helix-infra() { \(binary) \"$@\"; }; \(command) \(arguments)"])
+  }
+
   private func applyArguments(_ playbook: String?) -> [String] {
     ["apply", playbook].compactMap(\.self)
   }

@@ -102,7 +102,7 @@ def chart_file(name):
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w") as archive:
         add(archive, "web/Chart.yaml", json.dumps(CHARTS[name]).encode())
-        for path in ("values.yaml", "templates/deployment.yaml"):
+        for path in ("values.yaml", "templates/claim.yaml", "templates/deployment.yaml"):
             with open(f"{HERE}/web-chart/{path}", "rb") as file:
                 add(archive, f"web/{path}", file.read())
     return gzip.compress(buffer.getvalue(), mtime=0)

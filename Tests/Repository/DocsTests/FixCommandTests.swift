@@ -13,7 +13,7 @@ struct FixCommandTests {
   /// A command from each member of `FixCommand`.
   private static let samples: [FixCommand] = [
     .apply, .plan, .graph, .history, .clusterHistory, .unlock, .listHosts,
-    .apply(lost: ["a", "b"]),
+    .apply(lost: ["a", "b"]), .applyNewCluster, .applyOutdated, .allowDataLoss,
     .help("init"), .initProject(["a", "-i", "b"]), .plan(out: "a b"), .status, .facts,
     .facts(of: "a"), .logs(of: "a"), .exec("df -h; df -i", on: "a"), .asRoot("ls -l", on: "a"),
     .kubectl("get pods -A", on: "a"), .etcdList, .etcdSave, .etcdSaveCopy, .mergeKubeconfig,
@@ -55,7 +55,9 @@ struct FixCommandTests {
     arguments: ["status", "apply site.yaml \(allOptions)", "failover apply a -i hosts-a.yaml"])
   func samplesParse(run: String) throws {
     let commands = try Self.commands(of: run)
-    for line in Self.samples.map(commands.line) {
+    // Only a plan that `apply` has deferred repeats the command with this option.
+    let samples = Self.samples.filter { $0 != .allowDataLoss || run.hasPrefix("apply") }
+    for line in samples.map(commands.line) {
       do {
         _ = try Self.parse(line)
       } catch {

@@ -44,6 +44,7 @@ package struct ApplyRun: Sendable {
     let plan: Plan
     let observation: Observation
     let overview: RunOverview?
+    let identity: IdentityVerdict
     /// The state on the hosts; nil if the cluster lock could not be acquired.
     let applied: AppliedState?
   }
@@ -162,12 +163,19 @@ package struct ApplyRun: Sendable {
     }
   }
 
+  private var approval: Approval {
+    guard settings.autoApprove, saved == nil else { return .reviewed }
+    // The approval of a longer operation covers all its phases.
+    return parent != nil || settings.overrides.contains(.dataLoss)
+      ? .unattendedWithDataLoss : .unattended
+  }
+
   /// Computes the plan, shows it and waits for approval.
   private func planAndApprove(
     _ session: CommandContext, lockErrors: [Diagnostic]
   ) async throws -> ApprovedPlan {
-    let (currentPlan, applied, observation) = try await session.plan(
-      isUnattended: settings.autoApprove && self.saved == nil, checksOwnership: parent == nil)
+    let (currentPlan, applied, observation, identity) = try await session.plan(
+      approval: approval, overrides: settings.overrides, checksIdentity: parent == nil)
     let saved: SavedPlan? = try self.saved?.restoringPasswords(from: currentPlan)
       .resolvingAddresses(as: currentPlan).withAdvice(of: currentPlan)
     if let saved {
@@ -177,7 +185,8 @@ package struct ApplyRun: Sendable {
     var plan = saved?.plan ?? currentPlan
     plan.notes = currentPlan.notes
     if !lockErrors.isEmpty, plan.requiresLock { throw Failure(.refused, lockErrors) }
-    ui.report(plan.warnings)
+    // The checkout may have become outdated since the plan was saved.
+    ui.report(([identity.checkoutWarning].compactMap(\.self) + plan.warnings).uniqued())
     // Do not show an empty plan after the first round. "No changes" would contradict the earlier rounds.
     if approvedDigest == nil || plan.changes.contains(where: \.isDifference) {
       ui.show(plan, hostCount: session.project.hosts.count)
@@ -201,9 +210,11 @@ package struct ApplyRun: Sendable {
     let lost = (session.project.request.lost ?? []).joined(separator: ",")
     let name = asksForClusterName ? session.project.inventory.cluster?.name.value : nil
     if !plan.pendingChanges.isEmpty, !settings.autoApprove {
+      let sentences: [String] =
+        ["Apply this plan?"] + (plan.losses.isEmpty ? [] : ["It \(plan.losses.summary)."])
+        + (lost.isEmpty ? [] : ["\(lost) must never be started again."])
       try await ui.awaitApproval(
-        of: lost.isEmpty
-          ? "Apply this plan?" : "Apply this plan? \(lost) must never be started again.",
+        of: sentences.joined(separator: " "),
         typing: name ?? (lost.isEmpty ? "yes" : lost),
         otherwise: operation == nil && self.saved == nil
           ? "apply a saved plan with --auto-approve" : "add --auto-approve")
@@ -211,7 +222,7 @@ package struct ApplyRun: Sendable {
       try await session.runPreflights()
     }
     return ApprovedPlan(
-      plan: plan, observation: observation, overview: overview,
+      plan: plan, observation: observation, overview: overview, identity: identity,
       applied: lockErrors.isEmpty ? applied : nil)
   }
 
@@ -264,7 +275,12 @@ package struct ApplyRun: Sendable {
     if let applied { await session.storeAppliedState(plan, applied, summary, fence: held?.fence) }
     // Store the summary on the servers only if the run holds the lock. A run without the lock has no root access to the
     // servers, or does not connect to them.
-    if held != nil { await session.storeSummary(of: record) }
+    if let held {
+      let hasChanged: Bool = summary.stepResults.contains { $0.outcome == .done }
+      let checkout: CheckoutComparison? = hasChanged ? approved.identity.checkout : nil
+      await session.storeSources(checkout, of: plan, record, by: run, fence: held.fence)
+      await session.storeSummary(of: record, approved.identity)
+    }
     await held?.recheck(after: summary.failures.map(\.diagnostic))
     // Release the lock before the summary is printed.
     await held?.release()

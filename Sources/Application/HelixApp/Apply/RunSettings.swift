@@ -9,6 +9,7 @@ package struct RunSettings: Sendable {
   package var secretsDirectory: String
   package var parallelism: Int
   package var autoApprove: Bool
+  package var overrides: Set<Override> = []
 
   package init(
     request: PlanRequest, catalogue: Catalogue, vault: AnsibleVault, connection: ConnectionSettings,

@@ -172,6 +172,7 @@ extension SavedPlan {
     return plan.pendingChanges.filter { change in
       guard let other = present[change.address] else { return true }
       return change.action != other.action || change.status != other.status
+        || !Set(other.losses ?? []).isSubset(of: change.losses ?? [])
         || change.steps.map { savedSteps[$0] } != other.steps.map { currentSteps[$0] }
     }.map(\.address)
   }

@@ -7,19 +7,33 @@ extension CommandContext {
   /// Returns the inputs and changes of a plan for its run record; nil if the run will have no record.
   func overview(of plan: Plan) async -> RunOverview? {
     guard !plan.pendingChanges.isEmpty || !plan.deferredScopes.isEmpty else { return nil }
-    var git: RunOverview.Revision?
-    if let shell = try? await connections.shells.shell(to: .thisMachine) {
-      git = await .read(
-        inventory: project.request.inventory, sources: Array(project.sources.keys), shell: shell)
-    }
+    let git = await gitCheckout()?.revision(sources: Array(project.sources.keys))
     return RunOverview(plan, arguments: project.recordedArguments, git: git)
   }
 
-  func storeSummary(of record: RunRecord) async {
+  /// Stores on the servers which source files a run of the playbooks has applied.
+  func storeSources(
+    _ checkout: CheckoutComparison?, of plan: Plan, _ record: RunRecord, by run: RunIdentity,
+    fence: Fence?
+  ) async {
+    let changes: [Change] = plan.pendingChanges.filter { $0.address != .kubeconfig }
+    guard project.operation == nil, !changes.isEmpty,
+      let history = await checkout?.history(
+        afterRunWith: record.path.baseName, by: run.userAndHost, changing: changes)
+    else { return }
+    let servers = (project.inventory.cluster?.k3s.servers ?? []).filter {
+      plan.notes.unreachableHosts[$0] == nil
+    }
+    await history.store(on: servers, marker: K3sPaths.binary, connections.shells, fence: fence)
+  }
+
+  func storeSummary(of record: RunRecord, _ identity: IdentityVerdict) async {
     await record.markShared(with: project.request.inventory)
     let servers: [HostName] = project.inventory.cluster?.k3s.servers ?? []
     var summary: RunExcerpt = await record.excerpt
-    if !ClusterOwnership.readsToken(on: servers, reading: project.requiredFacts) {
+    if !identity.confirmsName
+      || !ClusterOwnership.readsToken(on: servers, reading: project.requiredFacts)
+    {
       summary.removeClusterName()
     }
     await connections.store(summary, id: record.id, on: servers, timeout: .seconds(3))

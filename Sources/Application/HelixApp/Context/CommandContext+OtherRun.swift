@@ -13,9 +13,7 @@ extension CommandContext {
     for server in cluster.k3s.servers where plan.notes.unreachableHosts[server] == nil {
       requests[server] = [LockQuery.fact.request]
     }
-    let observer = Observer(
-      shells: connections.shells, key: fingerprints.key, events: MultiplexEventSink([]))
-    return Self.otherRunWarning(in: try await observer.observe(requests))
+    return Self.otherRunWarning(in: try await observeQuietly(requests))
   }
 
   static func otherRunWarning(in observation: Observation) -> Diagnostic? {

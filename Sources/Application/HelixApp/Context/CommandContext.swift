@@ -19,7 +19,7 @@ package struct CommandContext {
   package let fingerprints: KeyedFingerprinter
   let connections: HostConnections
   private let secretsContext: SecretsContext
-  private let secrets: CombinedSecretStore
+  let secrets: CombinedSecretStore
   /// The cluster's age identities, selected once so that planning and applying use the same set.
   private let identities: ClusterAgeIdentities?
   private let artifacts: ReleaseArtifactStore
@@ -63,19 +63,12 @@ package struct CommandContext {
   /// Reads the facts of every host, and the checksums of the artifacts that the hosts need.
   func observe() async throws -> Observation {
     await connections.shells.checkSudoPasswords(on: project.ansibleHosts)
-    let observer = Observer(shells: connections.shells, key: fingerprints.key, events: events)
     var requests = project.requiredFacts
     for query in RootOnlyTasks(project.tasks).facts { requests[query.host]?.append(query.request) }
-    // If the project does not use the Linode API, treat a host named `linode` as an ordinary inventory host.
-    let fromLinode: [FactRequest]? =
-      self.linode == nil ? nil : requests.removeValue(forKey: .linode)
-    async let linode = linode?.observe(fromLinode ?? [])
-    var observation = try await observer.observe(
-      Dictionary(
-        uniqueKeysWithValues: requests.map { host, facts in
-          (host, host == .ansible ? facts : facts + [AppliedState.request])
-        }))
-    if let answers = await linode { observation.hosts[.linode] = answers }
+    for host in requests.keys where host != .ansible && (host != .linode || linode == nil) {
+      requests[host]?.append(AppliedState.request)
+    }
+    var observation = try await observe(requests, linode: linode, events: events)
     if let identities {
       observation.identities = try secretsContext.identityCheck(of: identities, fingerprints)
     }
@@ -93,6 +86,31 @@ package struct CommandContext {
     }
     try await lookUpOptionalArtifacts(for: &observation)
     return observation
+  }
+
+  /// Reads facts from hosts and from Linode; without a client, a host named `linode` is an ordinary inventory host.
+  private func observe(
+    _ requests: [HostName: [FactRequest]], linode: LinodeClient?, events: any EventSink
+  )
+    async throws -> Observation
+  {
+    var requests = requests
+    let fromLinode: [FactRequest] = linode == nil ? [] : requests.removeValue(forKey: .linode) ?? []
+    async let answers = linode?.observe(fromLinode)
+    var observation = try await Observer(
+      shells: connections.shells, key: fingerprints.key, events: events
+    )
+    .observe(requests)
+    if let answers = await answers { observation.hosts[.linode] = answers }
+    return observation
+  }
+
+  /// Reads further facts without events, because the progress display has already counted the hosts.
+  func observeQuietly(_ requests: [HostName: [FactRequest]]) async throws -> Observation {
+    let spec: LinodeSpec? = requests[.linode] == nil ? nil : project.inventory.linode
+    return try await observe(
+      requests, linode: try spec.map { try linode ?? LinodeClient($0, secrets: secrets) },
+      events: MultiplexEventSink([]))
   }
 
   private func lookUpOptionalArtifacts(for observation: inout Observation) async throws {
@@ -116,11 +134,8 @@ package struct CommandContext {
 
   /// Gathers the second round of facts; a host that does not respond keeps its earlier answers.
   private func addFollowUpFacts(to observation: inout Observation) async throws {
-    // Report no events, because the progress display has already counted these hosts.
-    let observer = Observer(
-      shells: connections.shells, key: fingerprints.key, events: MultiplexEventSink([]))
     let requests = project.desired.followUpFacts(observation, fingerprints: fingerprints)
-    observation.addFollowUp(try await observer.observe(requests), to: requests)
+    observation.addFollowUp(try await observeQuietly(requests), to: requests)
   }
 
   /// Removes the contents of files that contain secrets from the observation.
@@ -169,33 +184,38 @@ package struct CommandContext {
 
   /// Returns the current plan, the applied state stored on the hosts, and the facts of both.
   ///
-  /// If `path` is set, the gathered facts are also saved to that file. A failover clears `checksOwnership`,
-  /// because it replaces the data of a site, which may have any token.
+  /// If `path` is set, the gathered facts are also saved to that file. By default, an outdated checkout is only a
+  /// warning. A failover clears `checksIdentity`, because it replaces the data of a site, which may have any token.
   package func plan(
-    savingFactsTo path: String? = nil, isUnattended: Bool = false, checksOwnership: Bool = true
-  ) async throws -> (plan: Plan, applied: AppliedState, observation: Observation) {
+    savingFactsTo path: String? = nil, approval: Approval = .reviewed,
+    overrides: Set<Override> = [.outdatedCheckout], checksIdentity: Bool = true
+  ) async throws -> (
+    plan: Plan, applied: AppliedState, observation: Observation, identity: IdentityVerdict
+  ) {
     let observation = try await observe()
     let warnings = try await runPreflights(observation)
     if let path { try save(observation, to: path) }
     var plan = try Planner.plan(
       project.desired, observation: observation, fingerprints: fingerprints,
       warnings: warnings + project.warnings + RootOnlyTasks(project.tasks).warnings(observation),
-      isUnattended: isUnattended)
-    if checksOwnership, plan.changes.contains(where: \.isDifference) {
-      plan.warnings += try await checkOwnership(observation)
-      plan.warnings += claimedHostWarnings(plan)
-    }
+      approval: approval)
+    let identity =
+      checksIdentity
+      ? try await checkIdentity(for: plan, observation, overrides: overrides) : IdentityVerdict()
+    try project.requireUpgradeStrategy(for: plan)
+    plan.warnings =
+      [identity.checkoutWarning].compactMap(\.self) + plan.warnings + identity.warnings
     plan.cluster = project.inventory.cluster?.name.value
     var applied = AppliedState(observation)
     guard project.operation == nil, project.request.lost == nil else {
-      return (plan, applied, observation)
+      return (plan, applied, observation, identity)
     }
     let selected = Set(project.hosts)
     applied.missingRecordScripts = ServiceFiles.pendingRecordScripts(in: observation)
       .filter { selected.contains($0.key) }
     plan.warnings += project.managedFiles?.warnings(applied.recordedDigests) ?? []
     applied.assignOrigins(&plan, sources: project.digest, except: Catalogue.selfDriftingTypes)
-    return (plan, applied, observation)
+    return (plan, applied, observation, identity)
   }
 
   /// Redacts the facts and writes them to a file for a bug report.
@@ -245,10 +265,8 @@ package struct CommandContext {
       let check = EndpointCheck(project.inventory)
     else { return nil }
     if plan.pendingChanges.isEmpty { return check.warning(observation) }
-    let observer = Observer(
-      shells: connections.shells, key: fingerprints.key, events: MultiplexEventSink([]))
     let deadline = ContinuousClock.now + .seconds(30)
-    while let warning = check.warning(try await observer.observe(check.requests)) {
+    while let warning = check.warning(try await observeQuietly(check.requests)) {
       guard ContinuousClock.now < deadline else { return warning }
       try await Task.sleep(for: .seconds(2))
     }

@@ -100,7 +100,8 @@ extension SnapshotBucket {
       // Run the aws CLI in its own session to shield it from Ctrl-C. An interrupted run still has to release the
       // cluster record.
       result = try Program(
-        ["aws", "s3api"] + arguments + options, environment: environment(keys), hasOwnSession: true
+        ["aws", "s3api"] + arguments + cliOptions, environment: environment(keys),
+        hasOwnSession: true
       ).run(until: .now + .seconds(60))
     } catch {
       throw listingFailure(Self.reason(error))
@@ -110,12 +111,6 @@ extension SnapshotBucket {
       result.status, String(decoding: result.output, as: UTF8.self),
       errors.trimming(while: \.isSpacing)
     )
-  }
-
-  private var options: [String] {
-    ["--output", "json", "--bucket", name]
-      + (endpoint.map { ["--endpoint-url", "\(isInsecure ? "http" : "https")://\($0)"] } ?? [])
-      + (region.map { ["--region", $0] } ?? []) + (skipsVerification ? ["--no-verify-ssl"] : [])
   }
 
   private static let profile = "helix-infra"

@@ -8,7 +8,6 @@ import HelixSystem
 
 /// The project that `init` writes for a cluster that does not exist yet.
 package struct NewProject {
-  private static let upgradePlaybookPath: String = "playbooks/upgrade.yaml"
   private static let schemaPath: String = ".schemas/cluster.json"
   private static let taskfilePaths: [String] = ["Taskfile.yml", "Taskfile.yaml"]
 
@@ -56,6 +55,9 @@ package struct NewProject {
   private var qualifier: String? { clusters.isDefault ? nil : inventory.name }
   private var tokenName: SecretName {
     SecretName(qualifier.map { "\($0)-k3s-token" } ?? "k3s-token")
+  }
+  private var agentTokenName: SecretName {
+    SecretName(qualifier.map { "\($0)-agent-token" } ?? "agent-token")
   }
   private var playbookPath: String {
     qualifier.map { "playbooks/helix-\($0).yaml" } ?? PlanRequest.defaultPlaybook
@@ -112,19 +114,17 @@ package struct NewProject {
     return version
   }
 
-  /// Generates the token and writes the project.
+  /// Generates the tokens and writes the project.
   package func write() throws -> (paths: [String], warnings: [Diagnostic]) {
     let secrets = try NewSecrets(
-      [tokenName: .random()], cluster: qualifier, recipient: key?.recipient)
+      [tokenName: .random(), agentTokenName: .random()], cluster: qualifier,
+      recipient: key?.recipient)
     var files = files(secretsSection: secrets.clusterSection(pathPrefix: pathPrefix))
     if try !Self.taskfilePaths.contains(where: { try AtomicFile.exists($0) }) {
       files.append((Self.taskfilePaths[0], Self.taskfile))
     }
     if try !AtomicFile.exists(Self.schemaPath) {
       files.append((Self.schemaPath, (DocumentSchemas.schema(of: "cluster.yaml") ?? "") + "\n"))
-    }
-    if try !AtomicFile.exists(Self.upgradePlaybookPath) {
-      files.append((Self.upgradePlaybookPath, Self.upgradePlaybook))
     }
     if let key { files.append((ProjectSOPSRules.file, ProjectSOPSRules.text(for: key.recipient))) }
     let written = try ProjectWriter.write(files, secrets: secrets, ignoring: ignoredPatterns)
@@ -143,6 +143,12 @@ package struct NewProject {
       ("\(directory)/cluster.yaml", clusterFile + secretsSection),
       (playbookPath, Self.playbook),
     ]
+  }
+
+  /// Selects WireGuard for public addresses, because VXLAN is unauthenticated and the backend cannot change later.
+  private var backendSetting: String {
+    inventory.addresses.contains { IPAddress($0)?.isPublic == true }
+      ? "\n    flannel-backend: wireguard-native" : ""
   }
 
   private var networkSettings: String {
@@ -169,7 +175,8 @@ package struct NewProject {
       agents: agent
       token: { secret: \(tokenName.rawValue) }\(endpointSection)
       server-config:
-        secrets-encryption: true\(networkSettings)
+        agent-token: { secret: \(agentTokenName.rawValue) }
+        secrets-encryption: true\(backendSetting)\(networkSettings)
 
     kubeconfig: { path: \(KubectlConfig.defaultPath), merge: true }
 
@@ -188,17 +195,6 @@ package struct NewProject {
       roles:
         - \(RoleSpec.raspberryPi.name)
         - \(RoleSpec.k3s.name)
-
-    """
-
-  private static let upgradePlaybook: String = """
-    # Requires upgrade: { strategy: controller } in cluster.yaml. Without it, site.yaml upgrades over SSH.
-    - name: Upgrade k3s through system-upgrade-controller
-      hosts: server:agent
-      become: true
-      gather_facts: false
-      roles:
-        - \(RoleSpec.systemUpgrade.name)
 
     """
 
@@ -229,11 +225,6 @@ package struct NewProject {
         desc: Upgrade over SSH to k3s.version in cluster.yaml, and apply any other changes
         interactive: true
         cmds: ['helix-infra apply {{.CLI_ARGS}}']
-
-      upgrade:controller:
-        desc: Upgrade through system-upgrade-controller, if upgrade.strategy is controller
-        interactive: true
-        cmds: ['helix-infra apply \(upgradePlaybookPath) {{.CLI_ARGS}}']
 
     """
 }

@@ -37,6 +37,14 @@ package final class DiskSourceReader: SourceReader {
   /// Every file read so far, with its SHA-256.
   var sources: [String: String] { checksums.withLock { $0 } }
 
+  private static let kustomizePrefix = "kubectl kustomize "
+
+  /// Returns the file or the kustomization directory of a key of `sources`; nil for a dynamic inventory.
+  static func path(ofSource source: String) -> String? {
+    if source.hasPrefix(kustomizePrefix) { return String(source.dropFirst(kustomizePrefix.count)) }
+    return source.hasPrefix("\(InventoryOutput.program) ") ? nil : source
+  }
+
   /// The candidate paths of ansible.cfg, in search order.
   ///
   /// See https://docs.ansible.com/ansible/latest/reference_appendices/config.html.
@@ -76,7 +84,7 @@ package final class DiskSourceReader: SourceReader {
   }
 
   package func kustomizeOutput(_ folder: String) throws(Diagnostic) -> String {
-    let call = "kubectl kustomize \(folder)"
+    let call = Self.kustomizePrefix + folder
     let result: Program.Result
     do throws(Program.Failure) {
       let environment = ProcessInfo.processInfo.environment.map { "\($0.key)=\($0.value)" }

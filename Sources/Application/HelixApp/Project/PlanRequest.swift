@@ -22,13 +22,15 @@ package struct PlanRequest: Codable, Sendable, Equatable {
   var extraVariables: [String]
   /// The nodes that are permanently lost; nil if there are none.
   var lost: [String]?
+  /// Whether to create an empty cluster in place of a lost one; nil means false.
+  package var newCluster: Bool?
   /// The warnings produced while selecting the inventory.
   ///
   /// Saved plans omit these warnings because they specify the inventory explicitly.
   var inventoryWarnings: [Diagnostic] = []
 
   private enum CodingKeys: CodingKey {
-    case inventory, playbooks, limit, targets, tags, skipTags, extraVariables, lost
+    case inventory, playbooks, limit, targets, tags, skipTags, extraVariables, lost, newCluster
   }
 
   /// Whether the request covers the playbooks completely, without a limit, targets or tags.
@@ -58,7 +60,9 @@ extension PlanRequest {
   package static let defaultPlaybook = "playbooks/site.yaml"
 
   /// Whether the request sets only the inventory and the playbooks.
-  package var hasNoOptions: Bool { isUnfiltered && extraVariables.isEmpty && lost == nil }
+  package var hasNoOptions: Bool {
+    isUnfiltered && extraVariables.isEmpty && lost == nil && newCluster == nil
+  }
 
   /// Returns an unfiltered request for another playbook and inventory, with the same extra variables.
   package func selecting(playbook: String, inventory: String) -> PlanRequest {
@@ -96,5 +100,6 @@ extension PlanRequest {
       ("--skip-tags", skipTags), ("--lost", lost ?? []), ("--extra-vars", extraVariables),
     ]
     return playbooks + options.flatMap { name, values in values.map { "\(name)=\($0)" } }
+      + (newCluster == true ? ["--new-cluster"] : [])
   }
 }

@@ -105,6 +105,7 @@ package struct Project {
         inventory, reader: reader, extraVariables: extraVariables)
       if operation == nil { plays = request.playbooks.map { play(applying: $0, to: inventory) } }
     }
+    try inferUpgradeStrategy(in: &inventory, plays, request)
     let everyHost = inventory.hosts.map(\.name)
     let desired: DesiredState
     let hosts: [HostName]
@@ -254,60 +255,5 @@ extension Inventory {
   /// The servers and agents.
   package var clusterMembers: [HostName] {
     (cluster?.k3s.servers ?? []) + (cluster?.k3s.agents ?? [])
-  }
-}
-
-extension Project {
-  /// Returns a warning for each cluster.yaml section that has no effect because no playbook includes its role.
-  func unappliedSectionWarnings(_ reader: some SourceReader) throws(Diagnostics) -> [Diagnostic] {
-    var warnings: [Diagnostic] = []
-    let (manifests, age) = (ManifestsRole.role.name, SOPSAgeRole.role.name)
-    let remedy: Remedy = "add it to the roles of a play, after \(RoleSpec.k3s.name)"
-    if let section = inventory.cluster?.manifests, try isMissing(role: manifests, reader) {
-      warnings.append(
-        Diagnostic(
-          "the manifests in cluster.yaml will not be applied",
-          reason: "no playbook includes the role \(manifests)", remedy: remedy,
-          at: section.location, severity: .warning))
-    }
-    if let section = inventory.cluster?.secrets?.bootstrap, try isMissing(role: age, reader) {
-      warnings.append(
-        Diagnostic(
-          "apply will not create the Secrets of secrets.bootstrap",
-          reason: "no playbook includes the role \(age)", remedy: remedy,
-          at: section.name.location, severity: .warning))
-    }
-    return warnings
-  }
-
-  /// Returns whether `role` is missing from the run's playbooks and from all playbooks in the same directories.
-  ///
-  /// Returns false if the run does not install k3s.
-  private func isMissing(role: String, _ reader: some SourceReader) throws(Diagnostics) -> Bool {
-    let roles = plays.flatMap(\.roles)
-    guard request.tags.isEmpty, request.skipTags.isEmpty, roles.contains(RoleSpec.k3s.name),
-      !roles.contains(role), !request.playbooks.allSatisfy(catalogue.hasRole)
-    else { return false }
-    do throws(Diagnostic) {
-      for parent in Set(request.playbooks.map { $0.parentPath }) {
-        let directory = parent.isEmpty ? "." : parent
-        for name in try reader.names(in: directory) ?? [] {
-          guard name.hasSuffix(".yaml") || name.hasSuffix(".yml") else { continue }
-          if Self.roles(inPlaybook: "\(directory)/\(name)", reader).contains(role) { return false }
-        }
-      }
-    } catch { throw Diagnostics(error) }
-    return true
-  }
-
-  /// Returns the roles that a file's plays list; none if the file is not a playbook.
-  private static func roles(inPlaybook path: String, _ reader: some SourceReader) -> [String] {
-    guard let text = try? reader.text(of: path),
-      let plays = try? YAMLReader.readOne(text, file: path)?.list
-    else { return [] }
-    let entries: [YAMLNode] = plays.flatMap { $0.mapping?["roles"]?.list ?? [] }
-    return entries.compactMap { (entry: YAMLNode) -> String? in
-      (entry.mapping?["role"] ?? entry.mapping?["name"] ?? entry).text
-    }
   }
 }

@@ -1,3 +1,5 @@
+import HelixPlan
+import HelixCluster
 import HelixInventory
 import HelixModel
 import HelixRun
@@ -29,6 +31,28 @@ struct RepositoryClusters {
       "\(other.path)/cluster.yaml already defines the cluster \"\(name)\"",
       reason: "the name identifies a cluster's secrets, kubeconfig context and cloud resources",
       remedy: "put another name directly after init")
+  }
+
+  /// Returns an error if the servers would start to upload their snapshots to another cluster's location.
+  ///
+  /// k3s prunes scheduled snapshots by prefix and date, whichever node saved them (k3s pull request 8177).
+  func sharedSnapshotLocationError(_ state: ClusterState, _ observation: Observation) -> Diagnostic?
+  {
+    let name: String = state.cluster.name
+    guard let bucket = SnapshotBucket(state.cluster.serverSettings),
+      let other = others.first(where: {
+        let settings = K3sSettings($0.s3Settings.mapValues(K3sConfigValue.text))
+        return $0.name != name && SnapshotBucket(settings)?.location == bucket.location
+      }),
+      !state.installedServerSettings(observation).contains(where: {
+        SnapshotBucket($0)?.location == bucket.location
+      })
+    else { return nil }
+    return Diagnostic(
+      "cluster \(other.name) in \(other.path)/ also uploads its snapshots to s3://\(bucket.name)/\(bucket.folder)",
+      reason: "the retention of each cluster would delete the snapshots of the other",
+      remedy: "set a folder of its own in k3s.server-config of \(directory)/cluster.yaml:"
+        + " etcd-s3-folder: \(bucket.folder == name ? "\(name)-2" : name)")
   }
 
   func refuseNodes(at addresses: [String]) throws(Diagnostic) {

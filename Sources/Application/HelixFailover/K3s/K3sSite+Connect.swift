@@ -35,7 +35,7 @@ extension K3sSite {
       project, home.settings.connection, secretsDirectory: home.settings.secretsDirectory,
       events: MultiplexEventSink([]))
     do {
-      let plan = try await context.plan(checksOwnership: false).plan
+      let plan = try await context.plan(checksIdentity: false).plan
       ui.report(plan.warnings)
       guard plan.refusals.isEmpty else { throw Failure(.failed, plan.refusals) }
       try await context.mergeKubeconfig(plan, events: MultiplexEventSink([]))

@@ -77,7 +77,8 @@ struct RunCommands: CommandRenderer, Equatable {
     switch command {
     case .shell: return command
     case .all(let commands): return .all(commands.map { render($0) })
-    case .resume: return resumption ?? command
+    case .resume: return resumption(adding: []) ?? command
+    case .resumeWith(let flags): return resumption(adding: flags) ?? command
     case .applyDefault: return complete("apply", "", withPlaybooks: false) ?? command
     case .helix(let name, let arguments):
       return complete(name, arguments, withPlaybooks: true) ?? command
@@ -95,12 +96,12 @@ struct RunCommands: CommandRenderer, Equatable {
   }
 
   /// The run's own command line; nil for a command without a plan, whose operands may be secret.
-  private var resumption: FixCommand? {
+  private func resumption(adding flags: [String]) -> FixCommand? {
     guard let run, run.syntax.takesPlaybooks || run.syntax.option("--auto-approve") != nil
     else { return nil }
     let options = run.options.filter { !Self.unrepeatedOptions.contains($0.name) }
     return Self.shell(
-      (run.command + run.operands + options.flatMap(Self.pasteableWords)).map(shellQuoted))
+      (run.command + run.operands + options.flatMap(Self.pasteableWords) + flags).map(shellQuoted))
   }
 
   private func options(_ names: Set<String>, for target: Invocation, from run: Invocation)

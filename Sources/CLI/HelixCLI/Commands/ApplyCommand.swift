@@ -24,6 +24,13 @@ struct ApplyCommand: AsyncParsableCommand {
   var plans: [String] = []
 
   @OptionGroup var filters: FilterOptions
+  @OptionGroup var newCluster: NewClusterFlag
+  @OptionGroup var dataLoss: DataLossFlag
+
+  @Flag(
+    help: "Apply even if this checkout never received the changes of a newer run, and undo them.")
+  var allowOutdatedCheckout = false
+
   @OptionGroup var options: ApplyOptions
 
   func validate() throws {
@@ -36,25 +43,34 @@ struct ApplyCommand: AsyncParsableCommand {
     guard let path = plans.first, plans.count == 1, !ProjectOptions.isPlaybook(path) else {
       return try await options.apply("apply", nil) { run in
         run.settings.request = options.request(playbooks: plans, filters: filters)
+        run.settings.request.newCluster = newCluster.value
+        run.settings.overrides = overrides
       }
     }
     let saved = try await Console(options.cluster.common).reportingErrors { _ in
       try SavedPlan.read(path: path)
     }
-    try await options.apply("apply", nil, saved: saved) { _ in try rejectPlanningOptions(for: saved)
+    try await options.apply("apply", nil, saved: saved) { run in
+      try rejectPlanningOptions(for: saved)
+      run.settings.overrides = overrides
     }
+  }
+
+  private var overrides: Set<Override> {
+    dataLoss.overrides.union(allowOutdatedCheckout ? [.outdatedCheckout] : [])
   }
 
   /// Rejects planning options, because a saved plan always uses the options it was created with.
   private func rejectPlanningOptions(for saved: SavedPlan) throws {
-    let given = options.request(filters: filters)
+    var given = options.request(filters: filters)
+    given.newCluster = newCluster.value
     guard given.hasNoOptions,
       options.cluster.inventory.path == nil || given.hasSameInventory(as: saved.request)
     else {
       throw Failure(
         .invalidInput,
         Diagnostic(
-          "cannot use --inventory, --limit, --target, --tags, --skip-tags, --lost or -e with a saved plan",
+          "cannot use --inventory, --limit, --target, --tags, --skip-tags, --lost, --new-cluster or -e with a saved plan",
           reason: "a saved plan is applied with the options it was created with",
           remedy: "remove these options, or create a new plan with them"))
     }

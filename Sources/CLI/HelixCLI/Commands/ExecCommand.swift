@@ -75,6 +75,9 @@ struct ExecCommand: AsyncParsableCommand {
     try await Console(common).reportingErrors { console in
       let selection = try HostSelection.read(pattern, in: try inventory.read())
       console.report(selection.inventory.warnings)
+      if let cluster = selection.inventory.cluster {
+        console.note("Cluster: \(cluster.name.value)\n")
+      }
       let connections = try await HostConnections(
         selection.inventory, only: Set(selection.names), connection.settings())
       let input: CommandInput = stdin ? .secret(try StandardInput.read()) : .nothing

@@ -12,8 +12,8 @@ struct HistoryCommand: AsyncParsableCommand {
       The list has one row for each run: its start time, result, duration, command with the first \
       error or change, and user. The details of a run add its hosts, Git commit, changes and steps.
 
-      Without --cluster, reads only the run records in the working directory, and ignores the \
-      inventory and connection options.
+      Without --cluster, reads only the run records in the working directory, omits those of other \
+      clusters than the selected one, and ignores the connection options.
 
       Examples:
         helix-infra history
@@ -57,11 +57,27 @@ struct HistoryCommand: AsyncParsableCommand {
 
   private func localRuns() throws -> [HistoryText] {
     let running = RunHistory.activeRuns()
-    return try RunHistory.list().map { entry in
-      let events = try RunHistory.read(entry.path).lines.map(\.event)
-      return HistoryText(
-        run: RunExcerpt(started: entry.started, events: events), isRunning: running.contains(entry))
+    let selection = RunSelection(inventory.selection.source, isExplicit: inventory.path != nil)
+    return try RunHistory.list().compactMap { entry in
+      let run = try entry.excerpt()
+      return selection.includes(run)
+        ? HistoryText(run: run, isRunning: running.contains(entry)) : nil
     }
+  }
+
+  /// Returns the newest local run of the selected cluster.
+  private func lastRun() throws -> RunHistory.Entry {
+    let newest = try RunHistory.find(RunHistory.last)
+    let selection = RunSelection(inventory.selection.source, isExplicit: inventory.path != nil)
+    guard let entry = try RunHistory.list().last(where: { selection.includes(try $0.excerpt()) })
+    else {
+      throw Diagnostic(
+        "this directory has no runs of the selected cluster",
+        reason: "the run \(newest.started) belongs to another cluster",
+        remedy:
+          "select that one with --inventory, or list the runs of all operators: \(.clusterHistory)")
+    }
+    return entry
   }
 
   private func fetchClusterRuns(_ console: Console) async throws -> [HistoryText] {
@@ -97,7 +113,7 @@ struct HistoryCommand: AsyncParsableCommand {
   }
 
   private func show(_ record: String, on console: Console) throws {
-    let entry = try RunHistory.find(record)
+    let entry = try record == RunHistory.last ? lastRun() : RunHistory.find(record)
     // Check whether the run is active before reading its record. In the opposite order, a run that has just finished
     // could appear aborted.
     let isRunning = RunHistory.activeRuns().contains(entry)

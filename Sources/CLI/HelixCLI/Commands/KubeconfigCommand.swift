@@ -64,7 +64,7 @@ struct KubeconfigCommand: AsyncParsableCommand {
   private func fetch(
     _ context: CommandContext, _ progress: Progress, _ console: Console
   ) async throws {
-    let plan = try await context.plan(checksOwnership: false).plan
+    let plan = try await context.plan(checksIdentity: false).plan
     await progress.finish()
     console.report(plan.warnings)
     guard plan.refusals.isEmpty else { throw Failure(.failed, plan.refusals) }

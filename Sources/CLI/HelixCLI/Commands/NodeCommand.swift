@@ -1,3 +1,4 @@
+import HelixApp
 import ArgumentParser
 import HelixK3sOps
 
@@ -38,10 +39,13 @@ struct NodeRemoveCommand: AsyncParsableCommand {
     completion: HostCompletion.hosts)
   var names: [String]
 
+  @OptionGroup var token: WithoutTokenFlag
   @OptionGroup var options: ApplyOptions
   @OptionGroup var filters: RejectedFilters
 
   func run() async throws {
-    try await options.apply("node remove", RemoveNodes(names: names, isLost: false))
+    try await options.apply("node remove", RemoveNodes(names: names, isLost: false)) {
+      $0.settings.overrides = token.overrides
+    }
   }
 }

@@ -80,10 +80,12 @@ struct PlanOptions: ParsableArguments {
   @OptionGroup var common: CommonOptions
 
   /// Reads the playbooks, and prepares the connections to their hosts.
-  func context(playbooks: [String], events: any EventSink) async throws -> CommandContext {
-    let loaded = try Project.load(
-      project.request(playbooks: playbooks), catalogue: .all, vault: project.inventory.vault.vault()
-    )
+  func context(playbooks: [String], newCluster: Bool? = nil, events: any EventSink) async throws
+    -> CommandContext
+  {
+    var request = project.request(playbooks: playbooks)
+    request.newCluster = newCluster
+    let loaded = try Project.load(request, catalogue: .all, vault: project.inventory.vault.vault())
     return try await CommandContext(
       loaded, connection.settings(), secretsDirectory: secrets.secrets, events: events)
   }

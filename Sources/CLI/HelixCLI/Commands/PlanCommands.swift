@@ -45,6 +45,7 @@ struct PlanCommand: AsyncParsableCommand {
   @Flag(help: "Exit with 2 if there are changes, and with 0 if there are none.")
   var detailedExitcode = false
 
+  @OptionGroup var newCluster: NewClusterFlag
   @OptionGroup var options: PlanOptions
   @OptionGroup var detail: PlanDetailOptions
 
@@ -53,7 +54,8 @@ struct PlanCommand: AsyncParsableCommand {
       try [out, keepAnswers].compactMap(\.self).forEach(refuseReplacingYAML)
       let reachability = ReachabilityCounter()
       let session = try await options.context(
-        playbooks: playbooks, events: MultiplexEventSink([Progress(console), reachability]))
+        playbooks: playbooks, newCluster: newCluster.value,
+        events: MultiplexEventSink([Progress(console), reachability]))
       let project = session.project
       let plan = try await session.plan(savingFactsTo: keepAnswers).plan
       await session.close()
@@ -260,6 +262,9 @@ struct ValidateCommand: AsyncParsableCommand {
       let project = try Project.load(
         self.project.request(playbooks: playbooks), catalogue: .all, vault: vault)
       try project.requireBuiltKustomizations()
+      if let error = project.inventory.cluster?.upgrade?.missingStrategyError {
+        throw Diagnostics(error)
+      }
       console.report(project.warnings + project.unknownSecretWarnings())
       // The syntax check needs a vault password only if the tasks themselves are encrypted.
       let hasPassword = self.project.inventory.vault.isGiven

@@ -123,10 +123,13 @@ struct PoolScaleCommand: AsyncParsableCommand {
   @Argument(help: "Desired number of Linodes.")
   var count: Int
 
+  @OptionGroup var dataLoss: DataLossFlag
   @OptionGroup var options: ApplyOptions
   @OptionGroup var filters: RejectedFilters
 
   func run() async throws {
-    try await options.apply("pool scale", ScalePool(name: name, size: count))
+    try await options.apply("pool scale", ScalePool(name: name, size: count)) {
+      $0.settings.overrides = dataLoss.overrides
+    }
   }
 }

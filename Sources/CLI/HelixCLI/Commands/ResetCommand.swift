@@ -33,6 +33,7 @@ struct ResetCommand: AsyncParsableCommand {
       valueName: "pattern"), completion: HostCompletion.patterns)
   var limit: String?
 
+  @OptionGroup var token: WithoutTokenFlag
   @OptionGroup var options: ApplyOptions
   @OptionGroup(visibility: .private) var tasks: TaskFilterOptions
 
@@ -45,6 +46,7 @@ struct ResetCommand: AsyncParsableCommand {
     let reset = ResetCluster(snapshotDirectory: noSnapshot ? nil : copy, pools: LinodePoolCleanup())
     try await options.apply("reset", reset) { run in
       run.asksForClusterName = true
+      run.settings.overrides = token.overrides
       guard let limit else { return }
       let inventory = try Project.inventory(
         run.settings.request.inventory, extraVariables: options.cluster.inventory.extraVars,

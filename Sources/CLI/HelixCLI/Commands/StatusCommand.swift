@@ -34,6 +34,7 @@ struct StatusCommand: AsyncParsableCommand {
 
   @OptionGroup var inventory: InventoryOptions
   @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
+  @OptionGroup var secrets: SecretsOptions
   @OptionGroup var common: CommonOptions
 
   func run() async throws {
@@ -52,9 +53,20 @@ struct StatusCommand: AsyncParsableCommand {
       )
       .observe(
         query.requiredFacts, progress, events: UnreachableHostFilter(progress),
-        followUp: query.followUp)
-      let report = query.report(
+        followUp: {
+          query.followUp(to: $0).merging(
+            LostCluster.followUpFacts(cluster, $0), uniquingKeysWith: +)
+        })
+      var report = query.report(
         observation, now: Int(Date().timeIntervalSince1970), hasEnded: \.hasExited)
+      if report.status == .new, let lost = LostCluster(selection.inventory, observation),
+        let error = lost.error()
+          ?? lost.errorFromBucket(
+            SecretsContext(selection.inventory).store(directory: secrets.secrets))
+      {
+        // The advice for the single nodes assumes that the cluster exists, or never did.
+        report.problems = [error]
+      }
       if json {
         console.writeOutput(try report.jsonDocument(console.commands))
       } else {

@@ -40,8 +40,14 @@ struct OutcomeText {
     if let summary = outcome.summary {
       if summary.verdict == .interrupted { return "To continue, run \(next)" }
       if summary.verdict == .failed { return "No step succeeded. Fix the errors, then run \(next)" }
-      if summary.hasOnlyDeferrals { return "When the deferred nodes can be drained, run \(next)" }
+      if summary.hasOnlyDeferrals {
+        return "When the deferred nodes are ready for the change, run \(next)"
+      }
       if !summary.failures.isEmpty { return "Fix the errors, then run \(next)" }
+    }
+    let losses: [DataLoss] = outcome.plan.lossesWithoutConsent
+    guard losses.isEmpty else {
+      return "A deferred change \(losses.summary). To apply it anyway, run \(.allowDataLoss)"
     }
     guard goals.allSatisfy(outcome.isReached) else {
       return "When the remaining nodes can be changed, run \(next)"

@@ -2,7 +2,7 @@ import HelixModel
 import HelixPlan
 import HelixRun
 
-/// Renders a plan as a pull request comment: a summary, then all changes in a collapsed section.
+/// Renders a plan as a pull request comment: the lost data, a summary, then all changes in a collapsed section.
 struct PlanMarkdown {
   /// The maximum length of the rendered comment.
   ///
@@ -15,19 +15,31 @@ struct PlanMarkdown {
   var style = Style.plain
 
   func render(_ plan: Plan, hostCount: Int, estimate: RunEstimate? = nil) -> String {
-    let heading = "**helix-infra** · \(PlanText().closingLine(plan, hostCount: hostCount))\n"
+    let cluster = plan.cluster.map { "cluster \(escaped($0)) · " } ?? ""
+    let heading =
+      "**helix-infra** · \(cluster)\(PlanText().closingLine(plan, hostCount: hostCount))\n"
     let time = estimate.flatMap { EstimateText.line($0, of: plan) }.map { $0 + "\n" } ?? ""
     let warnings =
       plan.warnings.isEmpty ? "" : DiagnosticText(style: style).render(plan.warnings) + "\n"
-    let summary = codeBlock(warnings + body(plan, .summary), limit: Self.maxCharacters / 3)
-    let first = PlanSummary(plan).essentialLines.map { "- \(escaped($0))\n" }.joined()
-    let top = [heading, first, time, summaryTable(plan), summary].filter { !$0.isEmpty }.joined(
-      separator: "\n")
+    let summary = [body(plan, .summary), warnings].map {
+      codeBlock($0, limit: Self.maxCharacters / 6)
+    }
+    let first = PlanSummary(plan).nodeLines.map { "- \(escaped($0))\n" }.joined()
+    let top = ([heading, lossList(plan), first, time, summaryTable(plan)] + summary)
+      .filter { !$0.isEmpty }.joined(separator: "\n")
     let all = body(plan, .changes)
     guard !all.isEmpty else { return top }
     let (before, after) = ("\n<details><summary>All changes</summary>\n\n", "\n</details>\n")
     let available = Self.maxCharacters - [top, before, after].reduce(0) { $0 + $1.utf16.count }
     return top + before + codeBlock(all, limit: available) + after
+  }
+
+  /// Lists every loss, as far as the size of a comment allows.
+  private func lossList(_ plan: Plan) -> String {
+    guard !plan.losses.isEmpty else { return "" }
+    let lines = plan.losses.map { "- \($0.effect.verb) the data of \(printable($0.subject))\n" }
+    return "**Data loss.** This plan:\n\n"
+      + codeBlock(lines.joined() + "\n", limit: Self.maxCharacters / 3)
   }
 
   private func body(_ plan: Plan, _ detail: PlanText.Detail) -> String {

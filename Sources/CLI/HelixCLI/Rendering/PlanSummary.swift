@@ -19,8 +19,15 @@ struct PlanSummary {
     servers = plan.serversWithServiceSteps
   }
 
-  /// The lines about new nodes and upgrades, with which even a short plan begins.
-  var essentialLines: [String] { ([newNodesLine].compactMap(\.self) + upgradeLines).map(printable) }
+  /// The lines about lost data, new nodes and upgrades, with which even a short plan begins.
+  var essentialLines: [String] {
+    let losses =
+      plan.losses.isEmpty ? [] : [printable("DATA LOSS: this plan \(plan.losses.summary).")]
+    return losses + nodeLines
+  }
+
+  /// The lines about new nodes and upgrades, which name the cluster.
+  var nodeLines: [String] { ([newNodesLine].compactMap(\.self) + upgradeLines).map(printable) }
 
   /// The essential lines, followed by the totals of the other changes.
   var lines: [String] {

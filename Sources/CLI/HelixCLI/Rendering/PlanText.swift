@@ -1,3 +1,4 @@
+import HelixK3s
 import HelixModel
 package import HelixPlan
 package import HelixRun
@@ -6,7 +7,7 @@ package import HelixRun
 package struct PlanText {
   /// The level of detail.
   package enum Detail: Sendable {
-    /// Only creations, replacements, deletions, restarts, and deferred or refused changes.
+    /// The name of each change without its fields, the restarts, and deferred or refused changes.
     case summary
     /// Every change, shown once for all hosts that share it.
     case changes
@@ -42,7 +43,9 @@ package struct PlanText {
   package func render(_ plan: Plan, hostCount: Int, estimate: RunEstimate? = nil) -> String {
     let time = estimate.flatMap { EstimateText.line($0, of: plan) }.map { $0 + "\n" } ?? ""
     let (body, summary) = (body(plan), PlanSummary(plan))
-    let first = lineCount(body) > Self.maxShortLines ? summary.lines : summary.essentialLines
+    let name = summary.nodeLines.isEmpty ? plan.cluster.map { ["Cluster: \(printable($0))"] } : nil
+    let first =
+      (name ?? []) + (lineCount(body) > Self.maxShortLines ? summary.lines : summary.essentialLines)
     return first.map { indented($0, by: 0, .bold) }.joined() + (first.isEmpty ? "" : "\n") + body
       + time + closingLine(plan, hostCount: hostCount) + "\n"
   }
@@ -93,13 +96,20 @@ extension PlanText {
 
   private func changesText(_ sections: [SharedChanges.Section], isLongPlan: Bool) -> String {
     var refusals: Set<[PlanLine]> = []
+    var cutExcerpts: Set<[PlanLine]> = []
     var text = ""
     var isComplete = true
     for section in sections {
       text += heading(section.title) + blockedChanges(section, &refusals)
       for shared in section.changes where shared.change.status == .planned {
         let excerpt = ChangeExcerpt(shared, isLongPlan: isLongPlan)
-        text += entryHeading(shared.text.mark, excerpt.title) + render(excerpt.lines)
+        // Contents that differ only after the cut would repeat the same lines.
+        let isRepeated: Bool =
+          isLongPlan && excerpt.isCut
+          && !cutExcerpts.insert([PlanLine(excerpt.title)] + excerpt.lines).inserted
+        text +=
+          entryHeading(shared.text.mark, excerpt.title)
+          + render(excerpt.lines.filter { !isRepeated || $0.role != .content })
         isComplete = isComplete && !excerpt.isCut && !shared.omitsContents
       }
       isComplete = isComplete && section.scopes.count == 1
@@ -155,20 +165,24 @@ extension PlanText {
     var refusals: Set<[PlanLine]> = []
     return SharedChanges.sections(of: plan).map { section in
       var lines = ""
-      let planned = section.changes.filter { $0.change.status == .planned }
-      let created = planned.filter { $0.change.action == .create && !$0.change.isBookkeeping }
-      if let mark = created.first?.text.mark {
-        let types = created.groups(by: \.change.address.kind).map { type, all in
-          all.count == 1 ? type : "\(all.count) \(type)"
-        }
-        // In the sections of the cluster and providers, list new objects by name, which is more informative than a
-        // count per type.
-        let titles =
-          section.isHostSection ? [types.joined(separator: ", ")] : created.map(\.text.title)
-        lines += titles.map { entryHeading(mark, $0) }.joined()
+      // The local kubeconfig is no change to the cluster, and every plan in CI may create it.
+      let planned = section.changes.filter {
+        $0.change.status == .planned && !$0.change.isBookkeeping && $0.change.address != .kubeconfig
       }
       for change in planned where [.replace, .delete].contains(change.change.action) {
         lines += entryHeading(change.text.mark, change.text.title)
+      }
+      for action in [Action.create, .update] {
+        let changes = planned.filter { $0.change.action == action }
+        guard let mark = changes.first?.text.mark else { continue }
+        let types = changes.groups(by: \.change.address.kind).map { type, all in
+          all.count == 1 ? type : "\(all.count) \(type)"
+        }
+        // In the sections of the cluster and providers, list objects by name, which is more informative than a count
+        // per type.
+        let titles =
+          section.isHostSection ? [types.joined(separator: ", ")] : changes.map(\.text.title)
+        lines += titles.map { entryHeading(mark, $0) }.joined()
       }
       lines += blockedChanges(section, &refusals)
       return lines.isEmpty ? "" : heading(section.title) + lines + "\n"

@@ -10,6 +10,8 @@ enum OutputSchemas {
       "targets": .reference("texts"), "tags": .reference("texts"),
       "skipTags": .reference("texts"), "extraVariables": .reference("texts"),
       "lost?": .reference("texts", "nodes that are permanently lost (--lost)"),
+      "newCluster?": .bool(
+        "whether to replace a lost cluster with an empty one (--new-cluster)"),
     ]),
     "sources": .mapping(
       of: .string(pattern: "^[0-9a-f]{64}$"),
@@ -41,6 +43,11 @@ enum OutputSchemas {
             "note?": .string("the difference in words"),
           ])), "reason": .string(),
         "disruption?": .string("the service interruption that the change causes"),
+        "losses?": .list(
+          of: .object([
+            "subject": .string("the owner of the data, such as a claim"),
+            "effect": .enumeration(["deleted", "stranded", "at-risk"]),
+          ]), "the data that the change destroys"),
         "bundle?": .string("the component that this change installs together with other changes"),
         "origin?": .enumeration(
           ["files", "host"],

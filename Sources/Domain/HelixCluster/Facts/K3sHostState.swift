@@ -30,7 +30,7 @@ package struct K3sHostState: Sendable, Hashable {
   /// The hash of the CA in the agent's data.
   package var agentCA: String?
   /// The hashes of the cluster's successive CAs, oldest first; empty if the CA was never rotated.
-  var caHistory: [String] = []
+  package var caHistory: [String] = []
   /// The keyed fingerprint of the token password that the server uses.
   package var tokenPasswordFingerprint: String?
   /// Whether the token password was verified against etcd.
@@ -88,7 +88,7 @@ package struct K3sHostState: Sendable, Hashable {
   /// The bound is the latest of the boot, the first k3s start, and the last container restart by a restore.
   package var earliestContainerStartTime: Int?
   /// The snapshot that is being restored on this server, until the whole restore has completed; see restore-reset.sh.
-  var restoredSnapshot: String?
+  package var restoredSnapshot: String?
   /// The snapshots whose restore on another server has stopped this one, and left its etcd data in place.
   var stoppedForSnapshots: [String] = []
 

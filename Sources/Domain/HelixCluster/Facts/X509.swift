@@ -1,9 +1,17 @@
 import HelixModel
 
-/// A minimal X.509 parser that reads only the expiry time.
-enum X509 {
-  /// Returns the expiry time of a DER certificate in seconds since 1970, or nil if it is malformed.
-  static func notAfter(_ der: [UInt8]) -> Int? {
+/// A minimal X.509 parser that reads only the validity period, in seconds since 1970.
+package enum X509 {
+  /// Returns the expiry time of a DER certificate, or nil if it is malformed.
+  static func notAfter(_ der: [UInt8]) -> Int? { validity(of: der)?.end }
+
+  /// Returns the time from which the first certificate of a PEM file is valid, or nil if it is malformed.
+  package static func notBefore(pem: String) -> Int? {
+    let body: String = plainLines(pem).dropFirst().prefix { !$0.hasPrefix("-") }.joined()
+    return Base64.decode(body).flatMap(validity)?.start
+  }
+
+  private static func validity(of der: [UInt8]) -> (start: Int, end: Int)? {
     var outer = DERReader(der[...])
     guard var certificate = outer.readElement(0x30), var body = certificate.readElement(0x30) else {
       return nil
@@ -12,9 +20,10 @@ enum X509 {
     // The serial number, algorithm and issuer precede the validity period.
     guard body.readElement(0x02) != nil, body.readElement(0x30) != nil,
       body.readElement(0x30) != nil,
-      var validity = body.readElement(0x30), validity.readTime() != nil
+      var validity = body.readElement(0x30), let start = validity.readTime(),
+      let end = validity.readTime()
     else { return nil }
-    return validity.readTime()
+    return (start, end)
   }
 }
 

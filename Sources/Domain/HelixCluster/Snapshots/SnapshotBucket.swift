@@ -17,6 +17,12 @@ package struct SnapshotBucket: Sendable, Hashable {
   /// Whether cluster.yaml sets both the access key and the secret key.
   package var hasKeys: Bool { !accessKey.parts.isEmpty && !secretKey.parts.isEmpty }
 
+  /// The endpoint, bucket and key prefix, in a form that is the same for all spellings.
+  package var location: [String] {
+    let isAWS: Bool = endpoint?.hasSuffix(".amazonaws.com") ?? true
+    return [isAWS ? "" : endpoint ?? "", name] + folder.split(separator: "/").map { String($0) }
+  }
+
   /// Reads the bucket from the server settings; nil if k3s does not upload snapshots.
   package init?(_ spec: ClusterSpec, _ inventory: Inventory) throws(Diagnostics) {
     self.init(try K3sCluster(spec, inventory: inventory, managed: []).serverSettings)
@@ -43,6 +49,17 @@ package struct SnapshotBucket: Sendable, Hashable {
     skipsVerification = text("skip-ssl-verify") == "true"
     accessKey = key("access-key")
     secretKey = key("secret-key")
+  }
+
+  package func key(of snapshot: String, in folder: String) -> String {
+    (folder.split(separator: "/").map(String.init) + [snapshot]).joined(separator: "/")
+  }
+
+  /// The options with which `aws s3api` reaches the bucket.
+  package var cliOptions: [String] {
+    ["--output", "json", "--bucket", name]
+      + (endpoint.map { ["--endpoint-url", "\(isInsecure ? "http" : "https")://\($0)"] } ?? [])
+      + (region.map { ["--region", $0] } ?? []) + (skipsVerification ? ["--no-verify-ssl"] : [])
   }
 
   /// Returns a `curl -K` config for a signed GET request for one object.

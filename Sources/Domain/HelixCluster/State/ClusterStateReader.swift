@@ -267,7 +267,8 @@ extension ClusterStateReader {
         $0 != server.host && states[$0]?.hasDataReplaced(by: state) == true
       }
       guard !stale.isEmpty else { continue }
-      let name = snapshot.trimmingWhitespace
+      // The marker ends with a space, and the checksum of a local file.
+      let name = snapshot.replacing(#/ [0-9a-f]{64}$/#, with: "").trimmingWhitespace
       return Diagnostic(
         "the restore of \(name) is incomplete",
         reason: "\(server.host) has or is restoring the snapshot, but the previous data is still on"

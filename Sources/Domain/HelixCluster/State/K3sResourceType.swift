@@ -9,6 +9,7 @@ package enum K3sResourceType {
   package static let uncordon: String = "k3s-uncordon"
   package static let containers: String = "k3s-containers"
   package static let rejoin: String = "k3s-rejoin"
+  package static let removal: String = "k3s-removal"
   package static let config: String = "k3s-config"
   package static let upgradePlan: String = "upgrade-plan"
 }

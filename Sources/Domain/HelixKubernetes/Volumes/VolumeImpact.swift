@@ -16,6 +16,11 @@ package struct VolumeImpact: Sendable {
     losses = volumes.map { $0.localLosses(on: nodes, disk: disk) + $0.possibleLosses(on: nodes) }
   }
 
+  /// The losses to declare in a change.
+  package var dataLosses: [DataLoss] {
+    losses?.map { DataLoss(of: $0.entry.title, $0.effect) } ?? [.unlistedVolumes]
+  }
+
   /// One field for each affected volume.
   package var fields: [FieldChange] {
     guard let losses else {
@@ -36,15 +41,6 @@ package struct VolumeImpact: Sendable {
     return parts.isEmpty ? nil : parts.joined(separator: ", ")
   }
 
-  /// A description of each volume that is pinned to a removed node, with its newest backup.
-  package var localClaimsDescription: String {
-    guard losses != nil else { return "the Kubernetes API did not list the volumes" }
-    // A volume cannot always be attributed to a node that has been deleted.
-    let entries: [ClusterVolumes.Entry] =
-      localEntries.isEmpty ? (losses ?? []).map(\.entry) : localEntries
-    return entries.map { "\($0.title) (\($0.backupDescription))" }.joined(separator: "; ")
-  }
-
   /// A warning with the next step for each claim that stays bound to a removed node.
   package var warnings: [Diagnostic] {
     localEntries.filter { !$0.volume.isReleased }.map { entry in
@@ -63,7 +59,7 @@ package struct VolumeImpact: Sendable {
     (losses ?? []).map(\.entry).filter { $0.node != nil }
   }
 
-  private func summary(_ phrase: String, _ effect: VolumeLoss.Effect) -> String? {
+  private func summary(_ phrase: String, _ effect: DataLoss.Effect) -> String? {
     let titles = (losses ?? []).filter { $0.effect == effect }.map(\.entry.title)
     guard !titles.isEmpty else { return nil }
     let omitted = titles.count - Self.maxSummarizedClaims

@@ -1,15 +1,8 @@
+import HelixPlan
 import HelixModel
 
 /// The effect of a node's removal, or of a reset, on the data of one volume.
 package struct VolumeLoss: Sendable {
-  enum Effect: Sendable {
-    case deleted
-    /// The data remains, but the cluster can no longer use it.
-    case stranded
-    /// The data may be lost; it is unknown which disks still store it.
-    case atRisk
-  }
-
   /// What happens to the disk of a node that leaves the cluster.
   package enum Disk: Sendable {
     case deleted
@@ -29,7 +22,7 @@ package struct VolumeLoss: Sendable {
   }
 
   let entry: ClusterVolumes.Entry
-  let effect: Effect
+  let effect: DataLoss.Effect
   let explanation: String
 }
 
@@ -68,7 +61,7 @@ extension ClusterVolumes {
   /// Returns the volume losses caused by a cluster reset, excluding volumes pinned to the given nodes.
   package func lossesFromReset(outside nodes: [String]) -> [VolumeLoss] {
     entries.compactMap { entry in
-      func loss(_ effect: VolumeLoss.Effect, _ explanation: String) -> VolumeLoss {
+      func loss(_ effect: DataLoss.Effect, _ explanation: String) -> VolumeLoss {
         VolumeLoss(entry: entry, effect: effect, explanation: explanation)
       }
       switch entry.storage {

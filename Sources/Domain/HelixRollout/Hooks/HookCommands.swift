@@ -29,57 +29,77 @@ extension [HookCommand] {
   }
 
   /// Returns steps that run the commands in sequence, either locally in the working directory or on the node.
+  ///
+  /// `server` provides the kubeconfig of the local commands.
   package func steps(
     of address: ResourceAddress, on node: K3sNode? = nil, in cluster: K3sCluster,
+    _ state: ClusterState, server: HostName,
     after first: [StepID]
   ) -> [Step] {
-    var after = first
-    return enumerated().map { number, command in
+    let needsKubeconfig: Bool = contains { $0.place != .node || node == nil }
+    var steps: [Step] =
+      needsKubeconfig
+      ? [HookKubeconfig.read(for: address, of: cluster, state, on: server, after: first)] : []
+    for (number, command) in enumerated() {
       let title = "run \(command.title) \(command.locationText(node))"
       let id = HookStep.commandStepID(number + 1, of: address)
-      var lines = node.map { ["export HELIX_NODE=\(shellQuoted($0.name))"] } ?? []
-      let step: Step
+      let after: [StepID] = steps.last.map { [$0.id] } ?? first
+      let lines =
+        (node.map { ["export HELIX_NODE=\(shellQuoted($0.name))"] } ?? []) + [command.invocation]
+      let script: String = lines.joined(separator: "\n")
       if command.place == .node, let node {
         // Run the command in the background, so that it completes even if the connection is lost.
-        let script = (lines + [command.invocation]).joined(separator: "\n")
-        step = Step(
-          id, title: title, on: node.host, after: after,
-          [.launch(BackgroundScript(title, script: script, timeout: command.timeout))])
+        let launch = BackgroundScript(title, script: script, timeout: command.timeout)
+        steps.append(Step(id, title: title, on: node.host, after: after, [.launch(launch)]))
       } else {
-        // Unsetting LC_ALL lets commands print messages in the operator's language.
-        lines += ["unset LC_ALL"] + cluster.kubeconfigExport
-        step = Step(
-          id, title: title, host: .thisMachine, after: after,
-          instructions: [.run(script: (lines + [command.invocation]).joined(separator: "\n"))],
-          timeout: command.timeout)
+        steps.append(
+          Step(
+            id, title: title, host: .thisMachine, after: after,
+            instructions: [HookKubeconfig.run(script, titled: title)], timeout: command.timeout))
       }
-      after = [id]
-      return step
     }
+    return steps
   }
 }
 
-extension K3sCluster {
-  /// The script lines that point kubectl and similar tools at this cluster.
-  ///
-  /// With a merged kubeconfig, a temporary file overrides the user's `current-context`, because the first file wins:
-  /// https://kubernetes.io/docs/concepts/configuration/organize-cluster-access-kubeconfig/.
-  fileprivate var kubeconfigExport: [String] {
-    guard let kubeconfig else { return [] }
-    let written = kubeconfig.path.value
-    let path =
-      if written.hasPrefix("~/") {
-        "\"$HOME\"/\(shellQuoted(String(written.dropFirst(2))))"
-      } else {
-        // The path must be absolute, because a command may change directory.
-        (written.hasPrefix("/") ? "" : "\"$PWD\"/") + shellQuoted(written)
-      }
-    guard kubeconfig.merge else { return ["export KUBECONFIG=\(path)"] }
-    return [
-      "helix_context=$(mktemp)", #"trap 'rm -f "$helix_context"' EXIT"#,
-      "printf 'current-context: %s\\n' \(shellQuoted(yamlText(name))) >\"$helix_context\"",
-      "export KUBECONFIG=\"$helix_context\":\(path)",
-    ]
+/// The temporary kubeconfig of a local hook.
+///
+/// It comes from a server, because the operator's own file may be missing, outdated, or select another cluster.
+private enum HookKubeconfig {
+  private static let name = LearnedName("kubeconfig")
+
+  static func read(
+    for hook: ResourceAddress, of cluster: K3sCluster, _ state: ClusterState, on server: HostName,
+    after: [StepID]
+  ) -> Step {
+    // The run may be the one that repairs a virtual IP. A load balancer may be the only route to the servers.
+    let endpoint: String? =
+      cluster.usesVirtualIP && !state.isEndpointServing ? nil : cluster.endpointURL
+    let url: String? = endpoint ?? cluster.servers.first { $0.host == server }.map(cluster.url)
+    let rewrite = KubeconfigRewrite(server: url ?? "", name: cluster.name)
+    let script = """
+      # read the admin kubeconfig
+      helix_text=$(\(rewrite.script))
+      printf '%s\\n' "$helix_text" | base64 -w 0
+      """
+    return Step(
+      StepID(hook, "kubeconfig"), title: "read the kubeconfig for the hook on \(server)",
+      on: server,
+      after: after, [.learn(name, script: script)])
+  }
+
+  static func run(_ command: String, titled title: String) -> Instruction {
+    // Unsetting LC_ALL lets commands print messages in the operator's language.
+    let script = """
+      KUBECONFIG=$(mktemp)
+      export KUBECONFIG
+      trap 'rm -f "$KUBECONFIG"' EXIT
+      trap 'exit 1' HUP INT TERM
+      base64 -d >"$KUBECONFIG"
+      unset LC_ALL
+      \(command)
+      """
+    return .feed(StdinScript(title, script: script, input: "\(learned: name)\n"))
   }
 }
 

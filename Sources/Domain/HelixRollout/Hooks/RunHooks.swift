@@ -25,7 +25,8 @@ package struct BeforeAllHook: Resource {
       [HookAnnotation.all.set("owed", on: cluster.servers.map(\.nodeName))])
     var change = ResourceChange(
       .update, fields: commands.fields, reason: "hook runs before the rollout",
-      steps: [mark] + commands.steps(of: address, in: cluster, after: [mark.id]))
+      steps: [mark]
+        + commands.steps(of: address, in: cluster, clusterState, server: server, after: [mark.id]))
     change.hook = .around(resourceType: HookStep.Phase.before.rawValue)
     return .change(change)
   }
@@ -57,7 +58,9 @@ package struct AfterAllHook: Resource {
       HookStep.readinessStepID(of: address),
       title: "check on \(server) that all changed nodes are back in service", on: server,
       after: isPending ? [] : [BeforeAllHook.markStepID], [.wait(Self.allNodesInService)])
-    let steps = [check] + commands.steps(of: address, in: cluster, after: [check.id])
+    let steps =
+      [check]
+      + commands.steps(of: address, in: cluster, clusterState, server: server, after: [check.id])
     let done = Step(
       StepID(address, "done"),
       title: "mark the after-all hook as complete using kubectl on \(server)", on: server,

@@ -5,7 +5,7 @@
 node=${node?}
 # `server` or `agent`.
 role=${role?}
-# Whether the script succeeds instead of exiting with 2, which leaves the restart to the next apply.
+# Whether to exit with 75 instead of 2, which defers the restart to the next apply.
 may_defer=${may_defer?}
 
 . data-dir.sh
@@ -47,4 +47,4 @@ restored=$(helix_pending_restore) || exit 1
 status=0
 await_service && restart_old_agent && helix_restart_containers "$node" || status=$?
 [ "$status" = 2 ] && $may_defer || exit "$status"
-echo "the next apply restarts the containers on $node"
+exit 75

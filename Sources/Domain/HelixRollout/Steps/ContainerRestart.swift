@@ -61,6 +61,13 @@ package struct ContainerRestart: Sendable {
       ])
   }
 
+  private var deferral: Diagnostic {
+    Diagnostic(
+      "the containers on \(node.host) were not restarted",
+      reason: "k3s on the node has not reconnected to the restored cluster",
+      remedy: "reconnect the node and restart its containers: \(.apply)")
+  }
+
   private var failures: [Int: Diagnostic] {
     let retry: Remedy = "; the data is already restored, so continue with: \(.apply)"
     return [
@@ -72,7 +79,7 @@ package struct ContainerRestart: Sendable {
         "cannot restart the containers on \(node.host) after the restore",
         reason: "k3s, its container runtime or the API does not respond on the node",
         remedy: "check the log of k3s on \(node.host)" + retry),
-    ]
+    ].merging(mayDefer ? [BackgroundScript.deferredStatus: deferral] : [:]) { first, _ in first }
   }
 }
 

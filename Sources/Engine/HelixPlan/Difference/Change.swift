@@ -100,6 +100,8 @@ package struct Change: Hashable, Sendable, Codable {
   package var reason: String
   /// The impact on users of the host or cluster: `restarts k3s on master-2`.
   package var disruption: String?
+  /// The data that the change destroys; nil if there is none.
+  package var losses: [DataLoss]?
   /// The group name for displaying related changes as a single entry, such as `system-upgrade-controller`.
   package var bundle: String?
   package var status: ChangeStatus
@@ -118,7 +120,7 @@ package struct Change: Hashable, Sendable, Codable {
   }
 
   private enum CodingKeys: String, CodingKey {
-    case address, action, fields, reason, disruption, bundle
+    case address, action, fields, reason, disruption, losses, bundle
     case usedFacts = "relied"
     case steps, origin
     case status = "standing"

@@ -211,6 +211,11 @@ package struct Observation: Sendable, Codable {
     return answers[id]
   }
 
+  /// Returns whether a host was queried, and did not respond.
+  package func isUnreachable(_ host: HostName) -> Bool {
+    hosts[host] != nil && unreachableReason(of: host) != nil
+  }
+
   /// Returns the reason that a host could not be queried; nil if it responded.
   package func unreachableReason(of host: HostName) -> Diagnostic? {
     switch hosts[host] {
@@ -232,6 +237,14 @@ extension Observation {
 }
 
 extension Fact {
+  /// Returns a fact that describes the value as a list of names.
+  package func map(_ names: @escaping @Sendable (Value) -> [String]) -> Fact<[String]> {
+    Fact<[String]>(
+      request.id.rawValue, command: request.command,
+      parse: { [parse] (answer) throws(Diagnostic) in names(try parse(answer)) },
+      summary: { $0.joined(separator: ", ") })
+  }
+
   /// - Throws: a `Diagnostic` if the host is unreachable or its answer cannot be parsed.
   package func value(in observation: Observation, of host: HostName) throws(Diagnostic) -> Value {
     guard let answer = observation.answer(request.id, on: host) else {

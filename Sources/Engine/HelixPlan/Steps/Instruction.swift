@@ -388,9 +388,9 @@ package struct TimeoutDiagnosis: Hashable, Sendable {
     /// The host name placeholder in a remedy, replaced by the host that logged the error.
     package static let hostPlaceholder = HostName("HELIX_DIAGNOSED_HOST")
 
-    /// Returns the remedy with the host placeholder replaced by the given host name.
-    package func remedy(on host: HostName) -> Remedy {
-      remedy.mapText { Self.naming(host, in: $0) }
+    /// Returns the remedy, or a more specific one, with the host placeholder replaced by the given host name.
+    package func remedy(on host: HostName, insteadUsing specific: Remedy? = nil) -> Remedy {
+      (specific ?? remedy).mapText { Self.naming(host, in: $0) }
     }
 
     fileprivate static func naming(_ host: HostName, in text: String) -> String {

@@ -106,7 +106,6 @@ extension InstructionRunner {
         "step \"\(step.title)\" failed with exit status \(output.status)", output,
         shownLines: output.output + output.errors)
     }
-    await reportHookOutput(output)
   }
 
   private func handleNotes(_ notes: AsyncStream<String>) async throws {
@@ -129,8 +128,9 @@ extension InstructionRunner {
     guard output.status == 0 else {
       throw failure(
         "step \"\(step.title)\" failed with exit status \(output.status)", output,
-        shownLines: output.errors)
+        shownLines: (HookStep(step.id) == nil ? "" : output.output) + output.errors)
     }
+    await reportHookOutput(output)
     for line in plainLines(output.output) where line.isNote {
       await note(await redactor().redacted(String(line.dropFirst(Command.notePrefix.count))))
     }

@@ -129,7 +129,8 @@ extension InstructionRunner {
     let known = policy.finding?.knownError
     return Diagnostic(
       summary, reason: known?.cause,
-      remedy: known.map { wait.knownRemedies?[$0.pattern] ?? $0.remedy(on: host) } ?? context.causes
+      remedy: known.map { $0.remedy(on: host, insteadUsing: wait.knownRemedies?[$0.pattern]) }
+        ?? context.causes
         .remedy(for: lines, on: host) ?? wait.remedy
         ?? "check the host's load and logs, then run \(.resume)",
       evidence: marking(known, in: evidence(status: last.status, lines), by: wait.diagnosis))

@@ -71,13 +71,23 @@ struct ComponentRemoval: Resource {
     // Reading the fact makes a saved plan stale if the objects change.
     _ = try? facts.read(ComponentObjects.fact(of: component), on: node.host)
     let service: [ResourceAddress] = [ClusterState.service(node.host)]
-    return .change(
-      ResourceChange(
-        .delete, fields: fields, reason: "k3s uninstalls it, because it is added to disable",
-        disruption: disruption,
-        dependencies: Dependency.on(service, .planned)
-          + Dependency.on(service, .succeededIfChanged),
-        steps: [verification]))
+    var change = ResourceChange(
+      .delete, fields: fields, reason: "k3s uninstalls it, because it is added to disable",
+      disruption: disruption,
+      dependencies: Dependency.on(service, .planned)
+        + Dependency.on(service, .succeededIfChanged),
+      steps: [verification])
+    change.losses = dataLosses
+    return .change(change)
+  }
+
+  private var dataLosses: [DataLoss] {
+    guard Self.statelessComponents[component] == nil else { return [] }
+    guard found.isComplete else { return [.unlistedVolumes] }
+    // The custom resources of an operator may own claims; those of the packaged components do not.
+    let owners = isPackaged ? [] : found.deletedTypes.filter { $0.objectCount > 0 }
+    return found.claims.map { DataLoss(of: "claim \($0)", .deleted) }
+      + owners.map { DataLoss(of: "the objects of \($0.name)", .atRisk) }
   }
 
   func isTriggeredChange(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }

@@ -264,18 +264,25 @@ struct K3sConfig: CorrectableResource {
     guard inputs.context.membership.isMember,
       !inputs.context.state.filesChangedSinceStart.contains(K3sPaths.config),
       try comparison.areEquivalent(
-        current.without(startupOnlyKeys), wanted.without(startupOnlyKeys))
+        current.without(startupOnlyKeys(inputs.context)),
+        wanted.without(startupOnlyKeys(inputs.context)))
     else { return .settings }
     return .startupOnly
   }
 
   /// The keys that can change without a restart.
   ///
-  /// `K3sLabelsAndTaints` updates labels and taints through the API. A running agent already knows all servers, so it
-  /// does not need its join address.
-  private var startupOnlyKeys: Set<String> {
+  /// `K3sLabelsAndTaints` updates labels and taints through the API. A connected agent already knows all servers, so
+  /// it does not need its join address. Any other agent keeps trying the address that it started with.
+  private func startupOnlyKeys(_ context: NodeContext) -> Set<String> {
     let keys: Set<String> = ["node-label", "node-taint"]
-    return node.role == .agent ? keys.union(["server"]) : keys
+    guard node.role == .agent else { return keys }
+    let live: LiveNode? = context.clusterState.nodes[node.name]
+    let isConnecting: Bool =
+      context.state.unit(.agent).isStarting
+      ? live.map(node.cluster.mayAwaitAddOn) != true
+      : !context.clusterState.runningServers.isEmpty && live?.isReporting != true
+    return isConnecting ? keys : keys.union(["server"])
   }
 
   private func changeReason(

@@ -288,32 +288,3 @@ extension ResourceAddress {
   /// The address of the local kubeconfig.
   package static let kubeconfig: ResourceAddress = ResourceAddress(.cluster, kind: "kubeconfig")
 }
-
-/// Rewrites a server's admin kubeconfig for remote use, with the cluster's external address and name.
-struct KubeconfigRewrite: Sendable, Hashable {
-  /// The external address of the API, such as `https://192.0.2.1:6443`.
-  var server: String
-  /// The name of the cluster, context and user entries.
-  var name: String
-
-  /// The script that prints the rewritten file.
-  ///
-  /// The original entries are named `default` unless `write-kubeconfig-name` is set (k3s 469d009fb,
-  /// pkg/clientaccess/kubeconfig.go).
-  var script: String {
-    let quoted = Self.escapedForSed(yamlText(name))
-    let expressions =
-      [#"s|^\( *server:\) .*|\1 \#(Self.escapedForSed(server))|"#]
-      + ["name", "cluster", "user", "current-context"].map { key in
-        #"s|^\([ -]*\#(key):\) [^{].*|\1 \#(quoted)|"#
-      }
-    return "sed "
-      + expressions.map { "-e " + shellQuoted($0) }.joined(separator: " \\\n  ")
-      + " \(K3sPaths.kubeconfig)"
-  }
-
-  /// Escapes text for use as the replacement string in sed's `s|…|…|`.
-  private static func escapedForSed(_ text: String) -> String {
-    text.map { #"\|&"#.contains($0) ? "\\\($0)" : "\($0)" }.joined()
-  }
-}

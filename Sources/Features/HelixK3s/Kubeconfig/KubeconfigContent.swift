@@ -1,3 +1,4 @@
+import HelixCluster
 import HelixModel
 import HelixPlan
 import HelixSpec

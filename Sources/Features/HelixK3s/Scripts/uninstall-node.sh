@@ -67,7 +67,7 @@ state=/var/lib/helix-infra
 rm -f "$state/k3s-components" "$state/k3s-upgrade" "$state"/k3s-upgrade.*
 rm -f "$state/k3s-trial" "$state"/k3s-trial.* "$state/k3s-taken-back" /usr/local/bin/k3s.next \
   "$state/k3s-tokens" "$state/k3s-tokens.key" "$state/k3s-authorities" "$state/k3s-service-files" \
-  "$state/k3s-restore" "$state"/k3s-restore.* "$state/k3s-binary"
+  "$state/k3s-restore" "$state"/k3s-restore.* "$state/k3s-binary" "$state/sources"
 
 # Remove the files of `k3s.files`; see `FileMarker`. A staged marker does not claim the current file.
 for marker in "$state"/k3s-files/*.path*; do

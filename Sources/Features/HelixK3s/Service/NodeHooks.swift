@@ -105,7 +105,9 @@ package struct BeforeHook: K3sResource {
         [.succeeded, .succeededIfChanged].contains($0.condition)
       }
         + Dependency.on([hooks.resource.address], .planned),
-      steps: [mark] + commands.steps(of: address, on: node, in: node.cluster, after: [mark.id]))
+      steps: [mark]
+        + commands.steps(
+          of: address, on: node, in: node.cluster, clusterState, server: server, after: [mark.id]))
     change.rollout = nodeChange.rollout
     change.confirmationReason = nodeChange.confirmationReason
     return .change(change)
@@ -149,7 +151,10 @@ package struct AfterHook: K3sResource {
       "check on \(server) that \(node.name) is back in service",
       on: server, after: prerequisiteSteps,
       [.wait(nodeInServiceWait)])
-    let steps = [check] + commands.steps(of: address, on: node, in: node.cluster, after: [check.id])
+    let steps =
+      [check]
+      + commands.steps(
+        of: address, on: node, in: node.cluster, clusterState, server: server, after: [check.id])
     let done = step(
       "done", "mark the after hook of \(node.name) as complete using kubectl on \(server)",
       on: server,

@@ -76,6 +76,7 @@ extension VersionInstallChecks {
       return round.target == wanted ? nil : .unchanged(reason: "already \(wanted)")
     }
     if wanted < installed { return .refused(downgradeError(from: installed)) }
+    if let error = upgrade.missingStrategyError { return .refused(error) }
     if let diagnostic = missingRoleDeferral(from: installed) { return .deferred(diagnostic) }
     return .unchanged(
       reason: "has installed \(installed); system-upgrade-controller upgrades it to \(wanted)")

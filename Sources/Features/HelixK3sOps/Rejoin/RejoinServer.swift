@@ -1,4 +1,4 @@
-import HelixCluster
+package import HelixCluster
 import HelixK3s
 package import HelixModel
 package import HelixPlan
@@ -11,6 +11,7 @@ package import HelixSpec
 package struct RejoinServer: ClusterOperation {
   /// A host name or a node name.
   let name: String
+  package let purpose = OperationPurpose.recovery
 
   package init(name: String) { self.name = name }
 

@@ -43,7 +43,7 @@ struct K3sServerURL: Resource {
         steps: [
           step(
             "write", "point the config of \(node.host) to \(server.host)", on: node.host,
-            run: replacementScript(from: url, to: other))
+            run: Self.replacementScript(from: url, to: other))
         ]))
   }
 
@@ -69,7 +69,7 @@ struct K3sServerURL: Resource {
   /// Returns a script that replaces the `server` URL in config.yaml.
   ///
   /// The script preserves the file's mode. It also preserves the modification time, so that no restart appears pending.
-  private func replacementScript(from old: String, to new: String) -> String {
+  static func replacementScript(from old: String, to new: String) -> String {
     """
     set -e
     umask 077

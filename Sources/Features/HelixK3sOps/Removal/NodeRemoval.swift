@@ -64,7 +64,9 @@ struct NodeRemoval: Resource {
   }
 
   var name: String { leavingNode.name }
-  var address: ResourceAddress { ResourceAddress(host: leavingNode.host, kind: "k3s-removal") }
+  var address: ResourceAddress {
+    ResourceAddress(host: leavingNode.host, kind: K3sResourceType.removal)
+  }
   var location: SourceLocation? { leavingNode.inventoryNode?.location }
 
   var dependencies: [Dependency] { Dependency.on(after) }
@@ -164,15 +166,15 @@ struct NodeRemoval: Resource {
     let found = Findings(
       server: server.host, liveNode: live, nodeToStop: installed, nodeToUninstall: uninstalled,
       drain: drain, isEtcdMember: isMember, isNeededForQuorum: isNeededForQuorum, volumes: volumes)
-    return .change(
-      ResourceChange(
-        .delete, fields: fields(found),
-        reason: "node is being removed from cluster \(cluster.name)",
-        disruption: disruption(found, clusterState),
-        dependencies: Dependency.on(serverURLUpdates, .succeededIfChanged),
-        warnings: warnings(state) + [mounts?.warning].compactMap(\.self) + volumes.warnings
-          + (drain?.warnings ?? []), steps: removalSteps(found))
-    )
+    var change = ResourceChange(
+      .delete, fields: fields(found),
+      reason: "node is being removed from cluster \(cluster.name)",
+      disruption: disruption(found, clusterState),
+      dependencies: Dependency.on(serverURLUpdates, .succeededIfChanged),
+      warnings: warnings(state) + [mounts?.warning].compactMap(\.self) + volumes.warnings
+        + (drain?.warnings ?? []), steps: removalSteps(found))
+    (change.losses, change.isLossRequested) = (volumes.dataLosses, true)
+    return .change(change)
   }
 
   private func refusal(

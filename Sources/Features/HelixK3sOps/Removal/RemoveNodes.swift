@@ -1,4 +1,4 @@
-import HelixCluster
+package import HelixCluster
 package import HelixModel
 package import HelixPlan
 package import HelixSpec
@@ -11,6 +11,7 @@ package struct RemoveNodes: ClusterOperation {
   let names: [String]
   /// Whether the machines are permanently lost and must never start again.
   let isLost: Bool
+  package let purpose = OperationPurpose.removal
 
   package init(names: [String], isLost: Bool) {
     self.names = names

@@ -5,9 +5,13 @@ package import HelixSpec
 
 /// `reset`: uninstalls k3s from all hosts.
 package struct ResetCluster: ClusterOperation {
+  package static let uninstallStepName = "uninstall"
+  package static let snapshotName = "before-reset"
+
   /// The local directory for the final snapshot, or nil to skip the snapshot.
   let snapshotDirectory: String?
   let pools: any PoolCleanup
+  package let purpose = OperationPurpose.removal
 
   package init(snapshotDirectory: String?, pools: any PoolCleanup) {
     self.snapshotDirectory = snapshotDirectory
@@ -19,7 +23,8 @@ package struct ResetCluster: ClusterOperation {
   {
     let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
     let snapshot = snapshotDirectory.map {
-      SnapshotSave(cluster: cluster, name: "before-reset", copyDirectory: $0, isFinalSnapshot: true)
+      SnapshotSave(
+        cluster: cluster, name: Self.snapshotName, copyDirectory: $0, isFinalSnapshot: true)
     }
     let saved = snapshot.map { [$0.address] } ?? []
     let poolCheck = pools.emptinessCheck(of: cluster)

@@ -14,7 +14,7 @@ struct Uninstallation: Resource {
   private var cluster: K3sCluster { node.cluster }
   private var host: HostName { node.host }
   private var role: K3sNodeRole { node.role }
-  var address: ResourceAddress { ResourceAddress(host: host, kind: "k3s-removal") }
+  var address: ResourceAddress { ResourceAddress(host: host, kind: K3sResourceType.removal) }
   var dependencies: [Dependency] { Dependency.on(after) }
   var requiredFacts: [FactQuery] {
     cluster.facts.clusterState
@@ -47,17 +47,20 @@ struct Uninstallation: Resource {
     if let foreign = clusterState.foreignClusterError(of: host, state) { return .refused(foreign) }
     if let mounts = try BlockingMounts(on: node, &facts) { return .refused(mounts.refusal) }
     let volumes = try volumeImpact(clusterState, &facts)
+    let marker: [Instruction] =
+      role == .server ? [ResetMarker.write(for: cluster.name, ca: clusterState.ca)] : []
     let data = role == .server ? "the cluster's data, its snapshots" : "k3s"
-    return .change(
-      ResourceChange(
-        .delete, fields: [FieldChange("k3s", before: "installed")] + volumes.fields,
-        reason: "cluster \(cluster.name) is being reset",
-        disruption: volumes.disruption(after: "deletes \(data) and the local volumes on \(host)"),
-        steps: [
-          step(
-            "uninstall", "uninstall k3s on \(host)", on: host,
-            [NodeScripts.uninstallInstruction(role, cleanup: NetworkCleanup(node))])
-        ]))
+    var change = ResourceChange(
+      .delete, fields: [FieldChange("k3s", before: "installed")] + volumes.fields,
+      reason: "cluster \(cluster.name) is being reset",
+      disruption: volumes.disruption(after: "deletes \(data) and the local volumes on \(host)"),
+      steps: [
+        step(
+          ResetCluster.uninstallStepName, "uninstall k3s on \(host)", on: host,
+          [NodeScripts.uninstallInstruction(role, cleanup: NetworkCleanup(node))] + marker)
+      ])
+    (change.losses, change.isLossRequested) = (volumes.dataLosses, true)
+    return .change(change)
   }
 
   /// Returns the volumes affected by the uninstall on this host.

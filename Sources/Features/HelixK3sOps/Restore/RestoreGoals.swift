@@ -16,9 +16,8 @@ extension SnapshotRestore {
     var goal = Goal(resources: [address], reached: reached, next: next, incomplete: failed)
     // Before the restore, an apply on bare hosts creates an empty cluster. After it, a restore discards new writes.
     goal.successor = .apply
-    guard restartsContainers else { return goal }
-    goal.incompleteMessage = "The snapshot was restored, but not all containers were restarted."
-    goal.notStarted = Goal.NotStartedMessage(failed) { $0.name == Self.readRestoreTimeStepName }
+    goal.incompleteMessage = "The snapshot was restored, but the cluster is not complete yet."
+    goal.notStarted = Goal.NotStartedMessage(failed) { $0.name == Self.startStepName }
     return goal
   }
 

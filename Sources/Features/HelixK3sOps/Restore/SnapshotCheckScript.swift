@@ -17,7 +17,7 @@ struct SnapshotCheckScript {
     let fails: FailurePolicy
 
     init(_ name: String, in folder: String, of bucket: SnapshotBucket, fails: FailurePolicy) {
-      let key = (folder.split(separator: "/").map(String.init) + [name]).joined(separator: "/")
+      let key = bucket.key(of: name, in: folder)
       url = "s3://\(bucket.name)/\(key)"
       curlConfig = bucket.curlConfig(
         for: key,
@@ -33,11 +33,16 @@ struct SnapshotCheckScript {
     case refuseFailover = "refuse-failover"
   }
 
+  /// The directory on the server that holds a snapshot until it has passed the check.
+  static let directory: String = "\(HostPaths.state)/snapshot-check"
+
   let token: SecretName
   /// The snapshot's path on the server, or its name if it is downloaded from S3.
   let path: String
   var download: Download?
   var keepsDownload = false
+  /// The path to which the snapshot is moved if it passes; nil unless `path` is an upload.
+  var uploadDestination: String?
   let newerVersion: NewerVersionPolicy
   /// Whether to refuse encrypted Secrets on a server without encryption.
   ///
@@ -49,6 +54,7 @@ struct SnapshotCheckScript {
       .snapshotCheck,
       [
         "snapshot": path, "url": download?.url ?? "", "keeps_download": keepsDownload,
+        "upload_destination": uploadDestination ?? "",
         "download_fails": (download?.fails ?? .always).rawValue,
         "newer_version": newerVersion.rawValue, "secret_name": token.rawValue,
         "checks_encryption": checksEncryption,

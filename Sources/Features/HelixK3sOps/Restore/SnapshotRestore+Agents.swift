@@ -2,7 +2,7 @@ import HelixCluster
 import HelixModel
 package import HelixPlan
 
-/// Finds the agents that a restart would downgrade; see `NodeBinary`.
+/// Finds the agents that need another join address, and those that a restart would downgrade; see `NodeBinary`.
 ///
 /// A restore is urgent, so it is not refused. It does not restart these agents; the next apply does, after it has
 /// reinstalled their binary. A failover or failback runs that apply itself, and so needs no warning.
@@ -16,6 +16,34 @@ extension SnapshotRestore {
     restartedAgents.flatMap {
       [FactQuery(K3sHostState.fact, on: $0.host), FactQuery(InstalledBinary.fact, on: $0.host)]
     }
+  }
+
+  var agentConfigQueries: [FactQuery] {
+    part == .whole ? restartedAgents.flatMap(\.settingsQueries) : []
+  }
+
+  /// Returns an update for each agent that joins through an address which the inventory no longer has.
+  ///
+  /// An agent retries that address forever, without reading its config again (k3s pkg/agent/run.go,
+  /// `createProxyAndValidateToken`).
+  func joinAddressUpdates(to server: K3sCluster.Member, _ facts: inout FactReader)
+    throws(Diagnostic)
+    -> [HostName: Instruction]
+  {
+    let known: [String] =
+      cluster.servers.map(cluster.url) + [cluster.endpointURL].compactMap(\.self)
+    var updates: [HostName: Instruction] = [:]
+    for agent in restartedAgents where facts.isReachable(agent.host) {
+      guard
+        let url = try facts.read(InstalledConfig.fact, on: agent.host).settings?["server"]?.texts
+          .first,
+        !known.contains(where: url.hasPrefix)
+      else { continue }
+      updates[agent.host] = .run(
+        titled: "point the config to \(server.host)",
+        K3sServerURL.replacementScript(from: url, to: cluster.url(server)))
+    }
+    return updates
   }
 
   package func followUpFacts(_ facts: inout FactReader) -> [FactQuery] {

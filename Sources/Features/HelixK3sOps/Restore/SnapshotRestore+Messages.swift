@@ -63,6 +63,14 @@ extension SnapshotRestore {
       remedy: "download the snapshot to this machine with the aws CLI, then restore from that file")
   }
 
+  /// The error of a reset that has failed, and has left the old data on every server.
+  var oldDataKeptError: Diagnostic {
+    Diagnostic(
+      "k3s failed to restore \(name)",
+      reason: "all servers are stopped, and have the data from before the restore",
+      remedy: "start the cluster with that data: \(.applyDefault)")
+  }
+
   func unknownSnapshotError(_ names: [String]) -> Diagnostic {
     Diagnostic(
       "snapshot \"\(name)\" does not exist",
@@ -82,7 +90,7 @@ extension SnapshotRestore {
   func warnings(_ source: Source, _ peers: Peers) -> [Diagnostic] {
     let others = part == .whole ? cluster.servers.count - 1 : 0
     return [
-      source.isRemote && source.download == nil && part == .whole ? uncheckedSnapshotWarning : nil,
+      source.earlierRestore.map(repeatedRestoreWarning),
       source.hasOldKeys ? oldKeysWarning : nil,
       others == 0 ? nil : deferredRejoinWarning(others),
       deferredRestartWarning(peers),
@@ -99,14 +107,11 @@ extension SnapshotRestore {
       remedy: "when the nodes are reachable again, run: \(.apply)", severity: .warning)
   }
 
-  private var uncheckedSnapshotWarning: Diagnostic {
+  private func repeatedRestoreWarning(_ time: String) -> Diagnostic {
     Diagnostic(
-      "\(name) is downloaded from S3 only after all servers have stopped",
-      reason:
-        "cluster.yaml has no S3 keys with which to check it in advance; the other servers keep"
-        + " their data until the restore has succeeded",
-      remedy:
-        "to check it first, download it to this machine with the aws CLI and restore from that file",
+      "cluster \(cluster.name) was already restored at \(time), and has run since",
+      reason: "another restore discards every write since \(time)",
+      remedy: "to keep those writes and complete the earlier restore, run this instead: \(.apply)",
       severity: .warning)
   }
 

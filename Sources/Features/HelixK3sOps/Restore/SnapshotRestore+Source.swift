@@ -22,6 +22,10 @@ extension SnapshotRestore {
     var installsK3s = false
     /// Whether one server has restored data, while others still have the data that it replaces.
     var continuesRestore = false
+    /// Whether a server is serving the API.
+    var stopsRunningCluster = false
+    /// The time of a restore after the snapshot was saved, if this one discards the writes since then.
+    var earlierRestore: String?
     /// The correction of the server's config, if the host has a new address.
     var configuredAddress: ConfiguredAddress?
   }
@@ -63,6 +67,8 @@ extension SnapshotRestore {
     var source = try findSnapshot(for: server, clusterState, &facts)
     source.installsK3s = source.server == serverToInstall
     source.continuesRestore = isRestoreUnfinished(clusterState)
+    source.stopsRunningCluster = !clusterState.runningServers.isEmpty
+    source.earlierRestore = earlierRestore(before: source, clusterState)
     guard source.installsK3s || clusterState.versions[source.server.host] != nil else {
       throw notInstalledError(source.server, clusterState)
     }
@@ -73,6 +79,19 @@ extension SnapshotRestore {
       source.configuredAddress = try ConfiguredAddress(node(source.server), state, machine)
     }
     return source
+  }
+
+  private func earlierRestore(before source: Source, _ clusterState: ClusterState) -> String? {
+    guard let state = clusterState.states[source.server.host],
+      let time = clusterState.states.values.compactMap(\.restoreTime).max(),
+      !clusterState.serversWithData.isEmpty,
+      time >= EtcdSnapshot.time(inName: fileName) ?? 1
+    else { return nil }
+    // restore-reset.sh keeps the data that has this snapshot's marker, which `stopK3s` deletes on a running server.
+    let keepsData: Bool =
+      state.restoredSnapshot?.trimmingWhitespace == markerLine.trimmingWhitespace
+      && (source.continuesRestore || !state.unit(.server).isActive)
+    return keepsData ? nil : UTCTimestamp.text(seconds: time)
   }
 
   func isRestoreUnfinished(_ clusterState: ClusterState) -> Bool {

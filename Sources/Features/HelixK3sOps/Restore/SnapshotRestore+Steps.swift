@@ -7,32 +7,10 @@ import HelixSpec
 
 /// The steps of each phase of a restore.
 extension SnapshotRestore {
-  /// Verifies the snapshot on the server, after uploading a local file or downloading it from S3.
-  func checkSnapshot(_ source: Source) -> [Step] {
-    guard let path = source.path, !source.isRemote || source.download != nil else { return [] }
-    let script = SnapshotCheckScript(
-      token: cluster.token, path: path, download: source.download,
-      keepsDownload: source.isRemote,
-      newerVersion: allowsNewerVersion
-        ? .allow : source.isRemote && !cluster.isUpgradedExternally ? .warn : .refuse,
-      checksEncryption: sha256 != nil || source.installsK3s)
-    let host = source.server.host
-    let check = source.isRemote ? "download the snapshot and check its" : "check the snapshot's"
-    return [
-      step(
-        "check", "\(check) integrity, k3s version and token on \(host)", on: host,
-        upload(to: path)
-          + [
-            BinaryRecord.verify, script.instruction(titled: "check that \(name) can be restored"),
-          ],
-        timeout: 3600)
-    ]
-  }
-
   /// Returns the phases that stop all servers, reset one, and move the etcd data aside on the others.
   ///
-  /// Moving the data before the reset prevents those servers from restarting the old cluster after an interruption.
-  /// A snapshot in S3 may still be unchecked when k3s downloads it, so the data then stays until the reset succeeds.
+  /// The data stays until the reset has succeeded, so that the old cluster can start again after a failure. A recovery
+  /// of quorum has no such cluster, and moves the data first.
   func replaceEtcd(with source: Source, _ peers: Peers) -> [[Step]] {
     let servers = cluster.servers.map(\.host).filter { !peers.serversWithoutK3s.contains($0) }
     let stop = source.continuesRestore ? stopK3sKeepingMarker : stopK3s
@@ -40,14 +18,14 @@ extension SnapshotRestore {
       let (action, instructions) =
         if host == source.server.host {
           ("stop k3s", [stop])
-        } else if source.isRemote {
+        } else if source.path != nil {
           ("stop and disable k3s", [disableK3sAndMarkData, stop])
         } else {
           ("stop k3s and move the etcd data aside", [stop, moveDataAside])
         }
       return step("stop-\(host)", "\(action) on \(host)", on: host, instructions, timeout: 300)
     }
-    let held = servers.filter { source.isRemote && $0 != source.server.host }
+    let held = servers.filter { source.path != nil && $0 != source.server.host }
     return [stops, resetEtcd(to: source), moveData(on: held)]
   }
 
@@ -61,7 +39,7 @@ extension SnapshotRestore {
   }
 
   /// The line that identifies the snapshot in the marker files.
-  private var markerLine: String { "\(name) \(sha256 ?? "")" }
+  var markerLine: String { "\(name) \(sha256 ?? "")" }
 
   /// Keeps a server from starting with its data after a reboot, or during an apply once the reset has succeeded.
   ///
@@ -130,10 +108,17 @@ extension SnapshotRestore {
         Self.resetStepName, "restore etcd from \(origin) on \(host)", on: host,
         [source.configuredAddress?.instruction].compactMap(\.self) + [
           .write(FileWrite(path: K3sPaths.token, content: tokenLine, mode: "0600")),
-          .launch(BackgroundScript("restore etcd from \(origin)", script: script, timeout: 3600)),
+          .launch(
+            BackgroundScript(
+              "restore etcd from \(origin)", script: script, timeout: 3600,
+              failures: source.stopsRunningCluster
+                ? [Self.oldDataKeptStatus: oldDataKeptError] : nil)),
         ])
     ]
   }
+
+  /// The exit status with which restore-reset.sh reports that the old data is in place.
+  private static let oldDataKeptStatus = 70
 
   /// Starts the restored server, waits until it is healthy, and reads and records the CA of the snapshot.
   func startServer(_ server: K3sCluster.Member, _ peers: Peers) -> [Step] {
@@ -199,7 +184,7 @@ extension SnapshotRestore {
         .restoreRejoin, ["role": role.rawValue, "may_restart": peers.olderBinaries[host] == nil])
       return step(
         "detach-\(host)", title, on: host,
-        [
+        (peers.joinAddressUpdates[host].map { [$0] } ?? []) + [
           .feed(
             StdinScript(
               "compare the CA on \(host) with the restored CA", script: script, input: caHashLine))
@@ -213,11 +198,8 @@ extension SnapshotRestore {
       + peers.agents.map { prepare($0, .agent, title: "prepare \($0) to register again") }
   }
 
-  /// The name of the first step after the cluster has been restored.
-  static let readRestoreTimeStepName = "read-restore"
-
   func readRestoreTime(on host: HostName) -> [Step] {
-    [ContainerRestart.readRestoreTime(StepID(address, Self.readRestoreTimeStepName), on: host)]
+    [ContainerRestart.readRestoreTime(StepID(address, "read-restore"), on: host)]
   }
 
   /// Restarts the containers on the restored server and the reachable agents, one node at a time.
@@ -244,14 +226,6 @@ extension SnapshotRestore {
 
   private var tokenLine: TemplateText { "\(secret: cluster.token.coded(.trimmed))\n" }
   private var caHashLine: TemplateText { "\(learned: JoinPoint.Identity.name)\n" }
-
-  private func upload(to path: String) -> [Instruction] {
-    guard let sha256 else { return [] }
-    return [
-      .run(script: "umask 077; mkdir -p \"$(dirname \(shellQuoted(path)))\""),
-      .upload(FileUpload(localPath: name, path: path, sha256: sha256)),
-    ]
-  }
 
   /// Returns the flag that selects where k3s looks for the snapshot, overriding config.yaml.
   private func s3Flag(_ source: Source) -> String {

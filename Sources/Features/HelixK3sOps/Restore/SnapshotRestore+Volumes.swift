@@ -16,12 +16,14 @@ extension SnapshotRestore {
     if volumes == nil || !dropped.isEmpty {
       let impact = VolumeImpact(ofRemoving: dropped, disk: .abandoned, from: volumes)
       change.fields += impact.fields
+      change.losses += impact.dataLosses
       change.disruption = impact.disruption(after: change.disruption)
     }
     guard let volumes else { return }
     let newer = volumes.entries.compactMap(fieldIfNewerThanSnapshot)
     guard !newer.isEmpty else { return }
     change.fields += newer
+    change.losses += newer.map { DataLoss(of: $0.name, .stranded) }
     let claims = shortList(newer.map(\.name))
     change.disruption = change.disruption.map { "\($0); can strand the data of \(claims)" }
   }

@@ -25,6 +25,8 @@ package struct SnapshotRestore: Resource {
   /// A pool machine cannot rejoin without its Node. Its join token has expired, and k3s accepts its client certificate
   /// only while the Node exists (k3s pkg/nodepassword, `verifyNode`).
   package var keepsPoolNodes = false
+  /// Whether a running cluster is stopped for a snapshot in S3 that could not be verified.
+  var allowsUnverified = false
   /// The agents outside the inventory, whose Nodes are kept even if they reconnect late.
   var cloudAgents: CloudAgents?
 
@@ -57,6 +59,8 @@ package struct SnapshotRestore: Resource {
     var agents: [HostName] = []
     /// The binaries of the agents that a restart would downgrade.
     var olderBinaries: [HostName: NodeBinary] = [:]
+    /// The instruction for each agent whose join address no longer leads to the cluster.
+    var joinAddressUpdates: [HostName: Instruction] = [:]
     /// The machine ID of every other reachable node, by the name of the node.
     var machines: [(name: String, id: String)] = []
     /// The servers that have neither k3s nor its data, and so need no steps.
@@ -80,7 +84,7 @@ package struct SnapshotRestore: Resource {
   private func steps(from source: Source, _ peers: Peers) -> [Step] {
     let server = source.server
     let replaceData = isSQLite ? [replaceSQLite(with: source)] : replaceEtcd(with: source, peers)
-    let restoreData = [checkSnapshot(source)] + replaceData
+    let restoreData = checkSnapshot(source) + replaceData
     let startCluster = [
       startServer(server, peers),
       deleteStaleNodes(on: server.host, peers) + prepareToRejoin(server.host, peers),
@@ -105,7 +109,7 @@ package struct SnapshotRestore: Resource {
     let settings = sha256 == nil ? [] : cluster.servers.flatMap { node($0).settingsQueries }
     let queries: [[FactQuery]] = [
       cluster.facts.clusterState, lists, machines, cluster.lostServerQueries, markers, settings,
-      agentBinaryQueries, part == .whole ? cluster.volumeQueries : [],
+      agentBinaryQueries, agentConfigQueries, part == .whole ? cluster.volumeQueries : [],
     ]
     return queries.flatMap(\.self)
   }
@@ -160,7 +164,12 @@ package struct SnapshotRestore: Resource {
       }
     let volumes = try clusterState.volumes(&facts)
     if mayDropVolumesOutsideInventory(volumes) { peers.endangeredAgents = cloudAgents }
+    peers.joinAddressUpdates = try joinAddressUpdates(to: source.server, &facts)
     var restore = change(from: source, peers)
+    let since: String = source.earlierRestore.map { "the restore at \($0)" } ?? "the snapshot"
+    restore.losses =
+      source.installsK3s ? [] : [DataLoss(of: "every write since \(since)", .deleted)]
+    restore.isLossRequested = true
     addVolumeImpact(volumes, to: &restore, peers, clusterState)
     peers.endangeredAgents?.announceStop(in: &restore, on: source.server.host)
     restore.warnings += [mismatch, clusterState.manualContainerRestartWarning].compactMap(\.self)

@@ -1,5 +1,5 @@
 # Resets the etcd of a stopped server to a snapshot with `k3s server --cluster-reset`, and prints the last lines of
-# its output. If the reset fails, the old data is moved back.
+# its output. If the reset fails, the old data is moved back, and the exit status is 70.
 
 # Identifies the snapshot in the file helix-restored, so that the next run resumes after the reset.
 marker=${marker?}
@@ -148,8 +148,7 @@ restore "$snapshot" "$@" ${s3_flag:+"$s3_flag"} || {
 } || {
   helix_write_atomically "$helix_restore_record" "$earlier_restore" || :
   echo 'k3s failed to restore the data.'
-  echo 'The old data is kept on each server; to roll back to it, see docs/guides/backup-and-restore.md.'
-  exit 1
+  exit 70
 } >&2
 printf '%s\n' "$marker" >"$helix_data/server/db/etcd/helix-restored"
 sync "$helix_data/server/db/etcd/helix-restored" "$helix_data/server/db/etcd" 2>/dev/null || :

@@ -7,6 +7,8 @@
 snapshot=${snapshot?}
 # The s3:// URL of the snapshot, for messages; empty if the snapshot is on this host.
 url=${url?}
+# The path to which an uploaded snapshot is moved if it passes the check; empty for other snapshots.
+upload_destination=${upload_destination?}
 # Whether a download that passes the check is left for restore-reset.sh.
 keeps_download=${keeps_download?}
 # When a failed download fails the check: `always`, `if-missing` or `never`.
@@ -22,7 +24,7 @@ is_sqlite=${is_sqlite?}
 # The start of a line that the executor shows.
 note_prefix=${note_prefix?}
 
-. token-key.sh
+. snapshot-contents.sh
 . host-settings.sh
 . k3s-environment.sh
 
@@ -45,17 +47,8 @@ download() {
     printf '%s does not exist\nhelix-cause: missing-snapshot\n' "$url" >&2
     exit 1 ;;
   esac
-  printf '%swarning: cannot download %s to check it, so k3s downloads it after all servers have stopped; %s\n' \
-    "$note_prefix" "$url" "$needs"
+  printf '%scannot download %s to check it; %s\n' "$note_prefix" "$url" "$needs"
   exit 0
-}
-
-# Prints the snapshot uncompressed. k3s compresses to a zip of one file, which gzip reads.
-content() {
-  case $file in
-  *.zip | *.gz) gzip -dc <"$file" ;;
-  *) cat "$file" ;;
-  esac
 }
 
 # Both datastores contain the storage key, so `check_token` would accept a snapshot that was renamed.
@@ -74,16 +67,6 @@ check_datastore() {
     echo 'the file is a SQLite snapshot, which cannot be restored onto etcd' >&2
     exit 1
   fi
-}
-
-# k3s stores its bootstrap data under a key that is derived from the token (k3s pkg/cluster/storage.go, `storageKey`).
-check_token() {
-  content >/dev/null || { echo 'the snapshot is corrupt; use another one' >&2; exit 1; }
-  content | grep -acF "/bootstrap/$storage_key" >/dev/null || {
-    echo "the snapshot was saved with a token that differs from the secret $secret_name"
-    echo 'use another snapshot, or set the secret to the token that was in use when it was saved'
-    exit 1
-  } >&2
 }
 
 # k3s cannot read what a newer version has written. etcd stores the version of a node twice, as fields 7 and 8
@@ -135,8 +118,14 @@ check_encryption() {
 storage_key=$(helix_snapshot_key)
 file=$snapshot
 [ -z "$url" ] || download
+[ -z "$upload_destination" ] || trap 'rm -rf /var/lib/helix-infra/snapshot-check' EXIT
 check_datastore
+$is_sqlite || check_checksum
 check_token
 [ "$newer_version" = allow ] || check_version
 ! $checks_encryption || check_encryption
+if [ -n "$upload_destination" ]; then
+  (umask 077 && mkdir -p "${upload_destination%/*}")
+  mv -f "$file" "$upload_destination"
+fi
 ! $keeps_download || trap - EXIT

@@ -1,4 +1,4 @@
-import HelixCluster
+package import HelixCluster
 package import HelixModel
 package import HelixPlan
 package import HelixSpec
@@ -8,6 +8,7 @@ package struct SaveSnapshot: ClusterOperation {
   let name: String
   /// The local directory to download the snapshot to, if any.
   let copyDirectory: String?
+  package let purpose = OperationPurpose.recovery
 
   package init(name: String, copyDirectory: String?) {
     self.name = name
@@ -28,6 +29,7 @@ package struct SaveSnapshot: ClusterOperation {
 package struct PruneSnapshots: ClusterOperation {
   let name: String
   let keep: Int
+  package let purpose = OperationPurpose.removal
 
   package init(name: String, keep: Int) {
     self.name = name
@@ -51,7 +53,10 @@ package struct RestoreSnapshot: ClusterOperation {
   /// The checksum of the local file, or nil if `name` is a snapshot name.
   let sha256: String?
   let allowsNewerVersion: Bool
+  /// Whether a running cluster is stopped for a snapshot in S3 that could not be verified.
+  package var allowsUnverified = false
   package let leavesDrift = true
+  package let purpose = OperationPurpose.recovery
 
   package init(name: String, sha256: String?, allowsNewerVersion: Bool) {
     self.name = name
@@ -67,6 +72,7 @@ package struct RestoreSnapshot: ClusterOperation {
       cluster: cluster, name: name, sha256: sha256, allowsNewerVersion: allowsNewerVersion,
       location: spec.name.location)
     restore.cloudAgents = CloudAgents(inventory)
+    restore.allowsUnverified = allowsUnverified
     var resources = RestoreInstallation.resources(for: restore, at: spec.name.location)
     resources.append(restore)
     if let kubeconfig = RestoredKubeconfig(after: restore) { resources.append(kubeconfig) }

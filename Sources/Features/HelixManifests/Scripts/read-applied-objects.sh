@@ -7,7 +7,9 @@
 helix_contents() {
   [ "$2 $3" = "v1 Namespace" ] || return 0
   helix_names=$(helix_kubectl -n "$5" get statefulsets,deployments,daemonsets,cronjobs,secrets -o name) || return
-  printf '%s\n' "$helix_names" | awk -v key="$1" 'NF { print "content", key, $1 }'
+  # A cluster without the Helm controller may not have this type.
+  helix_charts=$(helix_kubectl -n "$5" get helmcharts.helm.cattle.io -o name 2>/dev/null) || helix_charts=
+  printf '%s\n' "$helix_charts" "$helix_names" | awk -v key="$1" 'NF { print "content", key, $1 }'
 }
 
 # `helix_ownerships ENTRIES` prints each entry after its object's ownership, using one kubectl call.
@@ -35,7 +37,8 @@ helix_ownerships() {
 # `helix_print_applied ENTRIES KEYS` prints `entry KEY VALUE`, and `stale KEY OWNERSHIP` for each object that is not
 # among the space-separated keys of the objects in the files.
 #
-# `content KEY TYPE/NAME` and the output of `helix_list_volumes` show what a deletion would also affect.
+# `content KEY TYPE/NAME` and the output of `helix_list_volumes` show what a deletion would also affect. Without that
+# output, there is the line `volumes-unlisted`.
 helix_print_applied() {
   printf '%s\n' "$1" | sed -n 's/^./entry &/p'
   helix_stale=$(printf '%s\n' "$2" "$1" | awk '
@@ -48,7 +51,7 @@ helix_print_applied() {
     [ "$helix_owner" != unknown ] || helix_owner=$(helix_ownership "$@")
     if [ "$helix_owner" = ours ]; then
       helix_contents "$helix_key" "$@" || helix_owner=unknown
-      [ -n "${helix_listed:-}" ] || helix_list_volumes || helix_owner=unknown
+      [ -n "${helix_listed:-}" ] || helix_list_volumes || echo volumes-unlisted
       helix_listed=true
     fi
     echo "stale $helix_key $helix_owner"

@@ -30,13 +30,11 @@ package struct SettingChecks {
   }
 
   /// Returns the settings that k3s will start with, including config.yaml.d if the run has read it.
-  private static func settings(of node: K3sNode, _ observation: Observation) -> K3sStartup.Settings
-  {
+  static func settings(of node: K3sNode, _ observation: Observation) -> K3sStartup.Settings {
     let declared = node.cluster.settings(of: node.host, node.role)
-    guard let config = observation.value(of: InstalledConfig.fact, on: node.host),
-      let unit = observation.value(of: InstalledUnit.fact(node.role), on: node.host),
-      let installed = EffectiveSettings(config, unit, node.role)
-    else { return declared.startupSettings }
+    guard let installed = EffectiveSettings(of: node.host, node.role, in: observation) else {
+      return declared.startupSettings
+    }
     return installed.migrated(to: declared).all.startupSettings
   }
 

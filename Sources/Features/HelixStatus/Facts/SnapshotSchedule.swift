@@ -16,6 +16,8 @@ struct SnapshotSchedule: Sendable, Hashable {
   var memberSince: Int?
   /// The time of the newest snapshot on the server's disk, whether or not it was scheduled.
   var savedAt: Int?
+  /// The settings that decide whether and where k3s uploads snapshots.
+  var s3Settings: [String: String] = [:]
 
   static let fact = Fact<SnapshotSchedule>(
     "k3s-snapshot-schedule",
@@ -33,6 +35,9 @@ struct SnapshotSchedule: Sendable, Hashable {
     }
     return SnapshotSchedule(
       expression: lines.has("disabled") ? nil : lines["schedule"] ?? defaultExpression,
-      memberSince: lines.number("member-since"), savedAt: lines.number("saved"))
+      memberSince: lines.number("member-since"), savedAt: lines.number("saved"),
+      s3Settings: Dictionary(
+        lines.all("s3").map { words(of: $0) }.filter { $0.count > 1 }.map { ($0[0], $0[1]) }
+      ) { _, last in last })
   }
 }

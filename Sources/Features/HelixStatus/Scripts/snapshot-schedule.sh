@@ -1,14 +1,16 @@
 # Prints `saved TIME` for the newest snapshot on the server's disk, `member-since TIME` for the creation of its etcd
-# member, and `schedule CRON` and `disabled` if those settings are in effect. The last line is `asked`.
+# member, and `schedule CRON`, `disabled` and `s3 KEY VALUE` if those settings are in effect. The last line is `asked`.
 
 . data-dir.sh
 
 helix_selected_keys='etcd-disable-snapshots=flag etcd-snapshot-dir=text etcd-snapshot-schedule-cron=text'
+helix_selected_keys="$helix_selected_keys etcd-s3=text etcd-s3-bucket=text etcd-s3-config-secret=text etcd-s3-endpoint=text"
 helix_directory=$helix_data/server/db/snapshots
 while IFS='	' read -r _ helix_key _ helix_value; do
   case $helix_key in
   etcd-disable-snapshots) echo disabled ;;
   etcd-snapshot-schedule-cron) printf 'schedule %s\n' "$helix_value" ;;
+  etcd-s3*) printf 's3 %s %s\n' "$helix_key" "$helix_value" ;;
   etcd-snapshot-dir) helix_directory=$helix_value ;;
   esac
 done <<END

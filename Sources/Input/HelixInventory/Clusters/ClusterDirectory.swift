@@ -13,8 +13,10 @@ package struct ClusterDirectory: Sendable {
   private let token: SecretName?
   /// The paths in `secrets.files`, in a form that is comparable between directories.
   private let secretFiles: [String]
+  /// The S3 settings of the servers, as far as cluster.yaml has them as plain text.
+  package let s3Settings: [String: String]
 
-  init?(_ path: String, reader: any SourceReader) {
+  package init?(_ path: String, reader: any SourceReader) {
     let file = "\(path)/cluster.yaml"
     guard let text = try? reader.text(of: file),
       let top = Fields(try? YAMLReader.readOne(text, file: file)), let name = top.text("cluster")
@@ -25,6 +27,14 @@ package struct ClusterDirectory: Sendable {
     secretFiles = (top.fields("secrets")?.texts("files") ?? []).map {
       InventoryLayout.normalized("\(path)/../\($0.value)", workingDirectory: "/")
     }
+    let entries: [Mapping.Entry] = ["config", "server-config"].flatMap {
+      top.fields("k3s")?.fields($0)?.mapping.entries ?? []
+    }
+    s3Settings = Dictionary(
+      entries.filter { $0.key.hasPrefix("etcd-s3") }.compactMap { entry in
+        entry.value.scalarText.map { (entry.key, $0) }
+      }
+    ) { _, last in last }
     let patterns: [String] = ["servers", "agents"].flatMap { key -> [String] in
       top.fields("k3s")?.texts(key).map(\.value) ?? []
     }

@@ -190,42 +190,9 @@ struct ConfigChecks {
     case .dataDirectory: checkDataDirectory(entry.value)
     case .taints: for one in Self.labelsOrTaints(texts) { checkTaint(one.value, at: one.location) }
     case .labels: for one in Self.labelsOrTaints(texts) { checkLabel(one.value, at: one.location) }
-    case .schedule: checkSchedule(entry.value)
-    case .s3Endpoint: checkS3Endpoint(entry.value)
     case .arguments: for one in texts { checkArgument(one, of: key) }
     case nil: break
     }
-  }
-
-  /// Warns about an invalid snapshot schedule.
-  ///
-  /// k3s silently ignores cron parse errors (pkg/etcd/snapshot.go, `setSnapshotFunction`).
-  private mutating func checkSchedule(_ node: YAMLNode) {
-    guard let text = node.scalarText, CronSchedule.longestInterval(of: text) == nil else { return }
-    warnings.append(
-      Diagnostic(
-        "the snapshot schedule \"\(text)\" is invalid or matches no date",
-        reason: "k3s would save no scheduled snapshot, and report no error",
-        remedy: text.contains("\\")
-          ? "remove the backslashes"
-          : "use five cron fields with weekdays from 0 to 6, such as \"0 */12 * * *\", or"
-            + " \"@daily\" or \"@every 6h\"",
-        at: node.location, severity: .warning))
-  }
-
-  /// Warns if the S3 endpoint is not a host with an optional port.
-  ///
-  /// The S3 client in k3s adds the scheme itself and rejects paths (pkg/etcd/s3/s3.go; k3s issue 8924).
-  private mutating func checkS3Endpoint(_ node: YAMLNode) {
-    let hostAndPort = #/(?:[\w.\-]+|\[[0-9A-Fa-f:.]+\])(?::[0-9]+)?/?/#
-    guard let text = node.scalarText, text.wholeMatch(of: hostAndPort) == nil else { return }
-    warnings.append(
-      Diagnostic(
-        "\"etcd-s3-endpoint\" must be a host with an optional port",
-        reason: "the S3 client of k3s takes no scheme or path, so no snapshot would be uploaded",
-        remedy: "use a value such as s3.example.org:9000"
-          + (text.hasPrefix("http://") ? ", and set etcd-s3-insecure: true for plain HTTP" : ""),
-        at: node.location, severity: .warning))
   }
 
   private mutating func checkDataDirectory(_ node: YAMLNode) {

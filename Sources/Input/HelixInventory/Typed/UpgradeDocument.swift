@@ -16,8 +16,7 @@ enum UpgradeDocument {
       "strategy", .enumeration(UpgradeSpec.Strategy.allCases.map(\.rawValue)),
       "How nodes are upgraded: `controller` uses system-upgrade-controller, `ssh`"
         + " has helix-infra upgrade them over SSH, and `external` leaves upgrades to another"
-        + " tool. The default applies only if the"
-        + " `upgrade` section exists; without it, nodes are upgraded over SSH.",
+        + " tool. A project that uses the controller must set this key.",
       default: .text(UpgradeSpec.defaultStrategy.rawValue)),
     .optional(
       "through", .list(of: .text(example: "v1.35.10+k3s1")),
@@ -146,8 +145,9 @@ enum UpgradeDocument {
     let plans = fields.fields("plans")
     let own = fields.fields("controller")
     let strategy = fields.text("strategy").flatMap { UpgradeSpec.Strategy(rawValue: $0.value) }
-    return UpgradeSpec(
-      strategy: strategy ?? UpgradeSpec.defaultStrategy,
+    let usesController: Bool = own != nil || fields.text("channel") != nil
+    var spec = UpgradeSpec(
+      strategy: strategy ?? (usesController ? .controller : UpgradeSpec.defaultStrategy),
       through: fields.texts("through").compactMap { tag in
         K3sVersion(tag.value).map { Located($0, at: tag.location) }
       },
@@ -157,6 +157,8 @@ enum UpgradeDocument {
         manifests: own?.text("manifests"), registry: own?.text("registry")),
       servers: planSpec(plans?.fields("servers"), at: fields.location),
       agents: planSpec(plans?.fields("agents"), at: fields.location), location: fields.location)
+    spec.namesStrategy = strategy != nil
+    return spec
   }
 
   private static func planSpec(

@@ -87,6 +87,8 @@ package struct ManifestObject: Hashable, Sendable {
   package var secret: SecretManifest?
   /// Whether the phase record may list the object as handed over, in which case a plan does not read it.
   package var mayBeHandedOver = false
+  /// Whether helix-infra has added `spec.failurePolicy` to a HelmChart or a HelmChartConfig.
+  package var hasDefaultFailurePolicy = false
   /// The location of the manifest, or of the setting that generated the object.
   package var location: SourceLocation
 

@@ -13,9 +13,13 @@ package struct UpgradeSpec: Sendable, Hashable {
   }
 
   /// The strategy to use if the `upgrade:` section does not specify one.
-  package static let defaultStrategy = Strategy.controller
+  package static let defaultStrategy = Strategy.ssh
 
   package var strategy: Strategy
+  /// Whether cluster.yaml names the strategy.
+  ///
+  /// If it does not, a project that uses the controller gets that strategy, but no upgrade; see `missingStrategyError`.
+  package var namesStrategy = true
   /// The intermediate versions for an upgrade across more than one minor version, oldest first.
   package var intermediateVersions: [Located<K3sVersion>]
   /// The URL of a release channel that the controller follows instead of `k3s.version`.
@@ -41,6 +45,17 @@ package struct UpgradeSpec: Sendable, Hashable {
 }
 
 extension UpgradeSpec {
+  /// The error if the project uses the controller without naming it, so that neither strategy can be assumed.
+  package var missingStrategyError: Diagnostic? {
+    guard !namesStrategy, strategy == .controller else { return nil }
+    return Diagnostic(
+      "this project uses system-upgrade-controller, but names no upgrade strategy",
+      reason:
+        "the default is ssh, which rolls back a failed upgrade and does not use the controller",
+      remedy: "add this line to the upgrade section: strategy: controller; or choose strategy: ssh",
+      at: location)
+  }
+
   /// The system-upgrade-controller to install.
   package struct Controller: Sendable, Hashable {
     /// A release tag such as `v0.13.4`.

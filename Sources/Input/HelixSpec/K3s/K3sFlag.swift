@@ -50,8 +50,7 @@ package struct K3sFlag: Sendable {
 
   /// An additional check to run on the value after its type is validated.
   package enum Check: Sendable {
-    case arguments, components, dataDirectory, fileMode, flannelBackend, labels, s3Endpoint,
-      schedule, taints
+    case arguments, components, dataDirectory, fileMode, flannelBackend, labels, taints
   }
 
   /// The values with which k3s starts; see `K3sStartup`.

@@ -75,7 +75,7 @@ extension K3sFlags {
     K3sFlag(
       "etcd-s3-bucket-lookup-type", .text, .servers, needs: .s3, since: [nil, nil, 13, 9, 5, 1]),
     K3sFlag("etcd-s3-config-secret", .text, .servers, needs: .s3, since: [12, 7, 3]),
-    K3sFlag("etcd-s3-endpoint", .text, .servers, shared: .ifEqual, check: .s3Endpoint, needs: .s3),
+    K3sFlag("etcd-s3-endpoint", .text, .servers, shared: .ifEqual, needs: .s3),
     K3sFlag("etcd-s3-endpoint-ca", .text, .servers, form: .path, needs: .s3),
     K3sFlag("etcd-s3-folder", .text, .servers, shared: .ifEqual, needs: .s3),
     K3sFlag("etcd-s3-insecure", .flag, .servers, needs: .s3),
@@ -102,7 +102,7 @@ extension K3sFlags {
       since: [nil, nil, nil, nil, nil, nil, 13, 10, 6, 2]),
     K3sFlag("etcd-snapshot-retention", .number, .servers),
     K3sFlag(
-      "etcd-snapshot-schedule-cron", .text, .servers, check: .schedule, needs: .scheduledSnapshots),
+      "etcd-snapshot-schedule-cron", .text, .servers, needs: .scheduledSnapshots),
     K3sFlag(
       "flannel-backend", .text, .servers, default: "vxlan", shared: .required,
       fixed: .networkMigration, check: .flannelBackend),

@@ -6,8 +6,14 @@ package struct SettingProblem: Sendable {
   package let diagnostic: Diagnostic
   /// Whether k3s is sure to exit.
   package let isFatal: Bool
+  /// Whether k3s is sure to save no scheduled snapshot, or to upload none, although the settings ask for it.
+  package let stopsBackups: Bool
 
-  init(_ key: String, _ summary: String, reason: String, remedy: Remedy, isFatal: Bool) {
+  init(
+    _ key: String, _ summary: String, reason: String, remedy: Remedy, isFatal: Bool,
+    stopsBackups: Bool = false
+  ) {
+    self.stopsBackups = stopsBackups
     self.key = key
     diagnostic = Diagnostic(summary, reason: reason, remedy: remedy, severity: .warning)
     self.isFatal = isFatal
@@ -21,7 +27,7 @@ package struct K3sStartup: Sendable {
   /// The items of each setting; a nil item is a secret or a template, whose value is unknown.
   package typealias Settings = [String: [String?]]
 
-  private let own: Settings
+  let own: Settings
   private let servers: Settings?
   let version: K3sVersion
 
@@ -35,11 +41,11 @@ package struct K3sStartup: Sendable {
   /// The problems that do not depend on the host.
   package var problems: [SettingProblem] {
     let byFlag = ownFlags.map { invalidValue(of: $0) ?? missingPrerequisite(of: $0) }
-    return (byFlag + [runtimeProblem, s3Problem]).compactMap(\.self)
+    return (byFlag + [runtimeProblem]).compactMap(\.self) + backupProblems
       + (servers == nil ? podProblems + serviceProblems : [])
   }
 
-  private var ownFlags: [K3sFlag] { own.keys.sorted().filter(isSet).compactMap { K3sFlags[$0] } }
+  var ownFlags: [K3sFlag] { own.keys.sorted().filter(isSet).compactMap { K3sFlags[$0] } }
 
   func values(_ key: String) -> [String?] {
     (K3sFlags[key]?.nodes == .servers ? servers ?? own : own)[key] ?? []
@@ -72,7 +78,7 @@ extension K3sStartup {
     let remedy: Remedy
     switch flag.constraint {
     // The command line parser reads durations in any case, but other values only for an enabled feature.
-    case .oneOf(let words) where !words.contains(value) && missingPrerequisite(of: flag) == nil:
+    case .oneOf(let words) where !words.contains(value) && isRead(flag):
       remedy = "use one of \(words.joined(separator: ", "))"
     case .duration where CronSchedule.durationSeconds(value) == nil:
       remedy = "use a number with the unit s, m or h, such as 10m"
@@ -104,20 +110,14 @@ extension K3sStartup {
     ["docker", "container-runtime-endpoint"].first(where: isSet)
   }
 
+  private func isRead(_ flag: K3sFlag) -> Bool {
+    flag.prerequisite == .s3 ? isSet("etcd-s3") : missingPrerequisite(of: flag) == nil
+  }
+
   /// Checks that the feature is enabled under which k3s reads a flag (pkg/cli/server/server.go, pkg/agent/config).
   private func missingPrerequisite(of flag: K3sFlag) -> SettingProblem? {
     let obstacle: String
     switch flag.prerequisite {
-    case .s3 where !isSet("etcd-s3"):
-      // One warning covers all S3 settings.
-      let keys = ownFlags.filter { $0.prerequisite == .s3 }.map(\.name)
-      guard flag.name == keys.first(where: { $0 == "etcd-s3-bucket" }) ?? keys.first else {
-        return nil
-      }
-      return SettingProblem(
-        flag.name, "\"\(flag.name)\" has no effect without etcd-s3: true",
-        reason: "no scheduled snapshot would leave the servers",
-        remedy: "add etcd-s3: true, or remove the etcd-s3-* settings", isFatal: false)
     case .secretsEncryption where !isSet("secrets-encryption"):
       obstacle = "without secrets-encryption: true"
     case .scheduledSnapshots where isSet("etcd-disable-snapshots"):
@@ -136,31 +136,6 @@ extension K3sStartup {
       flag.name, "\"\(flag.name)\" has no effect \(obstacle)",
       reason: "k3s would ignore it, and report no error",
       remedy: "remove it, or change the other setting", isFatal: false)
-  }
-
-  /// Checks the source of the S3 configuration (pkg/etcd/s3/s3.go, `GetClient`).
-  private var s3Problem: SettingProblem? {
-    let secret = "etcd-s3-config-secret"
-    guard own["etcd-s3"] != nil, isSet("etcd-s3") else { return nil }
-    guard isSet(secret) else {
-      guard !isSet("etcd-s3-bucket") else { return nil }
-      return SettingProblem(
-        "etcd-s3", "\"etcd-s3\" has no bucket", reason: "every upload of a snapshot would fail",
-        remedy: "set etcd-s3-bucket or \(secret)", isFatal: false)
-    }
-    let defaults = [
-      "etcd-s3-endpoint": "s3.amazonaws.com", "etcd-s3-region": "us-east-1",
-      "etcd-s3-timeout": "5m",
-    ]
-    let changed = ownFlags.filter { flag in
-      flag.prerequisite == .s3 && ![secret, "etcd-s3-retention"].contains(flag.name)
-        && defaults[flag.name].map { items(flag.name) == [$0] } != true
-    }
-    guard let other = changed.first else { return nil }
-    return SettingProblem(
-      secret, "\"\(secret)\" has no effect with \(other.name)",
-      reason: "k3s reads the Secret only if all other S3 settings have their default values",
-      remedy: "move the other etcd-s3-* settings into the Secret", isFatal: false)
   }
 
   /// Checks the settings that need k3s's own containerd (pkg/agent/run.go, pkg/agent/containerd/config_linux.go).

@@ -5,6 +5,7 @@ import os
 FOLDER = "/run/k3s-stand-in/faults"
 
 BROKEN = "broken"  # and a version: k3s of that version exits at every start
+RESTORE_FAILS = "restore-fails"  # the next restore of a snapshot fails after it has moved the old data aside
 ENCRYPTION_CRASH = "secrets-encrypt-crash"  # and a stage: k3s exits between writing its keys to disk and to etcd
 
 

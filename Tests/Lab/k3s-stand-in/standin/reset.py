@@ -4,7 +4,7 @@ import os
 import shutil
 import time
 
-from standin import components, credentials, etcd, httpclient, log, paths, snapshot, vault
+from standin import components, credentials, etcd, faults, httpclient, log, paths, snapshot, vault
 from standin.bootstrap import PREPARING, BootstrapError
 
 STARTING = PREPARING + "start managed database: "
@@ -48,6 +48,8 @@ def restore(settings, layout):
     path = snapshot.fetch(settings, layout)
     name, url = etcd.member_name(settings, layout), etcd.peer_url(settings)
     etcd.set_aside(layout, "old")
+    if faults.planted_once(faults.RESTORE_FAILS):
+        raise BootstrapError(f"{STARTING}write {layout.etcd}/member/snap/db: no space left on device")
     try:
         etcd.run_tool("etcdutl", "snapshot", "restore", path, "--name", name, "--data-dir", layout.etcd,
                       "--initial-cluster", f"{name}={url}", "--initial-advertise-peer-urls", url)

@@ -158,7 +158,7 @@ struct ContainerRestartTests {
   func withoutAPI(mayDefer: Bool) throws {
     try addContainer("dns", "other")
     try host.remove("specs")
-    #expect(try runRestart(mayDefer: mayDefer).status == (mayDefer ? 0 : 2))
+    #expect(try runRestart(mayDefer: mayDefer).status == (mayDefer ? 75 : 2))
     #expect(try stopCalls().isEmpty)
     #expect((try? host.read(Self.doneMarker)) == nil)
   }

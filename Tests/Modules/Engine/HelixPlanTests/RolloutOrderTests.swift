@@ -67,7 +67,7 @@ struct RolloutOrderTests {
     }
     return try Planner.plan(
       desired, observation: observation,
-      fingerprints: PlainFingerprinter(), isUnattended: isUnattended)
+      fingerprints: PlainFingerprinter(), approval: isUnattended ? .unattended : .reviewed)
   }
 
   @Test(

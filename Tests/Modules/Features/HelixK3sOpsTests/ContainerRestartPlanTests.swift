@@ -32,11 +32,11 @@ struct ContainerRestartPlanTests {
     #expect(plan.warnings.contains { $0.summary.hasSuffix("next apply: worker-2") })
     #expect(plan.warnings.contains { $0.summary.hasSuffix("inventory hosts: burst-1") })
 
-    // If only the container restarts fail, the final message must not suggest another restore.
+    // Once the restored server starts, the final message must not suggest another restore.
     let goal = try #require(plan.notes.goals.first)
     let earlyFailure = try #require(goal.notStarted)
     let boundary = plan.graph.steps.map(\.id).filter { earlyFailure.isFirstStep($0) }
-    #expect(boundary == steps[0].after)
+    #expect(boundary.map(\.name) == ["start"])
     #expect(goal.incompleteMessage?.hasPrefix("The snapshot was restored") == true)
   }
 
@@ -49,7 +49,7 @@ struct ContainerRestartPlanTests {
     ).plan()
     #expect(containerRestartSteps(in: plan).isEmpty)
     #expect(plan.changes.last?.disruption?.contains("next apply restarts the containers") == true)
-    #expect(plan.notes.goals.first?.incompleteMessage == "The restore did not complete.")
+    #expect(plan.notes.goals.first?.successor == .apply)
   }
 
   @Test(

@@ -49,7 +49,7 @@ struct RemovalAndRestoreTests {
   func movesOldDataAside() throws {
     let data = "var/lib/rancher/k3s/server/db"
     try host.write("old", to: "\(data)/etcd/member/db")
-    for instruction in try step("stop-master-1", of: "restore-a-snapshot").instructions {
+    for instruction in try step("move-master-1", of: "restore-a-snapshot").instructions {
       #expect(try host.run(instruction).status == 0)
     }
     let files = try host.files(below: [data])
@@ -62,7 +62,7 @@ struct RemovalAndRestoreTests {
   func disablesServerWithoutJoinAddress(config: String, isDisabled: Bool) throws {
     try host.write(config, to: "etc/rancher/k3s/config.yaml")
     #expect(
-      try host.apply(step("stop-master-1", of: "restore-a-snapshot").instructions).status == 0)
+      try host.apply(step("move-master-1", of: "restore-a-snapshot").instructions).status == 0)
     #expect(try host.calls.contains("disable --quiet k3s.service") == isDisabled)
   }
 
@@ -82,7 +82,7 @@ struct RemovalAndRestoreTests {
     try host.write("old", to: "\(data)/etcd/member/db")
     try host.program(
       "k3s", "[ \"$1\" = server ] && cd \(host.path(data)) && mv etcd etcd-old-1 && mkdir etcd")
-    #expect(try host.run(reset).status == 1)
+    #expect(try host.run(reset).status == 70)
     #expect(try host.read("\(data)/etcd/member/db") == "old")
     #expect(try host.read("var/lib/helix-infra/k3s-restore") == "0\n")
   }
@@ -94,7 +94,7 @@ struct RemovalAndRestoreTests {
     let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)
     try host.program(
       "k3s", "[ \"$1\" != server ] || cp -R \(host.path("run")) \(host.path("run-during-reset"))")
-    #expect(try host.run(reset).status == 1)
+    #expect(try host.run(reset).status == 70)
     #expect(try host.ask(K3sHostState.fact).restoredSnapshot == nil)
     try host.write(host.read("run-during-reset/helix-restoring"), to: "run/helix-restoring")
     #expect(try host.ask(K3sHostState.fact).restoredSnapshot != nil)
@@ -106,7 +106,7 @@ struct RemovalAndRestoreTests {
     let data = "var/lib/rancher/k3s/server/db"
     try host.write("old", to: "\(data)/etcd/member/db")
     try host.program("k3s", "[ \"$1\" != server ] || cp -R \(host.path(data)) \(host.path("disk"))")
-    #expect(try host.run(reset).status == 1)
+    #expect(try host.run(reset).status == 70)
     #expect(try host.ask(K3sHostState.fact).restoredSnapshot == nil)
     try host.output(of: "cp -R disk/. \(data)")
     #expect(try host.ask(K3sHostState.fact).restoredSnapshot != nil)

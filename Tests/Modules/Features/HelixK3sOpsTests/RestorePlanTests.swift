@@ -63,8 +63,7 @@ struct RestorePlanTests {
     #expect(moves.map(\.id.name) == ["move-master-2"])
     #expect(try plan.runs("cluster/restore#move-master-2", after: "cluster/restore#reset"))
     #expect(try plan.runs("cluster/restore#start", after: "cluster/restore#move-master-2"))
-    #expect(
-      plan.warnings.contains { $0.summary.contains("only after all servers") } == keys.isEmpty)
+    #expect(try plan.runs("cluster/restore#stop-master-2", after: "cluster/restore#check-local"))
     guard !keys.isEmpty else { return }
     #expect(try plan.runs("cluster/restore#stop-master-2", after: "cluster/restore#check"))
   }

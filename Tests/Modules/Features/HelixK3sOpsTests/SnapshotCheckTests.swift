@@ -15,14 +15,21 @@ struct SnapshotCheckTests {
     """
   private let host: ShellHost
 
-  /// Fills a bucket with plain, compressed and truncated copies of a snapshot whose token is `password`.
-  private func fillBucket(password: String) throws {
+  /// Fills a bucket with plain, compressed and damaged copies of a snapshot whose token is `password`.
+  ///
+  /// `data` is a format for printf, whose output is added to the snapshot.
+  private func fillBucket(password: String, data: String = "") throws {
     let result = try host.apply([
       .run(
         script: """
           mkdir -p "$ROOT/bucket" && cd "$ROOT/bucket"
           { printf '\\000/bootstrap/%s\\000' "$(printf \(password) | sha256sum | cut -c1-12)"; seq 9999; } >plain
+          printf '\(data)' >>plain
+          \(appendEtcdChecksum(to: "plain"))
           python3 -m zipfile -c one.zip plain
+          sed 's/^5000$/5001/' plain >flipped
+          python3 -m zipfile -c flipped.zip flipped
+          head -c -4096 plain >shortened
           head -c 2000 one.zip >truncated.zip
           """)
     ])
@@ -96,6 +103,7 @@ struct SnapshotCheckTests {
     "reports a snapshot that is missing or damaged",
     arguments: [
       ("missing", "cannot download s3://backups/at home/missing"), ("truncated.zip", "corrupt"),
+      ("flipped", "corrupt"), ("flipped.zip", "corrupt"), ("shortened", "corrupt"),
     ])
   func reportsUnusableSnapshot(name: String, message: String) throws {
     try fillBucket(password: "k3s-token-value")
@@ -125,8 +133,7 @@ struct SnapshotCheckTests {
       ("v1.30.0-rc2+k3s1", "v1.30.0-rc10+k3s1", true), ("v1.30.1-rc1+k3s1", "v1.30.0+k3s2", false),
     ])
   func releaseCandidates(saved: String, installed: String, isAccepted: Bool) throws {
-    try fillBucket(password: "k3s-token-value")
-    _ = try host.output(of: #"printf ':\020%sB' '\#(saved)' >>"$ROOT/bucket/plain""#)
+    try fillBucket(password: "k3s-token-value", data: #":\020\#(saved)B"#)
     try host.stub("k3s", "echo 'k3s version \(installed) (0)'")
     let script = SnapshotCheckScript(
       token: SecretName("k3s-token"), path: host.path("bucket/plain"), newerVersion: .refuse)
@@ -209,7 +216,7 @@ struct SnapshotCheckTests {
   func restoreWithoutDownload(curl: String, isListed: Bool) throws {
     try host.program("curl", curl)
     let result = try restore("plain", isListed: isListed)
-    #expect(result.output.hasPrefix("helix-note warning: cannot download"), "\(result.all)")
+    #expect(result.output.hasPrefix("helix-note cannot download"), "\(result.all)")
     #expect(try host.read("reset") == "--cluster-reset --cluster-reset-restore-path=plain\n")
   }
 
@@ -221,10 +228,9 @@ struct SnapshotCheckTests {
       ("secrets", "kube-apiserver-arg: [encryption-provider-config=/a]", false),
     ])
   func encryptedSecrets(resource: String, config: String, isRefused: Bool) throws {
-    try fillBucket(password: "k3s-token-value")
-    try host.output(
-      of: #"printf '/registry/\#(resource)/a/b\020\002*\177k8s:enc:aescbc:v1:aescbckey:'"#
-        + #" >>"$ROOT/bucket/plain""#)
+    try fillBucket(
+      password: "k3s-token-value",
+      data: #"/registry/\#(resource)/a/b\020\002*\177k8s:enc:aescbc:v1:aescbckey:"#)
     try host.write("\(config)\n", to: "etc/rancher/k3s/config.yaml")
     try host.program("systemctl", "true")
     let script = SnapshotCheckScript(
@@ -243,7 +249,7 @@ struct SnapshotCheckTests {
     else { throw Diagnostic("no change") }
     let instructions = change.steps.flatMap(\.instructions)
     #expect(try host.apply(instructions).status == 0)
-    try host.output(of: #"printf ':\014v1.30.3+k3s1B' >>"$ROOT/bucket/plain""#)
+    try fillBucket(password: "k3s-token-value", data: #":\014v1.30.3+k3s1B"#)
     let result = try host.apply(instructions)
     #expect(
       result.status == 1 && result.errors.contains("k3s.version to v1.30.3+k3s1"), "\(result.all)")
@@ -251,11 +257,33 @@ struct SnapshotCheckTests {
 
   @Test("data from a newer k3s version causes a warning in a restore, but not in a failover")
   func newerVersion() throws {
-    try fillBucket(password: "k3s-token-value")
-    try host.output(of: #"printf ':\014v1.30.3+k3s1B' >>"$ROOT/bucket/plain""#)
+    try fillBucket(password: "k3s-token-value", data: #":\014v1.30.3+k3s1B"#)
     let failover = try check("plain")
     #expect(failover.status == 0 && failover.output.isEmpty, "\(failover.all)")
     let result = try restore("plain")
     #expect(result.status == 0 && result.output.contains("from k3s v1.30.3+k3s1"), "\(result.all)")
+  }
+
+  @Test(
+    "the workstation checks a snapshot that the server cannot download, and only a running cluster needs the check",
+    arguments: [
+      ("plain", "server", 0, ""), ("flipped", "server", 1, "corrupt"),
+      ("flipped", "stopped-server", 1, "corrupt"),
+      ("missing", "server", 1, "helix-cause: unverified-snapshot"),
+      ("missing", "stopped-server", 0, "cannot download"),
+    ] as [(String, String, Int32, String)])
+  func onWorkstation(name: String, profile: String, status: Int32, message: String) throws {
+    try fillBucket(password: "k3s-token-value")
+    try host.stub(
+      "aws", #"[ "$1 $2 $6 $7" = 's3api get-object backups --key' ] && cp "$ROOT/bucket/$8" "$9""#)
+    var scenario = try K3sScenario(
+      "server master-1 \(profile)", "server-config etcd-s3 true",
+      "server-config etcd-s3-bucket backups", "restore \(name)")
+    scenario.answers["master-1/k3s-snapshots"] =
+      "snapshot matches 7 1 s3://backups/\(name)\ns3\nasked\n"
+    let plan = try scenario.plan()
+    #expect(try plan.runs("cluster/restore#stop-master-1", after: "cluster/restore#check-local"))
+    let result = try host.apply(plan.requireStep("cluster/restore#check-local").instructions)
+    #expect(result.status == status && result.all.contains(message), "\(result.all)")
   }
 }

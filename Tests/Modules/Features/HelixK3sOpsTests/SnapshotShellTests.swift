@@ -285,7 +285,7 @@ struct SnapshotShellTests {
 
   @Test("does not retry a restore whose download fails")
   func failedDownload() throws {
-    #expect(try restore("missing.zip").status == 1)
+    #expect(try restore("missing.zip").status == 70)
     #expect(try host.calls.count { $0.hasPrefix("server ") } == 1)
   }
 }

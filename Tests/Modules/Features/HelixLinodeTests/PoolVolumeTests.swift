@@ -61,7 +61,7 @@ struct PoolVolumeTests {
     #expect(machineSteps(second).isEmpty)
     let change = try #require(second.changes.first { $0.address.kind == "pool-with-volumes" })
     guard case .deferred(let reason) = change.status else { throw Diagnostic("not deferred") }
-    #expect(reason.reason == "claim shop/db (newest backup 10 min ago)")
+    #expect(reason.summary == "the change deletes the data of claim shop/db")
   }
 
   @Test("--auto-approve replaces no machines if the volumes cannot be listed")
@@ -82,13 +82,18 @@ struct PoolVolumeTests {
   }
 
   @Test(
-    "lists the affected PVCs when scaling to zero or removing a pool",
+    "scaling to zero, lowering the maximum or removing a pool lists the affected PVCs, and needs consent",
     arguments: [
-      "pool burst 0 1\nscale burst 0", "pool other 0 0",
+      "pool burst 0 1\nscale burst 0", "pool burst 0 0", "pool other 0 0",
     ])
   func otherDeletions(lines: String) throws {
-    let plan = try plan(["current"], lines, isUnattended: true)
-    #expect(claimNotes(plan) == [deleted])
+    let reviewed = try plan(["current"], lines)
+    #expect(claimNotes(reviewed) == [deleted] && machineSteps(reviewed) == ["remove burst-1"])
+    let unattended = try plan(["current"], lines, isUnattended: true)
+    #expect(machineSteps(unattended).isEmpty)
+    #expect(unattended.lossesWithoutConsent == [DataLoss(of: "claim shop/db", .deleted)])
+    let unlisted = try plan(["current"], lines, isUnattended: true, volumes: "")
+    #expect(machineSteps(unlisted).isEmpty && unlisted.lossesWithoutConsent == [.unlistedVolumes])
   }
 
   @Test("deletes a machine with PVC data and no node only after an interactive approval")
@@ -110,7 +115,10 @@ struct PoolVolumeTests {
       machineSteps(try plan([], pool, isUnattended: true, uptime: 3000)) == ["remove burst-3"])
     let approved = try plan([], pool, uptime: 3000)
     #expect(machineSteps(approved) == ["remove burst-3", "remove burst-2"])
-    #expect(approved.warnings.map(\.summary) == ["replacing burst-2 can delete local volumes"])
+    #expect(
+      approved.losses.map(\.subject) == [
+        "the volumes of burst-2, which a restored cluster does not list"
+      ])
   }
 
   @Test(

@@ -42,13 +42,21 @@ struct PruningLossesTests {
         ["can delete pg-1"]
       ),
       ("helm.cattle.io/v1 HelmChart kube-system wiki", ["can delete chart", "can delete set-0"]),
+      ("v1 Namespace - charts", ["can delete chart", "can delete set-0"]),
+      (
+        "apiextensions.k8s.io/v1 CustomResourceDefinition - helmcharts.helm.cattle.io",
+        ["can delete chart", "can delete set-0"]
+      ),
+      ("v1 Namespace - flux", ["can delete chart", "can delete flux", "can delete tenant"]),
       ("helm.toolkit.fluxcd.io/v2 HelmRelease flux blog", ["can delete flux"]),
       ("kustomize.toolkit.fluxcd.io/v1 Kustomization flux apps", ["can delete chart"]),
       ("fluxcd.controlplane.io/v1 ResourceSet flux apps", ["can delete tenant"]),
     ] as [(String, [String])])
   func affectedClaims(object: String, expected: [String]) throws {
     let losses = PruningLosses(
-      of: try #require(AppliedObjects.object(object)), try ClusterVolumes(Self.volumes))
+      of: try #require(AppliedObjects.object(object)),
+      containing: object.hasSuffix("- charts") ? ["helmchart.helm.cattle.io/wiki"] : [],
+      try ClusterVolumes(Self.volumes))
     let effects = losses.volumeEffects.map {
       String($0.prefix { $0 != "(" }.dropLast()).replacing("the data of claim shop/", with: "")
     }

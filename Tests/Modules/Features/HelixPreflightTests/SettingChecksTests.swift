@@ -51,7 +51,11 @@ struct SettingChecksTests {
         ["refused: cluster-cidr 10.42.0.0/24 has pod subnets for only 1 of 2 nodes"]
       ),
       ("server-config cluster-cidr 10.42.0.0/24\nserver-config flannel-backend none", []),
-      ("server-config etcd-s3-bucket backups", []),
+      (
+        "server-config etcd-s3-bucket backups",
+        [#"refused: "etcd-s3-bucket" has no effect without etcd-s3: true"#]
+      ),
+      ("server-config etcd-s3-bucket backups\nserver-config etcd-s3 false", []),
     ])
   func newNode(settings: String, results: [String]) throws {
     let scenario = try scenario("server master-1 fresh", "agent worker-1 fresh", settings)
@@ -105,5 +109,23 @@ struct SettingChecksTests {
     try scenario.setConfig(of: "master-1", adding: "cluster-cidr: 10.42.0.0/24")
     let plan = try scenario.plan()
     #expect(plan.refusals.count == refusals && plan.preflight.count == refusals)
+  }
+
+  @Test(
+    "refuses a setting that stops backups, unless a server has it already",
+    arguments: [
+      ("etcd-s3", "true"), ("etcd-s3-bucket", "backups"), ("etcd-snapshot-schedule-cron", "daily"),
+    ])
+  func stoppedBackups(key: String, value: String) throws {
+    var cluster = try scenario(
+      "server master-1 server", "server-config secrets-encryption true",
+      "server-config \(key) \(value)")
+    func isRefused() throws -> Bool {
+      try cluster.plan().preflight.contains { $0.hasPrefix("refused") }
+    }
+    try cluster.setConfig(of: "master-1")
+    #expect(try isRefused())
+    try cluster.setConfig(of: "master-1", adding: "\(key): \(value)")
+    #expect(try !isRefused())
   }
 }

@@ -74,12 +74,18 @@ struct StatusSnapshotTests {
     #expect(try warnings(scheduleOutput(age: 99 * Self.hour), of: "server-down") == [Self.overdue])
   }
 
-  @Test("warns about a schedule that k3s ignores")
-  func invalidSchedule() throws {
-    #expect(
-      try warnings(scheduleOutput(age: 60, "schedule 0 0 * * 7")) == [
-        "k3s saves no scheduled snapshots on master-1"
-      ])
+  @Test(
+    "an installed setting that stops backups is unhealthy",
+    arguments: [
+      ("schedule 0 0 * * 7", #"the snapshot schedule "0 0 * * 7" is invalid or matches no date"#),
+      ("s3 etcd-s3 true", #""etcd-s3" has no bucket"#),
+      ("s3 etcd-s3-bucket b", #""etcd-s3-bucket" has no effect without etcd-s3: true"#),
+      ("s3 etcd-s3-bucket b\ns3 etcd-s3 false", nil), ("s3 etcd-s3-bucket b\ns3 etcd-s3 true", nil),
+    ] as [(String, String?)])
+  func stoppedBackups(settings: String, error: String?) throws {
+    let status = try report(scheduleOutput(age: 60, settings))
+    #expect(status.problems.map(\.summary) == [error].compactMap(\.self))
+    #expect(status.isHealthy == (error == nil))
   }
 
   // MARK: - The script

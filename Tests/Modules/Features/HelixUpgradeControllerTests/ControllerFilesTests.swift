@@ -64,6 +64,7 @@ struct ControllerFilesTests {
         manifests: Located("controller", at: folderLocation), objects: objects),
       servers: servers, agents: .init(drain: .init(timeout: 90), location: sectionLocation),
       location: sectionLocation)
+    inventory.cluster?.upgrade?.strategy = .controller
     return try SystemUpgradeRole.resources(
       for: RoleCall(
         role: SystemUpgradeRole.role.name, hosts: inventory.hosts.map(\.name), earlier: [:],

@@ -81,6 +81,7 @@ func planCluster(_ cluster: K3sCaseCluster, _ observation: Observation, isUnatte
     observation.checksums[artifact] = "sha256-of-\(artifact.release)"
   }
   return try Planner.plan(
-    desired, observation: observation, fingerprints: PlainFingerprints(), isUnattended: isUnattended
+    desired, observation: observation, fingerprints: PlainFingerprints(),
+    approval: isUnattended ? .unattended : .reviewed
   )
 }

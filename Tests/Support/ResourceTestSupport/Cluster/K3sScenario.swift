@@ -82,7 +82,7 @@ struct K3sScenario {
     )
   }
 
-  func plan() throws -> Plan {
+  func plan(approval: Approval = .reviewed) throws -> Plan {
     let fingerprints = ValueFingerprints(values: secrets)
     let desired = try cluster.desired(hosts: cluster.limit ?? cluster.hosts.map(\.name))
     var observation = try cluster.observation { answers["\($0)/\($1.rawValue)"] }
@@ -99,7 +99,8 @@ struct K3sScenario {
         observation.checksums[artifact] = "sha256-of-\(artifact.release)"
       }
     }
-    return try Planner.plan(desired, observation: observation, fingerprints: fingerprints)
+    return try Planner.plan(
+      desired, observation: observation, fingerprints: fingerprints, approval: approval)
   }
 
   /// Returns the content that the plan writes or stages for a path, if any.

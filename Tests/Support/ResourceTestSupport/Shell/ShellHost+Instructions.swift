@@ -27,6 +27,10 @@ extension ShellHost {
       case .write(let file):
         try write(renderedText(file.content), to: String(file.path.dropFirst()))
         continue
+      case .learn(_, let text):
+        // The executor keeps the output to itself.
+        if case let learned = try apply(text), learned.status != 0 { result = learned }
+        continue
       case .feed(let feed):
         try write(renderedText(feed.input), to: "stdin")
         script = "exec <\"$ROOT/stdin\"\n\(feed.script)"

@@ -75,7 +75,8 @@ struct EtcdRestoreCommand: AsyncParsableCommand {
     discussion: """
       Verifies the snapshot and its token, stops k3s on all servers, then restores the snapshot \
       on one server and starts it. Run apply afterwards to rejoin the other servers. All changes \
-      to the cluster since the snapshot are lost. If the restore is interrupted, run it again.
+      to the cluster since the snapshot are lost. If the restore is interrupted, run the \
+      command that it prints.
 
       If no server has cluster data, first installs k3s on the first server with the settings of \
       cluster.yaml. This also works for a SQLite snapshot. Every restore updates the kubeconfig \
@@ -97,12 +98,18 @@ struct EtcdRestoreCommand: AsyncParsableCommand {
   @Flag(help: "Allow restoring a snapshot that contains data written by a newer k3s version.")
   var anyRelease = false
 
+  @Flag(
+    help:
+      "Stop a running cluster even if its snapshot in S3 cannot be downloaded and checked first.")
+  var allowUnverified = false
+
   @OptionGroup var options: ApplyOptions
   @OptionGroup var filters: RejectedFilters
 
   func run() async throws {
-    let restore = RestoreSnapshot(
+    var restore = RestoreSnapshot(
       name: snapshot, sha256: try checksum(), allowsNewerVersion: anyRelease)
+    restore.allowsUnverified = allowUnverified
     try await options.apply("etcd restore", restore)
   }
 
@@ -162,6 +169,7 @@ struct EtcdPruneCommand: AsyncParsableCommand {
       "Name prefix of the snapshots to prune.", valueName: "prefix"))
   var name = "on-demand"
 
+  @OptionGroup var token: WithoutTokenFlag
   @OptionGroup var options: ApplyOptions
   @OptionGroup var filters: RejectedFilters
 
@@ -173,7 +181,9 @@ struct EtcdPruneCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    try await options.apply("etcd prune", PruneSnapshots(name: name, keep: keep))
+    try await options.apply("etcd prune", PruneSnapshots(name: name, keep: keep)) {
+      $0.settings.overrides = token.overrides
+    }
   }
 
   static func isValidName(_ name: String) -> Bool {

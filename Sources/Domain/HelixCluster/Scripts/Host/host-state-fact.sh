@@ -55,9 +55,14 @@ for helix_default in k3s k3s-agent; do
   elif [ "$helix_restarts" != 0 ] && helix_fatal=$(helix_crash_loop "$helix_unit"); then
     printf 'crash-loop-of-%s %s\n' "$helix_default" "$helix_fatal"
   fi
-  [ "$helix_activity" = active ] || continue
-  helix_service_files "$helix_unit.service"
-  [ "$helix_default" != k3s ] || helix_serves=yes
+  case $helix_activity:$helix_default:${helix_pid:-0} in
+  active:*)
+    helix_service_files "$helix_unit.service"
+    [ "$helix_default" != k3s ] || helix_serves=yes ;;
+  # An agent that cannot reach a server keeps starting, with the files that it read first.
+  activating:k3s-agent:[1-9]*) [ -e "/proc/$helix_pid" ] || continue ;;
+  *) continue ;;
+  esac
   # The last second since 1970 in which the process can have started: boot time plus its ticks since then. Linux
   # truncates the boot time to a second (fs/proc/stat.c, `show_stat`), so the start can be in the following second.
   # A second has 100 ticks on every architecture that k3s supports (Linux include/asm-generic/param.h, `USER_HZ`).

@@ -10,9 +10,8 @@ struct GitRevisionTests {
   func revision() async throws {
     let folder = try ScratchFolder()
     func isDirty(reading source: String) async -> Bool? {
-      await RunOverview.Revision.read(
-        inventory: folder.file("it's/hosts"), sources: [folder.file(source)], shell: LocalShell()
-      )?.isDirty
+      await GitCheckout(containing: folder.file("it's/hosts"), shell: LocalShell())?
+        .revision(sources: [folder.file(source)]).isDirty
     }
     func git(_ arguments: String...) throws {
       let options = ["user.name=a", "user.email=a@example.invalid", "commit.gpgsign=false"]

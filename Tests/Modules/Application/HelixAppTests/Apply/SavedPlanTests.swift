@@ -47,6 +47,17 @@ struct SavedPlanTests {
     #expect(savedPlan(try plan(writing: "hello")).differingChanges(now: now) == [])
   }
 
+  @Test("a saved plan approves only the losses that it showed")
+  func newLoss() throws {
+    let safe = try plan(writing: "hello")
+    var change = safe.changes[0]
+    change.losses = [DataLoss(of: "claim shop/db", .deleted)]
+    let lossy = Plan(changes: [change], graph: safe.graph)
+    #expect(savedPlan(safe).differingChanges(now: lossy) == [Self.address])
+    #expect(savedPlan(lossy).differingChanges(now: lossy) == [])
+    #expect(savedPlan(lossy).differingChanges(now: safe) == [])
+  }
+
   @Test(
     "a saved plan gets the current advice, and is stale only if its work differs",
     arguments: ["true", "false"])

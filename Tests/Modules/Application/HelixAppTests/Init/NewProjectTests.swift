@@ -62,12 +62,12 @@ struct NewProjectTests {
       scratch.files(below: "project") == [
         ".gitignore", ".schemas/cluster.json", ".sops.yaml", "Taskfile.yml",
         "inventory/cluster.yaml", "inventory/hosts.yaml", "playbooks/site.yaml",
-        "playbooks/upgrade.yaml", Self.secretsFile,
+        Self.secretsFile,
       ])
     #expect(try !helix.require("validate").errors.contains("warning"))
     #expect(scratch.text(of: "project/inventory/cluster.yaml").contains("secrets-encryption: true"))
     let tasks = try tool("task").require().output
-    for name in ["plan", "apply", "status", "upgrade", "upgrade:controller"] {
+    for name in ["plan", "apply", "status", "upgrade"] {
       #expect(tasks.contains("* \(name): "), "\(tasks)")
     }
   }
@@ -113,7 +113,7 @@ struct NewProjectTests {
     #expect(scratch.files(below: "project") == paths)
   }
 
-  @Test("sets the version and the virtual IP, and writes a valid upgrade playbook")
+  @Test("sets the version and the virtual IP")
   func versionAndVirtualIPOptions() throws {
     try helix.require(
       ["init", "home", "--k3s-version", "v1.33.1+k3s1", "--vip", "192.0.2.10"] + Self.hosts)
@@ -121,9 +121,7 @@ struct NewProjectTests {
     #expect(
       text.contains("version: v1.33.1+k3s1\n") && text.contains(/endpoint: . address: '?192.0.2.10/)
     )
-    try scratch.write(
-      text + "upgrade: { strategy: controller }\n", to: "project/inventory/cluster.yaml")
-    try helix.require("validate", "playbooks/site.yaml", "playbooks/upgrade.yaml")
+    try helix.require("validate")
   }
 
   @Test("validate warns about a misspelled secret name without needing an age key")

@@ -9,11 +9,11 @@ import Testing
 @Suite("servers of another cluster")
 struct ClusterOwnershipTests {
   private func severity(
-    _ history: [String], hasOtherToken: Bool, next file: String? = nil, usesCloud: Bool = false
+    _ history: [String], hasOtherToken: Bool, next file: String? = nil
   ) -> Diagnostic.Severity? {
     ClusterOwnership(
       name: "prod", server: "a", hasOtherToken: hasOtherToken, recordedNames: history,
-      otherNames: ["stag"], alternativeFile: file, usesCloud: usesCloud
+      otherNames: ["stag"], alternativeFile: file
     ).problem?.severity
   }
 
@@ -74,10 +74,19 @@ struct ClusterOwnershipTests {
     #expect(severity([], hasOtherToken: true) == .warning)
   }
 
-  @Test("warns about the rename of a cluster with pools or failover targets")
-  func renameWithCloudResources() {
-    #expect(severity(["old"], hasOtherToken: false, usesCloud: true) == .warning)
-    #expect(severity(["old", "prod"], hasOtherToken: false, usesCloud: true) == nil)
-    #expect(severity([], hasOtherToken: false, usesCloud: true) == nil)
+  @Test(
+    "a removal needs the token, the history of a cluster whose token is unknown, or a run of this project",
+    arguments: [
+      ("other", [], false, true), ("other", ["prod"], false, true),
+      ("other", ["prod"], true, false),
+      ("unknown", [], false, true), ("unknown", ["prod"], false, false), ("same", [], false, false),
+    ] as [(String, [String], Bool, Bool)])
+  func removal(token: String, history: [String], hasOwnRun: Bool, isRefused: Bool) {
+    let error = ClusterOwnership(
+      name: "prod", server: "a", hasOtherToken: token == "other", recordedNames: history,
+      otherNames: [],
+      alternativeFile: nil
+    ).unprovenOwnerError(isTokenKnown: token != "unknown", hasOwnRun: hasOwnRun)
+    #expect((error != nil) == isRefused)
   }
 }

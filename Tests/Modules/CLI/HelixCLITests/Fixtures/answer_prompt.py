@@ -1,4 +1,7 @@
-"""Runs a command in a terminal and answers its prompts: answer_prompt.py ANSWER COMMAND..."""
+"""Runs a command in a terminal and answers its prompts: answer_prompt.py ANSWER COMMAND...
+
+TYPED_AHEAD is a line that is typed before the command has started.
+"""
 
 import os
 import pty
@@ -9,6 +12,8 @@ def main(answer: str, command: list[str]) -> int:
     pid, terminal = pty.fork()
     if pid == 0:
         os.execv(command[0], command)
+    if "TYPED_AHEAD" in os.environ:
+        os.write(terminal, f"{os.environ['TYPED_AHEAD']}\n".encode())
     output = b""
     try:
         while chunk := os.read(terminal, 4096):

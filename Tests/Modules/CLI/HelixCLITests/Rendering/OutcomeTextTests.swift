@@ -120,7 +120,8 @@ struct OutcomeTextTests {
     let update = try outcome(.update)
     #expect(text(update).contains("master-1 (blocked)"))
     #expect(
-      text(update).hasSuffix("\nWhen the deferred nodes can be drained, run helix-infra apply\n"))
+      text(update).hasSuffix(
+        "\nWhen the deferred nodes are ready for the change, run helix-infra apply\n"))
     #expect(update.status() == .partlyApplied)
     #expect(update.status(skipsUnreachableHosts: true) == .success)
     #expect(try outcome(.delete).status() == .refused)

@@ -1,3 +1,4 @@
+import HelixModel
 @testable import HelixCLI
 import HelixPlan
 @testable import ResourceTestSupport
@@ -23,5 +24,32 @@ struct PlanSummaryTests {
       summary.lines == [
         "Restart k3s on master-1 … master-3, worker-1.", "Resources on 4 hosts: 8 to update.",
       ])
+  }
+
+  @Test(
+    "losses come first, and a pull request comment shows them and the updates without expanding")
+  func losses() throws {
+    var deletion = Change(
+      address: ResourceAddress(.cluster, kind: "object", name: "namespace/shop"), action: .delete,
+      reason: "removed")
+    deletion.losses = (1...9).map { DataLoss(of: "claim shop/db-\($0)", .deleted) }
+    let update = Change(
+      address: ResourceAddress(.cluster, kind: "secret", name: "web/login"), action: .update,
+      reason: "differs")
+    let kubeconfig = Change(
+      address: ResourceAddress(.cluster, kind: "kubeconfig"), action: .create, reason: "missing")
+    var plan = Plan(changes: [kubeconfig, update, deletion], graph: try StepGraph([]))
+    plan.cluster = "home"
+    #expect(
+      PlanText().render(plan, hostCount: 1).hasPrefix(
+        "Cluster: home\nDATA LOSS: this plan deletes the data of claim shop/db-1"))
+    let visible = try #require(
+      PlanMarkdown().render(plan, hostCount: 1).split(separator: "<details>").first)
+    let positions = ["cluster home", "claim shop/db-9", "secret:web/login"].compactMap {
+      visible.firstRange(of: $0)?.lowerBound
+    }
+    #expect(
+      positions.count == 3 && positions == positions.sorted() && !visible.contains("kubeconfig"),
+      "\(visible)")
   }
 }

@@ -279,11 +279,12 @@ struct RealEtcdTests {
     put /registry/minions/master-1 ':\\\(octalLength(release))\(release)B\\\(octalLength(release))\(release)J\\005linux'
     put /registry/upgrade.cattle.io/plans/server-plan '{"spec":{"version":"v1.31.9+k3s1"}}'
     put "/bootstrap/$(printf secret | sha256sum | cut -c1-12)" locked
-    kill $etcd; wait $etcd
     mkdir -p /var/lib/rancher/k3s/server/db/snapshots /var/lib/rancher/k3s/server/db/etcd/member/snap
+    curl -fsS --noproxy '*' -m 60 -d '{}' "http://127.0.0.1:$port/v3/maintenance/snapshot" | python3 -c 'import base64, json, sys
+    for line in sys.stdin: sys.stdout.buffer.write(base64.b64decode(json.loads(line)["result"]["blob"]))' \\
+      >/var/lib/rancher/k3s/server/db/snapshots/etcd-snapshot-master-2-1766200000
+    kill $etcd; wait $etcd
     cp "$folder/member/snap/db" /var/lib/rancher/k3s/server/db/etcd/member/snap/
-    cp "$folder/member/snap/db" \\
-      /var/lib/rancher/k3s/server/db/snapshots/etcd-snapshot-master-2-1766200000
     """
   }
 

@@ -31,7 +31,8 @@ struct HookOutputTests {
       of: HookStep.commandStepID(
         1, of: ResourceAddress(host: "web-1", kind: "before", name: "restart")),
       isOnNode
-        ? .launch(BackgroundScript("hook", script: script, timeout: 60)) : .run(script: script),
+        ? .launch(BackgroundScript("hook", script: script, timeout: 60))
+        : .feed(StdinScript("hook", script: script, input: "")),
       on: FakeHost("web-1", in: scratch))
     #expect(notes == ["before hook: drained", "before hook: with ‹secret token›"])
   }

@@ -1,3 +1,4 @@
+import HelixCluster
 @testable import HelixK3s
 import HelixModel
 import HelixPlan

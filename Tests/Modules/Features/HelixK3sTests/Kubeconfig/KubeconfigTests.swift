@@ -1,3 +1,4 @@
+import HelixCluster
 import Foundation
 @testable import HelixK3s
 import HelixModel

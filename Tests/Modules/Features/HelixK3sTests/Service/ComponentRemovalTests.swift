@@ -66,6 +66,15 @@ struct ComponentRemovalTests {
   }
 
   @Test(
+    "an unattended run restarts no server with a setting that deletes claims, or may do so",
+    arguments: [(chart + "claim shop/db\ncomplete\n", true), (chart, true), (routes, false)])
+  func unattended(found: String, isDeferred: Bool) throws {
+    let plan = try scenario(found: found).plan(approval: .unattended)
+    #expect(plan.lossesWithoutConsent.isEmpty != isDeferred)
+    #expect(plan.pendingChanges.isEmpty == isDeferred, "\(plan.pendingChanges.map(\.address))")
+  }
+
+  @Test(
     "finds the new entries in every spelling",
     arguments: [
       ("server-config disable traefik", ["master-1/traefik"]),

@@ -22,7 +22,7 @@ struct RolledBackChangeTests {
     for restart in restarts {
       let next = try Planner.plan(
         desired, observation: recordingRollback(restart, in: observation),
-        fingerprints: PlainFingerprints(), isUnattended: true)
+        fingerprints: PlainFingerprints(), approval: .unattended)
       let deferred = next.deferred.map(\.address).filter { $0.kind == K3sService.kind }
       #expect(deferred.contains(restart.id.address))
       let hosts = Set(deferred.map(\.host))

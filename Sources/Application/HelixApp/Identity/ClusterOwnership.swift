@@ -23,10 +23,8 @@ struct ClusterOwnership {
   let otherNames: [String]
   /// Another hosts file to which the same cluster.yaml applies.
   let alternativeFile: String?
-  /// Whether the cluster has Linode pools or failover targets, whose resources are found by its name.
-  var usesCloud: Bool = false
 
-  /// An error if the servers belong to another cluster, or a warning if only their token or their name differs.
+  /// An error if the servers belong to another cluster, or a warning if only their token differs.
   var problem: Diagnostic? {
     guard !recordedNames.contains(name) else { return nil }
     if let owner = recordedNames.last, hasOtherToken || otherNames.contains(owner) {
@@ -37,7 +35,7 @@ struct ClusterOwnership {
         remedy: "correct the hosts, or select another inventory; if they do belong to \(name),"
           + " move \(HostPaths.state)/history aside on each server")
     }
-    guard hasOtherToken else { return renameWarning }
+    guard hasOtherToken else { return nil }
     let summary = "\(server) does not have the token of cluster \(name)"
     guard let alternativeFile else {
       return Diagnostic(
@@ -50,15 +48,24 @@ struct ClusterOwnership {
         "give each cluster its own directory; see docs/guides/teams.md#manage-several-clusters")
   }
 
-  private var renameWarning: Diagnostic? {
-    guard usesCloud, let old = recordedNames.last else { return nil }
+  /// Returns an error if the history and the token do not prove that the servers are this cluster.
+  ///
+  /// Default names are common, so a different token is outweighed only by a run that this project recorded.
+  func unprovenOwnerError(isTokenKnown: Bool, hasOwnRun: Bool) -> Diagnostic? {
+    guard !hasOwnRun, hasOtherToken || !isTokenKnown && !recordedNames.contains(name) else {
+      return nil
+    }
     return Diagnostic(
-      "this plan renames cluster \(old) to \(name), which loses track of its cloud resources",
-      reason: "Linode instances, AWS stacks and the record of the active site are found by name;"
-        + " those of \(old) would still be billed, and a failover would go unnoticed",
-      remedy: "unless \(old) has none, write \"cluster: \(old)\" in cluster.yaml",
-      severity: .warning)
+      hasOtherToken
+        ? "\(server) does not have the token of cluster \(name)"
+        : "cannot compare the token of \(server) with that of cluster \(name)",
+      reason: "the server may belong to another cluster, whose data this command would delete",
+      remedy: Self.unprovenOwnerRemedy)
   }
+
+  static let unprovenOwnerRemedy: Remedy =
+    "check the hosts in the inventory, and the secret that k3s.token names; if the hosts are yours"
+    + " and the token is lost, run: \(.resumeWith(["--without-token"]))"
 }
 
 extension ClusterOwnership {
@@ -112,66 +119,5 @@ extension Inventory {
     await connections.close()
     let problem = ClusterOwnership.problem(in: history, on: server, name: name, otherNames: others)
     if let problem { throw Failure(.refused, problem) }
-  }
-}
-
-extension CommandContext {
-  /// Returns a warning for each host on which the plan starts k3s, and that another cluster also declares.
-  ///
-  /// This is not an error, because the address may be another machine behind a different bastion or port.
-  func claimedHostWarnings(_ plan: Plan) -> [Diagnostic] {
-    let starts = plan.changes.filter { $0.address.kind == K3sService.kind && $0.action == .create }
-    let started: Set<HostName> = Set(starts.compactMap { $0.address.host })
-    guard !started.isEmpty, let name = project.inventory.cluster?.name.value else { return [] }
-    var addresses: [HostName: String] = [:]
-    for host in project.inventory.hosts
-    where started.contains(host.name) && host.connection.secrets[.address] == nil {
-      addresses[host.name] = host.connection.address
-    }
-    let others = RepositoryClusters(selecting: project.inventory.directory).others
-    return ClusterOwnership.claimWarnings(
-      for: addresses, of: name,
-      others: others.map {
-        (name: $0.name, addresses: $0.nodeAddresses(reader: DiskSourceReader()))
-      })
-  }
-
-  /// Throws if the observed servers belong to another cluster, and otherwise returns any warnings.
-  func checkOwnership(_ observation: Observation) async throws -> [Diagnostic] {
-    guard let cluster = project.inventory.cluster else { return [] }
-    var servers: [HostName] = []
-    var tokens: [String] = []
-    for host in cluster.k3s.servers {
-      guard observation.hosts[host] != nil, observation.unreachableReason(of: host) == nil else {
-        continue
-      }
-      // Plays that only configure hosts do not read this state, so only the history is checked for them.
-      let state: K3sHostState? = observation.value(of: K3sHostState.fact, on: host)
-      if state == nil || state?.datastore != nil { servers.append(host) }
-      if state?.datastore != nil, let token = state?.tokenPasswordFingerprint {
-        tokens.append(token)
-      }
-    }
-    guard let server = servers.first else { return [] }
-    // Commands such as `reset` must work without the secret.
-    let secret = tokens.isEmpty ? nil : try? fingerprints.trimmed(cluster.k3s.token.value)
-    let declared: String? = secret.flatMap { try? fingerprints.fingerprint(of: "\(secret: $0)") }
-    let hasOtherToken: Bool = declared.map { !tokens.contains($0) } ?? false
-    let others = RepositoryClusters(selecting: project.inventory.directory).others
-    let usesCloud: Bool = project.inventory.linode != nil || project.inventory.aws != nil
-    guard hasOtherToken || usesCloud || !others.isEmpty else { return [] }
-
-    let history = await ClusterHistory(servers: servers, shells: connections.shells).read()
-    let layout = InventoryLayout(
-      project.request.inventory, workingDirectory: LocalFile.workingFolder,
-      reader: DiskSourceReader())
-    let ownership = ClusterOwnership(
-      name: cluster.name.value, server: server, hasOtherToken: hasOtherToken,
-      recordedNames: (history.runs ?? []).compactMap { $0.start?.cluster },
-      otherNames: others.map(\.name), alternativeFile: layout?.alternatives.first,
-      usesCloud: usesCloud)
-    guard let problem = ownership.problem else { return [] }
-    if problem.severity == .error { throw Failure(.refused, problem) }
-    return [problem]
   }
 }

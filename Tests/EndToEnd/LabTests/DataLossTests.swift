@@ -1,0 +1,138 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension EndToEndTests {
+  @Suite("changes that would delete a volume", .long)
+  struct DataLossTests {
+    private static let playbook = "playbooks/apps.yaml"
+    private static let shop = """
+      apiVersion: v1
+      kind: Namespace
+      metadata: { name: shop }
+
+      """
+
+    private let lab: Lab
+    private let workingCopy: WorkingCopy
+
+    init() throws {
+      lab = try Lab.acquire()
+      workingCopy = try WorkingCopy(lab)
+      try workingCopy.writeInventory(servers: 1, agents: 1)
+      try workingCopy.newCluster()
+      try workingCopy.editClusterFile { $0 += "\nmanifests: { files: [apps] }\n" }
+      try workingCopy.write(
+        "- { hosts: k3s_cluster, become: true, roles: [helix.infra.manifests] }\n",
+        to: Self.playbook)
+      try workingCopy.write(
+        "{ apiVersion: v1, kind: ConfigMap, metadata: { name: base } }\n", to: "apps/base.yaml")
+    }
+
+    private func git(_ script: String, in copy: WorkingCopy) throws {
+      let identity = "git() { command git -c user.name=a -c user.email=a@example.org \"$@\"; }"
+      let result = try run("/bin/sh", ["-ec", "\(identity); \(script)"], in: copy.folder)
+      try #require(result.status == 0, "\(result.all)")
+    }
+
+    /// Creates a claim in namespace shop that no manifest declares, and returns the path of a file in its volume.
+    private func createVolumeWithData() throws -> String {
+      let manifests = """
+        \(try FailoverLab.provisionerManifest)
+        ---
+        apiVersion: v1
+        kind: PersistentVolumeClaim
+        metadata: { name: db, namespace: shop, annotations: { volume.kubernetes.io/selected-node: master-1 } }
+        spec: { accessModes: [ReadWriteOnce], storageClassName: local-path, resources: { requests: { storage: 1Gi } } }
+        """
+      try workingCopy.kubectl("apply -f - <<'END_OF_MANIFESTS'\n\(manifests)\nEND_OF_MANIFESTS")
+      try workingCopy.kubectl(
+        "-n shop wait --for=jsonpath={.status.phase}=Bound pvc/db --timeout=600s")
+      let written = try lab.shell(
+        "master-1",
+        "cd /var/lib/rancher/k3s/storage/*_shop_db && echo row >table && echo $PWD/table")
+      try #require(written.status == 0, "\(written.all)")
+      return written.output.trimmingCharacters(in: .newlines)
+    }
+
+    @Test("neither an outdated clone nor --auto-approve alone deletes a namespace with a volume")
+    func outdatedClone() throws {
+      let apply = ["apply", Self.playbook, "--auto-approve"]
+      try git("git init -q -b main; git add -A; git commit -qm base", in: workingCopy)
+      try workingCopy.helix.require(apply)
+      let behind = try WorkingCopy(lab, copying: workingCopy.folder)
+      try git(
+        "git remote add origin \(workingCopy.folder.path); git fetch -q; git branch -u origin/main",
+        in: behind)
+
+      try workingCopy.write(Self.shop, to: "apps/shop.yaml")
+      try git("git add -A; git commit -qm shop", in: workingCopy)
+      try workingCopy.helix.require(apply)
+      let table = try createVolumeWithData()
+
+      let refused = try behind.helix(apply)
+      #expect(
+        refused.status == 4 && refused.errors.contains("this checkout is outdated"),
+        "\(refused.all)")
+      let planned = try behind.helix("plan", Self.playbook, "--detailed-exitcode")
+      #expect(
+        planned.status == 2 && planned.errors.contains("warning: this checkout is outdated"),
+        "\(planned.all)")
+      try git("git pull -q", in: behind)
+      #expect(try behind.helix.require(apply).output.contains("No changes."))
+
+      try git("git revert --no-edit HEAD", in: behind)
+      let deferred = try behind.helix(apply)
+      #expect(
+        deferred.status == 3 && deferred.errors.contains("the data of claim shop/db"),
+        "\(deferred.all)")
+      #expect(try lab.shell("master-1", "cat \(table)").output == "row\n")
+
+      let consented = try behind.follow(adviceOf: deferred)
+      #expect(consented.status == 0, "\(consented.all)")
+      #expect(try workingCopy.kubectl("get namespace shop --ignore-not-found") == "")
+    }
+
+    private func applyChart(replicas: Int) throws -> ProcessResult {
+      try writeChart(replicas: replicas)
+      return try workingCopy.helix("apply", Self.playbook, "--auto-approve")
+    }
+
+    private func writeChart(replicas: Int) throws {
+      try workingCopy.write(
+        """
+        apiVersion: helm.cattle.io/v1
+        kind: HelmChart
+        metadata: { name: db, namespace: kube-system }
+        spec:
+          repo: http://10.77.0.1:8000/charts
+          chart: web
+          version: 1.0.0
+          targetNamespace: default
+          valuesContent: "{ claim: true, replicas: \(replicas) }"
+
+        """, to: "apps/db.yaml")
+    }
+
+    @Test("a failed install or upgrade of a chart keeps its claim, and so does the printed fix")
+    func failedChart() throws {
+      var claims: Set<String> = []
+      for replicas in [1, 2] {
+        let failed = try applyChart(replicas: -1)
+        try #require(
+          failed.status != 0 && failed.errors.contains("failurePolicy: abort"), "\(failed.all)")
+        claims.insert(try workingCopy.kubectl("get pvc db -o jsonpath={.metadata.uid}"))
+
+        try writeChart(replicas: replicas)
+        let fixed = try workingCopy.follow(
+          adviceOf: failed, in: "status=failed", adding: "--auto-approve")
+        try #require(fixed.status == 0, "\(failed.all)\(fixed.all)")
+        #expect(
+          try workingCopy.kubectl("get deployment db -o jsonpath={.status.readyReplicas}")
+            == "\(replicas)")
+        claims.insert(try workingCopy.kubectl("get pvc db -o jsonpath={.metadata.uid}"))
+      }
+      #expect(claims.count == 1, "\(claims)")
+    }
+  }
+}
