@@ -121,7 +121,8 @@ class Helix(Tool):
             "artifacts": {"folder": str(self.hosts.directory / "mirror")},
         }
         cluster = {"cluster": "benchmark", "k3s": k3s, "kubeconfig": "admin.kubeconfig"}
-        upgrade = {"plans": {"agents": {"concurrency": AGENT_CONCURRENCY}}}
+        plans = {"agents": {"concurrency": AGENT_CONCURRENCY}}
+        upgrade = {"strategy": "controller", "plans": plans}
         self.write(
             "inventory/cluster.yaml", cluster | {"rollout": self.rollout, "upgrade": upgrade}
         )
