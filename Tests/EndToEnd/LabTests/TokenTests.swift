@@ -5,6 +5,32 @@ import Testing
 extension EndToEndTests {
   @Suite("token rotation", .long)
   struct TokenTests {
+    @Test("the hardening guide's steps give the agents of an existing cluster their own token")
+    func addsAgentToken() throws {
+      let lab = try Lab.acquire()
+      let workingCopy = try WorkingCopy(lab)
+      try workingCopy.writeInventory(servers: 1, agents: 1)
+      try workingCopy.newCluster()
+      try workingCopy.writeSecret("agent-token", "only-for-agents")
+      let edited = try lab.shell(
+        "master-1",
+        "echo 'agent-token: only-for-agents' >>/etc/rancher/k3s/config.yaml && systemctl restart k3s"
+      )
+      try #require(edited.status == 0, "\(edited.all)")
+      try workingCopy.editClusterFile {
+        $0.replace(
+          "  server-config:\n", with: "  server-config:\n    agent-token: { secret: agent-token }\n"
+        )
+      }
+      try workingCopy.writeSecret("k3s-token", "another-token-of-the-lab")
+      try workingCopy.helix.require("token", "rotate", "--auto-approve")
+      try workingCopy.helix.require("node", "restart", "worker-1", "--auto-approve")
+      try workingCopy.expectAllNodesReady()
+      try workingCopy.expectEmptyPlan()
+      let token = try lab.shell("worker-1", "cat /etc/rancher/k3s/token").output
+      #expect(token.hasSuffix("::node:only-for-agents\n"), "\(token)")
+    }
+
     @Test("rotates the token on every node, and resumes after an interruption")
     func rotatesToken() throws {
       let lab = try Lab.acquire()
