@@ -6,7 +6,7 @@ import HelixRun
 import TestSupport
 import Testing
 
-/// Alice's clone applies a change, and Bob's is compared with it. Both have the remote `origin`.
+/// Alice's clone applies a change, and Bob's clone of the same remote is compared with it.
 @Suite("outdated checkouts")
 final class CheckoutComparisonTests {
   private static let object = change(
