@@ -62,7 +62,8 @@ extension EndToEndTests {
           == (1...2).flatMap { ["worker-\($0) | 10.77.0.2\($0)", "worker-\($0) | ops"] },
         "\(result.all)")
       #expect(
-        result.errors.hasPrefix("worker-2 | alas\nworker-2 | exit status 7\n"), "\(result.all)")
+        result.errors.hasPrefix("Cluster: helix\nworker-2 | alas\nworker-2 | exit status 7\n"),
+        "\(result.all)")
       #expect(result.errors.contains("Exec: 1 done, 1 failed in "), "\(result.all)")
       let root = try workingCopy.helix("exec", "worker-1", "-b", "--", "id", "-un")
       #expect(root.output == "worker-1 | root\n", "\(root.all)")

@@ -21,7 +21,7 @@ extension EndToEndTests {
       .long)
     func routineTasks() throws {
       let summary = try workingCopy.helix("apply", "--auto-approve", "--summary")
-      #expect(summary.output == "No changes. 5 hosts match.\n", "\(summary.all)")
+      #expect(summary.output == "Cluster: helix\n\nNo changes. 5 hosts match.\n", "\(summary.all)")
       // The example's cloud files cause no diagnostics until a user enables them.
       let status = try workingCopy.helix("status")
       #expect(status.status == 0 && !status.output.contains(".yaml:"), "\(status.all)")
