@@ -34,14 +34,20 @@ struct CheckoutComparison: Sendable {
     }
     for path in differences.keys.sorted() {
       guard let file = history.files[path], let run = history.runs[file.run] else { continue }
-      if await !hasReceived(run, path, isCommitted: file.isCommitted) { outdatedPaths.append(path) }
+      // A squash merge may omit this file, and bring the run's other files to their applied content.
+      let arrived = history.files.filter {
+        file.isCommitted && $0.value.run == file.run && differences[$0.key] == nil
+      }
+      if await !hasReceived(run, [path] + arrived.keys, isCommitted: file.isCommitted) {
+        outdatedPaths.append(path)
+      }
     }
   }
 
-  /// Returns whether the checkout has, or once had, the change that a run made to a path.
+  /// Returns whether the checkout has, or once had, the change that a run made to any of these paths.
   ///
   /// If Git cannot answer, the change counts as received.
-  private func hasReceived(_ run: SourceHistory.Run, _ path: String, isCommitted: Bool) async
+  private func hasReceived(_ run: SourceHistory.Run, _ paths: [String], isCommitted: Bool) async
     -> Bool
   {
     guard !ownRecords.contains(run.record), run.commit.allSatisfy(\.isHexDigit) else { return true }
@@ -52,11 +58,9 @@ struct CheckoutComparison: Sendable {
     let isShallow: Bool = await git.lines("rev-parse", "--is-shallow-repository") == ["true"]
     if isShallow, git.head == run.commit { return true }
     // A squash merge or a rebase brings the change in another commit, which is newer than that of the run.
-    let scope: String =
-      isShallow || !LocalFile.names(in: "\(git.root)/\(path)").isEmpty ? "." : path
-    guard
-      let touching = await git.lines("rev-list", "--max-age=\(run.commitTime)", "HEAD", "--", scope)
-    else {
+    let isDirectory: Bool = !LocalFile.names(in: "\(git.root)/\(paths[0])").isEmpty
+    let scope: [String] = isShallow || isDirectory ? ["."] : paths
+    guard let touching = await git.commits(since: run.commitTime, changing: scope) else {
       return true
     }
     let newer: Set<String> = Set(touching).subtracting(run.recentCommits)
@@ -71,7 +75,7 @@ struct CheckoutComparison: Sendable {
       if isFromOthers { return true }
       if await git.isOnMainBranch(git.head) == true { return true }
     }
-    return await hasChangedLines(of: run, in: scope)
+    return await hasChangedLines(of: run, in: scope[0])
   }
 
   /// Returns whether the commits since a run's commit change all the lines that only that commit's branch changed.
@@ -121,7 +125,7 @@ struct CheckoutComparison: Sendable {
     else { return nil }
     let run = SourceHistory.Run(
       record: "", user: "", commit: revision.commit, commitTime: time, recentCommits: [])
-    guard await !hasReceived(run, ".", isCommitted: true) else { return nil }
+    guard await !hasReceived(run, ["."], isCommitted: true) else { return nil }
     return Diagnostic(
       "this checkout may be outdated",
       reason:

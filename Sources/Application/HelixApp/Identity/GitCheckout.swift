@@ -25,14 +25,16 @@ struct GitCheckout: Sendable {
     status = entries.split(separator: "\0").map { String($0) }
   }
 
-  private static func git(_ arguments: [String], in directory: String, _ shell: any Shell) async
+  private static func git(
+    _ arguments: [String], in directory: String, _ shell: any Shell, input: CommandInput = .nothing
+  ) async
     -> String?
   {
     // Unset the GIT_* variables. Inside a Git hook, they point to the hook's repository.
     let line =
       "unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE; git --no-optional-locks --literal-pathspecs -C "
       + ([directory] + arguments).map(shellQuoted).joined(separator: " ")
-    let command = Command(line, become: .never, effect: .query, timeout: .seconds(5))
+    let command = Command(line, input: input, become: .never, effect: .query, timeout: .seconds(5))
     guard let result = try? await shell.run(command), result.status == 0 else { return nil }
     return result.output
   }
@@ -40,6 +42,15 @@ struct GitCheckout: Sendable {
   /// Returns the lines that a Git command prints, or nil if it fails.
   func lines(_ arguments: String...) async -> [String]? {
     await Self.git(arguments, in: root, shell)?.split(separator: "\n").map { String($0) }
+  }
+
+  /// Returns the commits of `HEAD` that change one of the paths, and are not older than a time in seconds since 1970.
+  func commits(since time: Int, changing paths: [String]) async -> [String]? {
+    let input: String = (["HEAD", "--"] + paths).map { "\($0)\n" }.joined()
+    return await Self.git(
+      ["rev-list", "--max-age=\(time)", "--stdin"], in: root, shell, input: .text(input)
+    )
+    .map(plainLines)
   }
 
   /// Returns the commits that were made in this clone, according to its reflog.

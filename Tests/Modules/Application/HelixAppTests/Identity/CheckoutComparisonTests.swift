@@ -123,6 +123,23 @@ final class CheckoutComparisonTests {
     #expect(try await !isRefused("bob"))
   }
 
+  @Test(
+    "accepts a squash merge that omits one of the applied files, but not a clone that has only the older of them"
+  )
+  func partialSquash() async throws {
+    try shell("alice", "git checkout -qb topic; \(Self.edit); save; git push -q origin topic")
+    try shell(".", "git clone -q -b topic origin carol")
+    try shell("alice", "echo new >apps/b; save")
+    try await apply("alice")
+    #expect(try await isRefused("carol"))
+    try shell(
+      "alice",
+      "git checkout -q main apps/b; save; git checkout -q main; git merge --squash topic; save; git push -q"
+    )
+    try shell("bob", "git pull -q")
+    #expect(try await !isRefused("bob"))
+  }
+
   @Test("refuses a shallow clone of an older commit")
   func shallowAndBehind() async throws {
     try shell(".", "git clone -q --depth 1 file://$PWD/origin ci")
