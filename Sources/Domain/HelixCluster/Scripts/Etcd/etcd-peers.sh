@@ -1,5 +1,5 @@
-# `helix_etcd_peers` prints `peer MEMBER` for each voting member that the local etcd knows while it has no leader.
-# It must run after `helix_etcd` of etcd-status.sh, whose metrics it reads.
+# `helix_etcd_peers` prints `peer MEMBER` for each voting member that the local etcd knows while it is unhealthy.
+# It must run after `helix_etcd` of etcd-status.sh, whose report it reads.
 #
 # `helix_etcd` lists no member without quorum. An etcd that starts without quorum serves no clients at all, but it
 # serves `/members` to peers, and k3s has it listen for them on loopback (k3s pkg/etcd/etcd.go, `listenPeerURLs`).
@@ -13,7 +13,7 @@ helix_peer_members() {
     --cert "$helix_tls/peer-server-client.crt" --key "$helix_tls/peer-server-client.key" "$1/members" 2>/dev/null
 }
 helix_etcd_peers() {
-  case ${helix_etcd_report-} in *'etcd_server_has_leader 0'*)
+  case ${helix_etcd_report-} in *unhealthy)
     { helix_peer_members https://127.0.0.1:2380 || helix_peer_members "https://[::1]:2380" ||
       helix_etcd_api cluster/member/list '{}' 2; } |
       helix_fields name isLearner | awk '$2 != "true" { print "peer", $1 }' ;;

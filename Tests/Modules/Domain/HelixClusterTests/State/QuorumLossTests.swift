@@ -77,15 +77,17 @@ struct QuorumLossTests {
     #expect(EtcdStatus(result.output)?.peers == ["a-0123abcd", "b-0123abcd"], "\(result.all)")
   }
 
-  @Test("lists voting members through the JSON API if the peer port is unavailable")
-  func jsonAPIFallback() throws {
+  @Test(
+    "lists voting members through the JSON API if the peer port is unavailable, even before etcd notices that its leader is lost",
+    arguments: [0, 1])
+  func jsonAPIFallback(hasLeader: Int) throws {
     let host = try ShellHost()
     try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/snap/db")
     try host.program(
       "curl",
       """
       case "$*" in
-      */metrics*) echo etcd_server_has_leader 0 ;;
+      */metrics*) echo etcd_server_has_leader \(hasLeader) ;;
       */member/list*) echo '{"header":{"member_id":"1"}, "members":[{"ID":"1", "name":"a-0123abcd"}, \
       {"ID":"2", "name":"b-0123abcd", "isLearner":true}]}' ;;
       *) exit 7 ;;
