@@ -115,6 +115,31 @@ extension RealObjectsTests {
     #expect(try api.plan(objects).pendingChanges.map(\.address) == [objects[1].address])
   }
 
+  @Test("a chart's update first gives its config the policy abort", arguments: RealAPI.versions)
+  func configBeforeChart(version: String) throws {
+    let api = try RealAPI(version)
+    try api.createCRD("HelmChart", "helmcharts", "helm.cattle.io")
+    try api.createCRD("HelmChartConfig", "helmchartconfigs", "helm.cattle.io")
+    func json(_ kind: String, _ spec: String) -> String {
+      Self.manifest("helm.cattle.io/v1 \(kind)", "db", #""spec":{\#(spec)}"#)
+    }
+    try api.kubectl("create -f -", input: json("HelmChart", #""chart":"db","version":"1""#))
+    try api.kubectl("create -f -", input: json("HelmChartConfig", #""failurePolicy":"reinstall""#))
+    var chart = try api.object(json("HelmChart", #""chart":"db","version":"2""#))
+    chart.configManifest = HelmFailurePolicy.addingDefault(
+      to: try api.object(json("HelmChartConfig", "")).manifest, among: [])
+    let plan = try api.plan([chart])
+    #expect(
+      plan.pendingChanges.flatMap(\.fields).contains(
+        FieldChange("HelmChartConfig spec.failurePolicy", before: "reinstall", after: "abort")))
+
+    try api.perform(try #require(plan.graph.steps.first?.instructions.first))
+    let state = try api.kubectl(
+      "get helmchartconfig/db helmchart/db -o 'jsonpath={.items[0].spec.failurePolicy} {.items[1].spec.version}'"
+    )
+    #expect(state == "abort 1")
+  }
+
   @Test(
     "a readiness check needs no Job for a chart that was handed over", .long,
     arguments: RealAPI.versions)
