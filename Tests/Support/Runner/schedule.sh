@@ -110,6 +110,18 @@ beside_build() {
   return $result
 }
 
+# Lists what helix-infra and k3s would write on a machine that a test mistakes for a host or for its home directory.
+machine_state() {
+  find /etc/rancher /var/lib/helix-infra /var/lib/rancher ~/.config/sops ~/.kube/config ~/.ssh/known_hosts \
+    -maxdepth 3 -printf '%p %s %T@\n' 2>/dev/null || :
+}
+
+# check_machine STATE: fails if the tests have changed the output of `machine_state`.
+check_machine() {
+  diff <(printf '%s\n' "$1") <(printf '%s\n' "$(machine_state)") ||
+    { echo 'a test has changed these files outside its own directories' && return 1; }
+}
+
 # Sets `test_program`, and returns the status of the build.
 build_tests() {
   local build=(build_whole) binaries=$whole_binaries

@@ -168,6 +168,17 @@ package func builtProgram(_ name: String) -> String {
 /// The program under test.
 package let helixInfra = builtProgram("helix-infra")
 
+/// The start of a command that gives a program its own /var/lib, where an apply records its changes to this machine.
+///
+/// Only root can write there, so the prefix does nothing for other users.
+package let withPrivateHostState: [String] =
+  geteuid() == 0
+  ? [
+    "/usr/bin/unshare", "--mount", "/bin/sh", "-c", #"mount -t tmpfs none /var/lib && exec "$@""#,
+    "sh",
+  ]
+  : ["/usr/bin/env"]
+
 /// The root directory of the repository.
 package let repository = URL(fileURLWithPath: #filePath)
   .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()

@@ -67,7 +67,11 @@ final class PersistentConnectionsFixture {
     if geteuid() == 0 { mkdir("/run/sshd", 0o755) }
     self.folder = folder
     self.port = port
-    server = try RunningProcess(Self.sshd, ["-D", "-e", "-f", "\(folder.path)/sshd_config"])
+    server = try RunningProcess(
+      withPrivateHostState[0],
+      withPrivateHostState.dropFirst() + [
+        Self.sshd, "-D", "-e", "-f", "\(folder.path)/sshd_config",
+      ])
   }
 
   /// Waits for the PID file, which sshd writes after it has opened its port.

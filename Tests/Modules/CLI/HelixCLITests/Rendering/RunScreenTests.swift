@@ -123,7 +123,8 @@ struct RunScreenTests {
     }
     _ = try tmux(
       "new-session", "-d", "-x", "60", "-y", "20",
-      "\(helixInfra) apply --auto-approve --summary; echo exit $?; read -r _")
+      "\(withPrivateHostState.map(shellQuoted).joined(separator: " ")) \(helixInfra) apply --auto-approve --summary; echo exit $?; read -r _"
+    )
     defer { _ = try? tmux("kill-server") }
     var screen = ""
     func screenShows(_ pattern: some RegexComponent) throws -> Bool {

@@ -221,7 +221,7 @@ struct ReportTests {
 
   @Test("a report omits secrets and extra variables, and never overwrites its input file")
   func secrets() throws {
-    let fixture = try SecretsFixture()
+    let fixture = try SecretsFixture(command: withPrivateHostState + [helixInfra])
     try fixture.write("creation_rules: [{ age: \(try fixture.prepare()) }]\n", to: ".sops.yaml")
     try fixture.write(
       "all: { hosts: { localhost: { ansible_connection: local } } }", to: "inventory/hosts.yaml")

@@ -7,7 +7,10 @@ final class SecretsFixture {
   let folder = FileManager.default.temporaryDirectory
     .appendingPathComponent("helix-secrets-\(UUID().uuidString)")
 
-  init() throws {
+  private let command: [String]
+
+  init(command: [String] = [helixInfra]) throws {
+    self.command = command
     for name in ["home", "tmp", "secrets"] {
       try FileManager.default.createDirectory(
         at: folder.appendingPathComponent(name), withIntermediateDirectories: true)
@@ -18,7 +21,7 @@ final class SecretsFixture {
 
   var helix: HelixCommand {
     HelixCommand(
-      in: folder,
+      command, in: folder,
       environment: [
         "PATH": ProcessInfo.processInfo.environment["PATH"] ?? "/usr/bin:/bin",
         "HOME": folder.appendingPathComponent("home").path,
