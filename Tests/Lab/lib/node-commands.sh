@@ -44,4 +44,4 @@ lab_freeze-sshd() { signal_sshd STOP; }
 lab_thaw() { signal_sshd CONT; }
 
 # The names are looked up inside the node, where no other node's processes can be seen.
-signal_sshd() { inside "$NODE" pkill "-$1" -x sshd; }
+signal_sshd() { inside "$NODE" pkill "-$1" -x 'sshd(-session|-auth)?'; }
